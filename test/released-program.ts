@@ -6,13 +6,19 @@ import { join } from "node:path";
 import { repositoryDirectory } from "./reference.ts";
 
 const SOURCES = ["src", "build", "package.json", "tsconfig.json", "bunfig.toml"];
+const releases = join(repositoryDirectory, ".reference", "releases");
+
+/** Returns whether the program of a commit is already built or can be built from this clone. */
+export function hasRelease(commit: string): boolean {
+  const isBuilt = existsSync(join(releases, commit, "cairn"));
+  return isBuilt || succeeds(["git", "cat-file", "-e", `${commit}^{commit}`]);
+}
 
 /** The program that a commit builds; null where this clone does not have the commit. */
 export function releasedProgram(commit: string): string | null {
-  const releases = join(repositoryDirectory, ".reference", "releases");
   const program = join(releases, commit, "cairn");
   if (existsSync(program)) return program;
-  if (!succeeds(["git", "cat-file", "-e", `${commit}^{commit}`])) return null;
+  if (!hasRelease(commit)) return null;
   // Below this repository, so that its packages are found.
   const sources = join(releases, `${commit}.${process.pid}`);
   mkdirSync(sources, { recursive: true });

@@ -17,7 +17,7 @@ spec:
       # A watch ends after an hour, and clients begin it again.
       timeoutSeconds: 3600
       containers:
-        - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.2.0
+        - image: REGION-docker.pkg.dev/PROJECT/cairn/cairn:v0.3.0
           command:
             - etcd
             - --in-memory

@@ -2,7 +2,8 @@
  * Newest kind of replicated command that each release can apply. With this number a program tells
  * whether it is too old for a state.
  *
- * Add a row for a new command, unless the last row is not released yet. Anything else that an older
+ * The rows of released versions never change. The first new command after a release adds a row for
+ * the working version, and a release without new commands has no row. Anything else that an older
  * program would pass over needs a new command, too.
  */
 export interface Release {
@@ -13,7 +14,7 @@ export interface Release {
 
 export const FIRST_RELEASE: Release = { newestCommand: 10, version: "0.1.0" };
 const RELEASES: readonly Release[] = [FIRST_RELEASE, { newestCommand: 25, version: "0.2.0" }];
-/** Release of this program. */
+/** First release that applies every command that this program applies. */
 export const OWN_RELEASE = RELEASES.at(-1)!;
 
 /** Returns the first release that can apply a command. */

@@ -1,27 +1,26 @@
-// A cluster of the last release is upgraded member by member, under load and with users. `npm run upgrade` goes back
+// A cluster of an earlier release is upgraded member by member, under load and with users. `npm run upgrade` goes back
 // and up again, too.
 
 import { expect, test } from "bun:test";
-import { cairnCommand, cairnExists } from "../cairn-command.ts";
+import { cairnCommand } from "../cairn-command.ts";
 import { TEST_MS } from "../limits.ts";
-import { longTest } from "../long-test.ts";
-import { releasedProgram } from "../released-program.ts";
+import { hasLongTests } from "../long-test.ts";
+import { hasRelease, releasedProgram } from "../released-program.ts";
 import { RollingUpgrade } from "./rolling-upgrade.ts";
 
-/** Its members speak protocol 2 alone. */
-const RELEASE = "7ca8c9d";
+/** Release 0.2.0, and a build before it whose members speak only protocol 2. */
+const RELEASES = ["3a1f89b", "7ca8c9d"];
 const QUICK = ["--unsafe-no-fsync", "--bcrypt-cost=4"];
-const NAME = "a cluster of the last release is upgraded while it is written to";
 
-const program = cairnExists() ? releasedProgram(RELEASE) : null;
-if (program === null) {
-  const why = `commit ${RELEASE} is not in this clone; git fetch --unshallow gets it`;
-  test.skip(`${NAME} (skipped: ${why})`, () => {});
-} else {
-  longTest(
-    NAME,
+for (const commit of RELEASES) {
+  const isMissing = !hasRelease(commit);
+  const why = isMissing
+    ? " (skipped: the commit is not in this clone; run git fetch --unshallow)"
+    : "";
+  test.skipIf(isMissing || !hasLongTests)(
+    `a cluster of ${commit} is upgraded while it is written to${why}`,
     async () => {
-      const upgrade = await RollingUpgrade.start([program, "server"], QUICK);
+      const upgrade = await RollingUpgrade.start([releasedProgram(commit)!, "server"], QUICK);
       try {
         expect(upgrade.hasUsers).toBe(true);
         const problems: string[] = [];
