@@ -4,6 +4,7 @@
  * is lost. So every later call throws the first error again.
  */
 import { assert, verify } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import type { DiskFile } from "../io/index.ts";
 import { DiskError } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
@@ -105,6 +106,7 @@ export class PagedFile implements PageSource {
   /** Reads bytes as they are, and zeros behind the end of the file. */
   readRaw(target: Uint8Array, offset: number, length: number, position: number): void {
     this.refuseAfterFailure();
+    budget.spendItem(length);
     const count = this.#file.readAt(target, offset, length, position);
     if (count < length) target.fill(0, offset + count, offset + length);
   }
@@ -238,6 +240,7 @@ export class PagedFile implements PageSource {
   }
 
   #readFully(target: Uint8Array, pageId: number): void {
+    budget.spendItem(target.length);
     const count = this.#file.readAt(target, 0, target.length, pageId * this.pageBytes);
     if (count < target.length) throw this.damage(pageId, "lies beyond the end of the file");
   }

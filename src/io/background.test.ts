@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget, STEP_UNITS } from "../base/budget.ts";
 import { Background, type BackgroundTask } from "./background.ts";
 import { SimClock } from "./testing/sim-clock.ts";
 
@@ -167,4 +168,33 @@ test("Background does nothing after a stop", () => {
   expect(turn()).toBe("");
   background.add(task("b", 1, 1));
   expect(turn()).toBeNull();
+});
+
+test("Background.run finishes short work at once and spreads long work over turns", () => {
+  const { clock, background, turn } = setup();
+  function* work(units: number) {
+    for (let done = 0; done < units; done++) {
+      budget.spend(1);
+      clock.work(0.001);
+      if (budget.isSpent()) yield;
+    }
+    return units;
+  }
+  const results: number[] = [];
+  background.run(work(10), (result) => results.push(result));
+  background.run(work(50 * STEP_UNITS), (result) => results.push(result));
+  expect(results).toEqual([10]);
+  let turns = 0;
+  while (turn() !== null) turns++;
+  expect(results).toEqual([10, 50 * STEP_UNITS]);
+  expect(turns).toBeGreaterThan(5);
+});
+
+test("Background.mayStart rejects further work once a turn has spent its units", () => {
+  const { background, turn } = setup();
+  expect(background.mayStart()).toBe(true);
+  budget.spend(100 * STEP_UNITS);
+  expect(background.mayStart()).toBe(false);
+  turn();
+  expect(background.mayStart()).toBe(true);
 });

@@ -2,16 +2,22 @@
  * Shares each turn of the event loop between requests that take long and background work. One object serves
  * the whole process, so a turn has one bound, whatever is going on.
  */
+import { budget, type Steps } from "../base/budget.ts";
 import { TurnSlices } from "../base/turn-slices.ts";
 import type { Clock } from "./clock.ts";
 
-/** Does a little work and returns whether more is left. */
+/** Works until the budget is spent, and returns whether more is left. */
 export type BackgroundTask = () => boolean;
 type RequestTask = (nowMs: number) => boolean;
 
 /** Part of a turn for long requests. With a slice of background work, it makes two milliseconds. */
 const REQUESTS_MS = 1.5;
 const TURN_MS = 2;
+/**
+ * Units that new requests may spend in one turn, and likewise each half of a slice. This bounds a
+ * turn even if the clock stands still, as it does in the simulator.
+ */
+const TURN_UNITS = 4000;
 
 export class Background {
   readonly #clock: Clock;
@@ -21,6 +27,8 @@ export class Background {
   readonly #requests = new Set<RequestTask>();
   /** Time that long requests have taken since the last slice. */
   #takenMs = 0;
+  /** Total of the budget at the end of the last slice. */
+  #turnStartUnits = budget.total;
   #scheduled = false;
   #stopped = false;
   readonly #slices = new TurnSlices();
@@ -41,6 +49,36 @@ export class Background {
   }
 
   /**
+   * Returns whether a request may start its work in the current turn. If not, the caller queues the
+   * work with `add`, so that many cheap requests on a slow disk do not add up to one long turn.
+   */
+  mayStart(): boolean {
+    const spent = budget.total - this.#turnStartUnits;
+    if (spent < TURN_UNITS / 2) return true;
+    // Only a slice shows that a turn has ended, so one is scheduled well before the limit.
+    this.#schedule();
+    return spent < TURN_UNITS;
+  }
+
+  /**
+   * Runs steps and calls `done` with their result. The first step runs at once if this turn has
+   * room for it, so short work is finished before the call returns. Steps that outlive the call
+   * must not hold views of a socket's buffer.
+   */
+  run<Result>(steps: Steps<Result>, done: (result: Result) => void): void {
+    const task = (): boolean => {
+      const step = steps.next();
+      if (step.done) done(step.value);
+      return !step.done;
+    };
+    if (this.mayStart()) {
+      budget.renew();
+      if (!task()) return;
+    }
+    this.add(task);
+  }
+
+  /**
    * Starts work for requests now. If it takes long, the rest is done in later turns, before background
    * work. Returns false in that case.
    */
@@ -48,10 +86,11 @@ export class Background {
     if (this.#requests.has(task)) return false;
     const startMs = this.#clock.monotonicMs();
     const endMs = startMs + REQUESTS_MS - this.#takenMs;
+    const endUnits = budget.total + TURN_UNITS;
     let nowMs = startMs;
-    while (task(nowMs)) {
+    for (budget.renew(); task(nowMs); budget.renew()) {
       nowMs = this.#clock.monotonicMs();
-      if (nowMs < endMs) continue;
+      if (nowMs < endMs && budget.total < endUnits) continue;
       this.#takenMs += nowMs - startMs;
       this.#addTo(this.#requests, task);
       return false;
@@ -68,7 +107,11 @@ export class Background {
   #addTo<Task>(tasks: Set<Task>, task: Task): void {
     if (this.#stopped) return;
     tasks.add(task);
-    if (this.#scheduled) return;
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
     this.#clock.soon(() => this.#slice());
   }
@@ -81,6 +124,7 @@ export class Background {
     nowMs = this.#run(this.#tasks, endMs);
     this.#slices.end(nowMs, this.#tasks.size > 0);
     this.#onSlice();
+    this.#turnStartUnits = budget.total;
     this.#scheduled = this.#tasks.size + this.#requests.size > 0;
     if (this.#scheduled) this.#clock.soon(() => this.#slice());
   }
@@ -88,12 +132,14 @@ export class Background {
   /** Does one step at least. Returns the time at its end. */
   #run(tasks: Set<RequestTask>, endMs: number): number {
     let nowMs = this.#clock.monotonicMs();
+    const endUnits = budget.total + TURN_UNITS;
     // Iteration over a Set includes items added meanwhile, so new tasks get their turn in this slice.
     for (const task of tasks) {
       tasks.delete(task);
+      budget.renew();
       if (task(nowMs) && !this.#stopped) tasks.add(task);
       nowMs = this.#clock.monotonicMs();
-      if (nowMs >= endMs) break;
+      if (nowMs >= endMs || budget.total >= endUnits) break;
     }
     return nowMs;
   }

@@ -5,6 +5,7 @@
  * Invariant: every revision in the index above the compact revision has its row in the database.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { type Database, DatabaseDamage } from "../database/index.ts";
 import { type KeyIndex, PastCounts } from "./key-index/index.ts";
 import { PrefixTotals } from "./prefix-totals.ts";
@@ -81,6 +82,7 @@ export class StoreCore {
     if (record === undefined) {
       throw new DatabaseDamage(this.database.path, `revision ${main}.${sub} is not there`);
     }
+    budget.spendItem(record.length);
     return record;
   }
 

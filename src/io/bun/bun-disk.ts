@@ -5,6 +5,7 @@
  */
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
+import { budget } from "../../base/budget.ts";
 import type { Disk, DiskFile, OpenOptions } from "../disk.ts";
 import { DiskError } from "../disk.ts";
 import { libc } from "./libc.ts";
@@ -140,6 +141,9 @@ export class BunDisk implements Disk {
   }
 }
 
+/** A read that takes longer than this was not served from the system's page cache. */
+const CACHED_READ_MS_MAX = 0.05;
+
 class BunDiskFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
@@ -152,6 +156,7 @@ class BunDiskFile implements DiskFile {
   }
 
   readAt(buffer: Uint8Array, offset: number, length: number, position: number): number {
+    const startMs = performance.now();
     try {
       let done = 0;
       while (done < length) {
@@ -165,6 +170,9 @@ class BunDiskFile implements DiskFile {
         if (count === 0) break;
         done += count;
       }
+      // The wait counts as work, so that a step ends after one read from a slow disk.
+      const waitedMs = performance.now() - startMs;
+      if (waitedMs > CACHED_READ_MS_MAX) budget.spend(Math.round(waitedMs * 1000));
       return done;
     } catch (cause) {
       throw wrap("read", this.path, cause);

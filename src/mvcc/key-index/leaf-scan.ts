@@ -1,6 +1,10 @@
 /** Walks over a range, leaf by leaf of the key tree. */
+import { budget } from "../../base/budget.ts";
 import { compareBytes, isOpenEnd } from "../../base/bytes.ts";
 import type { KeyTree } from "./key-tree.ts";
+
+/** Entries of the index that can be visited for one unit of the budget. */
+const ENTRIES_PER_UNIT = 8;
 
 /** Gets the entries [from, to) of a leaf, at least one. Returns false to end the walk. */
 export type LeafVisitor = (leaf: number, from: number, to: number) => boolean;
@@ -28,6 +32,7 @@ export function scanLeaves(
   let from = tree.index;
   while (leaf !== 0) {
     const to = leaf === endLeaf ? endIndex : tree.size(leaf);
+    budget.spend((to - from) / ENTRIES_PER_UNIT);
     if (from < to && !visit(leaf, from, to)) return;
     if (leaf === endLeaf) return;
     leaf = tree.nextLeaf(leaf);
