@@ -77,7 +77,6 @@ export class MemoryGuard {
   readonly #parts: MemoryGuardParts;
   #limitBytes: number;
   #nextLimitMs: number;
-  #widest: MemoryShares;
   readonly #askers = new AskerShares();
   readonly #listeners: ((shares: MemoryShares) => void)[] = [];
   #pressure: Pressure = 0;
@@ -96,8 +95,7 @@ export class MemoryGuard {
     this.#parts = parts;
     this.#limitBytes = parts.limitBytes;
     this.#nextLimitMs = parts.readLimit === undefined ? Number.POSITIVE_INFINITY : 0;
-    this.#widest = divideMemory(parts.limitBytes);
-    this.#shares = this.#widest;
+    this.#shares = divideMemory(parts.limitBytes);
   }
 
   get limitBytes(): number {
@@ -170,7 +168,6 @@ export class MemoryGuard {
       "memory-limit-bytes": Number.isFinite(limitBytes) ? limitBytes : 0,
     });
     this.#limitBytes = limitBytes;
-    this.#widest = divideMemory(limitBytes);
     this.#nextLookMs = 0;
     this.#divide(0);
   }
@@ -202,13 +199,7 @@ export class MemoryGuard {
 
   #divide(pressure: Pressure): void {
     this.#pressure = pressure;
-    const divisor = SHARE_DIVISORS[pressure];
-    const { answerBytes, requestBytes, watchQueueBytes } = this.#widest;
-    this.#shares = {
-      answerBytes: answerBytes / divisor,
-      requestBytes: requestBytes / divisor,
-      watchQueueBytes: watchQueueBytes / divisor,
-    };
+    this.#shares = divideMemory(this.#limitBytes, SHARE_DIVISORS[pressure]);
     for (const listener of this.#listeners) listener(this.#shares);
   }
 

@@ -11,6 +11,13 @@ export interface MemoryShares {
   readonly requestBytes: number;
   /** Events that wait in one watch stream. */
   readonly watchQueueBytes: number;
+  /**
+   * Rows of the database's open batch. They take about four times as much memory, because each is
+   * also copied into a page, and because the previous batch may still be committing.
+   */
+  readonly batchBytes: number;
+  /** Records that are cached in the form of a range response. */
+  readonly recordCacheBytes: number;
 }
 
 /** Largest shares, used when the process has no memory limit. */
@@ -18,23 +25,32 @@ const WIDEST: MemoryShares = {
   answerBytes: 512 * MIB,
   requestBytes: 512 * MIB,
   watchQueueBytes: MIB,
+  batchBytes: 64 * MIB,
+  recordCacheBytes: 32 * MIB,
 };
 
 /** Divisor of the limit for each share. */
 const PART = 8;
 const PAGE_CACHE_PART = 16;
 const WATCH_QUEUE_PART = 1024;
+const BATCH_PART = 64;
+const RECORD_CACHE_PART = 32;
 
 /** Returns the page cache's share of a memory limit. It never changes while a member runs. */
 export function pageCacheShare(limitBytes: number): number {
   return Math.floor(limitBytes / PAGE_CACHE_PART);
 }
 
-export function divideMemory(limitBytes: number): MemoryShares {
-  const part = Math.floor(limitBytes / PART);
+/** Returns the shares of a limit. Under memory pressure, each is divided further by `divisor`. */
+export function divideMemory(limitBytes: number, divisor = 1): MemoryShares {
+  const share = (name: keyof MemoryShares, part: number): number =>
+    Math.min(WIDEST[name], Math.floor(limitBytes / part)) / divisor;
   return {
-    answerBytes: Math.min(WIDEST.answerBytes, part),
-    requestBytes: Math.min(WIDEST.requestBytes, part),
-    watchQueueBytes: Math.min(WIDEST.watchQueueBytes, Math.floor(limitBytes / WATCH_QUEUE_PART)),
+    answerBytes: share("answerBytes", PART),
+    requestBytes: share("requestBytes", PART),
+    watchQueueBytes: share("watchQueueBytes", WATCH_QUEUE_PART),
+    // Smaller batches would save little memory and cost many syncs.
+    batchBytes: Math.max(MIB, share("batchBytes", BATCH_PART)),
+    recordCacheBytes: share("recordCacheBytes", RECORD_CACHE_PART),
   };
 }
