@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { decodeLease } from "../api/index.ts";
+import { budget } from "../base/budget.ts";
 import { latin1Bytes } from "../base/bytes.ts";
 import type { Database } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
@@ -84,6 +85,29 @@ describe("Lessor", () => {
     expect(lessor.get(2n)?.expiryMs).toBe(106_000);
     lessor.demote();
     expect(lessor.takeExpired(1e9, 10, 1)).toEqual([]);
+  });
+
+  test("a revocation removes the lease at once and returns its keys in byte order", () => {
+    const { lessor, database } = open();
+    lessor.grant(7n, 60, 0);
+    const names = Array.from({ length: 3000 }, (_, i) => `\xff${(i * 7919) % 3000}`);
+    for (const name of names) lessor.attach(latin1Bytes(name), 7n);
+    const keys = lessor.beginRevoke(7n);
+    expect([lessor.has(7n), open(database).lessor.has(7n)]).toEqual([false, false]);
+    let pauses = 0;
+    budget.renew();
+    for (const _ of keys.prepare()) {
+      pauses++;
+      budget.renew();
+    }
+    expect(pauses).toBeGreaterThan(1);
+    for (const name of names.sort()) {
+      const key = keys.next()!;
+      expect(key).toEqual(latin1Bytes(name));
+      lessor.detach(key);
+      expect(lessor.leaseOfKey(key)).toBe(0n);
+    }
+    expect(keys.next()).toBeNull();
   });
 
   test("the queue stays bounded under endless renewals", () => {

@@ -13,6 +13,7 @@ import type { Database } from "../database/index.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { type KeyCover, KeyVerdicts } from "./key-verdicts.ts";
 import type { Lease } from "./lease.ts";
+import { RevokedKeys } from "./lease-keys.ts";
 import { LeaseLoader } from "./lease-loader.ts";
 
 export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
@@ -109,6 +110,18 @@ export class Lessor {
     for (const key of lease.keys) this.#leaseOfKey.delete(key);
     this.#leases.delete(id);
     this.#database.delete("lease", leaseKey(id));
+  }
+
+  /**
+   * Removes a lease from the table and the database, and returns its keys. The caller deletes each
+   * key and calls `detach` for it, and may take many turns to do so.
+   */
+  beginRevoke(id: bigint): RevokedKeys {
+    const lease = this.#leases.get(id);
+    assert(lease !== undefined, `revoking an unknown lease ${id}`);
+    this.#leases.delete(id);
+    this.#database.delete("lease", leaseKey(id));
+    return new RevokedKeys(lease.keys);
   }
 
   /** Returns the keys of a lease in the order of their bytes. */
