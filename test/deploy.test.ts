@@ -73,28 +73,30 @@ test.each(CONTAINERS)("%s starts this version with its flags", (_file, container
 afterAll(removeServerDirectories);
 
 // They differ in flags alone, so one does while working.
-test.each(Object.entries(WITHOUT_DISK).slice(0, runs(3)))(
-  "the member of %s goes on where the last one was killed",
-  async (_file, { command }) => {
-    const archive = `file://${newDirectory()}`;
-    for (const status of [404, 200]) {
-      const url = `127.0.0.1:${await freePort()}`;
-      const own = command
-        .slice(1)
-        .map((flag) => flag.replace(/s3:.*/, archive).replace("0.0.0.0:2379", url))
-        .map((flag) => flag.replace("0.0.0.0:2381", "127.0.0.1:0"));
-      const member = await start([
-        ...own,
-        `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
-      ]);
-      expect((await fetch(`http://${url}/kv/greeting`)).status).toBe(status);
-      const put = await fetch(`http://${url}/kv/greeting`, { method: "PUT", body: "hello" });
-      expect(put.ok).toBe(true);
-      member.signal("SIGKILL");
-      await member.ended;
-    }
-  },
-);
+for (const [at, [file, { command }]] of Object.entries(WITHOUT_DISK).entries()) {
+  test.skipIf(at >= runs(3))(
+    `the member of ${file} goes on where the last one was killed`,
+    async () => {
+      const archive = `file://${newDirectory()}`;
+      for (const status of [404, 200]) {
+        const url = `127.0.0.1:${await freePort()}`;
+        const own = command
+          .slice(1)
+          .map((flag) => flag.replace(/s3:.*/, archive).replace("0.0.0.0:2379", url))
+          .map((flag) => flag.replace("0.0.0.0:2381", "127.0.0.1:0"));
+        const member = await start([
+          ...own,
+          `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
+        ]);
+        expect((await fetch(`http://${url}/kv/greeting`)).status).toBe(status);
+        const put = await fetch(`http://${url}/kv/greeting`, { method: "PUT", body: "hello" });
+        expect(put.ok).toBe(true);
+        member.signal("SIGKILL");
+        await member.ended;
+      }
+    },
+  );
+}
 
 test("image and unit give a member the environment that it would give itself", () => {
   const settings = Object.entries(START_ENVIRONMENT).map(([name, value]) => `${name}=${value}`);

@@ -1,6 +1,6 @@
 // Drives the console in a browser, as people do.
 
-import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
@@ -14,7 +14,7 @@ import { type ConsoleMember, startFilled } from "./member.ts";
 const NAME = "the console in a browser";
 const MEANING = "skipped: there is no browser; apt-get install chromium-headless-shell";
 
-if (PROGRAM === null) test.skip(`${NAME} (${MEANING})`, () => {});
+if (PROGRAM === null) describe.skip(`${NAME} (${MEANING})`, consoleTests);
 else describeLong(NAME, consoleTests);
 
 const VIEWS = [

@@ -9,7 +9,7 @@ import type { Member } from "../reference-etcd.ts";
 import { ADMIN_FORMS, type Call, FORMS, type Form } from "./auth-forms.ts";
 import { AuthUsers, textOf, verdicts } from "./auth-users.ts";
 import { method } from "./grpc-client.ts";
-import { compareSteps, openPair } from "./harness.ts";
+import { compareSteps, openPair, subjectIsReference } from "./harness.ts";
 import type { Step } from "./trace.ts";
 
 const CALLERS = 10;
@@ -48,9 +48,8 @@ describeWithReference("differential: users, roles and permissions", () => {
     compareSteps(expected!, seen!);
   });
 
-  test("a range stream needs what a range needs", async () => {
+  test.skipIf(subjectIsReference)("a range stream needs what a range needs", async () => {
     const cairn = sides[1]!;
-    if (cairn.side.member.kind !== "cairn") return;
     const ranges = FORMS.filter(({ method }) => method === "Range");
     const streams = ranges.map(
       (form): Form => ({ ...form, method: "RangeStream", kind: "stream" }),

@@ -1,7 +1,7 @@
 // Signed tokens (--auth-token=jwt): what a real etcd signs counts at cairn, and the other way round, and both refuse the
 // same forgeries with the same words.
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createHmac, generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,14 +28,18 @@ const OPTIONS = {
 } as const;
 
 describeLongWithReference("differential: signed tokens", () => {
-  const directory = mkdtempSync(join(tmpdir(), "cairn-jwt-"));
+  let directory = "";
   const members: Member[] = [];
   const rsa = generateKeyPairSync("rsa", { modulusLength: 2048, ...PEM, ...PUBLIC });
   const ec = generateKeyPairSync("ec", { namedCurve: "prime256v1", ...PEM, ...PUBLIC });
   const files = { "rsa.pem": rsa.privateKey, "rsa.pub": rsa.publicKey, "ec.pem": ec.privateKey };
-  for (const [name, text] of Object.entries({ ...files, secret: SECRET })) {
-    writeFileSync(join(directory, name), text, { mode: 0o600 });
-  }
+
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), "cairn-jwt-"));
+    for (const [name, text] of Object.entries({ ...files, secret: SECRET })) {
+      writeFileSync(join(directory, name), text, { mode: 0o600 });
+    }
+  });
 
   afterAll(async () => {
     await Promise.all(members.map((member) => member.remove()));

@@ -2,7 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { familiesThatDiffer } from "../metric-families.ts";
-import { type Cases, differentialArea } from "./harness.ts";
+import { referenceDirectory } from "../reference.ts";
+import { type Cases, differentialArea, subjectIsReference } from "./harness.ts";
 import type { Json } from "./plain.ts";
 import type { Side } from "./side.ts";
 
@@ -92,8 +93,13 @@ const cases: Cases = {
 
 differentialArea("pages", cases);
 
-test("a single member has every family of metrics that etcd has", () => {
-  const [etcdPage, page] = [metricPages.get("etcd"), metricPages.get("cairn")];
-  if (etcdPage === undefined || page === undefined) return;
-  expect(familiesThatDiffer(etcdPage, page)).toEqual([]);
-});
+test.skipIf(referenceDirectory() === null || subjectIsReference)(
+  "a single member has every family of metrics that etcd has",
+  () => {
+    const [etcdPage, page] = [metricPages.get("etcd"), metricPages.get("cairn")];
+    // The cases above fetch both pages.
+    expect(etcdPage).toBeDefined();
+    expect(page).toBeDefined();
+    expect(familiesThatDiffer(etcdPage, page)).toEqual([]);
+  },
+);

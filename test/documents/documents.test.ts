@@ -9,7 +9,7 @@ import { missingForTerminals, UserTerminal } from "./user-terminal.ts";
 
 const blocks = allCommandBlocks();
 const blocksHere = blocks.filter((block) => stepOf(block).elsewhere === undefined);
-const pages = [...new Set(blocksHere.map(({ page }) => page))].filter(isChosen);
+const pages = [...new Set(blocksHere.map(({ page }) => page))];
 const missing = missingForTerminals();
 
 test("a comment never stands behind a command, nor above one: zsh takes its words for arguments", () => {
@@ -27,11 +27,12 @@ test("what the table says of blocks is about blocks that are there", () => {
   expect(unknown).toEqual([]);
 });
 
-test.concurrent.skipIf(missing !== "").each(pages)(
-  `the commands of %s work${missing && ` (skipped: ${missing})`}`,
-  async (page) => {
-    const { before, needsReference } = PAGES[page] ?? {};
-    if (needsReference && referenceDirectory() === null) return;
+for (const page of pages) {
+  const { before, needsReference } = PAGES[page] ?? {};
+  const lacksReference = needsReference === true && referenceDirectory() === null;
+  const why = lacksReference ? "the reference etcd is not here" : missing;
+  const name = `the commands of ${page} work${why && ` (skipped: ${why})`}`;
+  test.concurrent.skipIf(why !== "" || !isChosen(page))(name, async () => {
     const terminal = new UserTerminal();
     try {
       if (before !== undefined) await terminal.type(before);
@@ -47,5 +48,5 @@ test.concurrent.skipIf(missing !== "").each(pages)(
     } finally {
       await terminal.close();
     }
-  },
-);
+  });
+}

@@ -1,7 +1,7 @@
 // Members that do not belong, or start with wrong words, are refused with the cause named, and the cluster they were
 // pointed at goes on, in etcd's words. CAIRN_REFUSALS_OF_ETCD=1 asks the real etcd too.
 
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ClusterMember } from "../cluster/cluster-member.ts";
@@ -22,6 +22,9 @@ describeLong("a cluster of cairn refuses", () => refusals("cairn"));
 // What is expected was written down from the real etcd; it need not be asked every time.
 if (process.env.CAIRN_REFUSALS_OF_ETCD) {
   describeLongWithReference("a cluster of etcd refuses", () => refusals("etcd"));
+} else {
+  describe.skip("a cluster of etcd refuses (skipped: set CAIRN_REFUSALS_OF_ETCD)", () =>
+    refusals("etcd"));
 }
 
 describeLongWithReference("cairn refuses a cluster of etcd", () => {

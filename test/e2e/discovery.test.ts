@@ -38,30 +38,32 @@ async function joining(name: string, registry: Member): Promise<Member> {
 }
 
 describe("a new cluster meets at a registry", () => {
-  const kinds: MemberKind[] = referenceDirectory() === null ? ["cairn"] : ["cairn", "etcd"];
-  test.each(kinds)(
-    "of %s, and whoever comes too late is refused",
-    async (kind) => {
-      const registry = await startMember({ kind });
-      members.push(registry);
-      const early = await joining("early", registry);
-      expect(await early.exited).toBe(1);
-      expect(early.log()).toContain("discovery: size key not found");
+  const kinds: MemberKind[] = ["cairn", "etcd"];
+  for (const kind of kinds) {
+    test.skipIf(kind === "etcd" && referenceDirectory() === null)(
+      `of ${kind}, and whoever comes too late is refused`,
+      async () => {
+        const registry = await startMember({ kind });
+        members.push(registry);
+        const early = await joining("early", registry);
+        expect(await early.exited).toBe(1);
+        expect(early.log()).toContain("discovery: size key not found");
 
-      const client = clientOf(registry);
-      await client.kv.put({ key: utf8("/_etcd/registry/t1/_config/size"), value: utf8("2") });
-      const pair = await Promise.all(["one", "two"].map((name) => joining(name, registry)));
-      const own = clientOf(pair[0]!);
-      const list = () => own.cluster.memberList({ linearizable: true }, { timeoutMs: TEST_MS });
-      await until(async () => (await list()).members.every(({ name }) => name !== ""));
-      expect((await list()).members.map(({ name }) => name).sort()).toEqual(["one", "two"]);
+        const client = clientOf(registry);
+        await client.kv.put({ key: utf8("/_etcd/registry/t1/_config/size"), value: utf8("2") });
+        const pair = await Promise.all(["one", "two"].map((name) => joining(name, registry)));
+        const own = clientOf(pair[0]!);
+        const list = () => own.cluster.memberList({ linearizable: true }, { timeoutMs: TEST_MS });
+        await until(async () => (await list()).members.every(({ name }) => name !== ""));
+        expect((await list()).members.map(({ name }) => name).sort()).toEqual(["one", "two"]);
 
-      const late = await joining("late", registry);
-      expect(await late.exited).toBe(1);
-      expect(late.log()).toContain("discovery: cluster is full");
-      client.close();
-      own.close();
-    },
-    TEST_MS,
-  );
+        const late = await joining("late", registry);
+        expect(await late.exited).toBe(1);
+        expect(late.log()).toContain("discovery: cluster is full");
+        client.close();
+        own.close();
+      },
+      TEST_MS,
+    );
+  }
 });

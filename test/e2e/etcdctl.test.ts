@@ -60,10 +60,9 @@ describeWithReference("etcdctl", () => {
     ["etcd", "cairn"],
   ];
   // Each run compares other commands of ours in src/cli/ctl/etcdctl-reference.test.ts.
-  const compared: typeof both =
-    process.env.CAIRN_SUBJECT === "reference"
-      ? [["etcd", "reference"]]
-      : both.slice(0, testShare === 1 ? 2 : 1);
+  const pairs: typeof both =
+    process.env.CAIRN_SUBJECT === "reference" ? [["etcd", "reference"]] : both;
+  const compared = pairs.slice(0, testShare === 1 ? 2 : 1);
   let expected: readonly ControlResult[] = [];
   let found: readonly ListRun[] = [];
   beforeAll(async () => {
@@ -73,17 +72,25 @@ describeWithReference("etcdctl", () => {
     found = rest;
   }, TEST_MS);
 
-  for (const [index, [kind, program]] of compared.entries()) {
-    describe.skipIf(!cairnExists())(`${program} etcdctl with ${kind}`, () => {
-      test("the server lives to the end", () => {
-        expect(found[index]!.died).toBe("");
-      });
-      for (const [at, { args, stdin }] of controlCommands.entries()) {
-        test(`${args.join(" ")}${stdin ? ` < ${JSON.stringify(stdin)}` : ""}`, () => {
-          expect(found[index]!.results[at]).toEqual(expected[at]!);
+  for (const [index, [kind, program]] of pairs.entries()) {
+    describe.skipIf(!cairnExists() || index >= compared.length)(
+      `${program} etcdctl with ${kind}`,
+      () => {
+        test("the server lives to the end", () => {
+          expect(found[index]!.died).toBe("");
         });
-      }
-    });
+        for (const command of all) {
+          const { args, stdin } = command;
+          const at = controlCommands.indexOf(command);
+          test.skipIf(at < 0)(
+            `${args.join(" ")}${stdin ? ` < ${JSON.stringify(stdin)}` : ""}`,
+            () => {
+              expect(found[index]!.results[at]).toEqual(expected[at]!);
+            },
+          );
+        }
+      },
+    );
   }
 
   afterAll(() => {

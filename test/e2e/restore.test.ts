@@ -1,7 +1,7 @@
 // Snapshots restored by cairn: from the real etcd and from cairn itself, on one member and on three. Everything is as it
 // was, and the ids are those that etcd computes.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,8 +35,11 @@ function alarmsIn(path: string): number {
 }
 
 describeLongWithReference("snapshots restored by cairn", () => {
-  const directory = mkdtempSync(join(tmpdir(), "cairn-restore-"));
+  let directory = "";
   const members: Member[] = [];
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), "cairn-restore-"));
+  });
   afterAll(async () => {
     await Promise.all(members.map((member) => member.remove()));
     rmSync(directory, { recursive: true, force: true });

@@ -119,37 +119,39 @@ describe.skipIf(problem !== null)(
       expect(stderr).toContain("cert has non empty Common Name (ann)");
     });
 
-    describe.each([...KINDS])("in front of %s", (kind) => {
-      const found = `--discovery-srv=${kind}.cairn.test`;
-      const named = () => `--endpoints=https://${HOST}:${members.get(kind)!.ports.client}`;
+    for (const kind of ["etcd", "cairn"] as const) {
+      describe.skipIf(!KINDS.includes(kind))(`in front of ${kind}`, () => {
+        const found = `--discovery-srv=${kind}.cairn.test`;
+        const named = () => `--endpoints=https://${HOST}:${members.get(kind)!.ports.client}`;
 
-      test(
-        "a gateway passes TLS on, to a name and to what DNS finds",
-        async () => {
-          await through(["gateway", "start", named()]);
-          await through(["gateway", "start", found, `--trusted-ca-file=${certificates}/ca.crt`]);
-        },
-        TEST_MS,
-      );
+        test(
+          "a gateway passes TLS on, to a name and to what DNS finds",
+          async () => {
+            await through(["gateway", "start", named()]);
+            await through(["gateway", "start", found, `--trusted-ca-file=${certificates}/ca.crt`]);
+          },
+          TEST_MS,
+        );
 
-      test(
-        "a grpc-proxy speaks TLS to both sides, to a name and to what DNS finds",
-        async () => {
-          const flags = [...asServer("server-proxy"), ...asClient("proxy-front")];
-          const page = (path: string) => async (address: string) => {
-            const answer = await fetch(`https://${address}${path}`, { tls, keepalive: false });
-            return await answer.text();
-          };
-          const metrics = await through(
-            ["grpc-proxy", "start", named(), ...flags],
-            page("/metrics"),
-          );
-          expect(metrics).toContain("\netcd_server_has_leader 1\n");
-          const health = await through(["grpc-proxy", "start", found, ...flags], page("/health"));
-          expect(health).toContain('"health":"true"');
-        },
-        TEST_MS,
-      );
-    });
+        test(
+          "a grpc-proxy speaks TLS to both sides, to a name and to what DNS finds",
+          async () => {
+            const flags = [...asServer("server-proxy"), ...asClient("proxy-front")];
+            const page = (path: string) => async (address: string) => {
+              const answer = await fetch(`https://${address}${path}`, { tls, keepalive: false });
+              return await answer.text();
+            };
+            const metrics = await through(
+              ["grpc-proxy", "start", named(), ...flags],
+              page("/metrics"),
+            );
+            expect(metrics).toContain("\netcd_server_has_leader 1\n");
+            const health = await through(["grpc-proxy", "start", found, ...flags], page("/health"));
+            expect(health).toContain('"health":"true"');
+          },
+          TEST_MS,
+        );
+      });
+    }
   },
 );

@@ -163,8 +163,7 @@ describe("answers without a member", () => {
     }
   });
 
-  test("few file descriptors are fatal", async () => {
-    if (process.platform !== "linux") return;
+  test.skipIf(process.platform !== "linux")("few file descriptors are fatal", async () => {
     const flags = await memberFlags();
     const command = [...serverCommand("cairn"), ...flags].join(" ");
     const child = Bun.spawnSync({

@@ -1,7 +1,7 @@
 // A snapshot that the real etcdctl takes from cairn: the real etcdutl finds it whole, restores it, and a
 // real etcd started on the result serves the same keys, history and leases.
 
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,8 +23,11 @@ function run(program: "etcdctl" | "etcdutl", ...args: string[]): string {
 }
 
 describeLongWithReference("snapshot from cairn to etcd", () => {
-  const directory = mkdtempSync(join(tmpdir(), "cairn-snapshot-"));
+  let directory = "";
   const members: Member[] = [];
+  beforeAll(() => {
+    directory = mkdtempSync(join(tmpdir(), "cairn-snapshot-"));
+  });
   afterAll(async () => {
     await Promise.all(members.map((member) => member.remove()));
     rmSync(directory, { recursive: true, force: true });

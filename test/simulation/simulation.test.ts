@@ -67,14 +67,16 @@ test("clusters keep their promises", () => {
 
 // Each found a fault: skipped revisions, half-read objects, a busy loop, writes that were shown too early, and an old state
 // that passed for the newest one because a clock was wrong.
-test.each([13, 27, 147, 112, 234].filter((_, at) => isTried(at)))(
-  "an archive gives back every moment of its cluster, and replaced members acknowledge nothing: seed %d",
-  (seed) => {
-    const { violations, requests } = runSeed({ seed, focus: "archive" });
-    expect(violations).toEqual([]);
-    expect(requests.ok).toBeGreaterThan(0);
-  },
-);
+for (const [at, seed] of [13, 27, 147, 112, 234].entries()) {
+  test.skipIf(!isTried(at))(
+    `an archive gives back every moment of its cluster, and replaced members acknowledge nothing: seed ${seed}`,
+    () => {
+      const { violations, requests } = runSeed({ seed, focus: "archive" });
+      expect(violations).toEqual([]);
+      expect(requests.ok).toBeGreaterThan(0);
+    },
+  );
+}
 
 test("users see and write only what they may, while their permissions and passwords change", () => {
   const judged = { read: 0, write: 0, accepted: 0, refused: 0 };

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { cairnExists } from "../../../test/cairn-command.ts";
 import { endLastChangeAt } from "../../../test/differential/member-changes.ts";
 import { TEST_MS } from "../../../test/limits.ts";
-import { hasLongTests } from "../../../test/long-test.ts";
+import { hasLongTests, longTest } from "../../../test/long-test.ts";
 import { describeWithReference } from "../../../test/reference.ts";
 import { type Member, type MemberKind, startMember } from "../../../test/reference-etcd.ts";
 import { isTried } from "../../io/testing/test-seed.ts";
@@ -31,18 +31,24 @@ interface Subject {
   readonly name: string;
   readonly server: MemberKind;
   readonly run: Runner;
+  readonly isSkipped?: boolean;
 }
 
-function compareSubject(subject: Subject, tests: Readonly<Record<string, readonly Row[]>>): void {
-  describe(subject.name, () => {
+function compareSubject(
+  subject: Subject,
+  tests: Readonly<Record<string, readonly Row[]>>,
+  longTests: typeof tests = {},
+): void {
+  describe.skipIf(subject.isSkipped === true)(subject.name, () => {
     let reference: Member;
     let tested: Member;
     let count = 0;
     const leases = new Map<Member, string>();
-    const directories = [0, 1].map(() => mkdtempSync(join(tmpdir(), "cairn-ctl-")));
+    let directories: string[] = [];
     const home = process.cwd();
 
     beforeAll(async () => {
+      directories = [0, 1].map(() => mkdtempSync(join(tmpdir(), "cairn-ctl-")));
       const urls = ["--initial-advertise-peer-urls", PEER_URL];
       const flags = [...urls, "--initial-cluster", `m1=${PEER_URL}`];
       [reference, tested] = await Promise.all([
@@ -93,6 +99,7 @@ function compareSubject(subject: Subject, tests: Readonly<Record<string, readonl
     for (const [name, rows] of Object.entries(tests)) {
       test(name, () => compareRows(rows), TEST_MS);
     }
+    for (const [name, rows] of Object.entries(longTests)) longTest(name, () => compareRows(rows));
   });
 }
 
@@ -146,20 +153,27 @@ describeWithReference("etcdctl", () => {
     {
       ...keyValue,
       "bad arguments": lists.BAD_ARGUMENTS,
-      // Runs before the leases, whose random ids would change the hashes.
-      ...(hasLongTests && { "members and maintenance": lists.CLUSTER, leases: lists.LEASES }),
     },
+    // Maintenance runs before the leases, whose random ids would change the hashes.
+    { "members and maintenance": lists.CLUSTER, leases: lists.LEASES },
   );
-  if (!hasLongTests) return;
   compareSubject(
-    { name: "bad flags of our etcdctl", server: "etcd", run: withoutOutput },
+    {
+      name: "bad flags of our etcdctl",
+      server: "etcd",
+      run: withoutOutput,
+      isSkipped: !hasLongTests,
+    },
     { "bad flags": lists.BAD_FLAGS },
   );
-  if (!cairnExists()) return;
+  const isSkipped = !hasLongTests || !cairnExists();
   compareSubject(
-    { name: "the real etcdctl on cairn", server: "cairn", run: runReference },
+    { name: "the real etcdctl on cairn", server: "cairn", run: runReference, isSkipped },
     { ...keyValue, ...maintenance },
   );
   // The two comparisons above already cover keys and transactions.
-  compareSubject({ name: "our etcdctl on cairn", server: "cairn", run: runOurs }, maintenance);
+  compareSubject(
+    { name: "our etcdctl on cairn", server: "cairn", run: runOurs, isSkipped },
+    maintenance,
+  );
 });
