@@ -5,7 +5,7 @@ import { assert } from "../base/assert.ts";
 import { encodeDeleted, isBareRevision } from "./record.ts";
 import type { StoreCore } from "./store-core.ts";
 import { CHANGE_DELETE, CHANGE_PUT, StoredChange } from "./stored-change.ts";
-import { type ChangeBatch, type ChangeEvent, LONG_WORK_STEP } from "./types.ts";
+import type { ChangeBatch, ChangeEvent } from "./types.ts";
 
 export function readChanges(
   core: StoreCore,
@@ -19,7 +19,8 @@ export function readChanges(
   let revision = 0;
   let bytes = 0;
   const rows = core.database.rows(Math.max(fromRevision, 0), 0);
-  while (rows.next()) {
+  // Rows above the store's revision belong to an entry that is still being applied.
+  while (rows.next() && rows.main <= core.revision) {
     const value = rows.value();
     if (isBareRevision(value)) continue;
     if (rows.main !== revision) {
@@ -30,7 +31,6 @@ export function readChanges(
       events = [];
       batches.push({ revision, events });
     }
-    if (events.length % LONG_WORK_STEP === LONG_WORK_STEP - 1) core.duringLongWork();
     bytes += value.length;
     const { reader } = core;
     const readable = reader.read(value);

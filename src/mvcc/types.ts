@@ -18,7 +18,10 @@ export interface ChangeEvent {
   readonly created: boolean;
 }
 
-/** Changes of one committed transaction, in order of sub. Never empty. */
+/**
+ * Changes of one committed transaction, in order of sub. If `events` is empty, the revision was too
+ * large to keep in memory, and its changes must be read from history.
+ */
 export interface ChangeBatch {
   readonly revision: number;
   readonly events: readonly ChangeEvent[];
@@ -77,6 +80,4 @@ export interface ChangeSource {
    * compacted.
    */
   recordAt(key: Uint8Array, revision: number): Uint8Array | undefined;
-  /** Called after every `LONG_WORK_STEP` keys of one transaction, so that other members hear from this one. */
-  duringLongWork(): void;
 }

@@ -41,8 +41,6 @@ export class MemoryChangeSource implements ChangeSource {
     return this.#compactRevision;
   }
 
-  duringLongWork(): void {}
-
   /** One transaction; null when it changed nothing. */
   commit(changes: readonly MemoryChange[]): ChangeBatch | null {
     const revision = this.#revision + 1;

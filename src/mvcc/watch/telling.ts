@@ -7,7 +7,7 @@
  * finishes telling the oldest one.
  */
 import { assert } from "../../base/assert.ts";
-import { type ChangeBatch, type ChangeSource, LONG_WORK_STEP } from "../types.ts";
+import type { ChangeBatch, ChangeSource } from "../types.ts";
 import { EventMatcher } from "./event-matcher.ts";
 import type { Watcher } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
@@ -24,6 +24,8 @@ export interface TellingOptions {
   readonly nextRound: () => number;
   /** Sends a watcher its selection; `revision` is that of the transaction. */
   readonly tell: (watcher: Watcher, revision: number) => void;
+  /** Makes a watcher read the history from `revision` on. */
+  readonly sendToHistory: (watcher: Watcher, revision: number) => void;
   readonly watchersPerCall?: number;
 }
 
@@ -39,6 +41,8 @@ export class Telling {
   /** Watchers of the current transaction. The array is used again for the next one. */
   readonly #matched: Watcher[] = [];
   #position = 0;
+  /** Watchers that must read the current transaction from history, because it has no events here. */
+  #behind: Generator<Watcher, void> | null = null;
   readonly #waiting: ChangeBatch[] = [];
   #waitingBytes = 0;
 
@@ -58,7 +62,6 @@ export class Telling {
   /** Adds a transaction. Every revision is added exactly once, in order. */
   add(batch: ChangeBatch): void {
     assert(batch.revision === this.newestRevision + 1, "a revision was left out or told twice");
-    assert(batch.events.length > 0, "a batch without events");
     this.newestRevision = batch.revision;
     if (!this.isBusy) {
       this.#match(batch);
@@ -68,6 +71,7 @@ export class Telling {
     this.#waiting.push(batch);
     this.#waitingBytes += bytesOf(batch);
     while (this.#waiting.length > WAITING_MAX || this.#waitingBytes > WAITING_BYTES_MAX) {
+      this.#sendToHistory(Infinity);
       this.#tellUpTo(this.#matched.length);
       this.#goOn();
     }
@@ -77,6 +81,8 @@ export class Telling {
   work(count: number): number {
     let left = count;
     while (this.isBusy) {
+      left = this.#sendToHistory(left);
+      if (this.#behind !== null) return 0;
       const end = Math.min(this.#matched.length, this.#position + left);
       left -= end - this.#position;
       this.#tellUpTo(end);
@@ -88,6 +94,7 @@ export class Telling {
 
   /** Continues after a received snapshot. What was not told yet is read from history. */
   restart(revision: number): void {
+    this.#behind = null;
     this.#matched.length = 0;
     this.#position = 0;
     this.#waiting.length = 0;
@@ -102,12 +109,25 @@ export class Telling {
     this.matchedRevision = batch.revision;
     const { source, group, nextRound } = this.#options;
     if (group.size === 0) return;
-    const matcher = new EventMatcher(source, group, nextRound());
-    const { events } = batch;
-    for (let i = 0; i < events.length; i++) {
-      matcher.match(events[i]!, this.#matched);
-      if (i % LONG_WORK_STEP === LONG_WORK_STEP - 1) source.duringLongWork();
+    if (batch.events.length === 0) {
+      this.#behind = group.all();
+      return;
     }
+    const matcher = new EventMatcher(source, group, nextRound());
+    for (const event of batch.events) matcher.match(event, this.#matched);
+  }
+
+  /** Sends up to `count` watchers to the history. Returns the rest of `count`. */
+  #sendToHistory(count: number): number {
+    let left = count;
+    for (; left > 0 && this.#behind !== null; left--) {
+      const { done, value: watcher } = this.#behind.next();
+      if (done) this.#behind = null;
+      else if (watcher.nextRevision <= this.matchedRevision) {
+        this.#options.sendToHistory(watcher, this.matchedRevision);
+      }
+    }
+    return left;
   }
 
   #tellUpTo(end: number): void {

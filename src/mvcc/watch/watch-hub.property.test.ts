@@ -29,7 +29,11 @@ const transactionArbitrary = fc
 const commandArbitrary = fc.oneof(
   {
     weight: 8,
-    arbitrary: fc.record({ kind: fc.constant("commit"), transaction: transactionArbitrary }),
+    arbitrary: fc.record({
+      kind: fc.constant("commit"),
+      transaction: transactionArbitrary,
+      isLarge: fc.nat(4).map((n) => n === 0),
+    }),
   },
   {
     weight: 4,
@@ -107,7 +111,7 @@ class World {
   run(command: Command): void {
     if ("transaction" in command) {
       const batch = this.backend.commit(command.transaction);
-      if (batch !== null) this.hub.notify(batch);
+      if (batch !== null) this.hub.notify(command.isLarge ? { ...batch, events: [] } : batch);
     } else if ("transactions" in command) {
       for (const transaction of command.transactions) this.backend.commit(transaction);
       if (command.compactBack !== null) this.#compact(command.compactBack);
@@ -207,7 +211,6 @@ test("WatchHub keeps W1-W9 over the real store", () => {
         compactRevision: () => store.compactRevision(),
         readChanges,
         recordAt: (key, revision) => store.recordAt(key, revision),
-        duringLongWork: () => {},
       },
       commit: (changes) => {
         batch = null;

@@ -50,6 +50,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner {
       group: this.#synced,
       nextRound,
       tell: (watcher, revision) => this.#tell(watcher, revision),
+      sendToHistory: (watcher, revision) => {
+        watcher.nextRevision = revision;
+        this.#withdraw(watcher);
+        this.#startCatchUp(watcher);
+      },
       watchersPerCall,
     });
   }

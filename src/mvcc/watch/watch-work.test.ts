@@ -36,7 +36,7 @@ test("a question about progress does not look at all watchers of its stream", ()
   expect(walks).toBe(0);
 });
 
-test("a transaction of thousands of keys is told in steps, and calls others between its events", () => {
+test("a transaction of thousands of keys is told in steps", () => {
   const { source, hub } = open();
   let told = 0;
   const deliver: WatchSink["deliver"] = (_watcher, events) => {
@@ -44,11 +44,9 @@ test("a transaction of thousands of keys is told in steps, and calls others betw
   };
   const set = hub.openSet({ writable: true, deliver, compacted: () => {} });
   set.create({ ...everyPut, rangeEnd: utf8("b"), withPrevious: true });
-  let calls = 0;
-  source.duringLongWork = () => calls++;
   const changes = Array.from({ length: 10_000 }, (_, i) => ({ key: utf8(`a${i}`), value }));
   hub.notify(source.commit(changes)!);
-  expect([told, calls]).toEqual([0, 39]);
+  expect(told).toBe(0);
   let pumps = 0;
   while (hub.pump(1000)) pumps++;
   expect(told).toBe(10_000);

@@ -9,6 +9,7 @@ import type { Watcher, WatcherBucket } from "./watcher.ts";
 export class WatcherGroup {
   readonly #byKey = new Map<string, WatcherBucket>();
   readonly #byRange = new IntervalMap<WatcherBucket>();
+  readonly #buckets = new Set<WatcherBucket>();
   #size = 0;
 
   get size(): number {
@@ -35,6 +36,7 @@ export class WatcherGroup {
     watcher.bucket = null;
     this.#size--;
     if (bucket.watchers.length > 0) return;
+    this.#buckets.delete(bucket);
     if (watcher.end === null) this.#byKey.delete(watcher.start);
     else this.#byRange.delete(watcher.start, watcher.end);
   }
@@ -46,11 +48,25 @@ export class WatcherGroup {
     this.#byRange.stab(key, found);
   }
 
+  /**
+   * Visits all watchers. The group may change meanwhile: a watcher that stays in it is visited at
+   * least once.
+   */
+  *all(): Generator<Watcher, void> {
+    for (const { watchers } of this.#buckets) {
+      // A removal moves the last watcher down, so walking downwards misses none.
+      for (let i = watchers.length - 1; i >= 0; i = Math.min(i, watchers.length) - 1) {
+        yield watchers[i]!;
+      }
+    }
+  }
+
   #bucketFor(watcher: Watcher): WatcherBucket {
     const { start, end } = watcher;
     const known = end === null ? this.#byKey.get(start) : this.#byRange.get(start, end);
     if (known !== undefined) return known;
     const bucket: WatcherBucket = { watchers: [] };
+    this.#buckets.add(bucket);
     if (end === null) this.#byKey.set(start, bucket);
     else this.#byRange.set(start, end, bucket);
     return bucket;
