@@ -92,7 +92,7 @@ for (const change of ["rewrite", "shrink"] as const) {
     const newState = stateOf(cutAfter(before, plan, total));
     expect(newState).not.toBe(oldState);
     // Every page border, every byte of the meta's fields, and places inside of pages.
-    const metaStart = total - plan.meta.length;
+    const metaStart = total - plan.meta!.length;
     const cuts = new Set<number>([0]);
     for (let at = 0; at < metaStart; at += 2048) cuts.add(at).add(at + 100);
     for (let at = 0; at < 90; at++) cuts.add(metaStart + at);

@@ -22,7 +22,8 @@ export interface CommitPlan {
   /** Runs in ascending order, which do not touch each other. */
   runs: PageRun[];
   metaPageId: number;
-  meta: Uint8Array;
+  /** Null for a provisional commit, which writes no meta page. */
+  meta: Uint8Array | null;
   /** Length to which the file may be cut once the meta page is durable, or null. */
   truncateToBytes: number | null;
 }
@@ -43,6 +44,7 @@ export function commitSteps(plan: CommitPlan): CommitStep[] {
   if (sizeBytes > 0) steps.push({ kind: "grow", sizeBytes, neededBytes });
   for (const run of plan.runs) addWrites(steps, run.pageId * plan.pageBytes, run.buffers);
   steps.push({ kind: "sync" });
+  if (plan.meta === null) return steps;
   const position = plan.metaPageId * plan.pageBytes;
   steps.push({ kind: "write", position, buffers: [plan.meta] });
   steps.push({ kind: "sync" });

@@ -39,8 +39,10 @@ export class TreeFile {
   readonly #freelist = new Freelist();
   readonly #host: WriterHost;
   readonly #readOnly: boolean;
-  /** Last durable state. */
+  /** State of the last commit, which may be provisional. */
   #meta: Meta;
+  /** State that the file has after a crash. */
+  #durable: Meta;
   /** State whose commit is running. */
   #committing: Meta | null = null;
   #writer: WriteTransaction | null = null;
@@ -65,6 +67,7 @@ export class TreeFile {
 
   private constructor(file: DiskFile, options: TreeFileOptions) {
     this.#meta = readNewestMeta(file);
+    this.#durable = this.#meta;
     const { pageBytes, pageCount } = this.#meta;
     this.pageBytes = pageBytes;
     this.#readOnly = options.readOnly ?? false;
@@ -97,19 +100,29 @@ export class TreeFile {
 
   /** Id of the last durable transaction. */
   transactionId(): number {
-    return this.#meta.transactionId;
+    return this.#durable.transactionId;
   }
 
   openReaders(): number {
     return this.#openReaders;
   }
 
+  /** Opens the last durable state. */
   beginRead(): ReadTransaction {
+    return this.#beginRead(this.#durable);
+  }
+
+  /** Opens the state of the last commit, even if that was provisional. */
+  beginProvisionalRead(): ReadTransaction {
+    return this.#beginRead(this.#meta);
+  }
+
+  #beginRead(meta: Meta): ReadTransaction {
     this.#file.refuseAfterFailure();
-    const { transactionId } = this.#meta;
+    const { transactionId } = meta;
     this.#readers.set(transactionId, (this.#readers.get(transactionId) ?? 0) + 1);
     this.#openReaders++;
-    return new ReadTransaction(this.#file, this.#meta, this.#releaseReader);
+    return new ReadTransaction(this.#file, meta, this.#releaseReader);
   }
 
   /** Begins a transaction on top of the last commit, which may still be running. */
@@ -143,7 +156,7 @@ export class TreeFile {
       freelistPageCount,
       freelistBytesMax,
       releasableTransactionId: () => {
-        let oldest = this.#meta.transactionId;
+        let oldest = this.#durable.transactionId;
         for (const transactionId of this.#readers.keys()) oldest = Math.min(oldest, transactionId);
         return oldest;
       },
@@ -168,6 +181,7 @@ export class TreeFile {
     if (error !== null) return; // the PagedFile refuses everything from now on
     assert(this.#committing === transaction.meta, "the commit under way has ended");
     this.#meta = transaction.meta;
+    if (!transaction.isProvisional) this.#durable = transaction.meta;
     this.#committing = null;
   }
 }

@@ -39,7 +39,9 @@ const GROWTH_DIVISOR = 8;
 
 export class WriteTransaction implements WriterStore {
   readonly pageBytes: number;
-  readonly transactionId: number;
+  transactionId: number;
+  /** See `makeProvisional`. */
+  isProvisional = false;
   readonly #host: WriterHost;
   readonly #base: Meta;
   readonly #root: TreeWriter;
@@ -86,6 +88,19 @@ export class WriteTransaction implements WriterStore {
     return this.#meta;
   }
 
+  /**
+   * Makes this a provisional commit, which writes its pages but no meta page. New readers and
+   * writers build on its state, but a crash returns to the last regular commit. This bounds the
+   * memory of changes that must become durable together.
+   */
+  makeProvisional(): void {
+    this.assertWritable();
+    this.isProvisional = true;
+    // The id selects the meta page. It keeps its parity, so that the next regular commit does not
+    // overwrite the meta page of the durable state.
+    this.transactionId = this.#base.transactionId + 2;
+  }
+
   /** Ends the changes and returns the plan of the commit. */
   plan(): CommitPlan {
     if (this.#plan !== null) return this.#plan;
@@ -113,8 +128,8 @@ export class WriteTransaction implements WriterStore {
       neededBytes: this.#pageCount * this.pageBytes,
       runs: joinRuns(parts, this.pageBytes),
       metaPageId: this.transactionId % 2,
-      meta: encodeMetaPage(meta, this.transactionId % 2),
-      truncateToBytes: this.#cut(),
+      meta: this.isProvisional ? null : encodeMetaPage(meta, this.transactionId % 2),
+      truncateToBytes: this.isProvisional ? null : this.#cut(),
     };
     this.#state = "planned";
     return this.#plan;
@@ -223,6 +238,7 @@ export class WriteTransaction implements WriterStore {
     if (this.#base.freelistPageId !== NO_FREELIST) {
       this.free(this.#base.freelistPageId, this.#host.freelistPageCount);
     }
+    if (this.isProvisional) return null;
     this.#cutTail(); // before counting: what leaves the file need not be listed
     const pageCount = freelistPageCount(freelist.freePages + freelist.pendingPages, this.pageBytes);
     if (pageCount * this.pageBytes > freelistBytesMax) {

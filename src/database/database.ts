@@ -4,9 +4,9 @@
  * Writes go into an open transaction, and reads see them at once. `commit` makes them durable while the next batch
  * collects. Until then, rows of the bucket `key` are served from a buffer.
  *
- * Invariants: the applied index is written together with the effects of its entry (etcd#13766), so `commit` is only
- * called between entries. One commit runs at a time. After a failed write or sync nothing is tried again: `onFailure`
- * ends the process.
+ * Invariants: the applied index is written together with the effects of its entry (etcd#13766), so commits only
+ * begin between entries (see `holdCommits`). One commit runs at a time. After a failed write or sync nothing is tried
+ * again: `onFailure` ends the process.
  */
 import { assert } from "../base/assert.ts";
 import {
@@ -65,6 +65,10 @@ export class Database {
   #isNextWanted = false;
   /** Set while the file is about to be replaced and no commit may begin. Called when none is running. */
   #onIdle: (() => void) | null = null;
+  #isHeld = false;
+  /** Rows that `spill` has moved to the file and that are not durable yet, and the revision of the first one. */
+  #spilledRows = 0;
+  #firstSpilled = Number.POSITIVE_INFINITY;
   #snapshots = 0;
   #soon: ((fire: () => void) => void) | null = null;
   #onStage: (stage: CommitStage) => void = () => {};
@@ -160,11 +164,12 @@ export class Database {
 
   /** Number of rows that are not durable yet. */
   volatileRows(): number {
-    return this.#committingRows.count + this.#rows.count;
+    return this.#spilledRows + this.#committingRows.count + this.#rows.count;
   }
 
   /** Revision of the first row that is not durable, or Infinity. */
   firstVolatile(): number {
+    if (this.#spilledRows > 0) return this.#firstSpilled;
     const first = this.#committingRows.count > 0 ? this.#committingRows : this.#rows;
     return first.count === 0 ? Number.POSITIVE_INFINITY : first.main(0);
   }
@@ -204,7 +209,7 @@ export class Database {
   /** Makes all writes until now durable, and then calls `done`. While a commit runs, they wait for the next one. */
   commit(done?: () => void): void {
     if (done !== undefined) this.#waitingDone.push(done);
-    if (this.#committing !== null || this.#onIdle !== null) {
+    if (this.#committing !== null || this.#onIdle !== null || this.#isHeld) {
       this.#isNextWanted = true;
       return;
     }
@@ -224,11 +229,51 @@ export class Database {
   /** Commits before it returns. No commit may be running. Throws DiskError. */
   commitNow(): void {
     assert(this.#committing === null && this.#onIdle === null, "a commit is under way");
+    assert(!this.#isHeld, "an entry is half applied");
     if (this.#hasChanges()) {
       this.#beginCommit().commitNow();
       this.#commitEnded();
     }
     this.#callAll(this.#waitingDone);
+  }
+
+  /**
+   * Postpones commits until `releaseCommits`, because the batch is about to hold part of an entry. Meanwhile only
+   * `spill` writes to the file, so crashes and snapshots see whole entries.
+   */
+  holdCommits(): void {
+    this.#isHeld = true;
+  }
+
+  /** Allows commits again, and starts one if it was requested in the meantime. */
+  releaseCommits(): void {
+    this.#isHeld = false;
+    this.#commitIfWanted();
+  }
+
+  areCommitsHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /**
+   * Moves the open batch from memory to the file without making it part of the durable state. If a commit or spill is
+   * running, it only waits for that one. In both cases `done` is called once the file takes the next batch.
+   */
+  spill(done: () => void): void {
+    assert(this.#isHeld, "only half-applied entries are spilled");
+    this.#committingDone.push(done);
+    if (this.#committing !== null) return;
+    this.#beginCommit().commit((error) => {
+      if (error !== null) this.#onFailure(error);
+      else this.#commitEnded();
+    }, this.#soon);
+  }
+
+  /** Spills before it returns. No commit may be running. Throws DiskError. */
+  spillNow(): void {
+    assert(this.#isHeld && this.#committing === null, "a spill begins while the file is idle");
+    this.#beginCommit().commitNow();
+    this.#commitEnded();
   }
 
   isCommitting(): boolean {
@@ -284,6 +329,8 @@ export class Database {
     this.#pendingWrites = 0;
     this.#indexChanged = false;
     this.#isForced = false;
+    this.#isHeld = false;
+    this.#spilledRows = 0;
     this.#reader.close();
     if (this.#tree.openReaders() === 0) this.#tree.close();
     this.#tree = next.#tree;
@@ -355,7 +402,8 @@ export class Database {
     this.#feed();
     const writer = this.#write();
     writer.onStage = this.#onStage;
-    if (this.#indexChanged) {
+    if (this.#isHeld) writer.makeProvisional();
+    else if (this.#indexChanged) {
       const meta = bucketOf(writer.root(), "meta");
       meta.put(META_CONSISTENT_INDEX, uint64Bytes(this.#appliedIndex));
       meta.put(META_TERM, uint64Bytes(this.#appliedTerm));
@@ -367,16 +415,21 @@ export class Database {
     this.#committingRows = this.#rows;
     this.#rows = rows;
     this.#fedRows = 0;
-    this.#pendingWrites = 0;
-    this.#indexChanged = false;
+    // What a spill writes still needs a regular commit.
+    this.#pendingWrites = this.#isHeld ? 1 : 0;
     this.#isForced = false;
+    if (!this.#isHeld) this.#indexChanged = false;
     return writer;
   }
 
   #commitEnded(): void {
+    if (this.#committing!.isProvisional) {
+      this.#firstSpilled = this.firstVolatile();
+      this.#spilledRows += this.#committingRows.count;
+    } else this.#spilledRows = 0;
     this.#committing = null;
     this.#reader.close();
-    this.#reader = this.#tree.beginRead();
+    this.#reader = this.#tree.beginProvisionalRead();
     this.#keyReader = bucketOf(this.#reader.root(), "key");
     this.#committingRows.clear();
     this.#callAll(this.#committingDone);
@@ -384,6 +437,10 @@ export class Database {
       this.#onIdle();
       return;
     }
+    this.#commitIfWanted();
+  }
+
+  #commitIfWanted(): void {
     if (!this.#isNextWanted || this.#committing !== null) return;
     this.#isNextWanted = false;
     this.commit();
