@@ -46,11 +46,11 @@ export interface DiskFile {
   /** Writes all buffers one after the other from `position` on, or throws. */
   writeManyAt(buffers: readonly Uint8Array[], position: number): void;
   /**
-   * Calls fdatasync on another thread; `done` gets the error or null. A failed sync must never be
+   * Makes the data durable on another thread; `done` gets the error or null. A failed sync must never be
    * repeated, because the second one could succeed although data is lost.
    */
   sync(done: (error: DiskError | null) => void): void;
-  /** Calls fdatasync and waits for it. */
+  /** Makes the data durable and waits for that. */
   syncNow(): void;
   sizeBytes(): number;
   truncate(sizeBytes: number): void;
@@ -59,7 +59,10 @@ export interface DiskFile {
    * the file keeps its size.
    */
   preallocate(sizeBytes: number): void;
-  /** Takes an exclusive lock until the file is closed. Returns false if another process has it. */
+  /**
+   * Takes an exclusive lock until the file is closed. Returns false if another process has it, and
+   * throws if the system or the file system cannot lock the file.
+   */
   tryLock(): boolean;
   /** Returns whether the path still names this file. */
   isCurrent(): boolean;

@@ -3,6 +3,7 @@
  * this file connects the server with the real clock, disk and network.
  */
 import { byteSizeText } from "../base/byte-size.ts";
+import { memberPaths } from "../base/member-paths.ts";
 import type { Listener } from "../http/index.ts";
 import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
@@ -13,6 +14,7 @@ import {
   type MemberOptions,
   StartProblem,
   takeOverEtcd,
+  waitForDatabase,
 } from "../server/index.ts";
 import { membersOfCairn } from "./cairn-peers.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
@@ -84,6 +86,7 @@ export async function startWithPeers(
     }),
   );
   log.info("starting an etcd server", startFields(config, options));
+  waitForDatabase(options, memberPaths(options.dataDirectory, options.walDirectory).databasePath);
   await takeOverEtcd(options);
   const archiving = config.archive === "" ? null : await import("./archive-member.ts");
   const opened = await archiving?.openArchive(config, options);

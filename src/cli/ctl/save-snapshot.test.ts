@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type FakeCall, FakeMember } from "../../client/testing/fake-member.ts";
 import { BunDisk } from "../../io/bun/index.ts";
+import { DiskError } from "../../io/index.ts";
 import { runControl } from "./run-control.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-save-"));
@@ -118,7 +119,9 @@ test("a path that the system refuses ends as any other that cannot be opened", a
 
 test("a snapshot is saved where the file system has no locks", async () => {
   const file = new BunDisk().open(join(directory, "any"), { create: true });
-  const locked = spyOn(Object.getPrototypeOf(file), "tryLock").mockReturnValue(false);
+  const locked = spyOn(Object.getPrototypeOf(file), "tryLock").mockImplementation(() => {
+    throw new DiskError("lock", "", "ENOLCK", "no locks available");
+  });
   file.close();
   try {
     expect(await save((call) => sendAll(call, DIGEST))).toEqual({ code: 0, stderr: "" });

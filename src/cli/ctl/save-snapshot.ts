@@ -89,21 +89,30 @@ function attemptStat(path: string): Stats | undefined {
  */
 function createPart(context: ControlContext, partPath: string): DiskFile {
   try {
-    // Some file systems have no locks. There, a file that was just created belongs to this command.
     const isNew = !context.disk.exists(partPath);
     const file = context.disk.open(partPath, { create: true });
-    if (!isNew && (!file.tryLock() || !file.isCurrent())) {
+    if (!claimPart(file, isNew)) {
       file.close();
       fail(
         `could not open ${partPath} (another command is saving a snapshot there; if none is, remove it)`,
       );
     }
-    if (isNew) file.tryLock();
     file.truncate(0);
     return file;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return fail(`could not open ${partPath} (${fileErrorText("open", partPath, error)})`);
+  }
+}
+
+/** Returns whether this command may write to the file. */
+function claimPart(file: DiskFile, isNew: boolean): boolean {
+  try {
+    return file.tryLock() && file.isCurrent();
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    // Some file systems have no locks. There, a file that was just created belongs to this command.
+    return isNew;
   }
 }
 

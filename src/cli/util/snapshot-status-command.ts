@@ -1,5 +1,5 @@
 /** `snapshot status`, in etcdutl and, for older scripts, in etcdctl. */
-import { DiskError } from "../../io/index.ts";
+import { DiskError, type DiskFile } from "../../io/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { byteSizeText } from "../output/index.ts";
 import type { UtilityContext } from "./context.ts";
@@ -73,9 +73,8 @@ function readStatus(
     const file = disk.open(path, { readOnly: true });
     try {
       const status = snapshotStatus(file, newDigest);
-      // A member that writes meanwhile looks like damage. On some file systems, a file that is open
-      // for reading cannot be locked, so this is only a guess.
-      return "failure" in status && !file.tryLock()
+      // A member that writes meanwhile looks like damage.
+      return "failure" in status && mayBeInUse(file)
         ? { failure: `${status.failure}\n${PERHAPS_IN_USE}` }
         : status;
     } finally {
@@ -84,5 +83,15 @@ function readStatus(
   } catch (error) {
     if (error instanceof DiskError) return { failure: error.message };
     throw error;
+  }
+}
+
+function mayBeInUse(file: DiskFile): boolean {
+  try {
+    return !file.tryLock();
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    // Some file systems cannot lock a file that is open for reading only.
+    return true;
   }
 }

@@ -59,10 +59,18 @@ test("BunDisk tryLock is refused while another descriptor holds the lock", () =>
   const first = disk.open(join(directory, "lock"), { create: true });
   const second = disk.open(join(directory, "lock"));
   expect(first.tryLock()).toBe(true);
-  expect(second.tryLock()).toBe(process.platform !== "linux");
+  expect(second.tryLock()).toBe(false);
   first.close();
   expect(second.tryLock()).toBe(true);
   second.close();
+});
+
+test("BunDisk tryLock throws when the system fails for another reason than a held lock", () => {
+  const file = new BunDisk().open(join(directory, "lock"), { create: true });
+  file.close();
+  expect(() => file.tryLock()).toThrow(
+    expect.objectContaining({ operation: "lock", code: "EBADF" }),
+  );
 });
 
 test("BunDisk without syncs asks the system for none", async () => {

@@ -1,14 +1,14 @@
 /**
- * The real disk: synchronous reads and writes, and fdatasync on the runtime's threads. flock and
- * fallocate come from libc if it can be loaded. Otherwise files are filled with zeros, and locks
- * work only within this process.
+ * The real disk. Reads and writes are synchronous, and syncs run on the runtime's threads. Locks,
+ * syncs and renames differ between operating systems and are implemented in `platform/`.
  */
 import * as fs from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname, resolve, toNamespacedPath } from "node:path";
 import { budget } from "../../base/budget.ts";
 import type { Disk, DiskFile, OpenOptions } from "../disk.ts";
 import { DiskError } from "../disk.ts";
 import { libc } from "./libc.ts";
+import { platformFiles } from "./platform/own-platform.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
@@ -65,6 +65,17 @@ function giveDirectoryAway(path: string): void {
   }
 }
 
+/** Returns the directories that a recursive mkdir of `lowest` created, beginning with `highest`. */
+function directoriesBetween(highest: string, lowest: string): string[] {
+  // On Windows the runtime reports `highest` with the prefix of a long path.
+  const { length } = toNamespacedPath(highest);
+  const found: string[] = [];
+  for (let each = lowest; toNamespacedPath(each).length >= length; each = dirname(each)) {
+    found.unshift(each);
+  }
+  return found;
+}
+
 export class BunDisk implements Disk {
   readonly #withoutSync: boolean;
   readonly #keepsOwners: boolean;
@@ -103,8 +114,7 @@ export class BunDisk implements Disk {
     const options = { recursive: true, mode: DIRECTORY_MODE } as const;
     const highest = attempt("mkdir", path, () => fs.mkdirSync(whole, options));
     if (highest === undefined) return;
-    const made: string[] = [];
-    for (let each = whole; each.length >= highest.length; each = dirname(each)) made.unshift(each);
+    const made = directoriesBetween(highest, whole);
     if (this.#keepsOwners) {
       for (const each of made) attempt("chown", each, () => giveDirectoryAway(each));
     }
@@ -112,7 +122,7 @@ export class BunDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    attempt("rename", from, () => fs.renameSync(from, to));
+    attempt("rename", from, () => platformFiles.rename(from, to));
   }
 
   exchange(one: string, other: string): boolean {
@@ -129,15 +139,7 @@ export class BunDisk implements Disk {
 
   syncDirectory(path: string): void {
     if (this.#withoutSync) return;
-    if (process.platform === "win32") return; // directories cannot be opened there; NTFS journals names
-    attempt("sync", path, () => {
-      const descriptor = fs.openSync(path, fs.constants.O_RDONLY);
-      try {
-        fs.fsyncSync(descriptor);
-      } finally {
-        fs.closeSync(descriptor);
-      }
-    });
+    attempt("sync", path, () => platformFiles.syncDirectory(path));
   }
 }
 
@@ -223,14 +225,14 @@ class BunDiskFile implements DiskFile {
       setImmediate(done, null);
       return;
     }
-    fs.fdatasync(this.#descriptor, (cause) => {
+    platformFiles.sync(this.#descriptor, (cause) => {
       done(cause ? wrap("sync", this.path, cause) : null);
     });
   }
 
   syncNow(): void {
     if (this.#withoutSync) return;
-    attempt("sync", this.path, () => fs.fdatasyncSync(this.#descriptor));
+    attempt("sync", this.path, () => platformFiles.syncNow(this.#descriptor));
   }
 
   sizeBytes(): number {
@@ -264,14 +266,14 @@ class BunDiskFile implements DiskFile {
   }
 
   tryLock(): boolean {
-    const system = libc();
-    return system === null ? true : system.tryLock(this.#descriptor);
+    return attempt("lock", this.path, () => platformFiles.tryLock(this.#descriptor));
   }
 
   isCurrent(): boolean {
     return attempt("stat", this.path, () => {
-      const named = fs.statSync(this.path, { throwIfNoEntry: false });
-      const open = fs.fstatSync(this.#descriptor);
+      // File ids on Windows have more bits than a number holds.
+      const named = fs.statSync(this.path, { bigint: true, throwIfNoEntry: false });
+      const open = fs.fstatSync(this.#descriptor, { bigint: true });
       return named !== undefined && named.ino === open.ino && named.dev === open.dev;
     });
   }

@@ -1,11 +1,9 @@
-/** Calls of libc that the runtime lacks. The program also works without them. */
+/** Optional calls of the C library on Linux. Each caller has a fallback or reports the failure. */
 import { dlopen, type Library } from "bun:ffi";
 
 export interface Libc {
   /** Allocates [offset, offset + lengthBytes). Returns 0 or the number of the system's error. */
   fallocate(descriptor: number, offset: number, lengthBytes: number): number;
-  /** Takes an exclusive lock without waiting. Returns false if another process has it. */
-  tryLock(descriptor: number): boolean;
   /** Exchanges two names in one step. Returns false if the system or the file system cannot. */
   exchange(one: string, other: string): boolean;
   /**
@@ -17,7 +15,6 @@ export interface Libc {
 
 const SYMBOLS = {
   posix_fallocate: { args: ["i32", "i64", "i64"], returns: "i32" },
-  flock: { args: ["i32", "i32"], returns: "i32" },
   socket: { args: ["i32", "i32", "i32"], returns: "i32" },
   sendto: { args: ["i32", "ptr", "u64", "i32", "ptr", "u32"], returns: "i64" },
   close: { args: ["i32"], returns: "i32" },
@@ -25,7 +22,6 @@ const SYMBOLS = {
 } as const;
 
 const NAMES = ["libc.so.6", "libc.musl-x86_64.so.1", "libc.musl-aarch64.so.1"];
-const LOCK_EXCLUSIVE_WITHOUT_WAITING = 2 | 4;
 
 /** Numbers of the system call renameat2, for libraries without a function for it. */
 const RENAMEAT2: Readonly<Record<string, number>> = { x64: 316, arm64: 276 };
@@ -51,8 +47,6 @@ function load(): Libc | null {
       return {
         fallocate: (descriptor, offset, lengthBytes) =>
           library.symbols.posix_fallocate(descriptor, offset, lengthBytes),
-        tryLock: (descriptor) =>
-          library.symbols.flock(descriptor, LOCK_EXCLUSIVE_WITHOUT_WAITING) === 0,
         exchange: (one, other) => exchange(library, one, other),
         sendDatagram: (socketPath, data) => sendDatagram(library, socketPath, data),
       };

@@ -143,7 +143,6 @@ describe.each(disks)("%s", (_name, disk, directory) => {
   });
 
   test("a lock is held until its handle is closed", () => {
-    if (process.platform !== "linux" && disk instanceof BunDisk) return;
     const first = disk.open(`${directory}/lock`, { create: true });
     const second = disk.open(`${directory}/lock`);
     expect(first.tryLock()).toBe(true);

@@ -4,7 +4,7 @@ import { ETCD_VERSION } from "../../base/version.ts";
 import { Membership } from "../../cluster/index.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
-import type { DiskFile } from "../../io/index.ts";
+import { DiskError, type DiskFile } from "../../io/index.ts";
 import type { FaultDisk } from "../../io/testing/fault-disk.ts";
 import type { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import type { SimClock } from "../../io/testing/sim-clock.ts";
@@ -176,6 +176,42 @@ test("bootstrap waits for another process that has the database, and says so", (
   const { logger } = start(disk, clock);
   const said = logger.lines.filter(({ message }) => message.startsWith("db file is flocked"));
   expect(said.map(({ level }) => level)).toEqual(["warn", "warn"]);
+});
+
+/** Makes the next attempt to lock the database call `tryLock` instead. */
+function onNextLock(disk, tryLock) {
+  const open = disk.open;
+  disk.open = (path, options) => {
+    const file = open.call(disk, path, options);
+    if (path !== DATABASE) return file;
+    disk.open = open;
+    const lock = file.tryLock.bind(file);
+    return Object.assign(file, { tryLock: () => tryLock(lock) });
+  };
+}
+
+test("bootstrap refuses a data directory that cannot be locked", () => {
+  const { disk, clock } = newWorld();
+  onNextLock(disk, () => {
+    throw new DiskError("lock", DATABASE, "ENOLCK", "no locks available");
+  });
+  expect(refusal(() => start(disk, clock))).toStartWith(
+    `cannot lock the data directory: lock ${DATABASE}: no locks available.`,
+  );
+  expect(disk.exists("/data/member/wal")).toBe(false);
+});
+
+test("bootstrap continues the log that another member created while it waited for the lock", () => {
+  const { disk, clock } = newWorld();
+  let other;
+  onNextLock(disk, (lock) => {
+    other = start(disk, clock);
+    other.wal.close();
+    other.database.close();
+    return lock();
+  });
+  const { isNew, memberId } = start(disk, clock);
+  expect({ isNew, memberId }).toEqual({ isNew: false, memberId: other.memberId });
 });
 
 test("bootstrap of a new member is there whole after a crash at once, or not at all", () => {

@@ -11,7 +11,7 @@ import { WriteAheadLog } from "../../wal/index.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
 import { type FirstStart, firstStart } from "./first-start.ts";
 import { writeJoinRecord } from "./join-record.ts";
-import { openDatabase } from "./open-database.ts";
+import { openDatabase, openLocked } from "./open-database.ts";
 import { restart } from "./restart.ts";
 import { StartProblem } from "./start-problem.ts";
 import { refuseUnfinishedRepair } from "./unfinished-repair.ts";
@@ -23,8 +23,7 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
   refuseUnfinishedRepair(disk, options.dataDirectory);
   const paths = memberPaths(options.dataDirectory, options.walDirectory);
   const { snapshotDirectory, databasePath } = paths;
-  const hasLog =
-    disk.exists(options.walDirectory) && disk.list(options.walDirectory).some(isSegment);
+  const hasLog = hasSegments(options);
   if (hasLog && !disk.exists(databasePath)) {
     throw new StartProblem(`database file (${databasePath}) of the backend is missing`);
   }
@@ -36,7 +35,13 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
   // Settings are checked before anything is written, so that wrong ones leave nothing behind.
   const first = hasLog ? null : firstStart(options, options.logger.warn);
   disk.makeDirectory(snapshotDirectory);
-  const database = openDatabase(options, paths, hasLog);
+  const file = openLocked(options, databasePath);
+  if (hasSegments(options) !== hasLog) {
+    // Another member started on this directory at the same time, and has ended since.
+    file.close();
+    return bootstrap(options);
+  }
+  const database = openDatabase(options, paths, file, hasLog);
   // The database's name must not be lost while the log survives.
   disk.syncDirectory(snapshotDirectory);
   try {
@@ -48,8 +53,8 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
   }
 }
 
-function isSegment(name: string): boolean {
-  return name.endsWith(".wal");
+function hasSegments({ disk, walDirectory }: BootstrapOptions): boolean {
+  return disk.exists(walDirectory) && disk.list(walDirectory).some((name) => name.endsWith(".wal"));
 }
 
 function start(

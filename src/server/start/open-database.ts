@@ -4,25 +4,28 @@
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
 import { Database } from "../../database/index.ts";
-import type { DiskFile } from "../../io/index.ts";
+import { DiskError, type DiskFile } from "../../io/index.ts";
 import { adoptReceivedSnapshot } from "./adopt-snapshot.ts";
 import type { BootstrapOptions } from "./bootstrap-options.ts";
 import { refuseNewerState } from "./older-and-newer.ts";
+import { StartProblem } from "./start-problem.ts";
 
 const LOCK_WARNING_EVERY = 10_000;
 const LOCK_RETRY_MS = 100;
 
 type LockOptions = Pick<BootstrapOptions, "disk" | "logger" | "clock">;
 
+/** Opens the database in `locked`, which comes from `openLocked`. Closes the file if that fails. */
 export function openDatabase(
   options: BootstrapOptions,
   paths: MemberPaths,
+  locked: DiskFile,
   hasLog: boolean,
 ): Database {
   const { disk, logger, clock, walDirectory } = options;
   const { databasePath } = paths;
   const startMs = clock.monotonicMs();
-  let file = openLocked(options, databasePath);
+  let file = locked;
   try {
     if (hasLog) refuseNewerState(disk, databasePath);
     const adopted = adoptReceivedSnapshot({ disk, logger, ...paths, walDirectory, hasLog });
@@ -52,15 +55,33 @@ export function openDatabase(
 export function openLocked(options: LockOptions, path: string): DiskFile {
   for (;;) {
     const file = options.disk.open(path, { create: true });
-    lock(options, file, path);
+    try {
+      lock(options, file, path);
+    } catch (error) {
+      file.close();
+      if (!(error instanceof DiskError)) throw error;
+      throw new StartProblem(
+        `cannot lock the data directory: ${error.message}. Without a lock, a second member could ` +
+          "overwrite the data. Use a file system that supports locks, or --in-memory",
+      );
+    }
     if (file.isCurrent()) return file;
     file.close();
   }
 }
 
+/**
+ * Waits until no other process uses the database, if there is one. A start calls this before it
+ * draws conclusions from the member's files, because a running member still changes them.
+ */
+export function waitForDatabase(options: LockOptions, path: string): void {
+  if (options.disk.exists(path)) openLocked(options, path).close();
+}
+
 function lock({ logger, clock }: LockOptions, file: DiskFile, path: string): void {
   let warnedMs = clock.monotonicMs();
-  while (!file.tryLock()) {
+  for (let attempts = 0; !file.tryLock(); attempts++) {
+    if (attempts === 0) logger.info("waiting for another process to release the db file", { path });
     // Warns while it waits for the other process, as etcd does.
     if (clock.monotonicMs() - warnedMs >= LOCK_WARNING_EVERY) {
       warnedMs = clock.monotonicMs();
