@@ -1,4 +1,5 @@
 /** Applies archived entries to a restored database, up to a moment. */
+import { budget } from "../base/budget.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { ENTRY_COMMAND } from "../base/entry-kind.ts";
 import { NewerFormat } from "../base/newer-format.ts";
@@ -24,7 +25,6 @@ import type { Base } from "./manifests.ts";
 const PAGE_CACHE_BYTES = 256 << 20;
 const COMMIT_WRITES = 100_000;
 const COMMIT_BYTES = 64 << 20;
-const SWEEP_ROWS = 10_000;
 /** Bytes of entries that wait for the mark that tells their time. */
 const WAITING_BYTES_MAX = 256 << 20;
 const NOTHING = (): void => {};
@@ -169,7 +169,10 @@ class Replay {
     const { store, database } = this.state;
     // A sweep looks at durable rows only.
     database.commitNow();
-    while (store.isCompacting()) store.compactionStep(SWEEP_ROWS);
+    while (store.isCompacting()) {
+      budget.renew();
+      store.compactionStep();
+    }
   }
 
   /** The instance that took over saw everything up to here, and may have raised the revision. */

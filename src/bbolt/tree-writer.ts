@@ -3,6 +3,7 @@
  * stay pages. `finish` balances and writes the nodes, and returns the bucket's new header.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { bytesToHex } from "../base/bytes.ts";
 import type { BucketWriter, Cursor, SweepJudge } from "./bucket.ts";
 import {
@@ -213,7 +214,7 @@ export class TreeWriter implements BucketWriter, TreeView {
   ): { next: Uint8Array | null; moved: number; work: number } {
     this.#store.assertWritable();
     const found = findPagesFrom(this, firstPageId, from, workMax);
-    for (const key of found.keys) this.#locate(key);
+    for (const key of found.keys) budget.spendItem(this.#locate(key).encodedBytes);
     if (found.keys.length > 0) this.changes++;
     return { next: found.next, moved: found.keys.length, work: found.work };
   }

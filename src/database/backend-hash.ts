@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { equalBytes, utf8 } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { BucketReader, Cursor } from "../bbolt/index.ts";
@@ -15,7 +16,6 @@ import {
   META_WRITE_TIMES,
 } from "./buckets.ts";
 import type { DatabaseSnapshot } from "./database-snapshot.ts";
-import { rowsWorth } from "./rows-worth.ts";
 
 const META = utf8("meta");
 
@@ -37,13 +37,12 @@ export class BackendHash {
   }
 
   /**
-   * Hashes up to `entriesMax` entries, or fewer long ones. Returns true when it is done, which
+   * Hashes entries until the budget is spent. Returns true when it is done, which
    * closes the snapshot.
    */
-  step(entriesMax: number): boolean {
-    for (let left = entriesMax; left > 0; ) {
+  step(): boolean {
+    do {
       if (this.#entries === null) {
-        left--;
         if (this.#enterBucket()) continue;
         this.#isDone = true;
         this.close();
@@ -52,10 +51,10 @@ export class BackendHash {
       const entries: Cursor = this.#entries;
       const key = entries.key();
       const value = entries.value();
-      left -= rowsWorth(value);
+      budget.spendItem(value.length);
       if (!this.#isMeta || !isOwn(key)) this.#hash = crc32c(value, crc32c(key, this.#hash));
       if (!entries.next()) this.#entries = null;
-    }
+    } while (!budget.isSpent());
     return false;
   }
 

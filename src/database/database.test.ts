@@ -4,6 +4,7 @@ import { utf8, utf8Text } from "../base/bytes.ts";
 import { TreeCheck } from "../bbolt/index.ts";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
 import { runs } from "../io/testing/test-seed.ts";
+import { withBudget } from "../io/testing/with-budget.ts";
 import { BackendHash, BUCKET_NAMES, type BucketName, Database } from "./index.ts";
 import { openTestDatabase } from "./testing/open-test-database.ts";
 import { removeRevision } from "./testing/remove-revision.ts";
@@ -274,7 +275,7 @@ test("BackendHash depends on contents, not on the applied index or the layout of
     database.setApplied(index, 1);
     database.commitNow();
     const hash = new BackendHash(database.openSnapshot());
-    while (!hash.step(17));
+    while (!withBudget(17, () => hash.step()));
     hashes.push(hash.hash());
     expect(database.openReadTransactions()).toBe(0);
   }

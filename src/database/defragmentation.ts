@@ -3,6 +3,7 @@
  * becomes shorter. It runs in slices within normal batches, whose commits have the applied index as
  * always (etcd#14685). So a crash at any point leaves a whole database.
  */
+import { budget } from "../base/budget.ts";
 import { TailMove, type WriteTransaction } from "../bbolt/index.ts";
 
 /** Part of the database that a defragmentation needs. */
@@ -20,8 +21,10 @@ export interface DefragmentationHost {
   commitAlways(done: () => void): void;
 }
 
-/** Elements in one step, which takes about a millisecond. */
-const STEP_WORK = 400;
+/** Elements between two checks of the budget. At most two pages are moved in between. */
+const SLICE_WORK = 32;
+/** Units of the budget for a slice, apart from the pages that it reads. */
+const SLICE_UNITS = 20;
 /**
  * Commits at the end. Dropped pages become free with the next one, and the one after that cuts the
  * file.
@@ -56,7 +59,12 @@ export class Defragmentation {
       return this.#isDone ? "done" : "waiting";
     }
     this.#move ??= this.#beginPass();
-    if (this.#move.step(host.writer(), STEP_WORK)) {
+    let isPassDone: boolean;
+    do {
+      isPassDone = this.#move.step(host.writer(), SLICE_WORK);
+      budget.spend(SLICE_UNITS);
+    } while (!isPassDone && !budget.isSpent());
+    if (isPassDone) {
       this.#move = null;
       this.#settling = SETTLING_COMMITS;
     }

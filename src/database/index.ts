@@ -27,5 +27,4 @@ export {
   uint64Bytes,
 } from "./revision-key.ts";
 export type { RevisionRows } from "./revision-rows.ts";
-export { rowsWorth } from "./rows-worth.ts";
 export type { SweptRow } from "./swept-row.ts";

@@ -5,10 +5,14 @@
  * etcd#19179). If the newest revision's row goes, the stored compact revision stands for it
  * (etcd#17780).
  *
+ * A key whose deletion stays keeps only its row and leaves the index. Otherwise a member that is too
+ * full for any put could never free that memory, because only a write makes a later revision.
+ *
  * The sweep also computes the hash that etcd compares after compactions: CRC-32C over the bucket's
  * name, all rows in (previous compact revision, revision], and the older rows that stay.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { copyRange, utf8 } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import { DatabaseDamage, revisionKey, type SweptRow } from "../database/index.ts";
@@ -27,13 +31,16 @@ export interface CompactionResult {
   readonly keptRows: number;
 }
 
+/** Units of the budget for finding a leaf or for judging a row, apart from its size. */
+const LOOKUP_UNITS = 2;
+
 export class CompactionSweep {
   readonly revision: number;
   readonly previousRevision: number;
   readonly #core: StoreCore;
   readonly #hashUsable: boolean;
   #hash = crc32c(utf8("key"));
-  /** Key of the next row; null when the sweep is done. */
+  /** Key of the next row; null after the last one. */
   #next: Uint8Array | null = revisionKey(0, 0, false);
   /** Row at which the current step stopped in the middle of a page. */
   #cutOffAt: Uint8Array | null = null;
@@ -41,6 +48,10 @@ export class CompactionSweep {
   #rowsLeft = 0;
   #removed = 0;
   #kept = 0;
+  /** Size of the page that is being judged. */
+  #leafBytes = 0;
+  /** Size of the pages that lost only some rows. They stay in memory until they are committed. */
+  rewrittenBytes = 0;
   #key = new Uint8Array(0);
 
   constructor(core: StoreCore, revision: number, previousRevision: number, hashUsable: boolean) {
@@ -51,21 +62,35 @@ export class CompactionSweep {
   }
 
   /**
-   * Looks at `rowsMax` rows, or at fewer long ones. Returns true when the sweep is done. Rows that
-   * are not durable yet are committed first, because rows are removed from the tree.
+   * Works until the budget is spent or `rowsMax` rows are examined. Returns true when the sweep is
+   * done. Rows that are not durable yet are committed first, because rows are removed from the tree.
    */
   step(rowsMax: number): boolean {
-    assert(this.#next !== null, "a sweep that is over");
-    const { database } = this.#core;
+    const { database, index } = this.#core;
     if (database.firstVolatile() <= this.revision) {
       database.commit();
       return false;
     }
     this.#rowsLeft = rowsMax;
+    while (this.#next !== null) {
+      this.#next = this.#sweepLeaf(this.#next);
+      if (this.#next !== null && (this.#rowsLeft <= 0 || budget.isSpent())) return false;
+    }
+    if (!index.shrinkStep()) return false;
+    if (this.#removed > 0) this.#core.dropCaches();
+    return true;
+  }
+
+  /** Judges the rows of one leaf, so that no step reads a page that it has no budget for. */
+  #sweepLeaf(from: Uint8Array): Uint8Array | null {
+    const removed = this.#removed;
+    const kept = this.#kept;
     this.#cutOffAt = null;
-    const next = database.sweep(this.#next, rowsMax, this.#judge);
-    this.#next = this.#cutOffAt ?? next;
-    return this.#next === null;
+    this.#leafBytes = 0;
+    budget.spend(LOOKUP_UNITS);
+    const next = this.#core.database.sweep(from, 1, this.#judge);
+    if (this.#removed > removed && this.#kept > kept) this.rewrittenBytes += this.#leafBytes;
+    return this.#cutOffAt ?? next;
   }
 
   /** Number of rows that were looked at. */
@@ -93,6 +118,9 @@ export class CompactionSweep {
       this.#cutOffAt = bytes.slice(row.keyStart, row.keyEnd);
       return "stop";
     }
+    budget.spend(LOOKUP_UNITS);
+    budget.spendItem(row.valueEnd - row.valueStart);
+    this.#leafBytes = Math.max(this.#leafBytes, bytes.length);
     const keeps = this.#decide(row);
     if (this.#isHashed(main, tombstone, keeps)) {
       const hash = crc32c(bytes, this.#hash, row.keyStart, row.keyEnd);
@@ -115,10 +143,14 @@ export class CompactionSweep {
       );
     }
     const id = index.find(this.#keyOf(bytes, reader.keyStart, reader.keyEnd));
-    if (id === 0 || !index.prune(id, this.revision)) return false;
-    if (!index.locate(id, this.revision)) return false;
+    const isLastDeletion = tombstone && main === this.revision;
+    // The index may have dropped such a deletion before a restart interrupted the sweep.
+    if (id === 0 || !index.prune(id, this.revision)) return isLastDeletion;
+    if (!index.locate(id, this.revision)) return isLastDeletion;
     const found = tombstone ? (sub | TOMBSTONE_BIT) >>> 0 : sub;
-    return index.foundMain === main && index.foundSub === found;
+    if (index.foundMain !== main || index.foundSub !== found) return false;
+    if (isLastDeletion && index.mod(id) === main) index.remove(id);
+    return true;
   }
 
   /**

@@ -3,6 +3,7 @@
  * sweeping, with restarts and snapshots of others in between, never give two hashes for one
  * (revision, compact revision).
  */
+
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { utf8 } from "../base/bytes.ts";
@@ -10,6 +11,7 @@ import { BackendHash, type Database } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { runs } from "../io/testing/test-seed.ts";
+import { withBudget } from "../io/testing/with-budget.ts";
 import { type KeyValueHash, KeyValueHashTask } from "./key-value-hash.ts";
 import { StoreLoader } from "./restore.ts";
 import { Store } from "./store.ts";
@@ -110,7 +112,7 @@ class Bench {
   }
 
   stepHash(hashing: KeyValueHashTask[], task: KeyValueHashTask, rows: number): void {
-    const done = task.step(rows);
+    const done = withBudget(rows, () => task.step());
     if (done === false) return;
     hashing.splice(hashing.indexOf(task), 1);
     if (done === true) this.note(task.result());
@@ -264,7 +266,7 @@ test("hashes and a load read few long values at once", () => {
   const hash = new BackendHash(database.openSnapshot());
   for (const work of [task, loader, hash]) {
     let steps = 1;
-    while (work.step(100) !== true) steps++;
-    expect(steps).toBe(13);
+    while (withBudget(100, () => work.step()) !== true) steps++;
+    expect(steps).toBe(51);
   }
 });

@@ -12,14 +12,10 @@
  * revisions that are not compacted.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
-import {
-  DatabaseDamage,
-  type DatabaseSnapshot,
-  type RevisionRows,
-  rowsWorth,
-} from "../database/index.ts";
+import { DatabaseDamage, type DatabaseSnapshot, type RevisionRows } from "../database/index.ts";
 import { TOMBSTONE_BIT } from "./key-index/index.ts";
 import { isBareRevision } from "./record.ts";
 import type { StoreCore } from "./store-core.ts";
@@ -51,10 +47,10 @@ export class KeyValueHashTask {
   }
 
   /**
-   * Hashes up to `rowsMax` rows, or fewer long ones. Returns false if more are left, or "compacted"
+   * Hashes rows until the budget is spent. Returns false if more are left, or "compacted"
    * if they were removed.
    */
-  step(rowsMax: number): boolean | "compacted" {
+  step(): boolean | "compacted" {
     if (this.#snapshot === null) this.#core = this.#newestCore();
     if (this.#revision < this.#core.compactRevision) {
       this.close();
@@ -62,7 +58,7 @@ export class KeyValueHashTask {
     }
     const rows = this.#rows ?? this.#begin();
     if (rows === null) return false;
-    for (let left = rowsMax; left > 0; ) {
+    do {
       if (!rows.next() || rows.main > this.#revision) {
         this.close();
         const compactRevision = this.#compactRevision;
@@ -70,9 +66,9 @@ export class KeyValueHashTask {
         return true;
       }
       const value = rows.value();
-      left -= rowsWorth(value);
+      budget.spendItem(value.length);
       if (this.#counts(rows, value)) this.#hash = crc32c(value, crc32c(rows.key(), this.#hash));
-    }
+    } while (!budget.isSpent());
     return false;
   }
 

@@ -4,6 +4,7 @@ import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
+import { withBudget } from "../io/testing/with-budget.ts";
 import { KeyIndex } from "./key-index/index.ts";
 import { PrefixTotals } from "./prefix-totals.ts";
 import { RecordReader } from "./record.ts";
@@ -80,7 +81,7 @@ class World {
     const parts: Uint8Array[] = since > 0 ? [this.checkpoint] : [];
     const sink = { write: (bytes: Uint8Array) => parts.push(bytes.slice()) };
     const writer = this.store.beginCheckpoint(sink, since);
-    while (writer.step(2) !== "done") this.change();
+    while (withBudget(2, () => writer.step()) !== "done") this.change();
     this.checkpoint = concatBytes(parts);
   }
 
@@ -102,7 +103,7 @@ class World {
   /** Replaces the store's state, like a received snapshot. */
   replace(): void {
     const loader = new StoreLoader({ database: this.database });
-    while (!loader.step(3));
+    while (!withBudget(3, () => loader.step()));
     this.store.replaceBy(loader);
   }
 
@@ -113,12 +114,12 @@ class World {
     else if (choice < 8) this.restart();
     else if (choice < 10) this.replace();
     else if (choice < 12) this.compact();
-    else if (choice < 40) this.store.countStep(1 + this.random.below(4));
+    else if (choice < 40) withBudget(1 + this.random.below(4), () => this.store.countStep());
     else this.change();
   }
 
   check(): void {
-    while (!this.store.countStep(3));
+    while (!withBudget(3, () => this.store.countStep()));
     for (const prefix of this.prefixes) {
       const total = this.store.totals().get(prefix)!;
       expect([utf8Text(prefix), total.bytes]).toEqual([
@@ -163,7 +164,7 @@ test("a prefix that is named again keeps its total", () => {
   const index = new KeyIndex({ hashSeed: 1 });
   const totals = new PrefixTotals();
   totals.setPrefixes([utf8("/a/")]);
-  expect(totals.countStep(index, 10)).toBe(true);
+  expect(withBudget(10, () => totals.countStep(index))).toBe(true);
   totals.note(utf8("/a/b"), 5);
   totals.setPrefixes([utf8("/"), utf8("/a/")]);
   expect(totals.get(utf8("/a/"))!.bytes).toBe(5);

@@ -3,6 +3,7 @@
  * from before a prefix was named are counted in steps, in key order. Until that is done, changes of
  * keys before `#countedTo` are added at once, and the steps count the others.
  */
+import { budget } from "../base/budget.ts";
 import { compareBytes, prefixRangeEnd } from "../base/bytes.ts";
 import type { KeyIndex } from "./key-index/index.ts";
 
@@ -34,25 +35,21 @@ export class PrefixTotal {
     if (this.#countedTo === null || compareBytes(key, this.#countedTo) < 0) this.bytes += bytes;
   }
 
-  /** Counts up to `keysMax` more keys and returns their number. */
-  countStep(index: KeyIndex, keysMax: number): number {
-    if (this.#countedTo === null) return 0;
-    let count = 0;
-    let last = 0;
-    index.scan(this.#countedTo, prefixRangeEnd(this.prefix), false, (id) => {
+  /** Counts more keys until the budget is spent. */
+  countStep(index: KeyIndex): void {
+    const from = this.#countedTo;
+    if (from === null) return;
+    this.#countedTo = null;
+    let isFirst = true;
+    index.scan(from, prefixRangeEnd(this.prefix), false, (id) => {
+      if (!isFirst && budget.isSpent()) {
+        this.#countedTo = index.copyKey(id);
+        return false;
+      }
+      isFirst = false;
       this.bytes += index.keyLength(id) + index.valueBytes(id);
-      last = id;
-      return ++count < keysMax;
+      return true;
     });
-    if (count < keysMax) {
-      this.#countedTo = null;
-      return count;
-    }
-    // This is the first key behind the last one.
-    const next = new Uint8Array(index.keyLength(last) + 1);
-    index.copyKeyInto(last, next, 0);
-    this.#countedTo = next;
-    return count;
   }
 }
 
@@ -116,12 +113,11 @@ export class PrefixTotals {
     this.isCounted = !this.isOn;
   }
 
-  /** Counts up to `keysMax` more keys. Returns true when all totals are complete. */
-  countStep(index: KeyIndex, keysMax: number): boolean {
-    let left = keysMax;
+  /** Counts more keys until the budget is spent. Returns true when all totals are complete. */
+  countStep(index: KeyIndex): boolean {
     for (const total of this.#totals) {
-      left -= total.countStep(index, left);
-      if (left === 0) return false;
+      total.countStep(index);
+      if (!total.isCounted()) return false;
     }
     this.isCounted = true;
     return true;

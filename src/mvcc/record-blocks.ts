@@ -45,7 +45,7 @@ const BLOCK_OVERHEAD_BYTES = 512;
 export class RecordBlocks {
   readonly #index: KeyIndex;
   readonly #record: (main: number, sub: number) => Uint8Array;
-  readonly #bytesMax: number;
+  #bytesMax: number;
   /** Blocks by leaf, those that were used last at the end. */
   readonly #blocks = new Map<number, KeptBlock>();
   #bytes = 0;
@@ -62,6 +62,20 @@ export class RecordBlocks {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  get bytesMax(): number {
+    return this.#bytesMax;
+  }
+
+  setLimit(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#evict();
+  }
+
+  clear(): void {
+    this.#blocks.clear();
+    this.#bytes = 0;
   }
 
   /**
@@ -136,7 +150,10 @@ export class RecordBlocks {
     if (cost > this.#bytesMax) return;
     this.#blocks.set(leaf, block);
     this.#bytes += cost;
-    if (this.#bytes <= this.#bytesMax) return;
+    if (this.#bytes > this.#bytesMax) this.#evict();
+  }
+
+  #evict(): void {
     for (const [oldLeaf, old] of this.#blocks) {
       if (this.#bytes <= this.#bytesMax) return;
       this.#drop(oldLeaf, old);

@@ -1,6 +1,7 @@
 /**
  * The store beside a real etcd: equal hashes for equal operations, and each reads the other's file.
  */
+
 import { expect, test } from "bun:test";
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +12,7 @@ import { utf8, utf8Text } from "../base/bytes.ts";
 import { BackendHash, Database } from "../database/index.ts";
 import { BunDisk } from "../io/bun/index.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
+import { withBudget } from "../io/testing/with-budget.ts";
 import { KeyValueHashTask } from "./key-value-hash.ts";
 import { RecordReader } from "./record.ts";
 import { Store } from "./store.ts";
@@ -48,7 +50,7 @@ function hashOf(store: Store, database: Database, revision: number) {
   database.commitNow();
   const task = store.beginHash(revision);
   if (!(task instanceof KeyValueHashTask)) return task;
-  while (!task.step(10));
+  while (!withBudget(10, () => task.step()));
   return task.result();
 }
 
@@ -162,7 +164,7 @@ describeWithReference("Store beside a real etcd", () => {
       expect(database.appliedIndex()).toBeGreaterThan(300);
       expect(hashOf(store, database, 0)).toMatchObject({ hash: hashes.hash });
       const hash = new BackendHash(database.openSnapshot());
-      while (!hash.step(100));
+      while (!withBudget(100, () => hash.step()));
       expect(hash.hash()).toBe(whole.hash ?? 0);
       checkWithEtcdutl(directory, database, store);
       database.close();

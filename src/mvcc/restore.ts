@@ -3,6 +3,7 @@
  * that wrote the rows, without what the last compaction made unreadable (etcd#19179).
  */
 import { assert, verify } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import {
   type Database,
   DatabaseDamage,
@@ -10,7 +11,6 @@ import {
   META_SCHEDULED_COMPACTION,
   type RevisionRows,
   revisionKeyMain,
-  rowsWorth,
 } from "../database/index.ts";
 import {
   type CheckpointSource,
@@ -21,6 +21,11 @@ import {
 import { KeyIndex, TOMBSTONE_BIT } from "./key-index/index.ts";
 import { isBareRevision, RecordReader } from "./record.ts";
 import { StoreCore } from "./store-core.ts";
+
+/** Units of the budget for adding a row to the index, apart from its size. */
+const ROW_UNITS = 1;
+/** Entries that can be examined for one unit of the budget. */
+const ENTRIES_PER_UNIT = 8;
 
 export interface RestoreOptions {
   database: Database;
@@ -49,6 +54,8 @@ export class StoreLoader {
   #areRowsRead = false;
   /** Next entry that may have compacted revisions. */
   #pruneId = 1;
+  /** True if keys were pruned that the checkpoint's file still has. */
+  #hasRemovedKeys = false;
   #visiting: Iterator<[number, bigint]> | null = null;
   #lastMain = 0;
   #isDone = false;
@@ -70,33 +77,47 @@ export class StoreLoader {
   }
 
   /**
-   * Reads up to `rowsMax` rows, or fewer long ones. Returns true when all are read. Throws
+   * Reads rows until the budget is spent. Returns true when all are read. Throws
    * DatabaseDamage, TreeDamage.
    */
-  step(rowsMax: number): boolean {
+  step(): boolean {
     assert(!this.#isDone, "a loader that is done");
     if (!this.#areRowsRead) {
-      for (let left = rowsMax; this.#rows.next(); ) {
+      while (this.#rows.next()) {
         const value = this.#rows.value();
         this.#replayRow(value);
-        left -= rowsWorth(value);
-        if (left <= 0) return false;
+        budget.spend(ROW_UNITS);
+        budget.spendItem(value.length);
+        if (budget.isSpent()) return false;
       }
       this.#areRowsRead = true;
     }
-    if (!this.#prune(rowsMax)) return false;
+    if (!this.#prune() || !this.#index.shrinkStep()) return false;
     this.#end();
     return true;
   }
 
-  /** Drops compacted revisions in up to `countMax` entries. Returns true when all are done. */
-  #prune(countMax: number): boolean {
+  /** Drops compacted revisions until the budget is spent. Returns true when all are dropped. */
+  #prune(): boolean {
     if (this.compactRevision <= 0) return true;
-    const limit = this.#index.idLimit();
-    const end = Math.min(this.#pruneId + countMax, limit);
-    this.#index.pruneRange(this.#pruneId, end, this.compactRevision);
-    this.#pruneId = end;
-    return end === limit;
+    const index = this.#index;
+    const limit = index.idLimit();
+    while (this.#pruneId < limit) {
+      const id = this.#pruneId++;
+      if (index.isPrunable(id) && !this.#pruneEntry(id)) this.#hasRemovedKeys = true;
+      budget.spend(1 / ENTRIES_PER_UNIT);
+      if (budget.isSpent()) break;
+    }
+    return this.#pruneId === limit;
+  }
+
+  /** Also drops a deletion at the revision of the last finished sweep. Returns false if the key is gone. */
+  #pruneEntry(id: number): boolean {
+    const index = this.#index;
+    const { finished, compactRevision } = this;
+    const wasDeleted =
+      index.locate(id, finished) && index.foundMain === finished && index.foundSub >= TOMBSTONE_BIT;
+    return index.prune(id, wasDeleted ? Math.max(compactRevision, finished + 1) : compactRevision);
   }
 
   /** Returns the loaded state, for a database that holds the same rows. */
@@ -105,19 +126,23 @@ export class StoreLoader {
     const core = new StoreCore(database, this.#index);
     core.revision = this.#revision();
     core.compactRevision = this.compactRevision;
-    core.checkpointCompacted = this.checkpointExtent?.compactRevision ?? Number.NaN;
+    if (this.checkpointExtent !== null && !this.#hasRemovedKeys) {
+      core.checkpointCompacted = this.checkpointExtent.compactRevision;
+    }
     return core;
   }
 
-  /** Visits up to `countMax` living keys that have a lease. Returns true when all are done. */
-  leaseStep(countMax: number, visit: (key: Uint8Array, leaseId: bigint) => void): boolean {
+  /** Visits living keys that have a lease until the budget is spent. Returns true after the last. */
+  leaseStep(visit: (key: Uint8Array, leaseId: bigint) => void): boolean {
     assert(this.#isDone, "all rows are read");
     this.#visiting ??= this.#leases.entries();
-    for (let left = countMax; left > 0; left--) {
+    do {
       const next = this.#visiting.next();
       if (next.done === true) return true;
-      visit(this.#index.copyKey(next.value[0]), next.value[1]);
-    }
+      const key = this.#index.copyKey(next.value[0]);
+      visit(key, next.value[1]);
+      budget.spendItem(key.length);
+    } while (!budget.isSpent());
     return false;
   }
 
@@ -145,6 +170,9 @@ export class StoreLoader {
     }
     const key = value.subarray(reader.keyStart, reader.keyEnd);
     const { main, sub, tombstone } = rows;
+    this.#lastMain = main;
+    // These rows are only kept for watchers. Loading and then pruning them would raise the peak.
+    if (tombstone && main <= this.finished && this.#index.find(key) === 0) return;
     const id = this.#index.restored.add(
       key,
       main,
@@ -158,7 +186,6 @@ export class StoreLoader {
     const leases = this.#leases;
     if (reader.lease !== 0n && !tombstone) leases.set(id, reader.lease);
     else if (leases.size > 0) leases.delete(id);
-    this.#lastMain = main;
   }
 }
 

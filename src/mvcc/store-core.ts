@@ -15,7 +15,10 @@ import { RecordBlocks } from "./record-blocks.ts";
 const HOT_SLOTS = 4096;
 /** Largest record in the cache, which has 4096 places. */
 const HOT_RECORD_BYTES_MAX = 4096;
+/** Largest buffer that a cached record may keep alive. A record in a larger page is copied. */
+const HOT_BUFFER_BYTES_MAX = 4096;
 const BLOCK_BYTES_MAX = 32 * 1024 * 1024;
+const NO_RECORD = new Uint8Array(0);
 
 export class StoreCore {
   readonly database: Database;
@@ -71,9 +74,18 @@ export class StoreCore {
     if (record.length <= HOT_RECORD_BYTES_MAX) {
       this.#hotMains[slot] = main;
       this.#hotSubs[slot] = sub;
-      this.#hotRecords[slot] = record;
+      const isInLargePage =
+        record.byteOffset > 0 && record.buffer.byteLength > HOT_BUFFER_BYTES_MAX;
+      this.#hotRecords[slot] = isInLargePage ? record.slice() : record;
     }
     return record;
+  }
+
+  /** Empties the caches of records, which would otherwise keep those of removed keys alive. */
+  dropCaches(): void {
+    this.blocks.clear();
+    this.#hotMains.fill(0);
+    this.#hotRecords.fill(NO_RECORD);
   }
 
   /** Returns the record of a revision that the index names. */

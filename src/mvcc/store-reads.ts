@@ -215,7 +215,7 @@ export function visitHistory(
     const { foundMain, foundSub } = index;
     const isDeletion = foundSub >= TOMBSTONE_BIT;
     // Older changes may exist until the compaction has removed them.
-    if (isDeletion && foundMain < core.compactRevision) return;
+    if (isDeletion && foundMain <= core.compactRevision) return;
     const kv = isDeletion ? encodeDeleted(key, foundMain) : core.record(foundMain, foundSub);
     if (!visit(foundMain, isDeletion, kv) || foundMain <= core.compactRevision) return;
     at = foundMain - 1;

@@ -6,6 +6,7 @@ import { type Database, revisionKey } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { runs } from "../io/testing/test-seed.ts";
+import { withBudget } from "../io/testing/with-budget.ts";
 import type { CheckpointSource, CheckpointWriter } from "./checkpoint/index.ts";
 import type { KeyValueHashTask } from "./key-value-hash.ts";
 import { RecordReader } from "./record.ts";
@@ -73,7 +74,7 @@ class Bench {
       this.writing = { parts, isDelta, writer };
     }
     const { parts, isDelta, writer } = this.writing;
-    const progress = writer.step(keys);
+    const progress = withBudget(keys, () => writer.step());
     if (progress === "done") {
       if (!isDelta) this.segments.length = 0;
       this.segments.push({ bytes: concatBytes(parts), revision: writer.revision });
@@ -378,7 +379,7 @@ test("a revision without a key, which a restore leaves, counts and is never read
   expect(store.readChanges(1000, 10, 1000)).toEqual({ batches: [], nextRevision: 1001 });
   const hashNow = () => {
     const task = store.beginHash(1000, true) as KeyValueHashTask;
-    while (!task.step(10));
+    while (!withBudget(10, () => task.step()));
     return task.result().hash;
   };
   const before = hashNow();

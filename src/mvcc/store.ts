@@ -7,6 +7,7 @@
  * batch as the applied index.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import {
   bumpRevision,
   META_FINISHED_COMPACTION,
@@ -66,6 +67,8 @@ export class Store implements ChangeSource {
   readonly #hashes: KeyValueHash[] = [];
   /** Number of rows that compactions looked at. */
   sweptRows = 0;
+  /** Size of the pages that compactions have rewritten. */
+  rewrittenBytes = 0;
   #checkpointRevision = 0;
   /** Checkpoint file with which the store was opened. */
   readonly openedWith: CheckpointExtent | null = null;
@@ -86,12 +89,12 @@ export class Store implements ChangeSource {
       return;
     }
     const loader = new StoreLoader(options);
-    while (!loader.step(Number.POSITIVE_INFINITY));
+    while (!loader.step()) budget.renew();
     this.#core = loader.core(database);
     this.#begin(loader);
     this.openedWith = loader.checkpointExtent;
     const { onLease } = options;
-    if (onLease !== undefined) while (!loader.leaseStep(Number.POSITIVE_INFINITY, onLease));
+    if (onLease !== undefined) while (!loader.leaseStep(onLease)) budget.renew();
   }
 
   /**
@@ -106,6 +109,7 @@ export class Store implements ChangeSource {
     assert(core.revision >= before.revision, "a received state is not older");
     before.isReplaced = true;
     core.duringLongWork = before.duringLongWork;
+    core.blocks.setLimit(before.blocks.bytesMax);
     core.totals = before.totals;
     core.totals.restart();
     this.#core = core;
@@ -273,13 +277,14 @@ export class Store implements ChangeSource {
     return this.#sweeps.length > 0;
   }
 
-  /** Looks at `rowsMax` rows. Returns a result when that ends a compaction. */
-  compactionStep(rowsMax: number): CompactionResult | undefined {
+  /** Works until the budget is spent or `rowsMax` rows are examined. Returns a result when that ends a compaction. */
+  compactionStep(rowsMax: number = Number.POSITIVE_INFINITY): CompactionResult | undefined {
     const sweep = this.#sweeps[0];
     if (sweep === undefined) return undefined;
-    const before = sweep.rows;
+    const { rows, rewrittenBytes } = sweep;
     const isOver = sweep.step(rowsMax);
-    this.sweptRows += sweep.rows - before;
+    this.sweptRows += sweep.rows - rows;
+    this.rewrittenBytes += sweep.rewrittenBytes - rewrittenBytes;
     if (!isOver) return undefined;
     this.#sweeps.shift();
     const finished = revisionKey(sweep.revision, 0, false);
@@ -336,9 +341,9 @@ export class Store implements ChangeSource {
     return new KeySurvey(this.#core);
   }
 
-  /** Counts up to `keysMax` keys for the totals. Returns true when all are counted. */
-  countStep(keysMax: number): boolean {
-    return this.#core.totals.countStep(this.#core.index, keysMax);
+  /** Counts keys for the totals until the budget is spent. Returns true when all are counted. */
+  countStep(): boolean {
+    return this.#core.totals.countStep(this.#core.index);
   }
 
   /** Returns the last ten hashes of compactions, oldest first. */
@@ -382,6 +387,11 @@ export class Store implements ChangeSource {
   indexSize(): { entries: number; revisions: number } {
     const { index } = this.#core;
     return { entries: index.keyCount(), revisions: index.revisionCount() };
+  }
+
+  /** Sets the size of the cache of packed records. */
+  limitRecordCache(bytesMax: number): void {
+    this.#core.blocks.setLimit(bytesMax);
   }
 
   /** Returns the size of the key index in memory. */

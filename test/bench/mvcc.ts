@@ -3,10 +3,12 @@
  * real disk: nanoseconds per operation, how long commits block the thread, memory, garbage
  * collection, restart.
  */
+
 import { fullGC } from "bun:jsc";
 import { utf8 } from "../../src/base/bytes.ts";
 import { CheckpointFile, Database } from "../../src/database/index.ts";
 import { BunDisk } from "../../src/io/bun/index.ts";
+import { withBudget } from "../../src/io/testing/with-budget.ts";
 import { type CheckpointSource, Store } from "../../src/mvcc/index.ts";
 
 const directory = process.argv[2] ?? ".";
@@ -154,7 +156,7 @@ const writer = store.beginCheckpoint(file);
 const steps: number[] = [];
 for (let progress = "more"; progress !== "done"; ) {
   const start = performance.now();
-  progress = writer.step(1000);
+  progress = withBudget(1000, () => writer.step());
   steps.push(performance.now() - start);
 }
 await new Promise((resolve) => file.finish(resolve));

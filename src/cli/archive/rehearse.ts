@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { constants, setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ArchiveFiles, type Moment, restoreDatabase } from "../../archive/index.ts";
+import { budget } from "../../base/budget.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { type Clock, pause } from "../../io/index.ts";
 import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
@@ -10,7 +11,8 @@ import { badArguments, type FlagSet } from "../args/index.ts";
 import { openFileStore } from "../util/database/file-store.ts";
 import type { ArchiveContext } from "./context.ts";
 
-const ROWS_PER_STEP = 10_000;
+/** Work between two pauses, in units of the budget. */
+const UNITS_PER_PAUSE = 10_000;
 const BACKGROUND = { pageCacheBytes: 32 << 20, fetchesAtOnce: 2 };
 /** Pause after each piece of work, as a multiple of its duration. */
 const REST_PER_WORK = 3;
@@ -75,7 +77,10 @@ async function hashOf(
   try {
     const hashing = openFileStore(file).beginHash(revision, true);
     if (!(hashing instanceof KeyValueHashTask)) throw new Error(`revision ${revision}: ${hashing}`);
-    while (hashing.step(ROWS_PER_STEP) !== true) await pause();
+    while (hashing.step() !== true) {
+      await pause();
+      budget.renew(UNITS_PER_PAUSE);
+    }
     return hashing.result();
   } finally {
     file.close();

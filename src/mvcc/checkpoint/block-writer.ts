@@ -2,7 +2,7 @@
  * Builds the blocks of a checkpoint: keys without what they share with the one before, then the
  * numbers of each entry, and in the first segment a summary.
  */
-import { writeVarint } from "../record.ts";
+import { varintBytes, writeVarint } from "../record.ts";
 import { SummaryWriter } from "./block-summary.ts";
 import {
   BLOCK_ENTRIES_MAX,
@@ -71,6 +71,23 @@ export class BlockWriter {
     this.#reserve(VARINT_BYTES_MAX);
     if (value < 128) this.#numbers[this.#numbersAt++] = value;
     else this.#numbersAt = writeVarint(this.#numbers, this.#numbersAt, value);
+  }
+
+  /** Leaves room for a number that is not known yet, and returns its position. */
+  beginCount(): number {
+    this.number(0);
+    return this.#numbersAt - 1;
+  }
+
+  /** Writes the number at a position from `beginCount`. The block must not have been taken since. */
+  endCount(at: number, count: number): void {
+    const extraBytes = varintBytes(count) - 1;
+    if (extraBytes > 0) {
+      this.#reserve(extraBytes);
+      this.#numbers.copyWithin(at + 1 + extraBytes, at + 1, this.#numbersAt);
+      this.#numbersAt += extraBytes;
+    }
+    writeVarint(this.#numbers, at, count);
   }
 
   /** Notes that the newest revision of the last key is a deletion. */

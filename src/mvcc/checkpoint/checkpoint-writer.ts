@@ -8,6 +8,7 @@
  * belongs into the delta.
  */
 import { assert } from "../../base/assert.ts";
+import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import type { Database } from "../../database/index.ts";
 import { TOMBSTONE_BIT } from "../key-index/index.ts";
@@ -27,8 +28,9 @@ const OPEN_END = new Uint8Array([0]);
 
 export type CheckpointProgress = "more" | "waiting" | "done" | "outdated";
 
-/** Looking at a key that a delta skips takes a twentieth of the time of writing one. */
-const KEYS_PASSED_PER_WRITTEN = 20;
+/** Units of the budget for a key that a delta skips, and for an older revision that is written. */
+const SKIPPED_KEY_UNITS = 1 / 20;
+const OLDER_REVISION_UNITS = 1 / 4;
 
 export interface CheckpointWriterParts {
   readonly core: StoreCore;
@@ -53,19 +55,20 @@ export class CheckpointWriter {
   /** Block for all keys; in a delta for changed ones. */
   readonly #block: BlockWriter;
   readonly #newKeys: BlockWriter;
-  #nextKey: Uint8Array = OPEN_END;
   /**
    * Ids of the keys that changed, for a delta, or null if they are not known. A delta follows the
    * ids, which is the order of memory and for most keys that of the keys.
    */
   readonly #changed: Uint32Array | null;
-  /** Next place in `#changed`, or next id. */
-  #next: number;
-  readonly #end: number;
-  #lastId = 0;
+  readonly #steps: Steps<void> = this.#write();
   #key = new Uint8Array(1024);
   #entries = 0;
-  #isStarted = false;
+  /** Entry whose older revisions are still to be written, or 0. */
+  #olderId = 0;
+  /** The revision of that entry that was written last, the number so far, and its place in the block. */
+  #olderMain = 0;
+  #olderCount = 0;
+  #olderCountAt = 0;
   #isOver = false;
 
   constructor({ core, sink, since, revision, written }: CheckpointWriterParts) {
@@ -75,8 +78,6 @@ export class CheckpointWriter {
     this.#block = new BlockWriter(since > 0 ? "changed" : "whole");
     this.#newKeys = since > 0 ? new BlockWriter("new") : this.#block;
     this.#changed = since > 0 ? core.index.changedAfter(since) : null;
-    this.#next = this.#changed === null ? 1 : 0;
-    this.#end = this.#changed?.length ?? core.index.idLimit();
     this.#core = core;
     this.#sink = sink;
     this.#written = written;
@@ -86,83 +87,96 @@ export class CheckpointWriter {
   }
 
   /**
-   * Writes up to `keysMax` keys. "waiting": the revision is not durable yet, but a commit was
+   * Writes until the budget is spent. "waiting": the revision is not durable yet, but a commit was
    * started. "done": the caller must make the sink durable. "outdated": begin again later.
    */
-  step(keysMax: number): CheckpointProgress {
+  step(): CheckpointProgress {
     assert(!this.#isOver, "the checkpoint is not over");
     const { database, compactRevision } = this.#core;
     if (compactRevision !== this.#compactRevision || this.#core.isReplaced) {
       this.#isOver = true;
       return "outdated";
     }
-    if (!this.#isStarted) {
-      if (database.firstVolatile() <= this.revision) {
-        database.commit();
-        return "waiting";
-      }
-      this.#start();
+    if (database.firstVolatile() <= this.revision) {
+      database.commit();
+      return "waiting";
     }
-    if (this.#since > 0 ? this.#writeChanged(keysMax) : this.#writeKeys(keysMax)) return "more";
-    if (!this.#newKeys.isEmpty) this.#sink.write(this.#newKeys.take());
-    if (!this.#block.isEmpty) this.#sink.write(this.#block.take());
-    this.#sink.write(encodeEndMark(this.#entries));
+    if (!this.#steps.next().done) return "more";
     this.#isOver = true;
     if (this.#since === 0) this.#core.checkpointCompacted = this.#compactRevision;
     this.#written(this.revision);
     return "done";
   }
 
-  #start(): void {
+  *#write(): Steps<void> {
     const header = {
       revision: this.revision,
-      revisionCrc: crcOfRevision(this.#core.database, this.revision),
+      revisionCrc: yield* revisionCrcSteps(this.#core.database, this.revision),
       since: this.#since,
       compactRevision: this.#compactRevision,
     };
     this.#sink.write(encodeHeader(header));
-    this.#isStarted = true;
+    yield* this.#since > 0 ? this.#writeChanged() : this.#writeKeys();
+    if (!this.#newKeys.isEmpty) this.#flush(this.#newKeys);
+    if (!this.#block.isEmpty) this.#flush(this.#block);
+    this.#sink.write(encodeEndMark(this.#entries));
   }
 
-  /** Returns false if there are no more keys. */
-  #writeKeys(keysMax: number): boolean {
+  *#writeKeys(): Steps<void> {
     const { index } = this.#core;
     const block = this.#block;
-    let count = 0;
-    let last = 0;
-    index.scan(this.#nextKey, OPEN_END, true, (id) => {
-      last = id;
-      if (index.locate(id, this.revision)) this.#writeEntry(block, id);
-      if (block.isFull) this.#sink.write(block.take());
-      return ++count < keysMax;
-    });
-    if (count < keysMax) return false;
-    // This is the first key behind the last one.
-    this.#nextKey = new Uint8Array(index.keyLength(last) + 1);
-    index.copyKeyInto(last, this.#nextKey, 0);
-    return true;
+    for (let from: Uint8Array = OPEN_END; ; ) {
+      let last = 0;
+      index.scan(from, OPEN_END, true, (id) => {
+        if (index.locate(id, this.revision)) this.#writeEntry(block, id);
+        if (!budget.isSpent()) return true;
+        last = id;
+        return false;
+      });
+      if (last === 0) return;
+      // This is the first key behind the last one.
+      from = new Uint8Array(index.keyLength(last) + 1);
+      index.copyKeyInto(last, from, 0);
+      yield* this.#pause(block);
+    }
   }
 
-  /** Writes changed keys for a delta. Returns false if there are no more. */
-  #writeChanged(keysMax: number): boolean {
+  /** Writes the changed keys for a delta. */
+  *#writeChanged(): Steps<void> {
     const { index } = this.#core;
     const since = this.#since;
     const changed = this.#changed;
-    const end = Math.min(this.#next + keysMax * KEYS_PASSED_PER_WRITTEN, this.#end);
-    let next = this.#next;
-    for (let left = keysMax; next < end && left > 0; next++) {
+    const end = changed?.length ?? index.idLimit();
+    let lastId = 0;
+    for (let next = changed === null ? 1 : 0; next < end; next++) {
       const id = changed === null ? next : changed[next]!;
-      if (index.mod(id) <= since || !index.isHeld(id)) continue;
-      left--;
-      const isNew = this.#isNewKnown && !index.locate(id, since);
-      if (!index.locate(id, this.revision) || index.foundMain <= since) continue;
-      const block = isNew ? this.#newKeys : this.#block;
-      this.#writeEntry(block, id, isNew ? 0 : id - this.#lastId);
-      if (!isNew) this.#lastId = id;
-      if (block.isFull) this.#sink.write(block.take());
+      let block = this.#block;
+      budget.spend(SKIPPED_KEY_UNITS);
+      if (index.mod(id) > since && index.isHeld(id)) {
+        const isNew = this.#isNewKnown && !index.locate(id, since);
+        if (index.locate(id, this.revision) && index.foundMain > since) {
+          if (isNew) block = this.#newKeys;
+          this.#writeEntry(block, id, isNew ? 0 : id - lastId);
+          if (!isNew) lastId = id;
+        }
+      }
+      if (budget.isSpent()) yield* this.#pause(block);
     }
-    this.#next = next;
-    return next < this.#end;
+  }
+
+  /** Ends the step, and then finishes the entry whose history it has interrupted. */
+  *#pause(block: BlockWriter): Steps<void> {
+    yield;
+    while (this.#olderId !== 0) {
+      this.#writeOlder(block);
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  #flush(block: BlockWriter): void {
+    const bytes = block.take();
+    budget.spendItem(bytes.length);
+    this.#sink.write(bytes);
   }
 
   /**
@@ -177,6 +191,7 @@ export class CheckpointWriter {
     if (length > this.#key.length) this.#key = new Uint8Array(length * 2);
     index.copyKeyInto(id, this.#key, 0);
     block.key(this.#key, length);
+    budget.spendItem(length);
     this.#entries++;
     if (step > 0) block.number(step);
     const isNewest = index.mod(id) === main && index.subAndTombstone(id) === found;
@@ -191,6 +206,7 @@ export class CheckpointWriter {
     block.number(main - index.create(id));
     block.number(index.version(id));
     block.number(index.valueBytes(id));
+    if (block.isFull) this.#flush(block);
   }
 
   /** Writes the numbers of an entry that is not just a newest put. */
@@ -208,15 +224,11 @@ export class CheckpointWriter {
       ({ create, version, lease } = reader);
       valueBytes = reader.valueEnd - reader.valueStart;
     }
-    const older: number[] = [];
-    index.forEachOlder(id, this.#since, (olderMain, olderSub) => {
-      const isBefore = olderMain < main || (olderMain === main && olderSub % TOMBSTONE_BIT < sub);
-      if (isBefore) older.push(olderMain, olderSub);
-    });
+    const hasOlder = this.#locateBefore(id, main);
     block.number(
       (isDead ? FLAG_TOMBSTONE : 0) |
         (lease === 0n ? 0 : FLAG_LEASED) |
-        (older.length === 0 ? 0 : FLAG_OLDER) |
+        (hasOlder ? FLAG_OLDER : 0) |
         (sub === 0 ? 0 : FLAG_SUB),
     );
     block.number(this.revision - main);
@@ -228,25 +240,60 @@ export class CheckpointWriter {
     }
     if (isDead) block.noteTombstone(main);
     if (lease !== 0n) block.lease(lease);
-    if (older.length > 0) writeOlder(block, main, older);
+    if (hasOlder) {
+      this.#olderId = id;
+      this.#olderMain = main;
+      this.#olderCount = 0;
+      this.#olderCountAt = block.beginCount();
+      this.#writeOlder(block);
+    } else if (block.isFull) this.#flush(block);
   }
-}
 
-function writeOlder(block: BlockWriter, newest: number, older: readonly number[]): void {
-  block.number(older.length / 2);
-  let newer = newest;
-  for (let i = 0; i < older.length; i += 2) {
-    block.number(newer - older[i]!);
-    const sub = older[i + 1]!;
-    block.number((sub % TOMBSTONE_BIT) * 2 + (sub >= TOMBSTONE_BIT ? 1 : 0));
-    newer = older[i]!;
+  /** Writes older revisions, the latest first, until none is left or the budget is spent. */
+  #writeOlder(block: BlockWriter): void {
+    const { index } = this.#core;
+    while (this.#locateBefore(this.#olderId, this.#olderMain)) {
+      const { foundMain, foundSub } = index;
+      block.number(this.#olderMain - foundMain);
+      block.number((foundSub % TOMBSTONE_BIT) * 2 + (foundSub >= TOMBSTONE_BIT ? 1 : 0));
+      this.#olderMain = foundMain;
+      this.#olderCount++;
+      budget.spend(OLDER_REVISION_UNITS);
+      if (budget.isSpent()) return;
+    }
+    block.endCount(this.#olderCountAt, this.#olderCount);
+    this.#olderId = 0;
+    if (block.isFull) this.#flush(block);
+  }
+
+  /**
+   * Locates the state of an entry before a revision, and returns whether it belongs in this segment.
+   * Of several changes in one revision only the last can be read, so the others are left out.
+   */
+  #locateBefore(id: number, main: number): boolean {
+    const { index } = this.#core;
+    if (main <= this.#compactRevision) return false;
+    return index.locate(id, main - 1) && index.foundMain > this.#since;
   }
 }
 
 /** Returns the CRC-32C over keys and values of a revision's rows, or 0 if there are none. */
 export function crcOfRevision(database: Database, revision: number): number {
+  return runSteps(revisionCrcSteps(database, revision));
+}
+
+function* revisionCrcSteps(database: Database, revision: number): Steps<number> {
   let crc = 0;
-  const rows = database.rows(revision, 0);
-  while (rows.next() && rows.main === revision) crc = crc32c(rows.value(), crc32c(rows.key(), crc));
+  let rows = database.rows(revision, 0);
+  while (rows.next() && rows.main === revision) {
+    const value = rows.value();
+    crc = crc32c(value, crc32c(rows.key(), crc));
+    budget.spendItem(value.length);
+    if (!budget.isSpent()) continue;
+    const nextSub = rows.sub + 1;
+    yield;
+    // A cursor does not survive changes of the database.
+    rows = database.rows(revision, nextSub);
+  }
   return crc;
 }

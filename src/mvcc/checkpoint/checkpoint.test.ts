@@ -3,6 +3,7 @@ import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { CheckpointFile, type Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { FaultDisk, PowerCut } from "../../io/testing/fault-disk.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import { Store } from "../store.ts";
 import { BLOCK_HEADER_BYTES, HEADER_BYTES } from "./format.ts";
 
@@ -32,7 +33,7 @@ test("CheckpointWriter writes the example of the format page", () => {
   for (const key of ["x", "x", "x", "ab", "x", "ab", "x", "x"]) put(store, key);
   const parts: Uint8Array[] = [];
   const writer = store.beginCheckpoint({ write: (bytes) => parts.push(bytes.slice()) });
-  while (writer.step(1) !== "done");
+  while (withBudget(1, () => writer.step()) !== "done");
   const payload = concatBytes(parts).subarray(HEADER_BYTES + BLOCK_HEADER_BYTES);
   expect([...payload.subarray(0, 11)]).toEqual([7, 0, 0, 0, 0, 2, 0x61, 0x62, 0, 1, 0x78]);
   expect([...payload.subarray(11, 19)]).toEqual([4, 2, 2, 2, 1, 1, 2, 0]);
@@ -42,17 +43,21 @@ test("CheckpointWriter gives up when a compaction overtakes it", () => {
   const { store } = open(new FaultDisk());
   for (let i = 0; i < 20; i++) put(store, `key ${i}`);
   const writer = store.beginCheckpoint({ write() {} });
-  for (let progress = writer.step(5); progress !== "more"; progress = writer.step(5));
+  for (
+    let progress = withBudget(5, () => writer.step());
+    progress !== "more";
+    progress = withBudget(5, () => writer.step())
+  );
   put(store, "later");
-  expect(writer.step(5)).toBe("more");
+  expect(withBudget(5, () => writer.step())).toBe("more");
   store.scheduleCompaction(store.revision());
-  expect(writer.step(5)).toBe("outdated");
+  expect(withBudget(5, () => writer.step())).toBe("outdated");
 });
 
 function writeCheckpoint(disk: FaultDisk, store: Store): CheckpointFile {
   const file = CheckpointFile.create(disk, "index.cairn");
   const writer = store.beginCheckpoint(file);
-  while (writer.step(100) !== "done");
+  while (withBudget(100, () => writer.step()) !== "done");
   return file;
 }
 
@@ -135,7 +140,7 @@ test("a crash at any moment of appending leaves a checkpoint that tells the trut
     try {
       const file = CheckpointFile.append(disk, "index.cairn", whole.sizeBytes)!;
       const writer = store.beginCheckpoint(file, before);
-      while (writer.step(100) !== "done");
+      while (withBudget(100, () => writer.step()) !== "done");
       isOver = file.finishNow() === null;
     } catch (error) {
       if (!(error instanceof PowerCut)) throw error;

@@ -4,7 +4,7 @@
  *
  * | word | meaning |
  * |---|---|
- * | 0 | reference of the key bytes; in a free entry the id of the next free one |
+ * | 0 | reference of the key bytes; in a free entry a link to the next free one |
  * | 1 | newest revision, low 32 bits |
  * | 2 | create revision, low 32 bits (0 for a tombstone) |
  * | 3 | bits 0-15: newest revision, high; bits 16-31: create revision, high |
@@ -20,6 +20,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { TWO_32 } from "../../base/bytes.ts";
+import { SlotChunks } from "./slot-chunks.ts";
 
 const CHUNK_BITS = 13;
 const CHUNK_MASK = (1 << CHUNK_BITS) - 1;
@@ -32,53 +33,35 @@ export const REVISION_LIMIT: number = 2 ** 48;
 export const TOMBSTONE_BIT = 0x80000000;
 export const LEASED_BIT = 0x80000000;
 const FREE_BIT = 0x40000000;
-/** Limit of ids. The tree marks living keys with bit 31. */
-const ID_LIMIT = 2 ** 31;
 
 export class EntryPool {
-  readonly #chunks: Uint32Array[] = [];
-  #freeHead = 0;
-  /** Highest id that was ever used, plus one. */
-  #limit = 1;
-  #count = 0;
+  readonly #slots = new SlotChunks(CHUNK_BITS, WORDS, (words, at) => {
+    words[at + 7] = FREE_BIT;
+  });
+  readonly #chunks: readonly Uint32Array[] = this.#slots.chunks;
 
   /** Adds an entry. The caller calls `setNewest` next. */
   add(keyReference: number): number {
-    let id = this.#freeHead;
-    if (id !== 0) {
-      this.#freeHead = this.#chunk(id)[(id & CHUNK_MASK) * WORDS]!;
-    } else {
-      id = this.#limit++;
-      assert(id < ID_LIMIT, "too many keys");
-      if (id >>> CHUNK_BITS >= this.#chunks.length) {
-        this.#chunks.push(new Uint32Array(WORDS << CHUNK_BITS));
-      }
-    }
+    const id = this.#slots.allocate();
     const chunk = this.#chunk(id);
     const at = (id & CHUNK_MASK) * WORDS;
     // `setNewest` always follows and writes the other words.
     chunk[at] = keyReference;
     chunk[at + 6] = 0;
-    this.#count++;
     return id;
   }
 
   remove(id: number): void {
-    const chunk = this.#chunk(id);
-    const at = (id & CHUNK_MASK) * WORDS;
-    chunk[at] = this.#freeHead;
-    chunk[at + 7] = FREE_BIT;
-    this.#freeHead = id;
-    this.#count--;
+    this.#slots.free(id);
   }
 
   count(): number {
-    return this.#count;
+    return this.#slots.count;
   }
 
   /** Returns the highest id that was ever used, plus one. */
   idLimit(): number {
-    return this.#limit;
+    return this.#slots.limit;
   }
 
   /** Returns whether an id that was used before is free now. */
@@ -92,24 +75,20 @@ export class EntryPool {
 
   /** Returns the chunk for the next ids, for loading in bulk. */
   chunkOf(id: number): Uint32Array {
-    assert(
-      id >>> CHUNK_BITS <= this.#chunks.length && id < ID_LIMIT,
-      "entries are loaded in order",
-    );
-    const chunk = this.#chunks[id >>> CHUNK_BITS] ?? new Uint32Array(WORDS << CHUNK_BITS);
-    this.#chunks[id >>> CHUNK_BITS] = chunk;
-    return chunk;
+    return this.#slots.reserve(id);
   }
 
   /** Notes that the caller wrote all entries up to `id`, behind those that were there. */
   noteLoaded(id: number): void {
-    assert(this.#freeHead === 0 && id >= this.#count, "entries are loaded into a fresh pool");
-    this.#limit = id + 1;
-    this.#count = id;
+    this.#slots.noteLoaded(id);
   }
 
   keyReference(id: number): number {
     return this.#chunk(id)[(id & CHUNK_MASK) * WORDS]!;
+  }
+
+  setKeyReference(id: number, reference: number): void {
+    this.#chunk(id)[(id & CHUNK_MASK) * WORDS] = reference;
   }
 
   mod(id: number): number {
@@ -180,6 +159,6 @@ export class EntryPool {
   }
 
   allocatedBytes(): number {
-    return this.#chunks.length * ((WORDS * 4) << CHUNK_BITS);
+    return this.#slots.allocatedBytes();
   }
 }

@@ -3,10 +3,13 @@
  * names a key: number of the chunk, and offset in units of eight bytes.
  *
  * Slot layout: length as 16 bits little-endian, or 0xffff and the length as 32 bits; then the
- * bytes. Slots are rounded up to a size class. Free slots of a class are in a list, with the
- * reference of the next one in their first four bytes. Reference 0 is never used.
+ * bytes, rounded up to whole units. Reference 0 is never used.
+ *
+ * Slots are only appended. A freed slot leaves a hole, and a chunk is released when its last key is
+ * freed or has been moved to another chunk (key-relocation.ts).
  */
 import { assert } from "../../base/assert.ts";
+import { budget } from "../../base/budget.ts";
 import { copyRange } from "../../base/bytes.ts";
 import type { MemorySearch } from "./memory-search.ts";
 
@@ -15,20 +18,27 @@ export const CHUNK_UNITS_BITS = 17;
 export const CHUNK_UNITS: number = 1 << CHUNK_UNITS_BITS;
 const CHUNK_BYTES = CHUNK_UNITS * UNIT_BYTES;
 const LONG_LENGTH = 0xffff;
+/** Longest key that a bulk load writes into the open chunk by itself. */
+export const PLAIN_KEY_BYTES_MAX = 1022;
+/** Keys are relocated when holes exceed this fraction of the arena. */
+const HOLES_PART_MAX = 1 / 8;
 /**
- * Largest slot in units that has a class for its exact size. Larger ones share classes of powers of
- * two.
+ * Maximum fraction of the keys that one pass relocates. They exist twice until the pass ends, and
+ * memory may be short.
  */
-const EXACT_UNITS_MAX = 128;
-/** Longest key whose slot has exactly the units that it needs, behind two bytes of length. */
-export const PLAIN_KEY_BYTES_MAX: number = EXACT_UNITS_MAX * UNIT_BYTES - 2;
-const CLASS_COUNT = EXACT_UNITS_MAX + 1 + CHUNK_UNITS_BITS + 1;
+const RELOCATED_PART_MAX = 1 / 16;
+const RELOCATED_UNITS_MIN = 4 * CHUNK_UNITS;
+const RELEASED = new Uint8Array(0);
 
 export class KeyArena {
   readonly #chunks: Uint8Array[] = [];
-  /** Free indexes of chunks that held one oversized key each. */
+  /** Units of each chunk that hold keys, and units that were freed. */
+  readonly #usedUnits: number[] = [];
+  readonly #holeUnits: number[] = [];
+  /** Indexes of released chunks. */
   readonly #freeChunkIndexes: number[] = [];
-  readonly #freeHeads = new Uint32Array(CLASS_COUNT);
+  /** Indexes of the chunks whose keys are being relocated. */
+  readonly #draining = new Set<number>();
   #bumpChunk = 0;
   /**
    * Next unused unit of the chunk that is being filled. Unit 0 of chunk 0 is never used, so that no
@@ -40,15 +50,14 @@ export class KeyArena {
   matched = 0;
 
   constructor() {
-    this.#chunks.push(new Uint8Array(CHUNK_BYTES));
-    this.#allocatedBytes = CHUNK_BYTES;
+    this.#addChunk(CHUNK_BYTES);
   }
 
   /** Copies a key into the arena and returns its reference. */
   add(key: Uint8Array): number {
     const headerBytes = key.length < LONG_LENGTH ? 2 : 6;
     const units = (headerBytes + key.length + UNIT_BYTES - 1) >>> 3;
-    const reference = units > CHUNK_UNITS ? this.#ownChunk(units) : this.#allocate(units);
+    const reference = this.#allocate(units);
     const chunk = this.#chunks[reference >>> CHUNK_UNITS_BITS]!;
     const at = (reference & (CHUNK_UNITS - 1)) * UNIT_BYTES;
     if (headerBytes === 2) {
@@ -64,19 +73,57 @@ export class KeyArena {
   }
 
   free(reference: number): void {
-    const chunkIndex = reference >>> CHUNK_UNITS_BITS;
-    const chunk = this.#chunks[chunkIndex]!;
-    const at = (reference & (CHUNK_UNITS - 1)) * UNIT_BYTES;
-    if (chunk.length > CHUNK_BYTES) {
-      this.#allocatedBytes -= chunk.length;
-      this.#chunks[chunkIndex] = new Uint8Array(0);
-      this.#freeChunkIndexes.push(chunkIndex);
-      return;
+    const index = reference >>> CHUNK_UNITS_BITS;
+    const units = this.#unitsOf(reference);
+    this.#usedUnits[index]! -= units;
+    this.#holeUnits[index]! += units;
+    if (this.#usedUnits[index] === 0 && index !== this.#bumpChunk) this.#release(index);
+  }
+
+  /**
+   * Selects the sparsest chunks, whose keys `relocate` moves from now on. Returns false if the holes
+   * are too few to be worth it.
+   */
+  drainSparseChunks(): boolean {
+    const used = this.#usedUnits;
+    const holes = this.#holeUnits;
+    const sparse: number[] = [];
+    let allUsed = 0;
+    let allHoles = 0;
+    for (let index = 0; index < used.length; index++) {
+      if (index === this.#bumpChunk) continue;
+      allUsed += used[index]!;
+      allHoles += holes[index]!;
+      if (holes[index]! > (used[index]! + holes[index]!) * HOLES_PART_MAX) sparse.push(index);
     }
-    const units = (this.#headerBytes(chunk, at) + this.length(reference) + UNIT_BYTES - 1) >>> 3;
-    const sizeClass = classOf(units);
-    writeUint32(chunk, at, this.#freeHeads[sizeClass]!);
-    this.#freeHeads[sizeClass] = reference;
+    if (allHoles <= (allUsed + allHoles) * HOLES_PART_MAX) return false;
+    let unitsLeft = Math.max(RELOCATED_UNITS_MIN, allUsed * RELOCATED_PART_MAX);
+    for (const index of sparse.sort((a, b) => used[a]! - used[b]!)) {
+      if (unitsLeft <= 0) break;
+      this.#draining.add(index);
+      unitsLeft -= used[index]!;
+    }
+    return true;
+  }
+
+  /** Returns whether one of the selected chunks still has keys. */
+  isDraining(): boolean {
+    return this.#draining.size > 0;
+  }
+
+  /** Moves a key if its chunk is being drained, and returns its current reference. */
+  relocate(reference: number): number {
+    const index = reference >>> CHUNK_UNITS_BITS;
+    if (!this.#draining.has(index)) return reference;
+    const bytes = this.#unitsOf(reference) * UNIT_BYTES;
+    const moved = this.#allocate(bytes / UNIT_BYTES);
+    const from = (reference & (CHUNK_UNITS - 1)) * UNIT_BYTES;
+    const to = (moved & (CHUNK_UNITS - 1)) * UNIT_BYTES;
+    const target = this.#chunks[moved >>> CHUNK_UNITS_BITS]!;
+    copyRange(this.#chunks[index]!, from, from + bytes, target, to);
+    budget.spendItem(bytes);
+    this.free(reference);
+    return moved;
   }
 
   length(reference: number): number {
@@ -203,6 +250,7 @@ export class KeyArena {
 
   noteLoaded(unit: number): void {
     assert(unit >= this.#bumpUnit && unit <= CHUNK_UNITS, "slots are loaded in order");
+    this.#usedUnits[this.#bumpChunk]! += unit - this.#bumpUnit;
     this.#bumpUnit = unit;
   }
 
@@ -215,45 +263,47 @@ export class KeyArena {
     return (chunk[at]! & chunk[at + 1]!) === 0xff ? 6 : 2;
   }
 
-  #allocate(units: number): number {
-    const sizeClass = classOf(units);
-    const free = this.#freeHeads[sizeClass]!;
-    if (free !== 0) {
-      const chunk = this.#chunks[free >>> CHUNK_UNITS_BITS]!;
-      const at = (free & (CHUNK_UNITS - 1)) * UNIT_BYTES;
-      this.#freeHeads[sizeClass] = readUint32(chunk, at);
-      return free;
-    }
-    const slotUnits = unitsOfClass(sizeClass);
-    if (this.#bumpUnit + slotUnits > CHUNK_UNITS) {
-      this.#bumpChunk = this.#addChunk(CHUNK_BYTES);
-      this.#bumpUnit = 0;
-    }
-    const reference = ((this.#bumpChunk << CHUNK_UNITS_BITS) | this.#bumpUnit) >>> 0;
-    this.#bumpUnit += slotUnits;
-    return reference;
+  #unitsOf(reference: number): number {
+    const length = this.length(reference);
+    return ((length < LONG_LENGTH ? 2 : 6) + length + UNIT_BYTES - 1) >>> 3;
   }
 
-  #ownChunk(units: number): number {
-    return (this.#addChunk(units * UNIT_BYTES) << CHUNK_UNITS_BITS) >>> 0;
+  #allocate(units: number): number {
+    if (units > CHUNK_UNITS) {
+      const own = this.#addChunk(units * UNIT_BYTES);
+      this.#usedUnits[own] = units;
+      return (own << CHUNK_UNITS_BITS) >>> 0;
+    }
+    if (this.#bumpUnit + units > CHUNK_UNITS) {
+      const full = this.#bumpChunk;
+      this.#bumpChunk = this.#addChunk(CHUNK_BYTES);
+      this.#bumpUnit = 0;
+      if (this.#usedUnits[full] === 0) this.#release(full);
+    }
+    const reference = ((this.#bumpChunk << CHUNK_UNITS_BITS) | this.#bumpUnit) >>> 0;
+    this.#bumpUnit += units;
+    this.#usedUnits[this.#bumpChunk]! += units;
+    return reference;
   }
 
   #addChunk(bytes: number): number {
     const index = this.#freeChunkIndexes.pop() ?? this.#chunks.length;
     assert(index < 1 << (32 - CHUNK_UNITS_BITS), "key arena is full");
     this.#chunks[index] = new Uint8Array(bytes);
+    this.#usedUnits[index] = 0;
+    this.#holeUnits[index] = 0;
     this.#allocatedBytes += bytes;
     return index;
   }
-}
 
-function classOf(units: number): number {
-  if (units <= EXACT_UNITS_MAX) return units;
-  return EXACT_UNITS_MAX + 32 - Math.clz32(units - 1);
-}
-
-function unitsOfClass(sizeClass: number): number {
-  return sizeClass <= EXACT_UNITS_MAX ? sizeClass : 1 << (sizeClass - EXACT_UNITS_MAX);
+  #release(index: number): void {
+    this.#allocatedBytes -= this.#chunks[index]!.length;
+    this.#chunks[index] = RELEASED;
+    this.#holeUnits[index] = 0;
+    this.#draining.delete(index);
+    // Chunk 0 is not used again, because its first slot would have the reference 0.
+    if (index > 0) this.#freeChunkIndexes.push(index);
+  }
 }
 
 function readUint32(bytes: Uint8Array, at: number): number {

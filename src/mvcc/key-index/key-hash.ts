@@ -1,11 +1,15 @@
 /**
- * Finds entry ids by key: a hash table in 256 segments. Each grows on its own, so that growing
- * never takes long. A slot has the id (0 if it is empty) and the full hash, so that most lookups of
- * other keys compare no bytes.
+ * Finds entry ids by key: a hash table in 256 segments. Each grows and shrinks on its own, so that
+ * resizing never takes long. A slot has the id (0 if it is empty) and the full hash, so that most
+ * lookups of other keys compare no bytes.
  */
+import { budget } from "../../base/budget.ts";
+
 const SEGMENT_BITS = 8;
 const SEGMENT_COUNT = 1 << SEGMENT_BITS;
 const SEGMENT_SLOTS_MIN = 16;
+/** Words of a segment that can be rehashed for one unit of the budget. */
+const WORDS_PER_UNIT = 256;
 
 /** Returns whether the entry has this key. */
 export interface KeyEquality {
@@ -52,7 +56,7 @@ export class KeyHash {
     let segment = this.#segments[which]!;
     const count = ++this.#counts[which]!;
     if (count * 8 > segment.length * 3) {
-      segment = grown(segment);
+      segment = resized(segment, segment.length * 2);
       this.#segments[which] = segment;
     }
     place(segment, id, hash);
@@ -83,6 +87,10 @@ export class KeyHash {
     }
     segment[hole] = 0;
     segment[hole + 1] = 0;
+    // A segment grows when it is three quarters full, and shrinks at a quarter of that.
+    if (this.#counts[which]! * 32 < segment.length * 3 && segment.length > SEGMENT_SLOTS_MIN * 2) {
+      this.#segments[which] = resized(segment, segment.length / 2);
+    }
   }
 
   /** Number of keys. */
@@ -118,10 +126,11 @@ function place(segment: Uint32Array, id: number, hash: number): void {
   segment[at + 1] = hash;
 }
 
-function grown(segment: Uint32Array): Uint32Array {
-  const larger = new Uint32Array(segment.length * 2);
+function resized(segment: Uint32Array, words: number): Uint32Array {
+  const next = new Uint32Array(words);
   for (let at = 0; at < segment.length; at += 2) {
-    if (segment[at] !== 0) place(larger, segment[at]!, segment[at + 1]!);
+    if (segment[at] !== 0) place(next, segment[at]!, segment[at + 1]!);
   }
-  return larger;
+  budget.spend(segment.length / WORDS_PER_UNIT);
+  return next;
 }

@@ -5,17 +5,20 @@
  *
  * An entry's history has all its revisions since the last compaction, oldest first, with deletions
  * (tombstones). Example: put at 2, put at 5, delete at 7, put at 9 gives newest 9 (create 9,
- * version 1) and history 2, 5, 7t. Compacted at 6: 5, 7t and 9 stay. Compacted at 7: 7t stays (a
- * watch from 7 must see the delete). Compacted at 8: only 9.
+ * version 1) and history 2, 5, 7t. Compacted at 6: 5, 7t and 9 stay. Compacted at 7: 7t and 9
+ * stay. Compacted at 8: only 9. A key whose last change is a deletion at or before the compacted
+ * revision leaves the index, because watchers read deletions from the database.
  */
 import { assert } from "../../base/assert.ts";
+import { budget } from "../../base/budget.ts";
 import { compareBytes, isOpenEnd } from "../../base/bytes.ts";
 import { EntryPool, TOMBSTONE_BIT } from "./entry-pool.ts";
 import { HashBacklog } from "./hash-backlog.ts";
 import { KeyArena } from "./key-arena.ts";
 import { KeyHash } from "./key-hash.ts";
+import { KeyRelocation } from "./key-relocation.ts";
 import { KeyTree } from "./key-tree.ts";
-import { type LeafVisitor, scanLeaves } from "./leaf-scan.ts";
+import { type LeafVisitor, scanLeaves, scanLivingLeaves } from "./leaf-scan.ts";
 import type { MemorySearch } from "./memory-search.ts";
 import { RecentIds } from "./recent-ids.ts";
 import { RestoredKeys } from "./restored-keys.ts";
@@ -33,6 +36,7 @@ export class KeyIndex {
   readonly #history = new RevisionHistory();
   readonly #tree = new KeyTree(this.#entries, this.#keys);
   readonly #hash: KeyHash;
+  readonly #relocation = new KeyRelocation(this.#entries, this.#keys);
   /** Last creations and deletions. */
   toggles = new ToggleLog(0);
   #changed = new RecentIds(RECENT_CHANGES, 0);
@@ -251,7 +255,7 @@ export class KeyIndex {
    */
   scan(key: Uint8Array, rangeEnd: Uint8Array, all: boolean, visit: (id: number) => boolean): void {
     const tree = this.#tree;
-    scanLeaves(tree, key, rangeEnd, (leaf, from, to) => {
+    (all ? scanLeaves : scanLivingLeaves)(tree, key, rangeEnd, (leaf, from, to) => {
       for (let index = from; index < to; index++) {
         const word = tree.at(leaf, index);
         if ((all || word >= LIVE_BIT) && !visit(word & ID_MASK)) return false;
@@ -260,9 +264,12 @@ export class KeyIndex {
     });
   }
 
-  /** Visits the parts of the tree's leaves that a range covers; see `scanLeaves`. */
-  scanLeaves(key: Uint8Array, rangeEnd: Uint8Array, visit: LeafVisitor): void {
-    scanLeaves(this.#tree, key, rangeEnd, visit);
+  /**
+   * Visits the parts of the tree's leaves that a range covers; see `scanLeaves`. Unless `all` is
+   * set, leaves in which no key of the range exists now are skipped.
+   */
+  scanLeaves(key: Uint8Array, rangeEnd: Uint8Array, visit: LeafVisitor, all = true): void {
+    (all ? scanLeaves : scanLivingLeaves)(this.#tree, key, rangeEnd, visit);
   }
 
   /** Returns the number of entries of a leaf. */
@@ -323,13 +330,7 @@ export class KeyIndex {
       entries.setHistory(id, 0);
     }
     if (main === revision || !entries.isTombstone(id)) return true;
-    this.changes++;
-    const reference = entries.keyReference(id);
-    const key = this.#keys.copy(reference);
-    this.#tree.remove(key);
-    this.#hash.remove(key, id);
-    this.#keys.free(reference);
-    entries.remove(id);
+    this.remove(id);
     return false;
 
     function staleTombstone(found: number, subAndTombstone: number): boolean {
@@ -337,14 +338,32 @@ export class KeyIndex {
     }
   }
 
-  /** Prunes the entries of [first, end). */
-  pruneRange(first: number, end: number, revision: number): void {
+  /** Removes the entry of a deleted key whose older revisions have been pruned. */
+  remove(id: number): void {
     const entries = this.#entries;
-    for (let id = first; id < end; id++) {
-      if ((entries.history(id) !== 0 || entries.isTombstone(id)) && !entries.isFree(id)) {
-        this.prune(id, revision);
-      }
-    }
+    assert(entries.isTombstone(id) && entries.history(id) === 0, "only a tombstone is left");
+    this.changes++;
+    const reference = entries.keyReference(id);
+    const key = this.#keys.copy(reference);
+    budget.spendItem(key.length);
+    this.#tree.remove(key);
+    this.#hash.remove(key, id);
+    this.#keys.free(reference);
+    entries.remove(id);
+  }
+
+  /** Returns whether an id belongs to a key with anything that a compaction could drop. */
+  isPrunable(id: number): boolean {
+    const entries = this.#entries;
+    return (entries.history(id) !== 0 || entries.isTombstone(id)) && !entries.isFree(id);
+  }
+
+  /**
+   * Releases the memory of removed keys until the budget is spent. Returns true when it is done.
+   * The index may be used and changed between the steps.
+   */
+  shrinkStep(): boolean {
+    return this.#relocation.step();
   }
 
   /** Returns whether an entry has an older revision after `since`. */

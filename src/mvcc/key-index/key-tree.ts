@@ -16,7 +16,6 @@ import {
   CHILD_WORDS,
   ID_MASK,
   INNER_CHILDREN_MAX,
-  idAtRank,
   insertWords,
   LEAF_ENTRIES_MAX,
   LIVE_BIT,
@@ -138,7 +137,33 @@ export class KeyTree {
 
   /** Returns the id of the living key with `rank` living ones before it. */
   idAtRank(rank: number): number {
-    return idAtRank(this.#nodes, this.#root, this.#height, rank);
+    this.seekRank(rank);
+    return this.at(this.leaf, this.index) & ID_MASK;
+  }
+
+  /**
+   * Finds the position of the living key with `rank` living ones before it. Returns the number of
+   * living keys from there to the end of its leaf.
+   */
+  seekRank(rank: number): number {
+    const nodes = this.#nodes;
+    let node = this.#root;
+    let left = rank;
+    for (let level = 0; level < this.#height; level++) {
+      const words = nodes.words(node);
+      let at = nodes.offset(node) + NODE_HEADER_WORDS;
+      for (; left >= words[at + 2]!; at += CHILD_WORDS) left -= words[at + 2]!;
+      node = words[at]!;
+    }
+    const remaining = nodes.leafLive(node) - left;
+    const words = nodes.words(node);
+    const first = nodes.offset(node) + NODE_HEADER_WORDS;
+    let at = first;
+    for (; left >= words[at]! >>> 31; at++) left -= words[at]! >>> 31;
+    this.leaf = node;
+    this.index = at - first;
+    this.found = false;
+    return remaining;
   }
 
   /** Returns the id of the key that the last `seek` looked for, or 0. */

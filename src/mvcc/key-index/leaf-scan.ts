@@ -39,3 +39,30 @@ export function scanLeaves(
     from = 0;
   }
 }
+
+/**
+ * Like `scanLeaves`, but skips leaves without living keys by the counts in the tree, so that its cost
+ * does not grow with the number of deleted keys. Each visited part begins with a living key.
+ */
+export function scanLivingLeaves(
+  tree: KeyTree,
+  key: Uint8Array,
+  rangeEnd: Uint8Array,
+  visit: LeafVisitor,
+): void {
+  let endRank = tree.live();
+  let endLeaf = 0;
+  let endIndex = 0;
+  if (!isOpenEnd(rangeEnd)) {
+    endRank = tree.liveBefore(rangeEnd);
+    endLeaf = tree.leaf;
+    endIndex = tree.index;
+  }
+  for (let rank = tree.liveBefore(key); rank < endRank; ) {
+    rank += tree.seekRank(rank);
+    const { leaf, index: from } = tree;
+    const to = leaf === endLeaf ? endIndex : tree.size(leaf);
+    budget.spend((to - from) / ENTRIES_PER_UNIT);
+    if (!visit(leaf, from, to)) return;
+  }
+}

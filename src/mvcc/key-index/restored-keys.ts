@@ -64,7 +64,10 @@ export class RestoredKeys {
         if (isGuessed) this.#seekAmongAll(key);
         tree.setLiveHere(!tombstone);
       }
-      entries.setHistory(id, history.push(entries.history(id), entries.mod(id), before));
+      // Of several changes in one revision, only the last can be read.
+      if (entries.mod(id) < main) {
+        entries.setHistory(id, history.push(entries.history(id), entries.mod(id), before));
+      }
     }
     this.#addBetween(id, between);
     entries.setNewest(id, main, subAndTombstone, create, version, leased, valueBytes);

@@ -8,7 +8,7 @@
  *
  * The depth of a node tells whether it is a leaf.
  */
-import { assert } from "../../base/assert.ts";
+import { SlotChunks } from "./slot-chunks.ts";
 
 export const NODE_HEADER_WORDS = 3;
 export const CHILD_WORDS = 3;
@@ -34,21 +34,18 @@ export function leafOffset(leaf: number): number {
 }
 
 export class TreeNodes {
-  readonly #chunks: Uint32Array[] = [newChunk()];
-  #freeHead = 0;
-  #limit = 1;
+  readonly #slots = new SlotChunks(CHUNK_NODES_BITS, 1 << NODE_WORDS_BITS);
+  readonly #chunks: readonly Uint32Array[] = this.#slots.chunks;
 
   /** Returns the chunk of the node. */
   words(node: number): Uint32Array {
     return this.#chunks[node >>> CHUNK_NODES_BITS]!;
   }
 
-  /** Replaces all nodes by those from 1 to `count`, which the caller writes. */
+  /** Replaces the root of an empty tree by the nodes from 1 to `count`, which the caller writes. */
   beginWith(count: number): void {
-    this.#chunks.length = 0;
-    for (let node = 0; node <= count; node += CHUNK_NODES) this.#chunks.push(newChunk());
-    this.#freeHead = 0;
-    this.#limit = count + 1;
+    this.#slots.reserve(count);
+    this.#slots.noteLoaded(count);
   }
 
   /** Returns the offset of the node's first word in its chunk. */
@@ -57,14 +54,7 @@ export class TreeNodes {
   }
 
   add(): number {
-    let node = this.#freeHead;
-    if (node !== 0) {
-      this.#freeHead = this.words(node)[this.offset(node)]!;
-    } else {
-      node = this.#limit++;
-      assert(node < ID_MASK, "too many tree nodes");
-      if (node >>> CHUNK_NODES_BITS >= this.#chunks.length) this.#chunks.push(newChunk());
-    }
+    const node = this.#slots.allocate();
     const words = this.words(node);
     const at = this.offset(node);
     words[at] = 0;
@@ -74,8 +64,7 @@ export class TreeNodes {
   }
 
   remove(node: number): void {
-    this.words(node)[this.offset(node)] = this.#freeHead;
-    this.#freeHead = node;
+    this.#slots.free(node);
   }
 
   count(node: number): number {
@@ -159,12 +148,8 @@ export class TreeNodes {
   }
 
   allocatedBytes(): number {
-    return this.#chunks.length * ((CHUNK_NODES << NODE_WORDS_BITS) * 4);
+    return this.#slots.allocatedBytes();
   }
-}
-
-function newChunk(): Uint32Array {
-  return new Uint32Array(CHUNK_NODES << NODE_WORDS_BITS);
 }
 
 /** Makes room for one item of `itemWords` at `index`, among `count` items that begin at `first`. */
@@ -177,20 +162,4 @@ export function insertWords(
 ): void {
   const from = first + index * itemWords;
   if (index < count) words.copyWithin(from + itemWords, from, first + count * itemWords);
-}
-
-/** Returns the living entry below `root` that has `rank` living ones before it. */
-export function idAtRank(nodes: TreeNodes, root: number, height: number, rank: number): number {
-  let node = root;
-  let left = rank;
-  for (let level = 0; level < height; level++) {
-    const words = nodes.words(node);
-    let at = nodes.offset(node) + NODE_HEADER_WORDS;
-    for (; left >= words[at + 2]!; at += CHILD_WORDS) left -= words[at + 2]!;
-    node = words[at]!;
-  }
-  const words = nodes.words(node);
-  let at = nodes.offset(node) + NODE_HEADER_WORDS;
-  for (; left >= words[at]! >>> 31; at++) left -= words[at]! >>> 31;
-  return words[at]! & ID_MASK;
 }

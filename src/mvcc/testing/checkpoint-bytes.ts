@@ -1,5 +1,7 @@
 /** Checkpoints of the index that lie in memory. */
+
 import { concatBytes } from "../../base/bytes.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import type { CheckpointSource } from "../checkpoint/index.ts";
 import type { Store } from "../store.ts";
 
@@ -7,7 +9,7 @@ import type { Store } from "../store.ts";
 export function checkpointSegment(store: Store, since = 0): Uint8Array {
   const parts: Uint8Array[] = [];
   const writer = store.beginCheckpoint({ write: (bytes) => parts.push(bytes.slice()) }, since);
-  while (writer.step(1000) !== "done");
+  while (withBudget(1000, () => writer.step()) !== "done");
   return concatBytes(parts);
 }
 

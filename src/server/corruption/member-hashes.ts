@@ -26,8 +26,6 @@ import {
   type HashQuestion,
 } from "./hash-messages.ts";
 
-/** Rows hashed in one step, which takes about a millisecond. */
-const ROWS_PER_STEP = 1000;
 /** Most revisions that wait to be hashed. */
 const WAITING_MAX = 16;
 /**
@@ -187,7 +185,7 @@ export class MemberHashes {
 
   #step(job: Job, hashing: KeyValueHashTask): boolean {
     if (this.#stopped) return false;
-    const done = hashing.step(ROWS_PER_STEP);
+    const done = hashing.step();
     if (done === false) return true;
     this.#running = null;
     this.#finish(job, done === true ? hashing.result() : done);

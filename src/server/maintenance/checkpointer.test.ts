@@ -6,6 +6,7 @@ import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { Background, silentLogger } from "../../io/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import { Store, StoreLoader } from "../../mvcc/index.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { Checkpointer } from "./checkpointer.ts";
@@ -141,7 +142,7 @@ test("Checkpointer counts changes: a revision may have many", () => {
   // A received snapshot replaces the store, whose changes were counted.
   database.commitNow();
   const loader = new StoreLoader({ database });
-  while (!loader.step(10_000));
+  while (!withBudget(10_000, () => loader.step()));
   store.replaceBy(loader);
   expect(store.checkpointRevision()).toBe(0);
   putTogether(store);

@@ -9,6 +9,7 @@
  * reads all of the file. The pause after a checkpoint grows with its duration, so checkpoints take
  * a bounded share of the thread.
  */
+import { budget } from "../../base/budget.ts";
 import { CheckpointFile } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
 import { type Clock, type Disk, DiskError, type Logger, type Timer } from "../../io/index.ts";
@@ -55,8 +56,6 @@ const PAUSE_MS_MAX = 60_000;
 const DELTA_PAUSE_MS_MAX = 250;
 /** Minimum time between two syncs of appended changes, because others wait for the same disk. */
 const SYNC_INTERVAL_MS = 1000;
-const KEYS_PER_STEP = 200;
-const KEYS_PER_STEP_AT_STOP = 10_000;
 
 interface Attempt {
   readonly file: CheckpointFile;
@@ -152,7 +151,7 @@ export class Checkpointer {
     const step = () => {
       if (this.#stopped) return "outdated";
       const startMs = clock.monotonicMs();
-      const progress = attempt.writer.step(KEYS_PER_STEP);
+      const progress = attempt.writer.step();
       costMs += clock.monotonicMs() - startMs;
       return progress;
     };
@@ -216,8 +215,11 @@ export class Checkpointer {
     else if (this.#writing) return;
     const attempt = this.#begin(after);
     if (attempt === null) return;
-    let progress = attempt.writer.step(KEYS_PER_STEP_AT_STOP);
-    while (progress === "more") progress = attempt.writer.step(KEYS_PER_STEP_AT_STOP);
+    let progress: ReturnType<CheckpointWriter["step"]>;
+    do {
+      budget.renew();
+      progress = attempt.writer.step();
+    } while (progress === "more");
     if (progress === "done") this.#noteEnd(attempt, attempt.file.finishNow());
     else attempt.file.abandon();
   }

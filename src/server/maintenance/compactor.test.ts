@@ -4,6 +4,7 @@ import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { Background, silentLogger } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
+import { divideMemory } from "../memory/memory-shares.ts";
 import { openTestStore, putKey } from "../testing/stand-ins.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { Compactor } from "./compactor.ts";
@@ -31,6 +32,7 @@ function setup(batchRows: number) {
     logger: silentLogger,
     instruments,
     pace: { batchRows, restMs: 10 },
+    memory: { shares: divideMemory(Number.POSITIVE_INFINITY) },
   });
   return { clock, database, store, compactor };
 }

@@ -8,11 +8,9 @@ import type { Database } from "../../database/index.ts";
 import type { Background, Clock, Logger } from "../../io/index.ts";
 import type { CompactionResult, Store } from "../../mvcc/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import { sizeFields } from "./size-fields.ts";
-
-/** Rows examined in one step, which takes a third of a millisecond. */
-const ROWS_PER_STEP = 100;
 
 export interface CompactorParts {
   readonly store: Store;
@@ -23,6 +21,7 @@ export interface CompactorParts {
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
   readonly pace: CompactionPace;
+  readonly memory: Pick<MemoryGuard, "shares">;
 }
 
 export interface CompactionPace {
@@ -46,6 +45,8 @@ export class Compactor {
   #longestStepMs = 0;
   /** Rows left until the next pause. */
   #batchRowsLeft = 0;
+  /** The store's `rewrittenBytes` when the sweep last waited for a commit. */
+  #committedBytes = 0;
   removedRows = 0;
   finishedSeconds = 0;
   #running = false;
@@ -88,7 +89,7 @@ export class Compactor {
     const { store, clock, instruments } = this.#parts;
     const startMs = clock.monotonicMs();
     const rowsBefore = store.sweptRows;
-    const result = store.compactionStep(Math.min(ROWS_PER_STEP, this.#batchRowsLeft));
+    const result = store.compactionStep(this.#batchRowsLeft);
     const stepMs = clock.monotonicMs() - startMs;
     this.#longestStepMs = Math.max(this.#longestStepMs, stepMs);
     instruments.compactionPauseMs.observe(stepMs);
@@ -104,12 +105,19 @@ export class Compactor {
   }
 
   /**
-   * Returns whether the sweep may continue now. At the end of a batch it returns false and
-   * schedules the rest.
+   * Returns whether the sweep may continue now. If the rewritten pages have filled their share of
+   * the memory, or at the end of a batch, it returns false and schedules the rest.
    */
   #goesOnNow(): boolean {
+    const { store, memory, committer, clock, background, pace } = this.#parts;
+    if (store.rewrittenBytes - this.#committedBytes >= memory.shares.batchBytes) {
+      this.#committedBytes = store.rewrittenBytes;
+      committer.commit(() => {
+        if (this.#goesOnNow()) background.add(this.#task);
+      });
+      return false;
+    }
     if (this.#batchRowsLeft > 0) return true;
-    const { clock, background, pace } = this.#parts;
     this.#batchRowsLeft = pace.batchRows;
     clock.setTimer(pace.restMs, () => background.add(this.#task));
     return false;

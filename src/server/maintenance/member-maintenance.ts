@@ -64,8 +64,6 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly moveLeadership: (target: bigint, done: (moved: boolean) => void) => void;
 }
 
-/** Rows hashed in one step, which takes about a millisecond. */
-const HASH_ROWS_PER_STEP = 1000;
 /**
  * Most hashes that run at once. Each reads the whole database and shares the thread with other long
  * work.
@@ -167,7 +165,7 @@ export class MemberMaintenance implements MaintenanceService {
     this.#startHash(call, instruments.hashSeconds, {
       step: () => {
         hashing ??= new BackendHash(database.openSnapshot());
-        if (!hashing.step(HASH_ROWS_PER_STEP)) return true;
+        if (!hashing.step()) return true;
         call.succeed({ header: headers.header(store.revision()), hash: hashing.hash() });
         return false;
       },
@@ -188,7 +186,7 @@ export class MemberMaintenance implements MaintenanceService {
     }
     this.#startHash(call, instruments.hashRevisionSeconds, {
       step: () => {
-        const done = hashing.step(HASH_ROWS_PER_STEP);
+        const done = hashing.step();
         if (done === false) return true;
         if (done === "compacted") call.fail(errorOfRevision(done));
         else this.#answerHash(hashing.result(), call);

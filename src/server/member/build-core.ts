@@ -84,6 +84,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const headers = new HeaderFactory(clusterId, memberId, () => node.term());
   const { memoryLimitBytes: limitBytes, readMemoryLimit: readLimit } = options;
   const memory = new MemoryGuard({ limitBytes, readLimit, memory: options.memory, clock, logger });
+  memory.onShares(({ recordCacheBytes }) => store.limitRecordCache(recordCacheBytes));
   const background = new Background(clock, () => memory.note());
   parts.add(background);
   const committer = new DatabaseCommitter(database, clock, instruments, {

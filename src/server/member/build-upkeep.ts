@@ -58,6 +58,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     logger,
     instruments,
     pace: options.compactionPace,
+    memory: core.memory,
   });
   parts.add({ start: () => compactor.wake(), onApplied: () => compactor.wake() });
   const checkpointer = new Checkpointer({

@@ -16,6 +16,7 @@ import {
   type TxnRequest,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
+import { budget } from "../../base/budget.ts";
 import { latin1Text, utf8Text } from "../../base/bytes.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { PrefixQuota, PrefixQuotas } from "../../cluster/index.ts";
@@ -37,7 +38,6 @@ export interface PrefixQuotaParts {
   readonly clock: Clock;
 }
 
-const KEYS_PER_STEP = 2000;
 const NONE: readonly KeyInterval[] = [];
 
 /** A quota and its current use. */
@@ -133,7 +133,7 @@ export class PrefixQuotaGuard {
       this.#follow();
       // At a start all keys are counted at once, because writes must not be admitted by an
       // incomplete total.
-      if (isFirst) store.countStep(Number.POSITIVE_INFINITY);
+      if (isFirst) while (!store.countStep()) budget.renew();
     }
     if (!store.totals().isCounted) this.#count();
   }
@@ -225,7 +225,7 @@ export class PrefixQuotaGuard {
     if (this.#isCounting) return;
     this.#isCounting = true;
     this.#parts.background.add(() => {
-      if (!this.#parts.store.countStep(KEYS_PER_STEP)) return true;
+      if (!this.#parts.store.countStep()) return true;
       this.#isCounting = false;
       for (const tell of this.#waiting.splice(0)) tell();
       return false;

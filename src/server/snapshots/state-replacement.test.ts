@@ -7,6 +7,7 @@ import { Database, type DatabaseSnapshot, type Defragmentation } from "../../dat
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { forEachSeed, runs } from "../../io/testing/test-seed.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import {
   type CheckpointSink,
   type CheckpointWriter,
@@ -94,7 +95,7 @@ class LongWork {
     if (random.chance(0.7)) this.#stepCheckpoint();
     const hashing = store.beginHash(0);
     const isTask = hashing instanceof KeyValueHashTask;
-    const isOver = isTask && random.chance(0.5) && hashing.step(2) !== false;
+    const isOver = isTask && random.chance(0.5) && withBudget(2, () => hashing.step()) !== false;
     this.#hashing = isTask && !isOver ? hashing : null;
     this.#snapshot = database.openSnapshot();
     this.#rows = rowsOf(this.#snapshot);
@@ -113,7 +114,7 @@ class LongWork {
 
   #stepCheckpoint(): void {
     if (this.#isWritten) return;
-    const progress = this.#checkpoint.step(1);
+    const progress = withBudget(1, () => this.#checkpoint.step());
     this.#isWritten = progress === "outdated" || progress === "done";
   }
 
@@ -124,11 +125,11 @@ class LongWork {
   end(hashIsRight: (hash: KeyValueHash) => void): void {
     expect(rowsOf(this.#snapshot)).toEqual(this.#rows);
     this.#snapshot.close();
-    if (!this.#isWritten) expect(this.#checkpoint.step(1)).toBe("outdated");
+    if (!this.#isWritten) expect(withBudget(1, () => this.#checkpoint.step())).toBe("outdated");
     const hashing = this.#hashing;
     if (hashing === null) return;
     for (let i = 0; i < 10_000; i++) {
-      const done = hashing.step(1);
+      const done = withBudget(1, () => hashing.step());
       if (done === true) hashIsRight(hashing.result());
       if (done !== false) return;
       this.#fixture.settle();
@@ -161,7 +162,7 @@ function checkHash(entries: readonly LogEntry[], found: KeyValueHash): void {
   }
   const hashing = store.beginHash(found.hashRevision);
   if (!(hashing instanceof KeyValueHashTask)) throw new Error("the state has it at hand");
-  while (hashing.step(100) === false) fixture.settle();
+  while (withBudget(100, () => hashing.step()) === false) fixture.settle();
   expect(found).toEqual(hashing.result());
 }
 

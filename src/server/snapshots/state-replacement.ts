@@ -77,13 +77,13 @@ class Loading {
   step(): boolean {
     switch (this.#phase) {
       case "rows":
-        if (this.rows.step(ROWS_PER_STEP)) this.#phase = "leases";
+        if (this.rows.step()) this.#phase = "leases";
         return false;
       case "leases":
         if (this.leases.step(ROWS_PER_STEP)) this.#phase = "keys of leases";
         return false;
       case "keys of leases":
-        return this.rows.leaseStep(ROWS_PER_STEP, (key, id) => this.leases.attach(key, id));
+        return this.rows.leaseStep((key, id) => this.leases.attach(key, id));
     }
   }
 }

@@ -3,6 +3,7 @@
  * it is fed from: for property tests. After a crash the log is replayed from the applied index, as
  * the server does.
  */
+
 import { ProtoWriter } from "../../api/index.ts";
 import type { AuthStore } from "../../auth/index.ts";
 import { utf8Text } from "../../base/bytes.ts";
@@ -10,6 +11,7 @@ import type { Alarms, Membership } from "../../cluster/index.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import type { Disk } from "../../io/index.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import type { Lessor } from "../../lease/index.ts";
 import { type KeyValueHash, KeyValueHashTask, type Store } from "../../mvcc/index.ts";
 import type { MembershipChange } from "../../raft/index.ts";
@@ -123,7 +125,7 @@ export class MachineFixture {
   hash(): KeyValueHash {
     const task = this.store.beginHash(0);
     if (!(task instanceof KeyValueHashTask)) return task as KeyValueHash;
-    while (task.step(1000) === false);
+    while (withBudget(1000, () => task.step()) === false);
     return task.result();
   }
 }

@@ -2,6 +2,7 @@
  * `hashkv`: computes the hash over keys and history in a file, equal to the hash that members
  * report for the revision.
  */
+import { budget } from "../../../base/budget.ts";
 import type { DiskFile } from "../../../io/index.ts";
 import { KeyValueHashTask, type RevisionProblem } from "../../../mvcc/index.ts";
 import {
@@ -65,7 +66,7 @@ async function printHash(context: UtilityContext, flags: FlagSet): Promise<void>
 function hashOf(file: DiskFile, wanted: number): FileHash {
   const hash = openFileStore(file).beginHash(wanted);
   if (!(hash instanceof KeyValueHashTask)) return typeof hash === "string" ? fail(hash) : hash;
-  while (hash.step(Number.POSITIVE_INFINITY) !== true);
+  while (hash.step() !== true) budget.renew();
   return hash.result();
 }
 
