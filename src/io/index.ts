@@ -14,6 +14,7 @@ export type { PasswordHasher } from "./password-hasher.ts";
 export { PatientStore } from "./patient-store.ts";
 export type { ProcessMemory } from "./process-memory.ts";
 export type { Random } from "./random.ts";
+export { ResponsiveClock } from "./responsive-clock.ts";
 export { askAfterSilence } from "./silence.ts";
 export { SystemClock } from "./system-clock.ts";
 export { every, pause } from "./timers.ts";

@@ -31,6 +31,8 @@ import { GRPC_CONTENT_TYPE, statusTrailers, trailersOnly } from "./status.ts";
 export interface CallServer extends MessageOptions {
   readonly counters: GrpcCounters;
   readonly deadlines: Deadlines;
+  /** Deadlines for the arrival of requests, which do not count the pauses of this process. */
+  readonly arrivals: Deadlines;
   /**
    * Time in which the request of a call must arrive. Messages of a stream of requests may take any
    * time.
@@ -81,6 +83,7 @@ export class CallCore implements DeadlineEntry {
   #startedMs = 0;
   #waitingBytes = 0;
   #started = false;
+  #awaitsArrival = false;
 
   constructor(stream: Http2Stream, plan: CallPlan, server: CallServer, peer: GrpcPeer) {
     this.stream = stream;
@@ -96,7 +99,7 @@ export class CallCore implements DeadlineEntry {
    */
   start(): boolean {
     this.#started = true;
-    if (this.slot >= 0) this.#server.deadlines.remove(this);
+    this.#unwatch();
     this.deadlineMs = this.context.deadlineMs;
     this.#server.counters.started[this.plan.entry.index]!++;
     if (this.#server.onHandled !== null) this.#startedMs = this.#server.nowMs();
@@ -167,9 +170,16 @@ export class CallCore implements DeadlineEntry {
   /** Limits the time for the request to arrive. */
   watchArrival(): void {
     if (this.#started || this.ended || this.slot >= 0) return;
-    const { deadlines, requestTimeoutMs } = this.#server;
-    this.deadlineMs = Math.min(this.deadlineMs, this.#server.nowMs() + requestTimeoutMs);
-    deadlines.add(this);
+    const { deadlines, arrivals, requestTimeoutMs } = this.#server;
+    this.#awaitsArrival = this.deadlineMs > this.#server.nowMs() + requestTimeoutMs;
+    if (this.#awaitsArrival) arrivals.addAfter(this, requestTimeoutMs);
+    else deadlines.add(this);
+  }
+
+  #unwatch(): void {
+    if (this.slot < 0) return;
+    (this.#awaitsArrival ? this.#server.arrivals : this.#server.deadlines).remove(this);
+    this.#awaitsArrival = false;
   }
 
   get hasPartialMessage(): boolean {
@@ -289,7 +299,7 @@ export class CallCore implements DeadlineEntry {
     this.ended = true;
     this.context.span?.end(code, message);
     this.countWaiting(0);
-    if (this.slot >= 0) this.#server.deadlines.remove(this);
+    this.#unwatch();
     this.#assembler?.stop();
     if (!this.#started) return;
     const { entry } = this.plan;

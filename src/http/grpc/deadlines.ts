@@ -48,6 +48,11 @@ export class Deadlines {
     if (this.#timer === null || turn < this.#timerTurn) this.#arm();
   }
 
+  addAfter(entry: DeadlineEntry, delayMs: number): void {
+    entry.deadlineMs = this.#clock.monotonicMs() + delayMs;
+    this.add(entry);
+  }
+
   remove(entry: DeadlineEntry): void {
     if (entry.slot < 0) return;
     if (entry.previousEntry === null) this.#slots[entry.slot] = entry.nextEntry;

@@ -3,7 +3,7 @@
  * method and creates the call. All connections of a member share one server.
  */
 import { type CallTracer, errMemoryLimit, type SlowCallObserver } from "../../api/index.ts";
-import type { Clock } from "../../io/index.ts";
+import { type Clock, ResponsiveClock } from "../../io/index.ts";
 import type { ByteAccount, Http2Stream, RequestHead } from "../http2/index.ts";
 import type { CallServer } from "./call-core.ts";
 import { type CallPlan, planCall, type Refusal } from "./call-plan.ts";
@@ -37,6 +37,7 @@ const DEFAULT_PARTIAL_BYTES_MAX = 128 * 1024 * 1024;
 export class GrpcServer implements CallServer {
   readonly counters: GrpcCounters;
   readonly deadlines: Deadlines;
+  readonly arrivals: Deadlines;
   readonly requestTimeoutMs = REQUEST_TIMEOUT_MS;
   readonly inflate: Inflate;
   readonly onHandled: ((method: GrpcMethod, code: number, seconds: number) => void) | null;
@@ -52,6 +53,7 @@ export class GrpcServer implements CallServer {
     this.#table = new MethodTable(options.methods);
     this.counters = new GrpcCounters(options.methods);
     this.deadlines = new Deadlines(options.clock);
+    this.arrivals = new Deadlines(ResponsiveClock.of(options.clock));
     this.#messageBytesMax = options.messageBytesMax ?? (() => DEFAULT_MESSAGE_BYTES_MAX);
     this.#partialBytesMax = options.partialBytesMax ?? DEFAULT_PARTIAL_BYTES_MAX;
     this.inflate = options.inflate;

@@ -33,6 +33,11 @@ export class PingPolicy {
   readonly #options: KeepaliveOptions;
   #strikes = 0;
   #lastPingMs = Number.NEGATIVE_INFINITY;
+  /**
+   * Earliest time at which a client that follows the policy can have sent the last ping. Pings that
+   * waited in the socket during a pause of this process are read together, but were not sent so.
+   */
+  #earliestSentMs = 0;
 
   constructor(options: KeepaliveOptions) {
     this.#options = options;
@@ -40,15 +45,21 @@ export class PingPolicy {
 
   /** Counts a ping of the client. Returns false if there were too many. */
   onPing(nowMs: number, activeStreams: number): boolean {
-    const sinceMs = nowMs - this.#lastPingMs;
+    const previousMs = this.#lastPingMs;
+    const previousSentMs = this.#earliestSentMs;
     this.#lastPingMs = nowMs;
+    this.#earliestSentMs = nowMs;
     if (this.progressed) {
       this.progressed = false;
       this.#strikes = 0;
       return true;
     }
     const idle = activeStreams === 0 && !this.#options.permitWithoutStream;
-    if (sinceMs < (idle ? IDLE_MIN_INTERVAL_MS : this.#options.minIntervalMs)) this.#strikes++;
+    const intervalMs = idle ? IDLE_MIN_INTERVAL_MS : this.#options.minIntervalMs;
+    if (previousMs === Number.NEGATIVE_INFINITY) return true;
+    const allowedMs = (nowMs - previousMs < intervalMs ? previousSentMs : previousMs) + intervalMs;
+    if (allowedMs <= nowMs) this.#earliestSentMs = allowedMs;
+    else this.#strikes++;
     return this.#strikes <= STRIKES_MAX;
   }
 }
@@ -57,6 +68,8 @@ export class PingPolicy {
 export class IdleWatch {
   readonly #options: KeepaliveOptions;
   #pingSentMs = -1;
+  /** Deadline for the response to the ping, on the responsive clock. */
+  #pingDeadlineMs = 0;
 
   constructor(options: KeepaliveOptions) {
     this.#options = options;
@@ -69,19 +82,20 @@ export class IdleWatch {
 
   /**
    * Returns what to do at `nowMs` if the last byte came at `lastReceivedMs`: "ping", "dead", or the
-   * milliseconds until the next check.
+   * milliseconds until the next check. `responsiveMs` is the time without the pauses of this process.
    */
-  check(nowMs: number, lastReceivedMs: number): "ping" | "dead" | number {
+  check(nowMs: number, lastReceivedMs: number, responsiveMs: number): "ping" | "dead" | number {
     const { intervalMs, timeoutMs } = this.#options;
     if (intervalMs <= 0) return Number.POSITIVE_INFINITY;
     if (this.#pingSentMs >= 0 && lastReceivedMs < this.#pingSentMs) {
-      const leftMs = this.#pingSentMs + timeoutMs - nowMs;
+      const leftMs = this.#pingDeadlineMs - responsiveMs;
       return leftMs <= 0 ? "dead" : Math.min(leftMs, intervalMs);
     }
     this.#pingSentMs = -1;
     const leftMs = lastReceivedMs + intervalMs - nowMs;
     if (leftMs > 0) return leftMs;
     this.#pingSentMs = nowMs;
+    this.#pingDeadlineMs = responsiveMs + timeoutMs;
     return "ping";
   }
 }

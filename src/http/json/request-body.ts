@@ -4,7 +4,7 @@
  */
 import { type EtcdError, errContextDeadlineExceeded, errMemoryLimit } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import type { Clock } from "../../io/index.ts";
+import { type Clock, ResponsiveClock } from "../../io/index.ts";
 import type { HeldBytes } from "./held-bytes.ts";
 import { JsonSplitter } from "./json-splitter.ts";
 
@@ -44,7 +44,7 @@ export async function readBody(
       : new AnnouncedEnd(Number(announced ?? Number.POSITIVE_INFINITY));
   const reader = body.getReader();
   let isLate = false;
-  const timer = clock.setTimer(BODY_TIMEOUT_MS, () => {
+  const timer = ResponsiveClock.of(clock).setTimer(BODY_TIMEOUT_MS, () => {
     isLate = true;
     reader.cancel().catch(() => {});
   });

@@ -5,7 +5,7 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import { HANDSHAKE_TIMEOUTS_MAX, Handshakes } from "./handshakes.ts";
+import { Handshakes } from "./handshakes.ts";
 
 const TIMEOUT_MS = 10_000;
 
@@ -63,5 +63,5 @@ test("a slow one has more time while others finish, but not for ever", () => {
     finish(sockets[0]!);
     clock.advance(500);
   }
-  expect(elapsedMs).toBe(HANDSHAKE_TIMEOUTS_MAX * TIMEOUT_MS);
+  expect(elapsedMs).toBe(6 * TIMEOUT_MS);
 });

@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { Clock, Timer } from "../../io/index.ts";
+import { type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
 
 const BEGINNINGS_PER_TURN = 4;
 /** Number of times that a slow handshake gets more time while others finish. */
@@ -12,9 +12,6 @@ const EXTENSIONS_MAX = 5;
 const RECENT_MS = 1000;
 /** A handshake that uses more than this part of its time is slow. */
 const SLOW_SHARE = 0.1;
-
-/** Longest duration of a handshake, in timeouts. */
-export const HANDSHAKE_TIMEOUTS_MAX = EXTENSIONS_MAX + 1;
 
 interface OpenHandshake {
   readonly beganMs: number;
@@ -38,7 +35,7 @@ export class Handshakes {
   #lastFinishedMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, timeoutMs: number, giveUp: (socket: Socket) => void) {
-    this.#clock = clock;
+    this.#clock = ResponsiveClock.of(clock);
     this.#timeoutMs = timeoutMs;
     this.#giveUp = giveUp;
   }

@@ -6,7 +6,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { errMemoryLimit, errTimeout } from "../../api/index.ts";
-import type { Clock, Logger, Timer } from "../../io/index.ts";
+import { type Clock, type Logger, ResponsiveClock, type Timer } from "../../io/index.ts";
 import {
   announcedBytes,
   type ConnectionInfo,
@@ -59,7 +59,7 @@ export class Http1Server {
 
   /** `webSocketBytesMax` is the longest message of a WebSocket. Without it there are none. */
   constructor(fetch: FetchHandler, services: Http1Services, webSocketBytesMax?: () => number) {
-    this.#clock = services.clock;
+    this.#clock = ResponsiveClock.of(services.clock);
     this.#pool = services.pool;
     this.#services = services;
     this.#fetch = fetch;

@@ -4,7 +4,13 @@
  * streams' queues.
  */
 import type { Socket } from "node:net";
-import type { Background, Clock, Logger, Timer } from "../../io/index.ts";
+import {
+  type Background,
+  type Clock,
+  type Logger,
+  ResponsiveClock,
+  type Timer,
+} from "../../io/index.ts";
 import type { ConnectionInfo, FetchHandler } from "../fetch/fetch-handler.ts";
 import { type GrpcPeer, type GrpcServer, isGrpcRequest } from "../grpc/index.ts";
 import {
@@ -156,7 +162,8 @@ export class Http2Session implements ConnectionHost, RequestHandler {
   #watchUnit(): void {
     const connection = this.#connection;
     const { unitCount } = connection;
-    this.#unitTimer = this.#services.clock.setTimer(this.#services.headerTimeoutMs, () => {
+    const { clock, headerTimeoutMs } = this.#services;
+    this.#unitTimer = ResponsiveClock.of(clock).setTimer(headerTimeoutMs, () => {
       this.#unitTimer = null;
       if (connection.finished || !connection.isWithinUnit) return;
       if (connection.unitCount !== unitCount) this.#watchUnit();
@@ -208,7 +215,8 @@ export class Http2Session implements ConnectionHost, RequestHandler {
     }
     this.#closing = true;
     this.#idle.stop();
-    this.#lingering = this.#services.clock.setTimer(LINGER_MS, () => this.#socket.destroy());
+    const clock = ResponsiveClock.of(this.#services.clock);
+    this.#lingering = clock.setTimer(LINGER_MS, () => this.#socket.destroy());
     this.#services.flushSoon(this);
     this.#services.background.serve(this.#work);
   }

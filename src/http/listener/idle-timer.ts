@@ -1,5 +1,5 @@
 /** Pings a silent connection, and closes one that does not answer. */
-import type { Clock, Timer } from "../../io/index.ts";
+import { type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
 import { IdleWatch, type KeepaliveOptions } from "../http2/index.ts";
 
 export interface IdleConnection {
@@ -29,7 +29,12 @@ export class IdleTimer {
   }
 
   #check(): void {
-    const verdict = this.#watch.check(this.#clock.monotonicMs(), this.#connection.lastReceivedMs());
+    const responsive = ResponsiveClock.of(this.#clock);
+    const verdict = this.#watch.check(
+      this.#clock.monotonicMs(),
+      this.#connection.lastReceivedMs(),
+      responsive.monotonicMs(),
+    );
     if (verdict === "dead") {
       this.#connection.giveUp();
       return;
@@ -37,6 +42,6 @@ export class IdleTimer {
     if (verdict === "ping") this.#connection.ping();
     const waitMs = verdict === "ping" ? this.#watch.waitAfterPingMs : verdict;
     if (waitMs === Number.POSITIVE_INFINITY || this.#isStopped) return;
-    this.#timer = this.#clock.setTimer(waitMs, () => this.#check());
+    this.#timer = responsive.setTimer(waitMs, () => this.#check());
   }
 }

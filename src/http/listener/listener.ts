@@ -15,6 +15,7 @@ import {
   type Clock,
   type Logger,
   pause,
+  ResponsiveClock,
 } from "../../io/index.ts";
 import {
   type CertificateReload,
@@ -36,7 +37,7 @@ import { type ListenAddress, parseListenUrl, peerAddressOf } from "./address.ts"
 import { type BindOptions, bind, removeStaleSocket } from "./bind.ts";
 import { EndedConnections } from "./ended-connections.ts";
 import { type FirstBytes, isTlsHandshake, protocolOf, type UpgradeHandler } from "./first-bytes.ts";
-import { HANDSHAKE_TIMEOUTS_MAX, Handshakes } from "./handshakes.ts";
+import { Handshakes } from "./handshakes.ts";
 import type { Http1Server } from "./http1-server.ts";
 import { Http2Session, type SessionServices } from "./http2-session.ts";
 
@@ -231,7 +232,8 @@ export class Listener implements SessionServices {
     const server = createTlsServer({
       ...tls.material.context,
       ALPNProtocols: ["h2", "http/1.1"],
-      handshakeTimeout: handshakeTimeoutMs * HANDSHAKE_TIMEOUTS_MAX,
+      // `Handshakes` has the timeout. The runtime's timer would count the pauses of this process.
+      handshakeTimeout: 2 ** 31 - 1,
     });
     server.on("connection", (socket: Socket) => {
       // A connection that came with its first bytes was admitted before.
@@ -340,7 +342,9 @@ export class Listener implements SessionServices {
   /** Waits for enough bytes to know the protocol. */
   #peek(socket: Socket, info: ConnectionInfo): void {
     let seen: Buffer | null = null;
-    const timer = this.clock.setTimer(this.headerTimeoutMs, () => socket.destroy());
+    const timer = ResponsiveClock.of(this.clock).setTimer(this.headerTimeoutMs, () =>
+      socket.destroy(),
+    );
     const onClose = (): void => timer.cancel();
     const onData = (chunk: Buffer): void => {
       seen = seen === null ? chunk : Buffer.concat([seen, chunk]);

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { NOBODY } from "../../auth/index.ts";
 import { BunRandom } from "../../io/bun/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { openTokens } from "./open-tokens.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
 function open() {
@@ -26,6 +27,18 @@ describe("SimpleTokens", () => {
     clock.advance(300_000);
     expect(tokens.identityOf("letters.10", 7)).toBeNull();
     expect(clock.pendingCount).toBe(0);
+  });
+
+  test("a pause of the member does not expire a token", () => {
+    const clock = new SimClock();
+    const parts = { clock, random: new BunRandom(), appliedIndex: () => 10 };
+    const tokens = openTokens({ kind: "simple", ttlMs: 2000 }, parts);
+    tokens.shared!.assign("ann", "letters.10");
+    clock.stand(60_000);
+    clock.advance(1500);
+    expect(tokens.identityOf("letters.10", 7)).not.toBeNull();
+    clock.advance(2000);
+    expect(tokens.identityOf("letters.10", 7)).toBeNull();
   });
 
   test("who logs in for each request loses the oldest tokens, and nobody else does", () => {
