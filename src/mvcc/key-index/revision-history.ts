@@ -1,47 +1,44 @@
 /**
- * Older revisions of all keys, oldest first, in blocks. Each block refers to the one before. Only a
- * key's newest block grows, up to 512 revisions, so that a key with a million revisions needs
- * neither a large copy nor many blocks.
+ * Older revisions of all keys, oldest first. The latest ones of a key are in a block that grows up
+ * to 512 revisions. A full block moves to the key's list of segments, which is searched by
+ * bisection. A key with a million revisions therefore needs neither a large copy nor a long walk.
  *
- * Block layout in words: count, capacity class, reference of the older block; then three words per
- * revision: main low, main high, sub with TOMBSTONE_BIT. Reference 0 is "none".
+ * A revision takes three words: main low, main high, and sub with TOMBSTONE_BIT. A block starts
+ * with the number of its revisions, which is never 0, and the id of its list of segments, or 0.
  */
 
-import { assert } from "../../base/assert.ts";
+import { budget } from "../../base/budget.ts";
 import { TWO_32 } from "../../base/bytes.ts";
+import { CHUNK_BITS, CHUNK_MASK, HistoryBlocks } from "./history-blocks.ts";
 
-const CHUNK_BITS = 16;
-const CHUNK_WORDS = 1 << CHUNK_BITS;
-const CHUNK_MASK = CHUNK_WORDS - 1;
-const HEADER_WORDS = 3;
+const HEADER_WORDS = 2;
 const REVISION_WORDS = 3;
 /** Capacity of a block of class c is 2^c revisions. */
 const CLASS_MAX = 9;
 /** Class of the block that follows a full one of the largest class. */
 const CLASS_NEXT = 6;
+const BLOCK_WORDS = Array.from(
+  { length: CLASS_MAX + 1 },
+  (_, sizeClass): number => HEADER_WORDS + (REVISION_WORDS << sizeClass),
+);
+/** Number of revisions that can be visited for one unit of the budget. */
+const VISITS_PER_UNIT = 64;
 
 export class RevisionHistory {
-  readonly #chunks: Uint32Array[] = [new Uint32Array(CHUNK_WORDS)];
-  readonly #freeHeads = new Uint32Array(CLASS_MAX + 1);
-  #bump = 1;
+  readonly #blocks = new HistoryBlocks(BLOCK_WORDS);
+  readonly #chunks = this.#blocks.words;
+  /** Lists of segments by id, oldest segment first. No list and no segment is empty. */
+  readonly #segments = new Map<number, Uint32Array[]>();
+  #lastListId = 0;
+  #segmentBytes = 0;
   #revisions = 0;
-  /** Results of the last successful `findAtOrBefore` and `read`. */
+  /** Results of the last successful `findAtOrBefore`. */
   foundMain = 0;
   foundSub = 0;
 
   /** Adds a revision that is newer than all others. Returns the new reference. */
   push(head: number, main: number, subAndTombstone: number): number {
-    let block = head;
-    if (block === 0) {
-      block = this.#allocate(0, 0);
-    } else {
-      const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-      const at = block & CHUNK_MASK;
-      const sizeClass = chunk[at + 1]!;
-      if (chunk[at]! === 1 << sizeClass) {
-        block = sizeClass === CLASS_MAX ? this.#allocate(CLASS_NEXT, block) : this.#grow(block);
-      }
-    }
+    const block = head === 0 ? this.#allocate(0, 0) : this.#withRoom(head);
     const chunk = this.#chunks[block >>> CHUNK_BITS]!;
     const at = block & CHUNK_MASK;
     const count = chunk[at]!;
@@ -57,39 +54,31 @@ export class RevisionHistory {
 
   /** Finds the newest revision at or before `revision`, and sets `foundMain` and `foundSub`. */
   findAtOrBefore(head: number, revision: number): boolean {
-    for (let block = head; block !== 0; ) {
-      const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-      const at = block & CHUNK_MASK;
-      const position = lastAtOrBefore(chunk, at, revision);
-      if (position >= 0) {
-        const slot = at + HEADER_WORDS + position * REVISION_WORDS;
-        this.foundMain = chunk[slot + 1]! * TWO_32 + chunk[slot]!;
-        this.foundSub = chunk[slot + 2]!;
-        return true;
-      }
-      block = chunk[at + 2]!;
-    }
-    return false;
+    if (head === 0) return false;
+    const chunk = this.#chunks[head >>> CHUNK_BITS]!;
+    const at = head & CHUNK_MASK;
+    if (this.#findIn(chunk, at + HEADER_WORDS, chunk[at]!, revision) >= 0) return true;
+    const segments = this.#segmentsOf(head);
+    const segment = segments?.[lastSegmentAtOrBefore(segments, revision)];
+    if (segment === undefined) return false;
+    return this.#findIn(segment, 0, segment.length / REVISION_WORDS, revision) >= 0;
   }
 
   /** Returns the number of revisions of this reference. */
   count(head: number): number {
-    let total = 0;
-    for (let block = head; block !== 0; ) {
-      const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-      const at = block & CHUNK_MASK;
-      total += chunk[at]!;
-      block = chunk[at + 2]!;
-    }
-    return total;
+    if (head === 0) return 0;
+    const count = this.#chunks[head >>> CHUNK_BITS]![head & CHUNK_MASK]!;
+    const segments = this.#segmentsOf(head);
+    if (segments === undefined) return count;
+    // Only the oldest segment can have been trimmed.
+    return count + segments[0]!.length / REVISION_WORDS + ((segments.length - 1) << CLASS_MAX);
   }
 
   /** Returns the newest revision of a reference that is not 0. */
   newestMain(head: number): number {
     const chunk = this.#chunks[head >>> CHUNK_BITS]!;
     const at = head & CHUNK_MASK;
-    const slot = at + HEADER_WORDS + (chunk[at]! - 1) * REVISION_WORDS;
-    return chunk[slot + 1]! * TWO_32 + chunk[slot]!;
+    return mainAt(chunk, at + HEADER_WORDS + (chunk[at]! - 1) * REVISION_WORDS);
   }
 
   /** Visits (main, sub with TOMBSTONE_BIT) from the newest to the first one after `since`. */
@@ -98,16 +87,15 @@ export class RevisionHistory {
     since: number,
     visit: (main: number, subAndTombstone: number) => void,
   ): void {
-    for (let block = head; block !== 0; ) {
-      const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-      const at = block & CHUNK_MASK;
-      for (let i = chunk[at]! - 1; i >= 0; i--) {
-        const slot = at + HEADER_WORDS + i * REVISION_WORDS;
-        const main = chunk[slot + 1]! * TWO_32 + chunk[slot]!;
-        if (main <= since) return;
-        visit(main, chunk[slot + 2]!);
-      }
-      block = chunk[at + 2]!;
+    if (head === 0) return;
+    const chunk = this.#chunks[head >>> CHUNK_BITS]!;
+    const at = head & CHUNK_MASK;
+    if (!visitDescending(chunk, at + HEADER_WORDS, chunk[at]!, since, visit)) return;
+    const segments = this.#segmentsOf(head);
+    if (segments === undefined) return;
+    for (let i = segments.length - 1; i >= 0; i--) {
+      const segment = segments[i]!;
+      if (!visitDescending(segment, 0, segment.length / REVISION_WORDS, since, visit)) return;
     }
   }
 
@@ -120,36 +108,37 @@ export class RevisionHistory {
     revision: number,
     dropFound: (main: number, subAndTombstone: number) => boolean,
   ): number {
-    let newer = 0;
-    for (let block = head; block !== 0; ) {
-      const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-      const at = block & CHUNK_MASK;
-      const position = lastAtOrBefore(chunk, at, revision);
-      if (position < 0) {
-        newer = block;
-        block = chunk[at + 2]!;
-        continue;
-      }
-      this.freeAll(chunk[at + 2]!);
-      chunk[at + 2] = 0;
-      const slot = at + HEADER_WORDS + position * REVISION_WORDS;
-      const main = chunk[slot + 1]! * TWO_32 + chunk[slot]!;
-      const first = dropFound(main, chunk[slot + 2]!) ? position + 1 : position;
-      return this.#keepFrom(head, newer, block, first);
+    const chunk = this.#chunks[head >>> CHUNK_BITS]!;
+    const at = head & CHUNK_MASK;
+    const position = this.#findIn(chunk, at + HEADER_WORDS, chunk[at]!, revision);
+    if (position >= 0) {
+      this.#dropSegments(head, Number.POSITIVE_INFINITY);
+      const isDropped = dropFound(this.foundMain, this.foundSub);
+      return this.#keepFrom(head, isDropped ? position + 1 : position);
+    }
+    const segments = this.#segmentsOf(head);
+    const index = segments === undefined ? -1 : lastSegmentAtOrBefore(segments, revision);
+    if (segments === undefined || index < 0) return head;
+    this.#dropSegments(head, index);
+    const oldest = segments[0]!;
+    const count = oldest.length / REVISION_WORDS;
+    let first = this.#findIn(oldest, 0, count, revision);
+    if (dropFound(this.foundMain, this.foundSub)) first++;
+    if (first === count) this.#dropSegments(head, 1);
+    else if (first > 0) {
+      segments[0] = oldest.slice(first * REVISION_WORDS);
+      this.#segmentBytes -= oldest.byteLength - segments[0].byteLength;
+      this.#revisions -= first;
     }
     return head;
   }
 
-  /** Frees a block and all older ones. */
+  /** Frees all revisions of a reference. */
   freeAll(head: number): void {
-    for (let block = head; block !== 0; ) {
-      const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-      const at = block & CHUNK_MASK;
-      const older = chunk[at + 2]!;
-      this.#revisions -= chunk[at]!;
-      this.#free(block);
-      block = older;
-    }
+    if (head === 0) return;
+    this.#dropSegments(head, Number.POSITIVE_INFINITY);
+    this.#revisions -= this.#chunks[head >>> CHUNK_BITS]![head & CHUNK_MASK]!;
+    this.#blocks.free(head);
   }
 
   /** Returns the number of revisions of all keys. */
@@ -158,21 +147,82 @@ export class RevisionHistory {
   }
 
   allocatedBytes(): number {
-    return this.#chunks.length * CHUNK_WORDS * 4;
+    return this.#blocks.allocatedBytes() + this.#segmentBytes;
   }
 
-  #keepFrom(head: number, newer: number, block: number, first: number): number {
+  /**
+   * Returns the position of the newest of `count` revisions with main <= revision, or -1. Sets
+   * `foundMain` and `foundSub` if there is one.
+   */
+  #findIn(words: Uint32Array, start: number, count: number, revision: number): number {
+    let low = 0;
+    let high = count;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (mainAt(words, start + middle * REVISION_WORDS) <= revision) low = middle + 1;
+      else high = middle;
+    }
+    if (low === 0) return -1;
+    const slot = start + (low - 1) * REVISION_WORDS;
+    this.foundMain = mainAt(words, slot);
+    this.foundSub = words[slot + 2]!;
+    return low - 1;
+  }
+
+  #segmentsOf(head: number): Uint32Array[] | undefined {
+    const listId = this.#chunks[head >>> CHUNK_BITS]![(head & CHUNK_MASK) + 1]!;
+    return listId === 0 ? undefined : this.#segments.get(listId);
+  }
+
+  /** Drops the oldest `count` segments. */
+  #dropSegments(head: number, count: number): void {
+    const segments = this.#segmentsOf(head);
+    if (segments === undefined || count === 0) return;
+    for (const dropped of segments.splice(0, count)) {
+      this.#revisions -= dropped.length / REVISION_WORDS;
+      this.#segmentBytes -= dropped.byteLength;
+    }
+    if (segments.length > 0) return;
+    const chunk = this.#chunks[head >>> CHUNK_BITS]!;
+    const at = head & CHUNK_MASK;
+    this.#segments.delete(chunk[at + 1]!);
+    chunk[at + 1] = 0;
+  }
+
+  /** Returns the block, or its replacement if it has no room for another revision. */
+  #withRoom(block: number): number {
+    const chunk = this.#chunks[block >>> CHUNK_BITS]!;
+    const at = block & CHUNK_MASK;
+    const count = chunk[at]!;
+    const sizeClass = this.#blocks.sizeClass(block);
+    if (count < 1 << sizeClass) return block;
+    if (sizeClass < CLASS_MAX) return this.#moved(block, sizeClass + 1);
+    const segment = chunk.slice(at + HEADER_WORDS, at + HEADER_WORDS + count * REVISION_WORDS);
+    const listId = chunk[at + 1]! || this.#addList();
+    this.#segments.get(listId)!.push(segment);
+    this.#segmentBytes += segment.byteLength;
+    this.#blocks.free(block);
+    return this.#allocate(CLASS_NEXT, listId);
+  }
+
+  #addList(): number {
+    do this.#lastListId = (this.#lastListId % (TWO_32 - 1)) + 1;
+    while (this.#segments.has(this.#lastListId));
+    this.#segments.set(this.#lastListId, []);
+    return this.#lastListId;
+  }
+
+  /** Drops the revisions of a block before `first`, and moves the rest to the smallest class. */
+  #keepFrom(block: number, first: number): number {
+    if (first === 0) return block;
     const chunk = this.#chunks[block >>> CHUNK_BITS]!;
     const at = block & CHUNK_MASK;
     const left = chunk[at]! - first;
     this.#revisions -= first;
     if (left === 0) {
-      this.#free(block);
-      if (newer === 0) return 0;
-      this.#chunks[newer >>> CHUNK_BITS]![(newer & CHUNK_MASK) + 2] = 0;
-      return head;
+      this.#blocks.free(block);
+      return 0;
     }
-    if (first === 0) return head;
     const start = at + HEADER_WORDS;
     chunk.copyWithin(
       start,
@@ -180,89 +230,62 @@ export class RevisionHistory {
       start + (first + left) * REVISION_WORDS,
     );
     chunk[at] = left;
-    const kept = this.#shrunk(block);
-    if (newer === 0) return kept;
-    this.#chunks[newer >>> CHUNK_BITS]![(newer & CHUNK_MASK) + 2] = kept;
-    return head;
-  }
-
-  /** Moves a block into the smallest class that has room for its revisions. */
-  #shrunk(block: number): number {
-    const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-    const at = block & CHUNK_MASK;
-    const count = chunk[at]!;
-    const fitting = count <= 1 ? 0 : 32 - Math.clz32(count - 1);
-    return fitting < chunk[at + 1]! ? this.#moved(block, fitting) : block;
-  }
-
-  #grow(block: number): number {
-    const sizeClass = this.#chunks[block >>> CHUNK_BITS]![(block & CHUNK_MASK) + 1]!;
-    return this.#moved(block, sizeClass + 1);
+    const fitting = 32 - Math.clz32(left - 1);
+    return fitting < this.#blocks.sizeClass(block) ? this.#moved(block, fitting) : block;
   }
 
   #moved(block: number, sizeClass: number): number {
     const chunk = this.#chunks[block >>> CHUNK_BITS]!;
     const at = block & CHUNK_MASK;
-    const count = chunk[at]!;
-    const target = this.#allocate(sizeClass, chunk[at + 2]!);
+    const target = this.#blocks.allocate(sizeClass);
     const targetChunk = this.#chunks[target >>> CHUNK_BITS]!;
     const targetAt = target & CHUNK_MASK;
-    targetChunk[targetAt] = count;
-    const words = count * REVISION_WORDS;
-    for (let i = HEADER_WORDS; i < HEADER_WORDS + words; i++) {
-      targetChunk[targetAt + i] = chunk[at + i]!;
-    }
-    this.#free(block);
+    const words = HEADER_WORDS + chunk[at]! * REVISION_WORDS;
+    for (let i = 0; i < words; i++) targetChunk[targetAt + i] = chunk[at + i]!;
+    this.#blocks.free(block);
     return target;
   }
 
-  #allocate(sizeClass: number, older: number): number {
-    const block = this.#freeHeads[sizeClass]! || this.#bumpBlock(sizeClass);
+  #allocate(sizeClass: number, listId: number): number {
+    const block = this.#blocks.allocate(sizeClass);
     const chunk = this.#chunks[block >>> CHUNK_BITS]!;
     const at = block & CHUNK_MASK;
-    if (block === this.#freeHeads[sizeClass]) this.#freeHeads[sizeClass] = chunk[at + 2]!;
     chunk[at] = 0;
-    chunk[at + 1] = sizeClass;
-    chunk[at + 2] = older;
+    chunk[at + 1] = listId;
     return block;
-  }
-
-  #bumpBlock(sizeClass: number): number {
-    const words = HEADER_WORDS + (REVISION_WORDS << sizeClass);
-    if ((this.#bump & CHUNK_MASK) + words > CHUNK_WORDS || this.#bump === this.#limit()) {
-      assert(this.#chunks.length < 1 << (32 - CHUNK_BITS), "revision history is full");
-      this.#bump = this.#limit();
-      this.#chunks.push(new Uint32Array(CHUNK_WORDS));
-    }
-    const block = this.#bump;
-    this.#bump += words;
-    return block;
-  }
-
-  #limit(): number {
-    return this.#chunks.length * CHUNK_WORDS;
-  }
-
-  #free(block: number): void {
-    const chunk = this.#chunks[block >>> CHUNK_BITS]!;
-    const at = block & CHUNK_MASK;
-    const sizeClass = chunk[at + 1]!;
-    chunk[at + 2] = this.#freeHeads[sizeClass]!;
-    this.#freeHeads[sizeClass] = block;
   }
 }
 
-/**
- * Returns the position of the newest revision with main <= revision in the block at `at`, or -1.
- */
-function lastAtOrBefore(chunk: Uint32Array, at: number, revision: number): number {
+function mainAt(words: Uint32Array, slot: number): number {
+  return words[slot + 1]! * TWO_32 + words[slot]!;
+}
+
+/** Returns the index of the newest segment that starts at or before `revision`, or -1. */
+function lastSegmentAtOrBefore(segments: readonly Uint32Array[], revision: number): number {
   let low = 0;
-  let high = chunk[at]!;
+  let high = segments.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const slot = at + HEADER_WORDS + middle * REVISION_WORDS;
-    if (chunk[slot + 1]! * TWO_32 + chunk[slot]! <= revision) low = middle + 1;
+    if (mainAt(segments[middle]!, 0) <= revision) low = middle + 1;
     else high = middle;
   }
   return low - 1;
+}
+
+/** Visits the revisions after `since`, newest first. Returns whether all `count` were visited. */
+function visitDescending(
+  words: Uint32Array,
+  start: number,
+  count: number,
+  since: number,
+  visit: (main: number, subAndTombstone: number) => void,
+): boolean {
+  budget.spend(count / VISITS_PER_UNIT);
+  for (let i = count - 1; i >= 0; i--) {
+    const slot = start + i * REVISION_WORDS;
+    const main = mainAt(words, slot);
+    if (main <= since) return false;
+    visit(main, words[slot + 2]!);
+  }
+  return true;
 }

@@ -1,0 +1,77 @@
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { runs } from "../../io/testing/test-seed.ts";
+import { RevisionHistory } from "./revision-history.ts";
+
+function pushRange(history, head, from, count) {
+  for (let main = from; main < from + count; main++) head = history.push(head, main, main % 7);
+  return head;
+}
+
+test("RevisionHistory agrees with a list across blocks and segments", () => {
+  const step = fc.record({
+    key: fc.nat(2),
+    pushed: fc.constantFrom(0, 1, 3, 64, 511, 512, 513, 1500),
+    kept: fc.constantFrom(0, 1, 2, 511, 512, 513, 1024, 1025, 5000),
+    dropsFound: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
+      const history = new RevisionHistory();
+      const keys = [0, 1, 2].map(() => ({ head: 0, mains: [] }));
+      let next = 2 ** 32 - 2000;
+      for (const { key, pushed, kept, dropsFound } of steps) {
+        const entry = keys[key];
+        entry.head = pushRange(history, entry.head, next, pushed);
+        for (let i = 0; i < pushed; i++) entry.mains.push(next++);
+        if (entry.head === 0) continue;
+        const found = entry.mains.length - 1 - kept;
+        entry.head = history.trim(entry.head, entry.mains[found] ?? 0, () => dropsFound);
+        if (found >= 0) entry.mains.splice(0, dropsFound ? found + 1 : found);
+
+        const visited = [];
+        history.forEachDescending(entry.head, 0, (main) => visited.push(main));
+        expect(visited.reverse()).toEqual(entry.mains);
+        expect(history.count(entry.head)).toBe(entry.mains.length);
+        expect(history.findAtOrBefore(entry.head, (entry.mains[0] ?? next) - 1)).toBeFalse();
+        const isFound = (main) =>
+          history.findAtOrBefore(entry.head, main) &&
+          history.foundMain === main &&
+          history.foundSub === main % 7;
+        expect(entry.mains.every(isFound)).toBeTrue();
+      }
+      expect(history.revisionCount()).toBe(keys.flatMap(({ mains }) => mains).length);
+    }),
+    { numRuns: runs(100) },
+  );
+});
+
+test("finding and trimming an old revision does not walk the whole history", () => {
+  const comparisons = (count) => {
+    const history = new RevisionHistory();
+    const head = pushRange(history, 0, 1, count);
+    let compared = 0;
+    // Every comparison with this revision converts it to a number.
+    const revision = {
+      valueOf() {
+        compared++;
+        return 1;
+      },
+    };
+    expect(history.findAtOrBefore(head, revision)).toBeTrue();
+    expect(history.trim(head, revision, () => false)).toBe(head);
+    return compared;
+  };
+  expect(comparisons(200_000)).toBeLessThan(2 * comparisons(2000));
+});
+
+test("the memory of one long history and of many short ones is released", () => {
+  const history = new RevisionHistory();
+  const long = pushRange(history, 0, 1, 200_000);
+  expect(history.allocatedBytes()).toBeLessThan(200_000 * 13.5);
+  const short = Array.from({ length: 50_000 }, (_, i) => pushRange(history, 0, i, 1 + (i % 3)));
+  for (const head of short) history.freeAll(head);
+  const head = history.trim(long, 199_999, () => false);
+  expect(history.count(head)).toBe(2);
+  expect(history.allocatedBytes()).toBeLessThanOrEqual(256 * 1024);
+});
