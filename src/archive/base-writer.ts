@@ -151,10 +151,13 @@ export class BaseWriter {
     const { totalBytes: sizeBytes } = image;
     const digests: Uint8Array[] = new Array(Math.ceil(sizeBytes / PART_BYTES));
     let next = 0;
+    // Parts are read one after the other, because a database verifies its pages in sequence.
+    let reading: Promise<Uint8Array | null> = Promise.resolve(null);
     const upload = async (): Promise<void> => {
       while (next < digests.length) {
         const number = next++;
-        const part = await this.#readPart(image, number * PART_BYTES);
+        reading = reading.then(() => this.#readPart(image, number * PART_BYTES));
+        const part = await reading;
         if (part === null) return;
         const digest = digestOf(this.#archive.tools, salt, part);
         digests[number] = digest;

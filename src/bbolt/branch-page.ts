@@ -2,6 +2,7 @@
 import { assert } from "../base/assert.ts";
 import type { Node } from "./node.ts";
 import { ELEMENT_BYTES, FLAG_BRANCH, PAGE_HEADER_BYTES, Page } from "./page.ts";
+import { CHECKSUM_BYTES, writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 
 export function encodeBranchPage(
@@ -21,7 +22,7 @@ export function encodeBranchPage(
   });
   const words = new Uint32Array(memory);
   const bytes = new Uint8Array(memory);
-  let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES;
+  let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES + CHECKSUM_BYTES;
   for (let i = from; i < to; i++) {
     const element = i - from;
     const word = (PAGE_HEADER_BYTES >> 2) + element * 4;
@@ -33,5 +34,6 @@ export function encodeBranchPage(
     bytes.set(node.key(i), end);
     end += keyBytes;
   }
+  writeChecksum(bytes);
   return new Page(pageId, pageCount, memory);
 }

@@ -32,8 +32,9 @@ export interface BucketWriter extends BucketReader {
   delete(key: Uint8Array): boolean;
   /**
    * Shows the entries from a key on to `judge`, and removes those that it names, but no buckets.
-   * Continues leaf by leaf until it has seen `entriesMax`; a long value counts once for each page.
-   * Returns the key to continue from, or null at the end. Allocates nothing for an entry.
+   * Continues leaf by leaf until the budget is spent or it has seen `entriesMax`; a long value
+   * counts once for each page. Returns the key to continue from, or null at the end. Allocates
+   * nothing for an entry.
    */
   sweep(from: Uint8Array, entriesMax: number, judge: SweepJudge): Uint8Array | null;
   bucket(name: Uint8Array): BucketWriter | undefined;

@@ -1,11 +1,12 @@
 /**
  * Checks a file in slices: every page below the high-water mark is either reachable or free, no
  * page is used twice, keys ascend and are within their parents' bounds, buckets are whole, and a
- * meta page is valid. Reads past the page cache.
+ * meta page is valid. Reads past the page cache, which verifies the checksums.
  */
+import { budget } from "../base/budget.ts";
 import { compareBytes } from "../base/bytes.ts";
 import { decodeFreelist } from "./freelist-page.ts";
-import { decodeMeta, NO_FREELIST } from "./meta.ts";
+import { decodeMetaPage, NO_FREELIST } from "./meta.ts";
 import type { Page } from "./page.ts";
 import { PageBitmap } from "./page-bitmap.ts";
 import { ReachWalk } from "./reachable.ts";
@@ -14,6 +15,8 @@ import { TreeDamage } from "./tree-damage.ts";
 
 const PROBLEMS_MAX = 100;
 const META_PAGES = 2;
+/** Cost of comparing one page id with the used and the free pages. */
+const PAGE_ID_UNITS = 0.05;
 
 export class TreeCheck {
   /** Descriptions of at most 100 problems, and one more if there were others. */
@@ -30,26 +33,22 @@ export class TreeCheck {
     this.#read = read;
   }
 
-  /**
-   * Looks at about `work` elements, of which a page has 10 to 100. Returns true when the check is
-   * done.
-   */
-  step(work: number): boolean {
+  /** Checks pages until the budget is spent. Returns true when the check is done. */
+  step(): boolean {
     if (this.#walk === null) {
       this.#checkMetas();
       this.#readFreelist();
       this.#walk = this.#startWalk();
       return false;
     }
-    if (!this.#walk.step(work)) return false;
-    return this.#comparePages(work);
+    if (!this.#walk.step()) return false;
+    return this.#comparePages();
   }
 
   /** Runs the whole check at once, for tools and tests. */
   run(): string[] {
-    while (!this.step(1 << 16)) {
-      // This ends, because every step looks at pages or page ids that were not looked at before.
-    }
+    do budget.renew();
+    while (!this.step());
     return this.problems;
   }
 
@@ -64,7 +63,7 @@ export class TreeCheck {
     for (const slot of [0, 1]) {
       const bytes = new Uint8Array(pageBytes);
       this.#read.readRaw(bytes, 0, pageBytes, slot * pageBytes);
-      const meta = decodeMeta(bytes, 0);
+      const meta = decodeMetaPage(bytes);
       // A power cut may have torn one meta page. Then the other one counts.
       if (typeof meta !== "string" && meta.transactionId >= transactionId) return;
       reasons.push(`meta page ${slot} ${typeof meta === "string" ? meta : "is older"}`);
@@ -73,14 +72,14 @@ export class TreeCheck {
   }
 
   #readFreelist(): void {
-    const { freelistPageId, pageBytes, pageCount } = this.#read.meta;
+    const { freelistPageId } = this.#read.meta;
     if (freelistPageId === NO_FREELIST) return;
     const read = (length: number, position: number): Uint8Array => {
       const bytes = new Uint8Array(length);
       this.#read.readRaw(bytes, 0, length, position);
       return bytes;
     };
-    const stored = decodeFreelist(read, freelistPageId, pageBytes, pageCount);
+    const stored = decodeFreelist(read, this.#read.meta);
     if (typeof stored === "string") {
       this.#report(`page ${freelistPageId}: the freelist ${stored}`);
       return;
@@ -155,15 +154,16 @@ export class TreeCheck {
     }
   }
 
-  #comparePages(work: number): boolean {
+  #comparePages(): boolean {
     const { pageCount } = this.#read.meta;
-    const end = Math.min(this.#nextPageId + work, pageCount);
-    for (; this.#nextPageId < end; this.#nextPageId++) {
-      const id = this.#nextPageId;
+    while (this.#nextPageId < pageCount) {
+      const id = this.#nextPageId++;
       const used = this.#used.has(id);
       const free = this.#free.has(id);
       if (used && free) this.#report(`page ${id}: in use and free`);
       if (this.#freeKnown && !used && !free) this.#report(`page ${id}: neither in use nor free`);
+      budget.spend(PAGE_ID_UNITS);
+      if (budget.isSpent()) break;
     }
     return this.#nextPageId >= pageCount;
   }

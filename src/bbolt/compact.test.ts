@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../base/bytes.ts";
-import { SnapshotReader, TreeCheck, TreeCompact, TreeFile } from "./index.ts";
+import { TreeCheck, TreeCompact, TreeFile } from "./index.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 import { BucketModel, expectSameTree } from "./testing/tree-model.ts";
 
@@ -86,7 +86,7 @@ test("TreeCompact that is abandoned leaves the target usable", () => {
 test("SnapshotReader copies the state of its transaction while later ones go on", () => {
   const { tree, model } = filledTree(500);
   const read = tree.beginRead();
-  const snapshot = new SnapshotReader(read);
+  const snapshot = tree.snapshotReader(read);
   const parts: Buffer[] = [];
   const buffer = new Uint8Array(7000);
   for (let round = 0; ; round++) {

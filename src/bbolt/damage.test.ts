@@ -4,10 +4,12 @@ import { utf8 } from "../base/bytes.ts";
 import { runs } from "../io/testing/test-seed.ts";
 import type { BucketReader } from "./bucket.ts";
 import { type ReadTransaction, TreeCheck, TreeCompact, TreeDamage, TreeFile } from "./index.ts";
+import { removeChecksums } from "./testing/edit-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 
 const options = { pageCacheBytes: 1 << 16, pageBytes: 1024 };
 
+/** Returns a file without checksums, so that only the checks of its structure protect it. */
 function validFile(freelistBytesMax: number): Uint8Array<ArrayBuffer> {
   const file = new MemoryFile();
   const tree = TreeFile.open(file, { ...options, freelistBytesMax });
@@ -21,7 +23,9 @@ function validFile(freelistBytesMax: number): Uint8Array<ArrayBuffer> {
     write.root().createBucketIfMissing(utf8("inline")).put(utf8("a"), utf8("b"));
     write.commitNow();
   }
-  return file.content();
+  const content = file.content();
+  removeChecksums(content);
+  return content;
 }
 
 /** Uses a file in every way; only TreeDamage may come out. Returns whether it did. */
@@ -168,6 +172,7 @@ test("a bucket that contains itself is TreeDamage for deleting and copying", () 
   for (let n = 0; n < 100; n++) inner.put(utf8(`${n}`), utf8("a value of some length"));
   write.commitNow();
   const content = file.content();
+  removeChecksums(content);
   // The inner bucket's header in its parent gets the parent's own root.
   const name = Buffer.from(content).indexOf("nested");
   const outerName = Buffer.from(content).indexOf("key", 2048);

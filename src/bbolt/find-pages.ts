@@ -2,74 +2,51 @@
  * Finds the pages of one tree at the end of the file. It reads only branches, because all leaves
  * have the same depth, and parents name them.
  */
+import { budget } from "../base/budget.ts";
 import type { TreeView, Unit } from "./cursor.ts";
 import { DEPTH_MAX, Page } from "./page.ts";
 
-/** Work for a found page in elements. The page will be read, rebuilt and written. */
-const FOUND_WORK = 20;
+/** Cost of looking at one element of a branch. */
+const ELEMENT_UNITS = 0.1;
 
-export interface FoundPages {
-  /** One key for each found page, whose path leads through the page. */
-  keys: Uint8Array[];
-  /** Key to continue from; null when the tree is done. */
-  next: Uint8Array | null;
-  work: number;
-}
-
+/**
+ * Calls `found` for each page from `firstPageId` on, with a key whose path leads through that page.
+ * Starts at the key `from` and continues until the budget is spent. Returns the key to continue
+ * from, or null when the tree is done.
+ */
 export function findPagesFrom(
   tree: TreeView,
   firstPageId: number,
   from: Uint8Array | null,
-  workMax: number,
-): FoundPages {
-  const found: FoundPages = { keys: [], next: null, work: 1 };
+  found: (key: Uint8Array) => void,
+): Uint8Array | null {
+  let hasProgress = false;
+
+  /** Searches a branch `height` levels above the leaves. */
+  const search = (unit: Unit, height: number): Uint8Array | null => {
+    if (unit.isLeaf) throw tree.damage(unit.pageId, "is a leaf higher in the tree than others");
+    if (isPageFrom(unit, firstPageId)) found(unit.key(0));
+    const at = from === null ? 0 : unit.search(from);
+    for (let index = at >= 0 ? at : Math.max(~at - 1, 0); index < unit.count; index++) {
+      if (hasProgress && budget.isSpent()) return unit.key(index).slice();
+      budget.spend(ELEMENT_UNITS);
+      if (height > 1) {
+        const next = search(tree.childUnit(unit, index), height - 1);
+        if (next !== null) return next;
+      } else if (unit.child(index) >= firstPageId) {
+        // Children in memory are written in any case, and taking one twice does no harm.
+        found(unit.key(index));
+      }
+      hasProgress = true;
+    }
+    return null;
+  };
+
   const root = tree.rootUnit();
   const height = heightBelow(tree, root);
-  if (height === 0) {
-    if (isPageFrom(root, firstPageId) && root.count > 0) take(found, root.key(0));
-    return found;
-  }
-  search(tree, root, height, firstPageId, from, workMax, found);
-  return found;
-}
-
-/** Searches a branch `height` levels above the leaves. Returns false when the work is used up. */
-function search(
-  tree: TreeView,
-  unit: Unit,
-  height: number,
-  firstPageId: number,
-  from: Uint8Array | null,
-  workMax: number,
-  found: FoundPages,
-): boolean {
-  if (unit.isLeaf) throw tree.damage(unit.pageId, "is a leaf higher in the tree than others");
-  if (isPageFrom(unit, firstPageId)) take(found, unit.key(0));
-  let index = 0;
-  if (from !== null) {
-    const at = unit.search(from);
-    index = at >= 0 ? at : Math.max(~at - 1, 0);
-  }
-  for (; index < unit.count; index++) {
-    if (found.work >= workMax) {
-      found.next = unit.key(index).slice();
-      return false;
-    }
-    found.work++;
-    if (height > 1) {
-      const child = tree.childUnit(unit, index);
-      if (!search(tree, child, height - 1, firstPageId, from, workMax, found)) return false;
-    } else if (unit.child(index) >= firstPageId) {
-      // Children in memory are written in any case, and taking one twice does no harm.
-      take(found, unit.key(index));
-    }
-  }
-  return true;
-}
-
-function take(found: FoundPages, key: Uint8Array): void {
-  found.keys.push(key);
-  found.work += FOUND_WORK;
+  if (height > 0) return search(root, height);
+  if (isPageFrom(root, firstPageId) && root.count > 0) found(root.key(0));
+  return null;
 }
 
 function isPageFrom(unit: Unit, firstPageId: number): boolean {

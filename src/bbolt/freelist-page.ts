@@ -3,8 +3,10 @@
  * the header's count is 0xFFFF, the first 8 bytes are the count.
  */
 
-import type { Freelist } from "./freelist.ts";
+import { crc32 } from "../base/crc32.ts";
+import type { Meta } from "./meta.ts";
 import { COUNT_MAX, FLAG_FREELIST, PAGE_HEADER_BYTES } from "./page.ts";
+import type { PageBitmap } from "./page-bitmap.ts";
 import { readPageHeader, readUint64, writePageHeader } from "./page-decode.ts";
 
 const ID_BYTES = 8;
@@ -16,21 +18,30 @@ export function freelistPageCount(idCount: number, pageBytes: number): number {
 }
 
 export function encodeFreelistPage(
-  freelist: Freelist,
+  free: PageBitmap,
   pageId: number,
   pageCount: number,
   pageBytes: number,
 ): Uint8Array {
   const memory = new ArrayBuffer(pageCount * pageBytes);
   const words = new Uint32Array(memory);
-  const total = freelist.freePages + freelist.pendingPages;
+  const total = free.count;
   const isLong = total >= COUNT_MAX;
   const count = isLong ? COUNT_MAX : total;
   writePageHeader(memory, { pageId, flags: FLAG_FREELIST, count, overflow: pageCount - 1 });
   const first = PAGE_HEADER_BYTES >> 2;
   if (isLong) words[first] = total;
-  freelist.writeIds(words, isLong ? first + 2 : first);
+  let word = isLong ? first + 2 : first;
+  for (let id = free.next(0); id >= 0; id = free.next(id + 1), word += 2) words[word] = id;
   return new Uint8Array(memory);
+}
+
+/** Returns the checksum of an encoded freelist, which the meta page stores. */
+export function freelistChecksum(run: Uint8Array): number {
+  const { count } = readPageHeader(run);
+  const view = new DataView(run.buffer, run.byteOffset);
+  const slots = count === COUNT_MAX ? 1 + readUint64(view, PAGE_HEADER_BYTES) : count;
+  return crc32(run.subarray(0, PAGE_HEADER_BYTES + slots * ID_BYTES));
 }
 
 export interface StoredFreelist {
@@ -43,12 +54,8 @@ export interface StoredFreelist {
 export type RawReader = (length: number, position: number) => Uint8Array;
 
 /** Returns the stored ids, or a text that says what is wrong with them. */
-export function decodeFreelist(
-  read: RawReader,
-  pageId: number,
-  pageBytes: number,
-  filePages: number,
-): StoredFreelist | string {
+export function decodeFreelist(read: RawReader, meta: Readonly<Meta>): StoredFreelist | string {
+  const { freelistPageId: pageId, pageBytes, pageCount: filePages } = meta;
   const head = read(PAGE_HEADER_BYTES + ID_BYTES, pageId * pageBytes);
   const header = readPageHeader(head);
   if (header.pageId !== pageId) return `carries the page id ${header.pageId}`;
@@ -65,8 +72,11 @@ export function decodeFreelist(
     return `claims ${count} free pages, more than fit`;
   }
   const skipped = PAGE_HEADER_BYTES + (isLong ? ID_BYTES : 0);
-  const bytes = read(count * ID_BYTES, pageId * pageBytes + skipped);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const bytes = read(skipped + count * ID_BYTES, pageId * pageBytes);
+  if (meta.freelistChecksum !== null && crc32(bytes) !== meta.freelistChecksum) {
+    return "does not match its checksum";
+  }
+  const view = new DataView(bytes.buffer, bytes.byteOffset + skipped, count * ID_BYTES);
   const ids = new Int32Array(count);
   for (let i = 0; i < count; i++) {
     const id = readUint64(view, i * ID_BYTES);

@@ -2,7 +2,12 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { runs } from "../io/testing/test-seed.ts";
 import { Freelist } from "./freelist.ts";
-import { decodeFreelist, encodeFreelistPage, freelistPageCount } from "./freelist-page.ts";
+import {
+  decodeFreelist,
+  encodeFreelistPage,
+  freelistChecksum,
+  freelistPageCount,
+} from "./freelist-page.ts";
 
 /** The lowest run of `length` members, by trying every page. */
 function lowestRun(free: Set<number>, length: number): number {
@@ -67,11 +72,19 @@ for (const count of [0, 1, 0xfffe, 0xffff, 0x10000, 200_000]) {
     const freelist = new Freelist();
     for (let n = 0; n < count; n++) freelist.addFree(2 + n * 2);
     const pageCount = freelistPageCount(count, 4096);
-    const bytes = encodeFreelistPage(freelist, 5, pageCount, 4096);
+    const bytes = encodeFreelistPage(freelist.toBitmap(), 5, pageCount, 4096);
     const file = new Uint8Array(5 * 4096 + bytes.length);
     file.set(bytes, 5 * 4096);
     const read = (length: number, position: number) => file.slice(position, position + length);
-    const stored = decodeFreelist(read, 5, 4096, 500_000);
+    const stored = decodeFreelist(read, {
+      pageBytes: 4096,
+      rootPageId: 3,
+      rootSequence: 0,
+      freelistPageId: 5,
+      freelistChecksum: freelistChecksum(bytes),
+      pageCount: 500_000,
+      transactionId: 1,
+    });
     if (typeof stored === "string") throw new Error(stored);
     expect(stored.pageCount).toBe(pageCount);
     expect(stored.ids.length).toBe(count);
@@ -87,4 +100,18 @@ test("Freelist finds a far run in a scattered list after some tries, each bounde
   let tries = 1;
   while (freelist.allocate(10) !== 500_000) if (++tries > 100) expect.unreachable("not found");
   expect(tries).toBeGreaterThan(5);
+});
+
+test("Freelist releases a huge number of pages over several calls", () => {
+  const freelist = new Freelist();
+  const pages = Array.from({ length: 100_000 }, (_, n) => n + 2);
+  for (const pageId of pages) freelist.drop(pageId);
+  freelist.settle(7, pages);
+  do {
+    let freed = 0;
+    freelist.release(7, () => freed++);
+    expect(freed).toBeLessThan(20_000);
+  } while (freelist.isReleaseBehind);
+  expect([freelist.freePages, freelist.pendingPages]).toEqual([100_000, 0]);
+  expect(freelist.tailPages(100_002)).toBeLessThan(20_000);
 });

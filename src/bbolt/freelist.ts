@@ -6,6 +6,7 @@
  * every open reader has a transaction id of T or more; pages 0 and 1 are neither.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { PageBitmap } from "./page-bitmap.ts";
 
 const FIRST_PAGE = 2;
@@ -18,6 +19,14 @@ const HINTED_RUN_MAX = 511;
  */
 const PROBES_MAX = 16_384;
 
+/**
+ * Maximum number of pages that are released, or cut from the end of the file, at once. Planning a
+ * commit cannot pause, so larger amounts are spread over several commits.
+ */
+const PAGES_PER_CALL_MAX = 16_384;
+/** Cost of releasing one page. */
+const PAGE_UNITS = 0.05;
+
 interface PendingPages {
   transactionId: number;
   pages: number[];
@@ -28,6 +37,7 @@ export class Freelist {
   readonly #pending = new PageBitmap();
   /** Pending pages by ascending transaction id. */
   #pendingByTransaction: PendingPages[] = [];
+  #isReleaseBehind = false;
   /** hints[n]: below this page there is no run of n free pages. */
   readonly #hints = new Int32Array(HINTED_RUN_MAX + 1).fill(FIRST_PAGE);
 
@@ -73,22 +83,35 @@ export class Freelist {
     if (pages.length > 0) this.#pendingByTransaction.push({ transactionId, pages });
   }
 
-  /** Frees the pending pages of transactions up to `transactionId`, and calls `freed` for each. */
+  /**
+   * Frees the pending pages of transactions up to `transactionId`, and calls `freed` for each. If
+   * there are more than PAGES_PER_CALL_MAX, the rest is left for the next call.
+   */
   release(transactionId: number, freed: (pageId: number) => void): void {
     let lowest = -1;
     let taken = 0;
-    for (const pending of this.#pendingByTransaction) {
-      if (pending.transactionId > transactionId) break;
-      taken++;
-      for (const pageId of pending.pages) {
+    let count = 0;
+    for (const { transactionId: id, pages } of this.#pendingByTransaction) {
+      if (id > transactionId) break;
+      for (; pages.length > 0 && count < PAGES_PER_CALL_MAX; count++) {
+        const pageId = pages.pop()!;
         this.#pending.remove(pageId);
         this.#free.add(pageId);
         freed(pageId);
         if (lowest < 0 || pageId < lowest) lowest = pageId;
       }
+      if (pages.length > 0) break;
+      taken++;
     }
+    budget.spend(count * PAGE_UNITS);
+    this.#isReleaseBehind = count === PAGES_PER_CALL_MAX;
     if (taken > 0) this.#pendingByTransaction = this.#pendingByTransaction.slice(taken);
     if (lowest >= 0) this.#lowerHints(lowest);
+  }
+
+  /** True if the last `release` stopped at its limit. */
+  get isReleaseBehind(): boolean {
+    return this.#isReleaseBehind;
   }
 
   /** Takes the lowest run of free pages. Returns -1 if there is none, or none was found quickly. */
@@ -120,10 +143,14 @@ export class Freelist {
     this.#lowerHints(pageId);
   }
 
-  /** Returns the number of free pages directly below `pageCount`, the high-water mark. */
+  /**
+   * Returns the number of free pages directly below `pageCount`, the high-water mark, up to
+   * PAGES_PER_CALL_MAX.
+   */
   tailPages(pageCount: number): number {
     let end = pageCount;
-    while (end > PAGES_MIN && this.#free.has(end - 1)) end--;
+    const endMin = Math.max(PAGES_MIN, pageCount - PAGES_PER_CALL_MAX);
+    while (end > endMin && this.#free.has(end - 1)) end--;
     return pageCount - end;
   }
 
@@ -132,25 +159,9 @@ export class Freelist {
     for (let pageId = pageCount; pageId < pageCountBefore; pageId++) this.#free.remove(pageId);
   }
 
-  /**
-   * Writes the ids of free and pending pages to `out` in ascending order, as 64-bit numbers.
-   * Returns their number.
-   */
-  writeIds(out: Uint32Array, at: number): number {
-    let free = this.#free.next(FIRST_PAGE);
-    let pending = this.#pending.next(FIRST_PAGE);
-    let word = at;
-    while (free >= 0 || pending >= 0) {
-      if (pending < 0 || (free >= 0 && free < pending)) {
-        out[word] = free;
-        free = this.#free.next(free + 1);
-      } else {
-        out[word] = pending;
-        pending = this.#pending.next(pending + 1);
-      }
-      word += 2;
-    }
-    return (word - at) / 2;
+  /** Returns the free and the pending pages in a new set. */
+  toBitmap(): PageBitmap {
+    return this.#free.copy(this.#pending);
   }
 
   #lowerHints(pageId: number): void {

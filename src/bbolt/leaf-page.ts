@@ -2,6 +2,7 @@
 
 import type { Node } from "./node.ts";
 import { ELEMENT_BYTES, ELEMENT_FLAG_BUCKET, FLAG_LEAF, PAGE_HEADER_BYTES, Page } from "./page.ts";
+import { CHECKSUM_BYTES, writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 
 /** Writes entries [from, to) as a run of pages. */
@@ -16,8 +17,10 @@ export function encodeLeafPage(
   const memory = new ArrayBuffer(pageCount * pageBytes);
   const header = { pageId, flags: FLAG_LEAF, count: to - from, overflow: pageCount - 1 };
   writePageHeader(memory, header);
-  writeLeafElements(node, from, to, memory);
-  return new Page(pageId, pageCount, memory);
+  writeLeafElements(node, from, to, memory, CHECKSUM_BYTES);
+  const page = new Page(pageId, pageCount, memory);
+  writeChecksum(page.bytes);
+  return page;
 }
 
 /**
@@ -27,15 +30,21 @@ export function encodeLeafPage(
 export function encodeInlinePage(node: Node): Uint8Array {
   const memory = new ArrayBuffer((node.encodedBytes + 3) & ~3);
   writePageHeader(memory, { pageId: 0, flags: FLAG_LEAF, count: node.count, overflow: 0 });
-  writeLeafElements(node, 0, node.count, memory);
+  writeLeafElements(node, 0, node.count, memory, 0);
   return new Uint8Array(memory, 0, node.encodedBytes);
 }
 
-function writeLeafElements(node: Node, from: number, to: number, memory: ArrayBuffer): void {
+function writeLeafElements(
+  node: Node,
+  from: number,
+  to: number,
+  memory: ArrayBuffer,
+  gapBytes: number,
+): void {
   const words = new Uint32Array(memory);
   const bytes = new Uint8Array(memory);
   const heap = node.bytes;
-  let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES;
+  let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES + gapBytes;
   // Neighbours in the page are usually neighbours in the heap, so they are copied together.
   let pieceStart = 0;
   let pieceEnd = 0;

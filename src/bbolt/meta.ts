@@ -7,10 +7,17 @@
  *   20 4 version 2          40 8 root's sequence      64 8 transaction id
  *   24 4 page size          48 8 freelist's page      72 8 FNV-1a-64 over bytes 16..71
  *   28 4 flags (0)             (all ones: not stored)
+ *
+ * bbolt fills the rest of the page with zeros. cairn adds:
+ *
+ *   80 64 copy of bytes 16..79   144 4 CRC-32 of the freelist   148 4 CRC-32 of bytes 80..147
+ *
+ * Without the copy, a flipped bit would look like a torn write and revert a durable commit.
  */
 
 import { assert } from "../base/assert.ts";
-import { TWO_32 } from "../base/bytes.ts";
+import { equalBytes, TWO_32 } from "../base/bytes.ts";
+import { crc32 } from "../base/crc32.ts";
 import { FLAG_META, PAGE_HEADER_BYTES, PAGE_ID_LIMIT } from "./page.ts";
 import { readUint64, writePageHeader } from "./page-decode.ts";
 
@@ -19,21 +26,44 @@ export const PAGE_BYTES_MAX = 65536;
 /** Value of `freelistPageId` if the free pages are not stored, but found by walking the tree. */
 export const NO_FREELIST = -1;
 export const META_END = 80;
+/** End of the fields that cairn adds. */
+export const EXTENSION_END = 152;
 
 /** Smallest number of pages: two metas and a root. */
 const PAGES_MIN = 3;
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
 const SUM_AT = 72;
+const FREELIST_SUM_AT = 144;
+const EXTENSION_SUM_AT = 148;
 
 export interface Meta {
   pageBytes: number;
   rootPageId: number;
   rootSequence: number;
   freelistPageId: number;
+  /** Null if no freelist is stored, or if its writer stored no checksum. */
+  freelistChecksum: number | null;
   /** High-water mark: number of pages that belong to the file, whatever its length is. */
   pageCount: number;
   transactionId: number;
+}
+
+/** Like `decodeMeta`, but also uses the fields that cairn adds, if they are valid. */
+export function decodeMetaPage(page: Uint8Array): Meta | string {
+  const first = decodeMeta(page, 0);
+  if (page.length < EXTENSION_END) return first;
+  const view = new DataView(page.buffer, page.byteOffset, EXTENSION_END);
+  const sum = crc32(page.subarray(META_END, EXTENSION_SUM_AT));
+  if (view.getUint32(EXTENSION_SUM_AT, true) !== sum) return first;
+  const copy = page.subarray(META_END, FREELIST_SUM_AT);
+  const isStale = !equalBytes(copy, page.subarray(PAGE_HEADER_BYTES, META_END));
+  if (typeof first !== "string" && isStale) return first;
+  const meta = decodeMeta(page, META_END - PAGE_HEADER_BYTES);
+  if (typeof meta !== "string" && meta.freelistPageId !== NO_FREELIST) {
+    meta.freelistChecksum = view.getUint32(FREELIST_SUM_AT, true);
+  }
+  return meta;
 }
 
 /** Returns the meta in the page at bytes[at], or a text that says what is wrong. */
@@ -53,6 +83,7 @@ export function decodeMeta(bytes: Uint8Array, at: number): Meta | string {
     rootPageId: readUint64(view, 32),
     rootSequence: readUint64(view, 40),
     freelistPageId: noFreelist ? NO_FREELIST : readUint64(view, 48),
+    freelistChecksum: null,
     pageCount: readUint64(view, 56),
     transactionId: readUint64(view, 64),
   };
@@ -99,6 +130,9 @@ export function encodeMetaPage(meta: Meta, pageId: number): Uint8Array {
   const [high, low] = fnv1a64(bytes, PAGE_HEADER_BYTES, SUM_AT);
   view.setUint32(SUM_AT, low, true);
   view.setUint32(SUM_AT + 4, high, true);
+  bytes.copyWithin(META_END, PAGE_HEADER_BYTES, META_END);
+  view.setUint32(FREELIST_SUM_AT, meta.freelistChecksum ?? 0, true);
+  view.setUint32(EXTENSION_SUM_AT, crc32(bytes.subarray(META_END, EXTENSION_SUM_AT)), true);
   return bytes;
 }
 

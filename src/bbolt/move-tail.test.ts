@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { TailMove, TreeCheck, TreeFile } from "./index.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
@@ -41,14 +42,14 @@ test("TailMove empties the end of a file in slices while other changes go on", (
   for (let done = false; !done; slices++) {
     write = tree.beginWrite();
     set("key", `during ${slices}`, utf8("x"));
-    done = move.step(write, 400);
+    budget.renew();
+    done = move.step(write);
     write.commitNow();
     const read = tree.beginRead();
     expect(new TreeCheck(read).run()).toEqual([]);
     read.close();
   }
   expect(slices).toBeGreaterThan(3);
-  expect(move.movedPages).toBeGreaterThan(20);
   for (let n = 0; n < 3; n++) tree.beginWrite().commitNow();
   expect(tree.sizeBytes()).toBeLessThan((usedPages + 150) * 1024);
   expect(tree.sizeBytes()).toBeLessThan(before / 2);

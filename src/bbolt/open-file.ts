@@ -1,12 +1,13 @@
 /** Opens a file: finds the newest meta page and the page size, or creates an empty database. */
 import { assert } from "../base/assert.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import type { DiskFile } from "../io/index.ts";
 import type { Freelist } from "./freelist.ts";
-import { decodeFreelist } from "./freelist-page.ts";
+import { decodeFreelist, freelistChecksum } from "./freelist-page.ts";
 import {
-  decodeMeta,
+  decodeMetaPage,
+  EXTENSION_END,
   encodeMetaPage,
-  META_END,
   type Meta,
   NO_FREELIST,
   PAGE_BYTES_MAX,
@@ -14,6 +15,7 @@ import {
 } from "./meta.ts";
 import { FLAG_FREELIST, FLAG_LEAF, type Page } from "./page.ts";
 import { PageBitmap } from "./page-bitmap.ts";
+import { writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 import type { PagedFile } from "./paged-file.ts";
 import { ReachWalk } from "./reachable.ts";
@@ -22,7 +24,8 @@ import { TreeDamage } from "./tree-damage.ts";
 const FREELIST_PAGE = 2;
 const ROOT_PAGE = 3;
 const FIRST_PAGES = 4;
-const WALK_SLICE = 1 << 20;
+/** Cost of adding one page to the freelist. */
+const PAGE_ID_UNITS = 0.05;
 
 /**
  * Returns the newest valid meta. Throws TreeDamage if there is none, or if the file is shorter than
@@ -74,6 +77,7 @@ export function createEmpty(file: DiskFile, pageBytes: number, initialBytes: num
   writePageHeader(freelist, { pageId: FREELIST_PAGE, flags: FLAG_FREELIST, count: 0, overflow: 0 });
   const root = new ArrayBuffer(pageBytes);
   writePageHeader(root, { pageId: ROOT_PAGE, flags: FLAG_LEAF, count: 0, overflow: 0 });
+  writeChecksum(new Uint8Array(root));
   const position = FREELIST_PAGE * pageBytes;
   file.writeManyAt([new Uint8Array(freelist), new Uint8Array(root)], position);
   file.syncNow();
@@ -82,6 +86,7 @@ export function createEmpty(file: DiskFile, pageBytes: number, initialBytes: num
     rootPageId: ROOT_PAGE,
     rootSequence: 0,
     freelistPageId: FREELIST_PAGE,
+    freelistChecksum: freelistChecksum(new Uint8Array(freelist)),
     pageCount: FIRST_PAGES,
     transactionId: 0,
   };
@@ -93,21 +98,20 @@ export function createEmpty(file: DiskFile, pageBytes: number, initialBytes: num
 }
 
 /**
- * Reads the freelist from the file. Returns the number of pages that it takes, or 0 if it is not
- * stored.
+ * Fills the freelist. Returns the number of pages that the stored list takes, or 0 if none is stored
+ * or it is corrupt. The free pages are then found by a walk over the tree.
  */
-export function loadFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): number {
-  if (meta.freelistPageId === NO_FREELIST) {
-    rebuildFreelist(paged, meta, freelist);
-    return 0;
-  }
+export function* loadFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): Steps<number> {
   const read = (length: number, position: number): Uint8Array => {
     const bytes = new Uint8Array(length);
     paged.readRaw(bytes, 0, length, position);
     return bytes;
   };
-  const stored = decodeFreelist(read, meta.freelistPageId, meta.pageBytes, meta.pageCount);
-  if (typeof stored === "string") throw paged.damage(meta.freelistPageId, `the freelist ${stored}`);
+  const stored = meta.freelistPageId === NO_FREELIST ? "is not stored" : decodeFreelist(read, meta);
+  if (typeof stored === "string") {
+    yield* rebuildFreelist(paged, meta, freelist);
+    return 0;
+  }
   for (const id of stored.ids) {
     if (!freelist.addFree(id)) {
       throw paged.damage(meta.freelistPageId, `the freelist names page ${id} twice`);
@@ -117,7 +121,7 @@ export function loadFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): 
 }
 
 /** Finds the free pages: all to which nothing refers. */
-function rebuildFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): void {
+function* rebuildFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): Steps<void> {
   const used = new PageBitmap();
   const walk = new ReachWalk(
     {
@@ -134,16 +138,18 @@ function rebuildFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): void
     },
     meta.rootPageId,
   );
-  while (!walk.step(WALK_SLICE)) {
-    // This ends, because each page is visited once.
+  while (!walk.step()) yield;
+  for (let id = 2; id < meta.pageCount; id++) {
+    if (!used.has(id)) freelist.addFree(id);
+    budget.spend(PAGE_ID_UNITS);
+    if (budget.isSpent()) yield;
   }
-  for (let id = 2; id < meta.pageCount; id++) if (!used.has(id)) freelist.addFree(id);
 }
 
 function readMetaAt(file: DiskFile, position: number): Meta | string {
-  const bytes = new Uint8Array(META_END);
-  const count = file.readAt(bytes, 0, META_END, position);
-  return decodeMeta(bytes.subarray(0, count), 0);
+  const bytes = new Uint8Array(EXTENSION_END);
+  const count = file.readAt(bytes, 0, EXTENSION_END, position);
+  return decodeMetaPage(bytes.subarray(0, count));
 }
 
 /**

@@ -41,6 +41,17 @@ export class PageBitmap {
     return true;
   }
 
+  /** Returns a copy of this set, joined with `other` if that is given. */
+  copy(other?: PageBitmap): PageBitmap {
+    const copy = new PageBitmap();
+    copy.#words = this.#words.slice();
+    copy.#summary = this.#summary.slice();
+    copy.#count = this.#count;
+    if (other === undefined) return copy;
+    for (let id = other.next(0); id >= 0; id = other.next(id + 1)) copy.add(id);
+    return copy;
+  }
+
   /** Returns the first page of the set at or after `from`, or -1. */
   next(from: number): number {
     let word = from >>> 5;

@@ -1,6 +1,6 @@
 /**
  * Turns bytes of the file into a Page, or says why they are none. It checks every position, length
- * and child and the order of keys, because data pages have no checksum.
+ * and child and the order of keys, because pages that etcd wrote have no checksum.
  */
 import { TWO_32 } from "../base/bytes.ts";
 import {
@@ -47,12 +47,22 @@ export function writePageHeader(memory: ArrayBuffer, header: PageHeader): void {
   view.setUint32(12, header.overflow, true);
 }
 
-/** Returns the problem of a branch or leaf page's header expected at `pageId`, or null. */
-export function treeHeaderProblem(
+/** Returns what is wrong with the first page of a run, or null if the whole run may be read. */
+export function headProblem(
+  firstPage: Uint8Array,
   header: PageHeader,
   pageId: number,
   filePages: number,
+  pageBytes: number,
 ): string | null {
+  return (
+    treeHeaderProblem(header, pageId, filePages) ??
+    (header.overflow > 0 ? runLengthProblem(firstPage, header, pageBytes) : null)
+  );
+}
+
+/** Returns the problem of a branch or leaf page's header expected at `pageId`, or null. */
+function treeHeaderProblem(header: PageHeader, pageId: number, filePages: number): string | null {
   if (header.pageId !== pageId) return `carries the page id ${header.pageId}`;
   if (header.flags !== FLAG_BRANCH && header.flags !== FLAG_LEAF) {
     return `is neither branch nor leaf (flags 0x${header.flags.toString(16)})`;
@@ -70,7 +80,7 @@ export function treeHeaderProblem(
  * number of pages never causes a giant read. The last element ends the used part. Some writers use
  * one page more than needed.
  */
-export function runLengthProblem(
+function runLengthProblem(
   firstPage: Uint8Array,
   header: PageHeader,
   pageBytes: number,

@@ -1,7 +1,8 @@
 /**
- * The file as pages. Reads use the bounded cache, and a commit plan runs step by step. After a
- * failed write or sync the file's content is unknown, and a second sync could succeed although data
- * is lost. So every later call throws the first error again.
+ * The file as pages. Reads use the bounded cache, and every page that comes from the disk is
+ * verified. A commit plan runs step by step. After a failed write or sync the file's content is
+ * unknown, and a second sync could succeed although data is lost. So every later call throws the
+ * first error again.
  */
 import { assert, verify } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
@@ -10,13 +11,8 @@ import { DiskError } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
 import { Page } from "./page.ts";
 import { PageCache } from "./page-cache.ts";
-import {
-  decodePage,
-  type PageHeader,
-  readPageHeader,
-  runLengthProblem,
-  treeHeaderProblem,
-} from "./page-decode.ts";
+import { verifyChecksum } from "./page-checksum.ts";
+import { decodePage, headProblem, type PageHeader, readPageHeader } from "./page-decode.ts";
 import { TreeDamage } from "./tree-damage.ts";
 
 /** Source of pages for trees. */
@@ -34,13 +30,18 @@ export class PagedFile implements PageSource {
   readonly pageBytes: number;
   /** High-water mark of the newest transaction, which may still be being written. */
   pageCount: number;
+  /** Called for all corruption that is found, before it is thrown. */
+  onDamage: (damage: TreeDamage) => void = () => {};
   readonly #file: DiskFile;
   #cache: PageCache;
   readonly #passing: ArrayBuffer;
   /** Pages of the running commit that are not in the file yet. */
   #unwritten: ReadonlyMap<number, Page> | null = null;
   #sizeBytes: number;
-  #failure: DiskError | null = null;
+  #failure: Error | null = null;
+  #isSyncing = false;
+  /** Closes an abandoned file once its running sync has finished. */
+  #afterSync: (() => void) | null = null;
   #closed = false;
 
   constructor(file: DiskFile, pageBytes: number, pageCount: number, cacheBytes: number) {
@@ -93,11 +94,14 @@ export class PagedFile implements PageSource {
       throw this.damage(pageId, "is referred to but outside of the file's pages");
     }
     let memory = target;
-    const overflow = this.#readHead(new Uint8Array(memory), pageId).overflow;
+    let run = new Uint8Array(memory);
+    const overflow = this.#readHead(run, pageId).overflow;
     if (overflow > 0) {
       memory = new ArrayBuffer((overflow + 1) * this.pageBytes);
-      this.#readHead(new Uint8Array(memory), pageId);
+      run = new Uint8Array(memory);
+      this.#readHead(run, pageId);
     }
+    if (!verifyChecksum(run)) throw this.checksumDamage(pageId, run);
     const page = decodePage(pageId, memory, overflow + 1, this.pageCount);
     if (typeof page === "string") throw this.damage(pageId, page);
     return page;
@@ -111,8 +115,19 @@ export class PagedFile implements PageSource {
     if (count < length) target.fill(0, offset + count, offset + length);
   }
 
-  damage(pageId: number, reason: string): TreeDamage {
-    return new TreeDamage(this.path, pageId, `${reason} (offset ${pageId * this.pageBytes})`);
+  damage(pageId: number, reason: string, unverified: Page | null = null): TreeDamage {
+    const place = `${reason} (offset ${pageId * this.pageBytes})`;
+    const damage = new TreeDamage(this.path, pageId, place);
+    damage.unverified = unverified;
+    this.onDamage(damage);
+    return damage;
+  }
+
+  checksumDamage(pageId: number, run: Uint8Array): TreeDamage {
+    const pageCount = run.length / this.pageBytes;
+    const page = decodePage(pageId, run.slice().buffer, pageCount, this.pageCount);
+    const unverified = typeof page === "string" ? null : page;
+    return this.damage(pageId, "does not match its checksum", unverified);
   }
 
   /** Serves these pages from memory from now on, because a commit is going to write them. */
@@ -141,6 +156,7 @@ export class PagedFile implements PageSource {
         page.pageCount,
         this.pageCount,
       );
+      assert(verifyChecksum(page.bytes), `page ${page.pageId} is written with a wrong checksum`);
       assert(typeof again !== "string", `page ${page.pageId} to be written ${again}`);
     });
     if (!page.isLeaf) this.#cache.put(page);
@@ -166,6 +182,7 @@ export class PagedFile implements PageSource {
     let next = 0;
     let syncs = 0;
     const proceed = (): void => {
+      if (this.#closed) return;
       let turnBytes = 0;
       while (next < steps.length) {
         const step = steps[next]!;
@@ -186,8 +203,11 @@ export class PagedFile implements PageSource {
         }
         next++;
         if (syncs++ === 0) written();
+        this.#isSyncing = true;
         this.#file.sync((error) => {
-          if (error !== null) {
+          this.#isSyncing = false;
+          if (this.#afterSync !== null) this.#afterSync();
+          else if (error !== null) {
             this.#failure = error;
             done(error);
           } else proceed();
@@ -223,6 +243,20 @@ export class PagedFile implements PageSource {
     this.#file.close();
   }
 
+  /**
+   * Closes the file as a crash would, whatever is open or being written. Later reads throw `reason`.
+   */
+  abandon(reason: Error, done: () => void): void {
+    this.#failure = reason;
+    this.#closed = true;
+    this.#cache = new PageCache(0);
+    this.#afterSync = () => {
+      this.#file.close();
+      done();
+    };
+    if (!this.#isSyncing) this.#afterSync();
+  }
+
   #load(pageId: number): Page {
     const page = this.readPage(pageId);
     this.#cache.put(page);
@@ -232,9 +266,7 @@ export class PagedFile implements PageSource {
   #readHead(target: Uint8Array, pageId: number): PageHeader {
     this.#readFully(target, pageId);
     const header = readPageHeader(target);
-    const problem =
-      treeHeaderProblem(header, pageId, this.pageCount) ??
-      (header.overflow > 0 ? runLengthProblem(target, header, this.pageBytes) : null);
+    const problem = headProblem(target, header, pageId, this.pageCount, this.pageBytes);
     if (problem !== null) throw this.damage(pageId, problem);
     return header;
   }

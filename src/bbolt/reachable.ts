@@ -2,6 +2,7 @@
  * Walks over every page of a tree and the buckets in it, in slices. It rebuilds a freelist that is
  * not stored, and is part of the check. It ends, because the visitor accepts no page twice.
  */
+import { budget } from "../base/budget.ts";
 import { decodeBucketValue } from "./bucket-value.ts";
 import type { Page } from "./page.ts";
 
@@ -21,6 +22,9 @@ export interface ReachVisitor {
   badBucket(page: Page, reason: string): void;
 }
 
+/** Cost of looking at one element. */
+const ELEMENT_UNITS = 0.2;
+
 interface Frame {
   page: Page;
   next: number;
@@ -36,9 +40,9 @@ export class ReachWalk {
     this.#enter(rootPageId, null, null, true);
   }
 
-  /** Looks at up to `work` elements. Returns true when the walk is done. */
-  step(work: number): boolean {
-    for (let left = work; left > 0; left--) {
+  /** Visits pages until the budget is spent. Returns true when the walk is done. */
+  step(): boolean {
+    do {
       const frame = this.#frames.at(-1);
       if (frame === undefined) return true;
       const { page } = frame;
@@ -53,7 +57,8 @@ export class ReachWalk {
       } else if (page.isBucket(index)) {
         this.#enterBucket(page, index);
       }
-    }
+      budget.spend(ELEMENT_UNITS);
+    } while (!budget.isSpent());
     return this.#frames.length === 0;
   }
 

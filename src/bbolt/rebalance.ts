@@ -11,6 +11,8 @@ import type { Page } from "./page.ts";
 export interface NodeStore {
   readonly pageBytes: number;
   page(pageId: number): Page;
+  /** Called when a stored page becomes a node, which the commit will write. */
+  noteChanged(page: Page): void;
   free(pageId: number, pageCount: number): void;
   damaged(pageId: number, reason: string): Error;
 }
@@ -35,6 +37,7 @@ export function childNode(parent: Node, index: number, store: NodeStore): Node {
   if (present) return present;
   const page = store.page(parent.child(index));
   refuseMisplaced(page, parent, index, store);
+  store.noteChanged(page);
   const child = Node.fromPage(page);
   parent.children[index] = child;
   return child;
@@ -48,6 +51,16 @@ export function refuseMisplaced(page: Page, parent: Unit, index: number, store: 
     (index + 1 >= parent.count ||
       compareBytes(page.key(page.count - 1), parent.key(index + 1)) < 0);
   if (!inOrder) throw store.damaged(page.pageId, "has keys outside of its parent's bounds");
+}
+
+/**
+ * Reads the neighbour with which an underfull leaf will be merged. Otherwise the commit, which
+ * cannot pause, would have to read the neighbours of all such leaves from the disk.
+ */
+export function readNeighbour(parent: Node, index: number, store: NodeStore): void {
+  const leaf = parent.children[index]!;
+  if (leaf.count === 0 || parent.count < 2 || !isUnderfull(leaf, store.pageBytes)) return;
+  childNode(parent, index > 0 ? index - 1 : 1, store);
 }
 
 function balanceChildren(node: Node, store: NodeStore): void {

@@ -10,7 +10,7 @@ import { utf8, utf8Text } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import { BunDisk } from "../io/bun/index.ts";
 import type { BucketReader } from "./bucket.ts";
-import { SnapshotReader, TreeCheck, TreeFile } from "./index.ts";
+import { TreeCheck, TreeFile } from "./index.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-bbolt-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -97,7 +97,7 @@ describeWithReference("bbolt against the real etcd", () => {
       const status = statusOf(path);
       expect(status).toMatchObject({ ...hashOf(read.root()), totalSize: tree.sizeBytes() });
       // The copy made for snapshots is the same database.
-      const snapshot = new SnapshotReader(read);
+      const snapshot = tree.snapshotReader(read);
       const content = new Uint8Array(snapshot.totalBytes);
       expect(snapshot.read(content)).toBe(content.length);
       const copy = disk.open(`${path}.copy`, { create: true });

@@ -1,29 +1,50 @@
 /**
- * Reads a copy of one state as a stream of bytes: two new meta pages, then every page up to the
- * high-water mark as it is in the file. Pages that the state does not use may have any content. The
- * reader must stay open until the end.
+ * Reads a copy of one state as a stream of bytes. Every page of the tree is verified before any of
+ * its bytes are returned, so corruption does not spread to another member or to a backup. The meta
+ * pages and the freelist are encoded from memory, and free pages are zeros. The read transaction
+ * must stay open until the end.
  */
-import { encodeMetaPage } from "./meta.ts";
+import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
+import { encodeFreelistPage, freelistChecksum } from "./freelist-page.ts";
+import { encodeMetaPage, type Meta, NO_FREELIST } from "./meta.ts";
+import type { PageBitmap } from "./page-bitmap.ts";
+import { verifyChecksum } from "./page-checksum.ts";
+import { headProblem, readPageHeader } from "./page-decode.ts";
 import type { ReadTransaction } from "./read-transaction.ts";
 
 const META_PAGES = 2;
+/** Bytes that are read from the file at once, unless a single run is longer. */
+const WINDOW_BYTES = 256 * 1024;
 
 export class SnapshotReader {
   /** Length of the copy, a multiple of the page size. */
   readonly totalBytes: number;
   readonly #read: ReadTransaction;
-  readonly #metas: Uint8Array;
+  readonly #freePages: PageBitmap | null;
+  readonly #freelistPageCount: number;
+  /** First pages of the windows found so far, in ascending order. No run spans two windows. */
+  readonly #starts: number[] = [0];
+  #buffer: Uint8Array | null = null;
+  /** Verified bytes, and their position in the copy. */
+  #window: Uint8Array = new Uint8Array(0);
+  #windowAt = 0;
   #position = 0;
 
-  constructor(read: ReadTransaction) {
-    const { meta } = read;
+  /**
+   * `free` has the pages that the state does not use, and must not change. It is null for a file
+   * that was opened read-only, which cannot be copied.
+   */
+  constructor(read: ReadTransaction, free: PageBitmap | null, freelistPageCount: number) {
     this.#read = read;
-    this.totalBytes = meta.pageCount * meta.pageBytes;
-    this.#metas = new Uint8Array(META_PAGES * meta.pageBytes);
-    this.#metas.set(encodeMetaPage(meta, 0), 0);
-    // The second meta is one transaction older with the same root, as other tools write it.
-    const older = { ...meta, transactionId: Math.max(meta.transactionId - 1, 0) };
-    this.#metas.set(encodeMetaPage(older, 1), meta.pageBytes);
+    this.#freePages = free;
+    this.#freelistPageCount = freelistPageCount;
+    this.totalBytes = read.meta.pageCount * read.meta.pageBytes;
+  }
+
+  get #free(): PageBitmap {
+    assert(this.#freePages !== null, "a file that is copied was opened for writing");
+    return this.#freePages;
   }
 
   get remainingBytes(): number {
@@ -32,6 +53,7 @@ export class SnapshotReader {
 
   /**
    * Fills target[offset, offset + length) with the next bytes. Returns their number, 0 at the end.
+   * Throws TreeDamage.
    */
   read(target: Uint8Array, offset = 0, length = target.length - offset): number {
     const count = this.readAt(this.#position, target, offset, length);
@@ -39,7 +61,10 @@ export class SnapshotReader {
     return count;
   }
 
-  /** Reads from any position, for copies that are interrupted. */
+  /**
+   * Reads from any position, for copies that are interrupted. Skipping ahead costs as much as
+   * reading the skipped part. Throws TreeDamage.
+   */
   readAt(
     position: number,
     target: Uint8Array,
@@ -47,12 +72,82 @@ export class SnapshotReader {
     length: number = target.length - offset,
   ): number {
     const count = Math.max(Math.min(length, this.totalBytes - position), 0);
-    let done = 0;
-    if (position < this.#metas.length && count > 0) {
-      done = Math.min(count, this.#metas.length - position);
-      target.set(this.#metas.subarray(position, position + done), offset);
+    for (let done = 0; done < count; ) {
+      const from = position + done - this.#windowAt;
+      if (from < 0 || from >= this.#window.length) {
+        this.#load(position + done);
+        continue;
+      }
+      const piece = this.#window.subarray(from, from + count - done);
+      target.set(piece, offset + done);
+      done += piece.length;
     }
-    if (done < count) this.#read.readRaw(target, offset + done, count - done, position + done);
+    budget.spendItem(count);
     return count;
+  }
+
+  /** Loads the last known window that starts at or before `position`. */
+  #load(position: number): void {
+    const { pageBytes } = this.#read.meta;
+    const starts = this.#starts;
+    let index = starts.length - 1;
+    while (starts[index]! * pageBytes > position) index--;
+    const first = starts[index]!;
+    // The buffer is about to be overwritten, and must not be served if verification fails.
+    this.#window = new Uint8Array(0);
+    this.#window = this.#windowFrom(first);
+    this.#windowAt = first * pageBytes;
+    starts[index + 1] = first + this.#window.length / pageBytes;
+  }
+
+  #windowFrom(first: number): Uint8Array {
+    const { meta, file } = this.#read;
+    const { pageBytes, freelistPageId } = meta;
+    if (first === 0) return this.#encodeMetas();
+    if (first === freelistPageId) return this.#encodeFreelist();
+    const limit = first < freelistPageId ? freelistPageId : meta.pageCount;
+    const end = Math.min(first + WINDOW_BYTES / pageBytes, limit);
+    this.#buffer ??= new Uint8Array(WINDOW_BYTES);
+    const bytes = this.#buffer.subarray(0, (end - first) * pageBytes);
+    if (this.#free.runLength(first, end - first) === end - first) return bytes.fill(0);
+    file.readRaw(bytes, 0, bytes.length, first * pageBytes);
+    for (let pageId = first; pageId < end; ) {
+      const at = (pageId - first) * pageBytes;
+      if (this.#free.has(pageId)) {
+        bytes.fill(0, at, at + pageBytes);
+        pageId++;
+        continue;
+      }
+      const rest = bytes.subarray(at);
+      const header = readPageHeader(rest);
+      const problem = headProblem(rest, header, pageId, limit, pageBytes);
+      if (problem !== null) throw file.damage(pageId, problem);
+      const runPages = header.overflow + 1;
+      if (pageId + runPages > end) {
+        return at > 0 ? bytes.subarray(0, at) : file.readPage(pageId).bytes;
+      }
+      const run = rest.subarray(0, runPages * pageBytes);
+      if (!verifyChecksum(run)) throw file.checksumDamage(pageId, run);
+      pageId += runPages;
+    }
+    return bytes;
+  }
+
+  #encodeMetas(): Uint8Array {
+    const meta: Meta = { ...this.#read.meta };
+    if (meta.freelistPageId !== NO_FREELIST) {
+      meta.freelistChecksum = freelistChecksum(this.#encodeFreelist());
+    }
+    const bytes = new Uint8Array(META_PAGES * meta.pageBytes);
+    bytes.set(encodeMetaPage(meta, 0), 0);
+    // The second meta is one transaction older with the same root, as other tools write it.
+    const older = { ...meta, transactionId: Math.max(meta.transactionId - 1, 0) };
+    bytes.set(encodeMetaPage(older, 1), meta.pageBytes);
+    return bytes;
+  }
+
+  #encodeFreelist(): Uint8Array {
+    const { freelistPageId, pageBytes } = this.#read.meta;
+    return encodeFreelistPage(this.#free, freelistPageId, this.#freelistPageCount, pageBytes);
   }
 }

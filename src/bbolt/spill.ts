@@ -8,6 +8,7 @@ import { encodeBranchPage } from "./branch-page.ts";
 import { encodeLeafPage } from "./leaf-page.ts";
 import { Node } from "./node.ts";
 import { ELEMENT_BYTES, PAGE_HEADER_BYTES, type Page } from "./page.ts";
+import { CHECKSUM_BYTES } from "./page-checksum.ts";
 
 /** Pages that a commit may use or return. */
 export interface PageSpace {
@@ -74,7 +75,7 @@ function withSpilledChildren(node: Node, space: PageSpace, fillPercent: number):
 function chunkEnd(node: Node, from: number, pageBytes: number, fillPercent: number): number {
   const limit = pageBytes * Math.min(Math.max(fillPercent, FILL_MIN), 1);
   const entriesMin = node.isLeaf ? 1 : BRANCH_KEYS_MIN;
-  let bytes = PAGE_HEADER_BYTES;
+  let bytes = PAGE_HEADER_BYTES + CHECKSUM_BYTES;
   let filled = -1;
   for (let i = from; i < node.count; i++) {
     bytes += entryBytes(node, i);
@@ -88,7 +89,7 @@ function chunkEnd(node: Node, from: number, pageBytes: number, fillPercent: numb
 }
 
 function chunkBytes(node: Node, from: number, to: number): number {
-  let bytes = PAGE_HEADER_BYTES;
+  let bytes = PAGE_HEADER_BYTES + CHECKSUM_BYTES;
   for (let i = from; i < to; i++) bytes += entryBytes(node, i);
   return bytes;
 }

@@ -2,7 +2,9 @@
  * Bytes of the file cannot be what was written. Thrown when a file is opened or a damaged page is
  * read. Names the file, the page, and what an operator can do.
  */
-const ADVICE =
+import type { Page } from "./page.ts";
+
+export const DAMAGE_ADVICE =
   "check the disk; in a cluster `cairn util repair` fetches the file from another member, else restore a snapshot";
 
 export class TreeDamage extends Error {
@@ -13,7 +15,9 @@ export class TreeDamage extends Error {
   readonly reason: string;
   /** Advice for the operator. */
   readonly advice: string;
-  constructor(path: string, pageId: number, reason: string, advice = ADVICE) {
+  /** Content of the page if it can still be decoded. It is only a hint at what was lost. */
+  unverified: Page | null = null;
+  constructor(path: string, pageId: number, reason: string, advice = DAMAGE_ADVICE) {
     super(`${path}: page ${pageId}: ${reason}; ${advice}`);
     this.path = path;
     this.pageId = pageId;

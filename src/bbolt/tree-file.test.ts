@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { TreeFile } from "./index.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
@@ -94,6 +95,7 @@ test("Leaves that a commit wrote or a sweep looked at do not come into the page 
   const write = tree.beginWrite();
   const bucket = write.root().bucket(utf8("key"))!;
   let seen = 0;
+  budget.renew(1_000_000);
   const next = bucket.sweep(numberKey(100), 500, () => (seen++ < 300 ? "keep" : "remove"));
   // Whole leaves, so a few more than asked for.
   expect(seen).toBeGreaterThanOrEqual(500);
@@ -116,6 +118,7 @@ test("A sweep looks at few long values at once", () => {
   write.commitNow();
   const bucket = tree.beginWrite().root().bucket(utf8("key"))!;
   let seen = 0;
+  budget.renew(1_000_000);
   const next = bucket.sweep(numberKey(0), 100, () => (seen++ % 2 === 0 ? "keep" : "remove"));
   expect([seen, utf8Text(next!)]).toEqual([4, utf8Text(numberKey(4))]);
 });

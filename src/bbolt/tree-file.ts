@@ -6,12 +6,16 @@
  * commit is under way.
  */
 import { assert } from "../base/assert.ts";
+import { runSteps, type Steps } from "../base/budget.ts";
 import type { DiskError, DiskFile } from "../io/index.ts";
 import { Freelist } from "./freelist.ts";
-import type { Meta } from "./meta.ts";
+import { type Meta, NO_FREELIST } from "./meta.ts";
 import { createEmpty, isUnfinishedCreation, loadFreelist, readNewestMeta } from "./open-file.ts";
+import { PageBitmap } from "./page-bitmap.ts";
 import { PagedFile } from "./paged-file.ts";
 import { ReadTransaction } from "./read-transaction.ts";
+import { SnapshotReader } from "./snapshot-reader.ts";
+import type { TreeDamage } from "./tree-damage.ts";
 import { type WriterHost, WriteTransaction } from "./write-transaction.ts";
 
 export interface TreeFileOptions {
@@ -30,6 +34,11 @@ export interface TreeFileOptions {
   freelistBytesMax?: number;
 }
 
+interface PageChanges {
+  readonly allocated: WriteTransaction["allocated"];
+  readonly dropped: readonly number[];
+}
+
 const DEFAULT_PAGE_BYTES = 4096;
 const DEFAULT_FREELIST_BYTES_MAX = 256 * 1024;
 
@@ -43,6 +52,11 @@ export class TreeFile {
   #meta: Meta;
   /** State that the file has after a crash. */
   #durable: Meta;
+  /** Pages that the durable state does not use, and the size of its stored freelist. */
+  #durableFree = new PageBitmap();
+  #durableFreelistPageCount = 0;
+  /** Pages that the commits since the durable state have taken and dropped. */
+  #pageChanges: PageChanges[] = [];
   /** State whose commit is running. */
   #committing: Meta | null = null;
   #writer: WriteTransaction | null = null;
@@ -53,6 +67,11 @@ export class TreeFile {
 
   /** Opens a file, or creates a database in an empty one. Throws TreeDamage. */
   static open(file: DiskFile, options: TreeFileOptions): TreeFile {
+    return runSteps(TreeFile.openSteps(file, options));
+  }
+
+  /** Opens a file in steps, because all pages are read if it stores no freelist. */
+  static *openSteps(file: DiskFile, options: TreeFileOptions): Steps<TreeFile> {
     const pageBytes = options.pageBytes ?? DEFAULT_PAGE_BYTES;
     if (!options.readOnly) {
       if (isUnfinishedCreation(file, pageBytes)) {
@@ -62,7 +81,9 @@ export class TreeFile {
       // now, and the next commit overwrites pages of the one before. So it must be durable first.
       else file.syncNow();
     }
-    return new TreeFile(file, options);
+    const tree = new TreeFile(file, options);
+    if (!tree.#readOnly) yield* tree.#loadFreelist();
+    return tree;
   }
 
   private constructor(file: DiskFile, options: TreeFileOptions) {
@@ -72,11 +93,22 @@ export class TreeFile {
     this.pageBytes = pageBytes;
     this.#readOnly = options.readOnly ?? false;
     this.#file = new PagedFile(file, pageBytes, pageCount, options.pageCacheBytes);
-    const freelistPageCount = this.#readOnly
-      ? 0
-      : loadFreelist(this.#file, this.#meta, this.#freelist);
     const freelistBytesMax = options.freelistBytesMax ?? DEFAULT_FREELIST_BYTES_MAX;
-    this.#host = this.#makeHost(freelistPageCount, freelistBytesMax);
+    this.#host = this.#makeHost(freelistBytesMax);
+  }
+
+  *#loadFreelist(): Steps<void> {
+    const pageCount = yield* loadFreelist(this.#file, this.#meta, this.#freelist);
+    // The pages of a corrupt list are free now.
+    if (pageCount === 0) this.#meta.freelistPageId = NO_FREELIST;
+    this.#host.freelistPageCount = pageCount;
+    this.#durableFreelistPageCount = pageCount;
+    this.#durableFree = this.#freelist.toBitmap();
+  }
+
+  /** Sets the function that is called for all corruption that is found, before it is thrown. */
+  watchDamage(onDamage: (damage: TreeDamage) => void): void {
+    this.#file.onDamage = onDamage;
   }
 
   get path(): string {
@@ -112,6 +144,18 @@ export class TreeFile {
     return this.#beginRead(this.#durable);
   }
 
+  /** Returns a verified byte stream of the durable state, which `read` must have opened. */
+  snapshotReader(read: ReadTransaction): SnapshotReader {
+    assert(read.meta === this.#durable, "the durable state is copied");
+    const free = this.#readOnly ? null : this.#durableFree.copy();
+    return new SnapshotReader(read, free, this.#durableFreelistPageCount);
+  }
+
+  /** Returns whether another commit would free more pages, or make the file shorter. */
+  hasPagesToRelease(): boolean {
+    return this.#freelist.isReleaseBehind || this.#freelist.tailPages(this.#meta.pageCount) > 0;
+  }
+
   /** Opens the state of the last commit, even if that was provisional. */
   beginProvisionalRead(): ReadTransaction {
     return this.#beginRead(this.#meta);
@@ -141,6 +185,11 @@ export class TreeFile {
     this.#file.close();
   }
 
+  /** Closes the file as a crash would, with any open transactions. Later reads throw `reason`. */
+  abandon(reason: Error, done: () => void): void {
+    this.#file.abandon(reason, done);
+  }
+
   #readerClosed(transactionId: number): void {
     const left = this.#readers.get(transactionId)! - 1;
     assert(left >= 0, "a reader closes once");
@@ -149,11 +198,11 @@ export class TreeFile {
     this.#openReaders--;
   }
 
-  #makeHost(freelistPageCount: number, freelistBytesMax: number): WriterHost {
+  #makeHost(freelistBytesMax: number): WriterHost {
     return {
       file: this.#file,
       freelist: this.#freelist,
-      freelistPageCount,
+      freelistPageCount: 0,
       freelistBytesMax,
       releasableTransactionId: () => {
         let oldest = this.#durable.transactionId;
@@ -173,7 +222,9 @@ export class TreeFile {
     this.#committing = transaction.meta;
     this.#writer = null;
     this.#file.pageCount = transaction.meta.pageCount;
-    this.#freelist.settle(transaction.transactionId, transaction.dropped);
+    const { allocated, dropped } = transaction;
+    this.#pageChanges.push({ allocated, dropped });
+    this.#freelist.settle(transaction.transactionId, dropped.slice());
     this.#host.freelistPageCount = transaction.freelistPageCount;
   }
 
@@ -181,7 +232,21 @@ export class TreeFile {
     if (error !== null) return; // the PagedFile refuses everything from now on
     assert(this.#committing === transaction.meta, "the commit under way has ended");
     this.#meta = transaction.meta;
-    if (!transaction.isProvisional) this.#durable = transaction.meta;
+    if (!transaction.isProvisional) this.#becomeDurable(transaction);
     this.#committing = null;
+  }
+
+  #becomeDurable({ meta, freelistPageCount }: WriteTransaction): void {
+    const free = this.#durableFree;
+    for (const { allocated, dropped } of this.#pageChanges) {
+      for (const { pageId, pageCount } of allocated) {
+        for (let id = pageId; id < pageId + pageCount; id++) free.remove(id);
+      }
+      for (const id of dropped) free.add(id);
+    }
+    for (let id = meta.pageCount; id < this.#durable.pageCount; id++) free.remove(id);
+    this.#pageChanges = [];
+    this.#durable = meta;
+    this.#durableFreelistPageCount = freelistPageCount;
   }
 }

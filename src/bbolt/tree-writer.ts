@@ -17,7 +17,7 @@ import { TreeCursor, type TreeView, type Unit } from "./cursor.ts";
 import { findPagesFrom } from "./find-pages.ts";
 import { Node } from "./node.ts";
 import { DEPTH_MAX, ELEMENT_FLAG_BUCKET, KEY_BYTES_MAX, Page } from "./page.ts";
-import { childNode, rebalance } from "./rebalance.ts";
+import { childNode, readNeighbour, rebalance } from "./rebalance.ts";
 import { type PageSpace, spill, spillNode } from "./spill.ts";
 import { judgeLeaf, type PassingPages } from "./sweep.ts";
 import type { TreeDamage } from "./tree-damage.ts";
@@ -43,6 +43,8 @@ const TOO_DEEP = "is the root of a bucket nested too deep";
  */
 const BUCKET_DEPTH_MAX = 512;
 const DEFAULT_FILL_PERCENT = 0.5;
+/** Cost of showing one entry to the judge of a sweep. */
+const SWEPT_ENTRY_UNITS = 0.5;
 
 export class TreeWriter implements BucketWriter, TreeView {
   fillPercent = DEFAULT_FILL_PERCENT;
@@ -111,6 +113,8 @@ export class TreeWriter implements BucketWriter, TreeView {
       left -= Math.max(verdict.seen, verdict.leaf.pageCount, 1);
       next = verdict.next;
       if (verdict.removed.length > 0) this.#removeOf(verdict.leaf, verdict.removed);
+      budget.spend(1 + verdict.seen * SWEPT_ENTRY_UNITS);
+      if (budget.isSpent()) break;
     }
     return next === null ? null : next.slice();
   }
@@ -204,19 +208,18 @@ export class TreeWriter implements BucketWriter, TreeView {
 
   /**
    * Reads pages from `firstPageId` on into memory, so that `finish` writes them to other places.
-   * Begins at key `from` and stops after `workMax`; `next` is the key to continue with, or null at
-   * the end.
+   * Starts at the key `from` and continues until the budget is spent. Returns the key to continue
+   * from, or null at the end.
    */
-  moveFrom(
-    firstPageId: number,
-    from: Uint8Array | null,
-    workMax: number,
-  ): { next: Uint8Array | null; moved: number; work: number } {
+  moveFrom(firstPageId: number, from: Uint8Array | null): Uint8Array | null {
+    return findPagesFrom(this, firstPageId, from, (key) => this.rewritePath(key));
+  }
+
+  /** Makes the commit write the pages on the path to `key` again, with the same entries. */
+  rewritePath(key: Uint8Array): void {
     this.#store.assertWritable();
-    const found = findPagesFrom(this, firstPageId, from, workMax);
-    for (const key of found.keys) budget.spendItem(this.#locate(key).encodedBytes);
-    if (found.keys.length > 0) this.changes++;
-    return { next: found.next, moved: found.keys.length, work: found.work };
+    this.changes++;
+    this.#locate(key);
   }
 
   #addBucket(name: Uint8Array, header: BucketHeader): TreeWriter {
@@ -251,6 +254,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     const index = leaf.search(key);
     assert(index >= 0, "the key to remove was found before");
     leaf.remove(index);
+    this.#readNeighbour();
   }
 
   /** Removes entries from a leaf, or the whole leaf from its branch. */
@@ -260,6 +264,15 @@ export class TreeWriter implements BucketWriter, TreeView {
     const node = leaf instanceof Node ? leaf : this.#nodeOf(leaf, isWhole);
     if (node === null) return;
     for (let i = removed.length - 1; i >= 0; i--) node.remove(removed[i]!);
+    if (node.count === 0) return;
+    this.#locate(node.key(0));
+    this.#readNeighbour();
+  }
+
+  /** Prepares the merge of the leaf that the last `#locate` found, if it has become too small. */
+  #readNeighbour(): void {
+    const parent = this.#pathNodes.at(-1);
+    if (parent !== undefined) readNeighbour(parent, this.#pathIndexes.at(-1)!, this.#store);
   }
 
   /**
@@ -281,6 +294,7 @@ export class TreeWriter implements BucketWriter, TreeView {
         parent.remove(index);
         return null;
       }
+      this.#store.noteChanged(leaf);
       const node = Node.fromPage(this.#store.lastingPage(leaf));
       parent.children[index] = node;
       return node;

@@ -4,11 +4,12 @@
  * commit, but may plan only after it.
  */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import type { DiskError } from "../io/index.ts";
 import type { BucketWriter } from "./bucket.ts";
 import { type CommitPlan, joinRuns } from "./commit-plan.ts";
 import type { Freelist } from "./freelist.ts";
-import { encodeFreelistPage, freelistPageCount } from "./freelist-page.ts";
+import { encodeFreelistPage, freelistChecksum, freelistPageCount } from "./freelist-page.ts";
 import { encodeMetaPage, type Meta, NO_FREELIST } from "./meta.ts";
 import type { Page } from "./page.ts";
 import type { PagedFile, Soon } from "./paged-file.ts";
@@ -37,6 +38,9 @@ const GROWTH_BYTES_MIN = 1 << 20;
 const GROWTH_BYTES_MAX = 16 << 20;
 const GROWTH_DIVISOR = 8;
 
+/** Cost of turning a page into a node, and of encoding it again. */
+const CHANGED_PAGE_UNITS = 10;
+
 export class WriteTransaction implements WriterStore {
   readonly pageBytes: number;
   transactionId: number;
@@ -53,6 +57,8 @@ export class WriteTransaction implements WriterStore {
   readonly #allocated: { pageId: number; pageCount: number }[] = [];
   /** Number of pages of the freelist from this transaction on. */
   freelistPageCount = 0;
+  /** Number of stored pages that were changed. The time that `plan` takes grows with it. */
+  changedPages = 0;
   readonly #pages = new Map<number, Page>();
   /** Called when a part of the commit begins. Some parts begin several times. */
   onStage: (stage: CommitStage) => void = () => {};
@@ -115,6 +121,7 @@ export class WriteTransaction implements WriterStore {
       rootPageId: changed?.rootPageId ?? this.#base.rootPageId,
       rootSequence: this.#root.sequence(),
       freelistPageId: freelist?.pageId ?? NO_FREELIST,
+      freelistChecksum: freelist === null ? null : freelistChecksum(freelist.bytes),
       pageCount: this.#pageCount,
       transactionId: this.transactionId,
     };
@@ -184,7 +191,17 @@ export class WriteTransaction implements WriterStore {
     return this.#dropped;
   }
 
+  /** Runs that this transaction has taken into use. */
+  get allocated(): readonly { pageId: number; pageCount: number }[] {
+    return this.#allocated;
+  }
+
   // The buckets call these methods.
+
+  noteChanged(page: Page): void {
+    this.changedPages += page.pageCount;
+    budget.spend(CHANGED_PAGE_UNITS * page.pageCount);
+  }
 
   assertWritable(): void {
     assert(this.#state === "open", "the write transaction takes changes");
@@ -247,7 +264,8 @@ export class WriteTransaction implements WriterStore {
     const pageId = this.allocate(pageCount);
     this.freelistPageCount = pageCount;
     this.#cutTail();
-    return { pageId, bytes: encodeFreelistPage(freelist, pageId, pageCount, this.pageBytes) };
+    const free = freelist.toBitmap();
+    return { pageId, bytes: encodeFreelistPage(free, pageId, pageCount, this.pageBytes) };
   }
 
   /** Lowers the high-water mark if the last pages are free. */

@@ -37,8 +37,8 @@ export class BackendHash {
   }
 
   /**
-   * Hashes entries until the budget is spent. Returns true when it is done, which
-   * closes the snapshot.
+   * Hashes entries until the budget is spent. Returns true when it is done, which closes the
+   * snapshot.
    */
   step(): boolean {
     do {
@@ -51,7 +51,7 @@ export class BackendHash {
       const entries: Cursor = this.#entries;
       const key = entries.key();
       const value = entries.value();
-      budget.spendItem(value.length);
+      budget.spendItem(key.length + value.length);
       if (!this.#isMeta || !isOwn(key)) this.#hash = crc32c(value, crc32c(key, this.#hash));
       if (!entries.next()) this.#entries = null;
     } while (!budget.isSpent());

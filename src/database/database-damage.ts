@@ -1,5 +1,4 @@
-const ADVICE =
-  "check the disk; in a cluster `cairn util repair` fetches the file from another member, else restore a snapshot";
+import { DAMAGE_ADVICE, TreeDamage } from "../bbolt/index.ts";
 
 /**
  * The database has content that no etcd or cairn writes, or lacks necessary rows. Thrown when it is
@@ -8,8 +7,17 @@ const ADVICE =
 export class DatabaseDamage extends Error {
   override name = "DatabaseDamage";
   readonly path: string;
+  readonly reason: string;
   constructor(path: string, reason: string) {
-    super(`${path}: ${reason}; ${ADVICE}`);
+    super(`${path}: ${reason}; ${DAMAGE_ADVICE}`);
     this.path = path;
+    this.reason = reason;
   }
+}
+
+/** Any kind of corruption of a database file. */
+export type Corruption = TreeDamage | DatabaseDamage;
+
+export function isCorruption(error: unknown): error is Corruption {
+  return error instanceof TreeDamage || error instanceof DatabaseDamage;
 }

@@ -55,9 +55,9 @@ export class DatabaseImage {
     for (let more = cursor.first(); more; more = cursor.next()) visit(cursor.key(), cursor.value());
   }
 
-  /** Checks some pages. Returns true when all are checked. */
-  checkStep(work: number): boolean {
-    return this.#check.step(work);
+  /** Checks pages until the budget is spent. Returns true when all are checked. */
+  checkStep(): boolean {
+    return this.#check.step();
   }
 
   /** Problems that the check has found so far. */

@@ -9,14 +9,16 @@
  * again: `onFailure` ends the process.
  */
 import { assert } from "../base/assert.ts";
+import { runSteps, type Steps } from "../base/budget.ts";
 import {
   type BucketReader,
   type BucketWriter,
   type CommitStage,
   type Cursor,
   type ReadTransaction,
-  SnapshotReader,
+  type TreeDamage,
   TreeFile,
+  TreeScrub,
   type WriteTransaction,
 } from "../bbolt/index.ts";
 import type { DiskError, DiskFile } from "../io/index.ts";
@@ -26,6 +28,7 @@ import { Defragmentation } from "./defragmentation.ts";
 import { RevisionBuffer } from "./revision-buffer.ts";
 import { numberOf, REVISION_KEY_BYTES, uint64Bytes, writeRevisionKey } from "./revision-key.ts";
 import { RevisionRows } from "./revision-rows.ts";
+import type { Scrub } from "./scrub.ts";
 import { type RowJudge, SweptRow } from "./swept-row.ts";
 import { bucketOf, createBuckets } from "./tree-buckets.ts";
 
@@ -41,6 +44,8 @@ export interface DatabaseOptions {
 /** Rows are passed to the tree in groups of this size, so that a commit finds only a few left. */
 const FEED_ROWS = 64;
 const KEY_BUCKET_FILL_PERCENT = 0.9;
+/** Number of changed pages that a commit encodes in a few milliseconds. */
+const CHANGED_PAGES_MAX = 256;
 
 export class Database {
   #tree: TreeFile;
@@ -66,6 +71,8 @@ export class Database {
   /** Set while the file is about to be replaced and no commit may begin. Called when none is running. */
   #onIdle: (() => void) | null = null;
   #isHeld = false;
+  #isFrozen = false;
+  #onDamage: (damage: TreeDamage) => void = () => {};
   /** Rows that `spill` has moved to the file and that are not durable yet, and the revision of the first one. */
   #spilledRows = 0;
   #firstSpilled = Number.POSITIVE_INFINITY;
@@ -77,7 +84,12 @@ export class Database {
   readonly #path: string;
 
   static open(options: DatabaseOptions): Database {
-    const tree = TreeFile.open(options.file, options);
+    return runSteps(Database.openSteps(options));
+  }
+
+  /** Opens a database in steps, because all pages are read if the file stores no freelist. */
+  static *openSteps(options: DatabaseOptions): Steps<Database> {
+    const tree = yield* TreeFile.openSteps(options.file, options);
     if (options.readOnly !== true) createBuckets(tree);
     return new Database(tree, tree.path, options.onFailure);
   }
@@ -138,8 +150,8 @@ export class Database {
   }
 
   /**
-   * Shows the rows from a place on to `judge`, which decides about each. Removed rows must not be read again. Sees
-   * about `rowsMax` rows, or fewer long ones. Returns the place to continue from, or null at the end.
+   * Shows the rows from a place on to `judge`, which decides about each. Removed rows must not be read again. Stops
+   * when the budget is spent, or after about `rowsMax` rows. Returns the place to continue from, or null at the end.
    */
   sweep(from: Uint8Array, rowsMax: number, judge: RowJudge): Uint8Array | null {
     this.#feed();
@@ -200,6 +212,14 @@ export class Database {
     return this.#rows.bytes;
   }
 
+  /**
+   * Returns whether the open batch changes so many stored pages that it should be committed now,
+   * because planning a commit cannot pause.
+   */
+  hasManyChangedPages(): boolean {
+    return this.#writer !== null && this.#writer.changedPages >= CHANGED_PAGES_MAX;
+  }
+
   /** Writes large commits in pieces from now on, each in a turn that `soon` gives. */
   commitInPieces(soon: (fire: () => void) => void, onStage = this.#onStage): void {
     this.#soon = soon;
@@ -209,7 +229,7 @@ export class Database {
   /** Makes all writes until now durable, and then calls `done`. While a commit runs, they wait for the next one. */
   commit(done?: () => void): void {
     if (done !== undefined) this.#waitingDone.push(done);
-    if (this.#committing !== null || this.#onIdle !== null || this.#isHeld) {
+    if (this.#committing !== null || this.#onIdle !== null || this.#isHeld || this.#isFrozen) {
       this.#isNextWanted = true;
       return;
     }
@@ -262,7 +282,7 @@ export class Database {
   spill(done: () => void): void {
     assert(this.#isHeld, "only half-applied entries are spilled");
     this.#committingDone.push(done);
-    if (this.#committing !== null) return;
+    if (this.#committing !== null || this.#isFrozen) return;
     this.#beginCommit().commit((error) => {
       if (error !== null) this.#onFailure(error);
       else this.#commitEnded();
@@ -298,7 +318,8 @@ export class Database {
     this.#snapshots++;
     const tree = this.#tree;
     const read = tree.beginRead();
-    return new DatabaseSnapshot(read, new SnapshotReader(read), this.#path, () => {
+    const stream = tree.snapshotReader(read);
+    return new DatabaseSnapshot(read, stream, this.#path, () => {
       this.#snapshots--;
       // The file was replaced in the meantime, and this was its last reader.
       if (tree !== this.#tree && tree.openReaders() === 0) tree.close();
@@ -334,6 +355,7 @@ export class Database {
     this.#reader.close();
     if (this.#tree.openReaders() === 0) this.#tree.close();
     this.#tree = next.#tree;
+    this.#tree.watchDamage(this.#onDamage);
     this.#reader = next.#reader;
     this.#keyReader = next.#keyReader;
     this.#appliedIndex = next.#appliedIndex;
@@ -354,12 +376,52 @@ export class Database {
       sizeBytes: () => this.sizeBytes(),
       inUseBytes: () => this.inUseBytes(),
       isCommitting: () => this.isCommitting(),
+      hasManyChangedPages: () => this.hasManyChangedPages(),
+      hasPagesToRelease: () => this.#tree.hasPagesToRelease(),
       writer: () => this.#write(),
       commitAlways: (done) => {
         this.#isForced = true;
         this.commit(done);
       },
     });
+  }
+
+  /** Begins a pass that verifies all checksums and adds the missing ones, in steps that the caller makes. */
+  beginScrub(): Scrub {
+    const pass = new TreeScrub();
+    const writer = (): WriteTransaction => {
+      this.#pendingWrites++;
+      return this.#write();
+    };
+    return {
+      step: () => pass.step(this.#reader, writer),
+      get verifiedPages() {
+        return pass.verifiedPages;
+      },
+      get rewrittenPages() {
+        return pass.rewrittenPages;
+      },
+    };
+  }
+
+  /** Sets the function that is called for each corrupt page, before the error is thrown. */
+  watchDamage(onDamage: (damage: TreeDamage) => void): void {
+    this.#onDamage = onDamage;
+    this.#tree.watchDamage(onDamage);
+  }
+
+  /**
+   * Never starts a commit again, because corruption may have interrupted a change of the open batch. Callers that
+   * wait for a commit are not called back.
+   */
+  freeze(): void {
+    this.#isFrozen = true;
+  }
+
+  /** Closes the file as a crash would, with any open snapshots. Later reads throw `reason`. */
+  abandon(reason: Error, done: () => void): void {
+    this.freeze();
+    this.#tree.abandon(reason, done);
   }
 
   /** Closes the file. Nothing may be pending or open. */

@@ -3,7 +3,6 @@
  * becomes shorter. It runs in slices within normal batches, whose commits have the applied index as
  * always (etcd#14685). So a crash at any point leaves a whole database.
  */
-import { budget } from "../base/budget.ts";
 import { TailMove, type WriteTransaction } from "../bbolt/index.ts";
 
 /** Part of the database that a defragmentation needs. */
@@ -12,6 +11,10 @@ export interface DefragmentationHost {
   sizeBytes(): number;
   inUseBytes(): number;
   isCommitting(): boolean;
+  /** Returns whether the open batch must be committed before more pages are changed. */
+  hasManyChangedPages(): boolean;
+  /** Returns whether another commit would free more pages, or make the file shorter. */
+  hasPagesToRelease(): boolean;
   /** Returns the open batch. */
   writer(): WriteTransaction;
   /**
@@ -21,10 +24,6 @@ export interface DefragmentationHost {
   commitAlways(done: () => void): void;
 }
 
-/** Elements between two checks of the budget. At most two pages are moved in between. */
-const SLICE_WORK = 32;
-/** Units of the budget for a slice, apart from the pages that it reads. */
-const SLICE_UNITS = 20;
 /**
  * Commits at the end. Dropped pages become free with the next one, and the one after that cuts the
  * file.
@@ -54,20 +53,17 @@ export class Defragmentation {
     if (this.#settling > 0) {
       this.#settling--;
       host.commitAlways(() => {
-        if (this.#settling === 0) this.#endPass();
+        if (this.#settling > 0) return;
+        if (host.hasPagesToRelease()) this.#settling++;
+        else this.#endPass();
       });
       return this.#isDone ? "done" : "waiting";
     }
     this.#move ??= this.#beginPass();
-    let isPassDone: boolean;
-    do {
-      isPassDone = this.#move.step(host.writer(), SLICE_WORK);
-      budget.spend(SLICE_UNITS);
-    } while (!isPassDone && !budget.isSpent());
-    if (isPassDone) {
+    if (this.#move.step(host.writer())) {
       this.#move = null;
       this.#settling = SETTLING_COMMITS;
-    }
+    } else if (!host.hasManyChangedPages()) return "more";
     host.commitAlways(() => {});
     return "waiting";
   }

@@ -15,7 +15,7 @@ export { bumpRevision } from "./bump-revision.ts";
 export { CheckpointFile } from "./checkpoint-file.ts";
 export type { DatabaseOptions } from "./database.ts";
 export { Database } from "./database.ts";
-export { DatabaseDamage } from "./database-damage.ts";
+export { type Corruption, DatabaseDamage, isCorruption } from "./database-damage.ts";
 export { DatabaseImage } from "./database-image.ts";
 export type { DatabaseSnapshot } from "./database-snapshot.ts";
 export type { Defragmentation } from "./defragmentation.ts";
@@ -27,4 +27,5 @@ export {
   uint64Bytes,
 } from "./revision-key.ts";
 export type { RevisionRows } from "./revision-rows.ts";
+export type { Scrub } from "./scrub.ts";
 export type { SweptRow } from "./swept-row.ts";

@@ -176,6 +176,11 @@ export const exceptions: readonly Exception[] = [
     reason: "the bundler calls it while it compiles",
   },
   {
+    path: /^src\/base\/crc32\.ts$/,
+    imports: /^node:zlib$/,
+    reason: "the runtime computes this checksum with CPU instructions",
+  },
+  {
     path: /^src\/kubernetes\//,
     imports: /^node:zlib$/,
     reason: "stored values may be packed",

@@ -50,7 +50,8 @@ export class DatabaseCommitter {
   /** Called after entries were applied. */
   onApplied(): void {
     if (this.#stopped) return;
-    const isFull = this.#database.pendingBytes() >= this.#bytesMax;
+    const isFull =
+      this.#database.pendingBytes() >= this.#bytesMax || this.#database.hasManyChangedPages();
     if (isFull || this.#database.pendingWrites() >= this.#options.writesMax) {
       this.commit();
       return;

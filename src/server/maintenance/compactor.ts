@@ -109,8 +109,9 @@ export class Compactor {
    * the memory, or at the end of a batch, it returns false and schedules the rest.
    */
   #goesOnNow(): boolean {
-    const { store, memory, committer, clock, background, pace } = this.#parts;
-    if (store.rewrittenBytes - this.#committedBytes >= memory.shares.batchBytes) {
+    const { store, database, memory, committer, clock, background, pace } = this.#parts;
+    const isFull = store.rewrittenBytes - this.#committedBytes >= memory.shares.batchBytes;
+    if (isFull || database.hasManyChangedPages()) {
       this.#committedBytes = store.rewrittenBytes;
       committer.commit(() => {
         if (this.#goesOnNow()) background.add(this.#task);

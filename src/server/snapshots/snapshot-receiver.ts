@@ -21,8 +21,6 @@ import { sameConfiguration, snapshotMetadataOf, storedMembersOf } from "./snapsh
 
 /** Bytes between two syncs, so that the last sync is short and does not delay those of the log. */
 const SYNC_EVERY_BYTES = 16 << 20;
-/** Elements checked in one step, which takes about half a millisecond. */
-const CHECK_WORK = 500;
 
 export interface SnapshotReceiverParts {
   readonly files: ReceivedSnapshots;
@@ -305,7 +303,7 @@ class Arriving implements SnapshotSink {
   /** Returns the problem found, null for a sound image, or "more" to continue. */
   #checkStep(image: DatabaseImage): string | null {
     try {
-      if (!image.checkStep(CHECK_WORK)) return "more";
+      if (!image.checkStep()) return "more";
       return image.problems[0] ?? this.#markProblem(image);
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof TreeDamage)) throw error;

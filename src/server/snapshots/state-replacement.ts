@@ -17,12 +17,12 @@
  */
 
 import type { AuthStore } from "../../auth/index.ts";
+import type { Steps } from "../../base/budget.ts";
 import { once } from "../../base/once.ts";
-import { TreeDamage } from "../../bbolt/index.ts";
 import type { Alarms, Membership } from "../../cluster/index.ts";
-import { Database, DatabaseDamage } from "../../database/index.ts";
+import { Database, isCorruption } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
-import { type Clock, DiskError, type Logger } from "../../io/index.ts";
+import { type Clock, DiskError, type DiskFile, type Logger } from "../../io/index.ts";
 import type { LeaseLoader, Lessor } from "../../lease/index.ts";
 import { type Store, StoreLoader } from "../../mvcc/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
@@ -92,6 +92,8 @@ export class StateReplacement {
   readonly #parts: StateReplacementParts;
   /** Snapshots that must become the state. The first one is being installed. */
   readonly #installations: Installation[] = [];
+  /** File of the next database, until that is open. */
+  #opening: DiskFile | null = null;
   #next: Database | null = null;
   #startMs = 0;
   #stopped = false;
@@ -114,6 +116,8 @@ export class StateReplacement {
   stop(): void {
     this.#stopped = true;
     this.#installations.length = 0;
+    this.#opening?.close();
+    this.#opening = null;
     this.#next?.close();
     this.#next = null;
   }
@@ -127,19 +131,20 @@ export class StateReplacement {
       "incoming-leader-snapshot-index": metadata.index,
       "incoming-leader-snapshot-term": metadata.term,
     });
-    const loading = this.#orFail(() => this.#open(metadata));
-    if (loading === null) return;
+    const file = this.#orFail(() => this.#open(metadata));
+    if (file === null) return;
+    const steps = this.#load(file);
     background.add(() => {
       if (this.#stopped) return false;
-      const isDone = this.#orFail(() => loading.step());
-      if (isDone === true) this.#swapWhenIdle(loading);
-      return isDone === false;
+      const step = this.#orFail(() => steps.next());
+      if (step?.done === true) this.#swapWhenIdle(step.value);
+      return step?.done === false;
     });
   }
 
-  /** Does step 1 and opens the new database. */
-  #open(metadata: SnapshotMetadata): Loading {
-    const { files, databasePath, pageCacheBytes, logger, onDiskFailure } = this.#parts;
+  /** Does step 1 and opens the new file. */
+  #open(metadata: SnapshotMetadata): DiskFile {
+    const { files, databasePath } = this.#parts;
     const { disk } = files;
     disk.rename(files.pathOf(metadata.index), databasePath);
     disk.syncDirectory(files.directory);
@@ -147,9 +152,19 @@ export class StateReplacement {
     if (!file.tryLock()) {
       throw new DiskError("lock", databasePath, "", "another process holds the received database");
     }
-    this.#next = Database.open({ file, pageCacheBytes, onFailure: onDiskFailure });
+    this.#opening = file;
+    return file;
+  }
+
+  /** Does step 2. */
+  *#load(file: DiskFile): Steps<Loading> {
+    const { databasePath, pageCacheBytes, logger, onDiskFailure } = this.#parts;
+    this.#next = yield* Database.openSteps({ file, pageCacheBytes, onFailure: onDiskFailure });
+    this.#opening = null;
     logger.info("applySnapshot: opened snapshot backend", { path: databasePath });
-    return new Loading(this.#parts, this.#next);
+    const loading = new Loading(this.#parts, this.#next);
+    while (!loading.step()) yield;
+    return loading;
   }
 
   #swapWhenIdle(loading: Loading): void {
@@ -196,7 +211,7 @@ export class StateReplacement {
     try {
       return action();
     } catch (error) {
-      const isDamage = error instanceof TreeDamage || error instanceof DatabaseDamage;
+      const isDamage = isCorruption(error);
       if (!isDamage && !(error instanceof DiskError)) throw error;
       const { databasePath, onDiskFailure } = this.#parts;
       const failure = isDamage ? new DiskError("open", databasePath, "", error.message) : error;

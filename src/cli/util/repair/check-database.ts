@@ -1,8 +1,9 @@
 /**
  * Checks a whole database file: each page is in its place, and each row is one that a member could
- * have written. Pages have no checksums, so a changed byte inside a value is not found here;
- * comparing hashes with other members finds it (alarm CORRUPT).
+ * have written. Pages that etcd or cairn before 0.3.0 wrote have no checksum, so a changed byte
+ * inside one of their values is only found by comparing hashes with other members.
  */
+import { budget } from "../../../base/budget.ts";
 import { utf8Text } from "../../../base/bytes.ts";
 import { TreeDamage } from "../../../bbolt/index.ts";
 import { decodeMember, type Member } from "../../../cluster/index.ts";
@@ -25,14 +26,13 @@ export interface WholeDatabase {
   readonly removed: readonly bigint[];
 }
 
-const ELEMENTS_PER_STEP = 100_000;
-
 export function checkDatabase(disk: Disk, path: string): DatabaseState {
   if (!disk.exists(path)) return { kind: "missing" };
   const image = DatabaseImage.open(disk, path);
   if (typeof image === "string") return { kind: "damaged", problem: image };
   try {
-    while (!image.checkStep(ELEMENTS_PER_STEP));
+    do budget.renew();
+    while (!image.checkStep());
     const [problem] = image.problems;
     if (problem !== undefined) return { kind: "damaged", problem: `${path}: ${problem}` };
     return contentOf(image, path);

@@ -1,0 +1,79 @@
+/**
+ * Stores and verifies the checksum of a branch or leaf page. It lies between the element table and
+ * the first key, where bbolt never looks, because each element states the position of its key:
+ *
+ *   header | elements | "crc" | CRC-32 (4 bytes) | keys and values | unused
+ *
+ * The checksum covers the run from its first byte to the end of its last value, with the checksum
+ * field itself read as zeros.
+ *
+ * bbolt and cairn before 0.3.0 put the first key directly behind the table. Such a page has no
+ * checksum, and every other page must have a valid one. The gap is 7 bytes long, so it takes three
+ * particular bit flips to make a page with a checksum look like one without. No stored key or value
+ * can cause the opposite.
+ */
+import { crc32 } from "../base/crc32.ts";
+import { ELEMENT_BYTES, FLAG_LEAF, PAGE_HEADER_BYTES } from "./page.ts";
+
+const TAG: readonly number[] = [0x63, 0x72, 0x63];
+/** Size of the tag and the checksum. */
+export const CHECKSUM_BYTES: number = TAG.length + 4;
+
+/** Writes the checksum into an encoded run, which must have left room for it. */
+export function writeChecksum(run: Uint8Array): void {
+  const at = tableEnd(run);
+  run.set(TAG, at);
+  writeUint32(run, at + TAG.length, crc32(run.subarray(0, usedBytes(run))));
+}
+
+/** Returns whether the page was written with a checksum. Its element table must lie in `run`. */
+export function hasChecksum(run: Uint8Array): boolean {
+  const end = tableEnd(run);
+  // The other writers fill an empty page with zeros.
+  if (end === PAGE_HEADER_BYTES) {
+    return readUint32(run, end) !== 0 || readUint32(run, end + 4) !== 0;
+  }
+  return PAGE_HEADER_BYTES + readUint32(run, PAGE_HEADER_BYTES + positionField(run)) !== end;
+}
+
+/** Returns false if the run has a checksum that does not match its content. */
+export function verifyChecksum(run: Uint8Array): boolean {
+  const end = tableEnd(run);
+  if (end > run.length) return false;
+  if (!hasChecksum(run)) return true;
+  const used = usedBytes(run);
+  if (used < end + CHECKSUM_BYTES || used > run.length) return false;
+  const at = end + TAG.length;
+  const stored = readUint32(run, at);
+  writeUint32(run, at, 0);
+  const computed = crc32(run.subarray(0, used));
+  writeUint32(run, at, stored);
+  return computed === stored;
+}
+
+function tableEnd(run: Uint8Array): number {
+  return PAGE_HEADER_BYTES + (run[10]! | (run[11]! << 8)) * ELEMENT_BYTES;
+}
+
+/** Returns the offset of the key's position within an element. */
+function positionField(run: Uint8Array): number {
+  return run[8] === FLAG_LEAF ? 4 : 0;
+}
+
+function usedBytes(run: Uint8Array): number {
+  const last = tableEnd(run) - ELEMENT_BYTES;
+  if (last < PAGE_HEADER_BYTES) return PAGE_HEADER_BYTES + CHECKSUM_BYTES;
+  const field = last + positionField(run);
+  const keyEnd = last + readUint32(run, field) + readUint32(run, field + 4);
+  return run[8] === FLAG_LEAF ? keyEnd + readUint32(run, field + 8) : keyEnd;
+}
+
+function readUint32(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+  );
+}
+
+function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i);
+}
