@@ -26,6 +26,7 @@ import { makeEdges, makeListeners } from "./listeners.ts";
 import { openTracing } from "./open-tracing.ts";
 import { memberOptions } from "./options-of-config.ts";
 import type { FindPeers, PeerSide } from "./peer-side.ts";
+import { warnOfPlatform } from "./platform-warning.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./prepare-tls.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
 import { checkBinds } from "./settings/bind-check.ts";
@@ -86,6 +87,7 @@ export async function startWithPeers(
     }),
   );
   log.info("starting an etcd server", startFields(config, options));
+  warnOfPlatform(process.platform, log);
   waitForDatabase(options, memberPaths(options.dataDirectory, options.walDirectory).databasePath);
   await takeOverEtcd(options);
   const archiving = config.archive === "" ? null : await import("./archive-member.ts");

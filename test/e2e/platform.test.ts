@@ -135,17 +135,23 @@ test("the log is created in an empty directory that already exists", async () =>
   await member.put("key");
 });
 
-test("a defragmentation replaces the database file while it holds the lock", async () => {
-  const data = newDirectory();
-  const first = await startMember(data);
-  await first.serves();
-  await first.put("kept");
-  await first.kill();
-  await succeed("util", "defrag", `--data-dir=${data}`);
-  const second = await startMember(data);
-  await second.serves();
-  expect(await second.get("kept")).toBe("kept");
-});
+// Wine 10 cannot rename over an open file, although Windows can.
+const isWine = EMULATED?.[0]?.includes("wine") ?? false;
+
+test.skipIf(isWine)(
+  "a defragmentation replaces the database file while it holds the lock",
+  async () => {
+    const data = newDirectory();
+    const first = await startMember(data);
+    await first.serves();
+    await first.put("kept");
+    await first.kill();
+    await succeed("util", "defrag", `--data-dir=${data}`);
+    const second = await startMember(data);
+    await second.serves();
+    expect(await second.get("kept")).toBe("kept");
+  },
+);
 
 const canPreload =
   process.platform === "linux" && EMULATED === undefined && Bun.which("cc") !== null;

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileErrorText } from "../../base/file-error-text.ts";
 import { tidyPem } from "../../base/pem.ts";
+import { platformFiles } from "../../io/bun/index.ts";
 import { type Issuer, keyText, writeNewFile } from "../../tls/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 
@@ -96,4 +97,6 @@ export function writePair(path: string, certificate: X509Certificate, key: KeyOb
 
 export function writeCertificate(path: string, certificate: X509Certificate): void {
   withFile("open", path, () => writeNewFile(path, certificate.toString(), PUBLIC_MODE));
+  // This also makes the name of a key beside it durable, and on macOS the data of both files.
+  withFile("sync", dirname(path), () => platformFiles.syncDirectory(dirname(path)));
 }

@@ -4,6 +4,8 @@
  */
 import type { X509Certificate } from "node:crypto";
 import { existsSync, renameSync, rmSync } from "node:fs";
+import { dirname } from "node:path";
+import { platformFiles } from "../../io/bun/index.ts";
 import { type Issuer, issueCertificate, renewalOf } from "../../tls/index.ts";
 import { badArguments, type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import { fail, readAuthority, readCertificates, writeCertificate } from "./certificate-files.ts";
@@ -52,6 +54,7 @@ function renew({ path, old, kept }: FileToRenew, renewed: X509Certificate): void
   try {
     writeCertificate(kept, old);
     renameSync(fresh, path);
+    platformFiles.syncDirectory(dirname(path));
   } finally {
     rmSync(fresh, { force: true });
   }

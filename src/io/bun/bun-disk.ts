@@ -66,7 +66,7 @@ function giveDirectoryAway(path: string): void {
 }
 
 /** Returns the directories that a recursive mkdir of `lowest` created, beginning with `highest`. */
-function directoriesBetween(highest: string, lowest: string): string[] {
+export function directoriesBetween(highest: string, lowest: string): string[] {
   // On Windows the runtime reports `highest` with the prefix of a long path.
   const { length } = toNamespacedPath(highest);
   const found: string[] = [];

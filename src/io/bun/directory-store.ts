@@ -1,7 +1,9 @@
 /** Stores objects as files in a directory, which may be on a network mount with hard links. */
 import { link, mkdir, open, readdir, readFile, stat, unlink } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { type ObjectStore, ObjectStoreError, type StoredObject } from "../object-store.ts";
+import { directoriesBetween } from "./bun-disk.ts";
+import { platformFiles, syncFile } from "./platform/own-platform.ts";
 
 /** Names of unfinished files, which a listing leaves out. */
 const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
@@ -9,6 +11,8 @@ const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
   readonly #directory: string;
+  /** Settles when the directories that earlier writes created are durable. */
+  #lastMkdir: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -20,12 +24,12 @@ export class DirectoryStore implements ObjectStore {
     const path = join(this.#directory, name);
     const unfinished = `${path}.unfinished-${crypto.randomUUID()}`;
     return this.#call("write", name, async () => {
-      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await this.#makeDirectory(dirname(path));
       const file = await open(unfinished, "wx", 0o600);
       try {
         await file
           .writeFile(bytes)
-          .then(() => file.datasync())
+          .then(() => syncFile(file.fd))
           .finally(() => file.close());
         await link(unfinished, path);
       } catch (error) {
@@ -34,9 +38,16 @@ export class DirectoryStore implements ObjectStore {
       } finally {
         await unlink(unfinished);
       }
-      await syncDirectory(dirname(path));
+      await platformFiles.syncDirectoryAsync(dirname(path));
       return true;
     });
+  }
+
+  /** Runs one call at a time, so that no write relies on a directory that another is still syncing. */
+  #makeDirectory(path: string): Promise<void> {
+    const made = this.#lastMkdir.then(() => makeDirectoryDurably(resolve(path)));
+    this.#lastMkdir = made.catch(() => {});
+    return made;
   }
 
   read(name: string): Promise<Uint8Array | null> {
@@ -85,12 +96,11 @@ export class DirectoryStore implements ObjectStore {
   }
 }
 
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
+async function makeDirectoryDurably(path: string): Promise<void> {
+  const highest = await mkdir(path, { recursive: true, mode: 0o700 });
+  if (highest === undefined) return;
+  for (const each of directoriesBetween(highest, path)) {
+    await platformFiles.syncDirectoryAsync(dirname(each));
   }
 }
 

@@ -8,6 +8,7 @@ export { KeyFileSigner } from "./key-file-signer.ts";
 export { KeyList, keySourceOf } from "./key-list.ts";
 export { libc } from "./libc.ts";
 export { openObjectStore } from "./open-object-store.ts";
+export { platformFiles } from "./platform/own-platform.ts";
 export { openFilesMax, processSample, RUNTIME } from "./process-sample.ts";
 export { SIGNING_METHODS } from "./signing-keys.ts";
 export { zstd } from "./zstd.ts";

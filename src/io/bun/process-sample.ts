@@ -14,7 +14,7 @@ export function processSample() {
   return {
     cpuSeconds: (cpu.user + cpu.system) / 1e6,
     residentBytes: memory.rss,
-    virtualBytes: virtualBytes(),
+    virtualBytes: stat === undefined ? undefined : Number(stat[20]),
     virtualBytesMax: limitOf("Max address space"),
     threads: stat === undefined ? undefined : Number(stat[17]),
     networkReceivedBytes: networkCounter(network, "InOctets"),
@@ -34,11 +34,6 @@ function attempt<T>(read: () => T): T | undefined {
   } catch {
     return undefined; // not Linux
   }
-}
-
-function virtualBytes(): number | undefined {
-  const pages = attempt(() => Number(readFileSync("/proc/self/statm", "utf8").split(" ")[0]));
-  return pages === undefined ? undefined : pages * 4096;
 }
 
 export function openFilesMax(): number | undefined {

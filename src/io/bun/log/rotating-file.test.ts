@@ -1,8 +1,9 @@
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { platformFiles } from "../platform/own-platform.ts";
 import { type LogRotation, RotatingFile } from "./rotating-file.ts";
 
 const directories: string[] = [];
@@ -71,6 +72,21 @@ test("backups are compressed and whole", async () => {
   expect(backups).toHaveLength(19);
   expect(backups.every((name) => name.endsWith(".log.gz"))).toBe(true);
   expect(gunzipSync(read(backups[0]!)).toString()).toBe("line 10\n");
+});
+
+test("a backup is kept while its compressed copy is not durable", async () => {
+  using syncs = spyOn(platformFiles, "sync");
+  const { file, names } = newLog({ isCompressed: true });
+  const plainBackups = () => names().filter((name) => /^m-.*\.log$/.test(name));
+  const keptAtSync = [];
+  syncs.mockImplementation((_descriptor, done) => {
+    keptAtSync.push(plainBackups().length);
+    done(null);
+  });
+  for (const line of ["line 10\n", "line 11\n"]) file.write(line);
+  await file.tidied();
+  expect(keptAtSync).toEqual([1]);
+  expect(plainBackups()).toEqual([]);
 });
 
 test("a disk that takes a part of the lines keeps none of them", () => {

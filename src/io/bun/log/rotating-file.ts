@@ -4,6 +4,7 @@
  */
 import * as fs from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
+import { platformFiles, syncFile } from "../platform/own-platform.ts";
 
 export interface LogRotation {
   /** Largest size of a file, unless one line is longer. */
@@ -144,7 +145,7 @@ export class RotatingFile {
   }
 }
 
-/** Compresses a backup. The original is removed when the copy is complete. */
+/** Compresses a backup. The original is removed when the copy is durable. */
 async function compress(path: string): Promise<void> {
   const { pipeline } = await import("node:stream/promises");
   const { createGzip } = await import("node:zlib");
@@ -152,6 +153,9 @@ async function compress(path: string): Promise<void> {
   const { mode } = fs.statSync(path);
   const target = fs.createWriteStream(unfinished, { mode });
   await pipeline(fs.createReadStream(path), createGzip(), target);
+  const copy = await fs.promises.open(unfinished, "r+");
+  await syncFile(copy.fd).finally(() => copy.close());
   fs.renameSync(unfinished, path + COMPRESSED);
+  await platformFiles.syncDirectoryAsync(dirname(path));
   fs.rmSync(path);
 }

@@ -10,3 +10,10 @@ function filesOf(platform: NodeJS.Platform): PlatformFiles {
   if (platform === "win32") return new WindowsFiles();
   return platform === "darwin" ? new MacosFiles(posixCalls) : new PosixFiles(posixCalls);
 }
+
+/** Makes the data of an open file durable without blocking. */
+export function syncFile(descriptor: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    platformFiles.sync(descriptor, (error) => (error ? reject(error) : resolve()));
+  });
+}

@@ -13,6 +13,8 @@ export interface PlatformFiles {
   syncNow(descriptor: number): void;
   /** Makes the creation, renaming and removal of the entries of a directory durable. */
   syncDirectory(path: string): void;
+  /** Does the same as `syncDirectory`, on another thread as far as the platform allows. */
+  syncDirectoryAsync(path: string): Promise<void>;
   /** Renames atomically. The target may be an open file or an empty directory. */
   rename(from: string, to: string): void;
 }

@@ -40,7 +40,8 @@ test("every kind of sync on macOS empties the cache of the drive", async () => {
   expect(await sync(files)).toBeNull();
   files.syncNow(descriptor);
   files.syncDirectory(directory);
-  expect(commands).toEqual([F_FULLFSYNC, F_FULLFSYNC, F_FULLFSYNC]);
+  await files.syncDirectoryAsync(directory);
+  expect(commands).toEqual([F_FULLFSYNC, F_FULLFSYNC, F_FULLFSYNC, F_FULLFSYNC]);
 });
 
 test("a failed F_FULLFSYNC is reported and not hidden by an fsync", async () => {

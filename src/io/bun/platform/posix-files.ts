@@ -47,6 +47,11 @@ export class PosixFiles implements PlatformFiles {
     }
   }
 
+  async syncDirectoryAsync(path: string): Promise<void> {
+    await using directory = await fs.promises.open(path, "r");
+    await directory.sync();
+  }
+
   rename(from: string, to: string): void {
     fs.renameSync(from, to);
   }
@@ -72,6 +77,10 @@ export class MacosFiles extends PosixFiles {
 
   override syncNow(descriptor: number): void {
     this.syncWithMetadata(descriptor);
+  }
+
+  override async syncDirectoryAsync(path: string): Promise<void> {
+    this.syncDirectory(path);
   }
 
   protected override syncWithMetadata(descriptor: number): void {

@@ -95,6 +95,10 @@ export class WindowsFiles implements PlatformFiles {
     throw windowsError(number);
   }
 
+  async syncDirectoryAsync(path: string): Promise<void> {
+    this.syncDirectory(path);
+  }
+
   /** The runtime's rename replaces neither an open file nor a directory. */
   rename(from: string, to: string): void {
     try {
