@@ -16,7 +16,7 @@ export interface CompactorParts {
   readonly store: Store;
   readonly background: Background;
   readonly committer: DatabaseCommitter;
-  readonly database: Pick<Database, "sizeBytes" | "inUseBytes">;
+  readonly database: Pick<Database, "hasManyChangedPages" | "inUseBytes" | "sizeBytes">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
