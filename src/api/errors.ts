@@ -97,6 +97,16 @@ export const errRequestTooManyRequests = new EtcdError(2, "etcdserver: too many 
  * much.
  */
 export const errMemoryLimit = new EtcdError(8, errRequestTooManyRequests.message, 1000);
+/**
+ * The member rejects all writes for lack of memory. The text begins like that of `errMemoryLimit`,
+ * for clients that search for it, but a retry alone may never succeed.
+ */
+export const errMemoryFull = new EtcdError(
+  errMemoryLimit.code,
+  `${errMemoryLimit.message}: the member has reached its memory limit; ` +
+    "delete keys and compact, or raise --memory-limit",
+  errMemoryLimit.retryMs,
+);
 export const errRootUserNotExist = new EtcdError(9, "etcdserver: root user does not exist");
 export const errRootRoleNotExist = new EtcdError(
   9,

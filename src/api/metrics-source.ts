@@ -34,6 +34,8 @@ export interface MemberSample {
   readonly quotaBytes: number;
   /** Memory limit of the process; Infinity without one. */
   readonly memoryLimitBytes: number;
+  /** True while all writes are rejected for lack of memory. */
+  readonly isMemoryFull: boolean;
   /** Number of requests that were refused for lack of memory. */
   readonly memoryRefusalsTotal: number;
   /** Use of each prefix with a quota; limits are 0 if there is none. */

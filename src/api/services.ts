@@ -24,6 +24,8 @@ export interface HealthService {
   isLearner(): boolean;
   /** Returns the age of the log's unfinished sync if that is too long, or 0. */
   stalledDiskMs(): number;
+  /** Returns whether the member rejects all writes because it has reached its memory limit. */
+  isMemoryFull(): boolean;
   /** Makes a linearizable read. `done` gets null or the text of the error. */
   probeRead(serializable: boolean, done: (error: string | null) => void): void;
   versions(): { server: string; cluster: string; storage: string; cairn: string };

@@ -21,6 +21,7 @@ const REPORT: MemberReport = {
   revision: 2e6,
   compactRevision: 2e6 - 100,
   keys: 50,
+  isMemoryFull: false,
   stalledSeconds: 0,
   syncSeconds: 0.004,
   roundTripSeconds: 0.001,
@@ -200,6 +201,11 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "nobody compacts",
       report({ compactRevision: -1 }),
       [["history", /2000000 revisions of 50 keys/, /auto-compaction-retention/]],
+    ],
+    [
+      "the memory limit is reached",
+      report({ isMemoryFull: true }),
+      [["memory", /m3 has reached its memory limit/, /compaction.*--memory-limit/]],
     ],
     [
       "a slow disk",

@@ -230,6 +230,14 @@ const history = each("history", "Does somebody compact the history?", (report, n
   return { severity: "risk", what, remedy };
 });
 
+const memory = each("memory", "Is there memory for more writes?", ({ isMemoryFull }, name) => {
+  if (!isMemoryFull) return null;
+  const what = `${name} has reached its memory limit and rejects all writes.`;
+  const remedy =
+    "Delete keys and run: cairn ctl compaction REVISION. Or restart it with a higher --memory-limit.";
+  return { severity: "fault", what, remedy };
+});
+
 const disk = each("disk", "Is the disk of the log fast enough?", (report, name) => {
   const { stalledSeconds, syncSeconds } = report;
   if (stalledSeconds > 1) {
@@ -373,6 +381,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   space,
   quotas,
   history,
+  memory,
   disk,
   network,
   archive,

@@ -1,10 +1,10 @@
 /** Disk in memory, for a member without files. */
 import { parentDirectory } from "../base/directory-path.ts";
+import { ChunkedBytes } from "./chunked-bytes.ts";
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from "./disk.ts";
 
 interface Content {
-  bytes: Uint8Array;
-  sizeBytes: number;
+  readonly bytes: ChunkedBytes;
   lockedBy: MemoryFile | null;
 }
 
@@ -30,7 +30,7 @@ export class MemoryDisk implements Disk {
       if (!options.create || !this.isDirectory(parentDirectory(path))) {
         refuse("open", path, "ENOENT");
       }
-      node = { bytes: new Uint8Array(0), sizeBytes: 0, lockedBy: null };
+      node = { bytes: new ChunkedBytes(), lockedBy: null };
       this.#nodes.set(path, node);
     }
     if (node === DIRECTORY) refuse("open", path, "EEXIST");
@@ -107,16 +107,11 @@ export class MemoryFile implements DiskFile {
   }
 
   readAt(buffer: Uint8Array, offset: number, length: number, position: number): number {
-    const { bytes, sizeBytes } = this.#content;
-    const end = Math.min(position + length, sizeBytes);
-    if (end <= position) return 0;
-    buffer.set(bytes.subarray(position, end), offset);
-    return end - position;
+    return this.#content.bytes.read(buffer, offset, length, position);
   }
 
   writeAt(buffer: Uint8Array, offset: number, length: number, position: number): void {
-    this.#grow(position + length);
-    this.#content.bytes.set(buffer.subarray(offset, offset + length), position);
+    this.#writable().write(buffer, offset, length, position);
   }
 
   writeManyAt(buffers: readonly Uint8Array[], position: number): void {
@@ -133,18 +128,15 @@ export class MemoryFile implements DiskFile {
   syncNow(): void {}
 
   sizeBytes(): number {
-    return this.#content.sizeBytes;
+    return this.#content.bytes.length;
   }
 
   truncate(sizeBytes: number): void {
-    const content = this.#content;
-    if (sizeBytes < content.sizeBytes) content.bytes.fill(0, sizeBytes, content.sizeBytes);
-    this.#grow(sizeBytes);
-    content.sizeBytes = sizeBytes;
+    this.#writable().resize(sizeBytes);
   }
 
   preallocate(sizeBytes: number): void {
-    this.#grow(sizeBytes);
+    this.#writable().resize(Math.max(sizeBytes, this.sizeBytes()));
   }
 
   tryLock(): boolean {
@@ -156,14 +148,8 @@ export class MemoryFile implements DiskFile {
     if (this.#content.lockedBy === this) this.#content.lockedBy = null;
   }
 
-  #grow(sizeBytes: number): void {
+  #writable(): ChunkedBytes {
     if (this.#isReadOnly) refuse("write", this.path, "EBADF");
-    const content = this.#content;
-    if (sizeBytes > content.bytes.length) {
-      const grown = new Uint8Array(Math.max(sizeBytes, 2 * content.bytes.length));
-      grown.set(content.bytes.subarray(0, content.sizeBytes));
-      content.bytes = grown;
-    }
-    content.sizeBytes = Math.max(content.sizeBytes, sizeBytes);
+    return this.#content.bytes;
   }
 }

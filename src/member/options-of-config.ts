@@ -46,7 +46,7 @@ export function memberOptions(
   if (audit instanceof ConfigProblem) return audit;
   return {
     ...(config["in-memory"]
-      ? { disk: new MemoryDisk(), walSegmentBytes: MEMORY_SEGMENT_BYTES }
+      ? { disk: new MemoryDisk(), walSegmentBytes: MEMORY_SEGMENT_BYTES, isInMemory: true }
       : { disk: new BunDisk({ withoutSync: config["unsafe-no-fsync"] }) }),
     clock,
     random: new BunRandom(),

@@ -1,4 +1,5 @@
 /** File in memory for tests of this folder. Syncs complete when the test says so, and can fail. */
+import { ChunkedBytes } from "../../io/chunked-bytes.ts";
 import { DiskError } from "../../io/index.ts";
 import { MemoryFile as PlainFile } from "../../io/memory-disk.ts";
 
@@ -10,7 +11,9 @@ export class MemoryFile extends PlainFile {
   failSync = false;
 
   constructor(bytes = new Uint8Array(0)) {
-    super("memory.db", { bytes, sizeBytes: bytes.length, lockedBy: null }, () => true, false);
+    const content = new ChunkedBytes();
+    content.write(bytes, 0, bytes.length, 0);
+    super("memory.db", { bytes: content, lockedBy: null }, () => true, false);
   }
 
   /** Returns a copy of what is written. */

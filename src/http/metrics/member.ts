@@ -96,6 +96,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => s.memoryLimitBytes,
   ],
   [
+    "cairn_memory_full",
+    "gauge",
+    "1 while the member rejects all writes because it has reached its memory limit.",
+    (s) => (s.isMemoryFull ? 1 : 0),
+  ],
+  [
     "cairn_memory_refusals_total",
     "counter",
     "Requests refused because there was no memory for them.",

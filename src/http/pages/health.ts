@@ -91,6 +91,13 @@ async function healthReason(options: HealthOptions, query: URLSearchParams): Pro
     return `ALARM ${name}`;
   }
   const serializable = query.get("serializable") === "true";
+  // A restart frees no memory, and the member must stay reachable for deletes and compactions. So
+  // /livez, /readyz and the forms of this page that liveness probes use ignore a full memory.
+  const ignoresMemory = serializable || excluded.includes("NOSPACE") || excluded.includes("MEMORY");
+  if (!ignoresMemory && health.isMemoryFull()) {
+    logger.warn("serving /health false; the memory limit is reached");
+    return "MEMORY LIMIT: writes are rejected; delete keys and compact, or raise --memory-limit";
+  }
   if (!serializable && !health.hasLeader()) {
     logger.warn("serving /health false; no leader");
     return "RAFT NO LEADER";

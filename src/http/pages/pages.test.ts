@@ -41,6 +41,18 @@ test("a probe's read that is never answered fails a second after the request tim
   expect((await answer)[1]).toContain("RANGE ERROR:context deadline exceeded");
 });
 
+test("a full memory fails /health, but no probe that would restart or cut off the member", async () => {
+  const app = testApplication();
+  app.fake.memoryFull = true;
+  const [status, body] = await get(app, "/health");
+  expect(status).toBe(503);
+  expect(body).toContain('"reason":"MEMORY LIMIT: writes are rejected');
+  const queries = ["exclude=MEMORY", "exclude=NOSPACE", "serializable=true"];
+  for (const path of ["/livez", "/readyz", ...queries.map((query) => `/health?${query}`)]) {
+    expect([path, (await get(app, path))[0]]).toEqual([path, 200]);
+  }
+});
+
 test("/livez and /readyz run their checks, all or one", async () => {
   const probes = new ProbeCounters();
   const app = testApplication({ healthCounters: probes });

@@ -46,6 +46,7 @@ export class FakeServices {
   leader = true;
   learner = false;
   stalledDiskMs = 0;
+  memoryFull = false;
   readError: string | null = null;
 
   get services(): Services {
@@ -74,6 +75,7 @@ export class FakeServices {
         activeAlarms: () => this.alarms.map((name) => ({ name, text: `memberID:7 alarm:${name}` })),
         isLearner: () => this.learner,
         stalledDiskMs: () => this.stalledDiskMs,
+        isMemoryFull: () => this.memoryFull,
         probeRead: (serializable: boolean, done: (error: string | null) => void) =>
           done(serializable ? null : this.readError),
         versions: () => ({ server: "3.7.1", cluster: "3.7.0", storage: "3.7.0", cairn: "0.1.0" }),

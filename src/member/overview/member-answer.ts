@@ -43,6 +43,7 @@ const FORM = z.object({
     revision: z.number(),
     compactRevision: z.number(),
     keys: z.number(),
+    isMemoryFull: z._default(z.boolean(), false),
     stalledSeconds: z.number(),
     syncSeconds: z.number(),
     roundTripSeconds: z.number(),

@@ -46,6 +46,7 @@ export function ownAnswer(
       revision: sample.currentRevision,
       compactRevision: sample.compactRevision,
       keys: sample.keys,
+      isMemoryFull: sample.isMemoryFull,
       stalledSeconds: sample.diskStalledSeconds,
       syncSeconds:
         walFsyncSeconds.count < SYNCS_MIN

@@ -21,6 +21,8 @@ import { putKey } from "../testing/stand-ins.ts";
 import { newTestCall, TestStream } from "../testing/test-call.ts";
 import { type KvServiceParts, MemberKv } from "./member-kv.ts";
 
+const passCall = (_request: object, call: object) => call;
+
 function open() {
   const database = openTestDatabase();
   const { store, stateMachine } = openReplicatedState(database, { leases: { ttlSecondsMin: 2 } });
@@ -36,6 +38,7 @@ function open() {
     slicedTxn: { isLong: () => false },
     quota: { refuse: () => null },
     prefixQuotas: { isOn: () => false },
+    rewrites: { admitPut: passCall, admitTxn: passCall },
     memory: { refuse: () => null },
     access: { isOn: () => false, standing: () => () => null },
     txnOperationsMax: 128,

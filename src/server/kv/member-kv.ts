@@ -47,6 +47,7 @@ import type { Compactor } from "../maintenance/compactor.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
+import type { RewriteGuard } from "../quotas/rewrite-guard.ts";
 import type { Reads } from "../replication/reads.ts";
 import { GuardedStream } from "../requests/guarded-stream.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -64,6 +65,7 @@ export interface KvServiceParts {
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
   readonly prefixQuotas: PrefixQuotaGuard;
+  readonly rewrites: RewriteGuard;
   readonly memory: MemoryGuard;
   readonly compactor: Compactor;
   readonly slicedRange: SlicedRange;
@@ -150,10 +152,15 @@ export class MemberKv implements KvService {
   }
 
   put(request: PutRequest, call: UnaryCall<PutResponseInit>): void {
-    const { proposer, prefixQuotas } = this.#parts;
+    const { proposer, prefixQuotas, rewrites } = this.#parts;
     const problem = this.#refusesGrowth(call, putCost(request)) ?? checkPut(request);
-    const waiter = problem ?? (prefixQuotas.isOn() ? prefixQuotas.admitPut(request, call) : call);
-    if (waiter instanceof EtcdError) call.fail(waiter);
+    const admitted = problem ?? rewrites.admitPut(request, call);
+    if (admitted instanceof EtcdError) {
+      call.fail(admitted);
+      return;
+    }
+    const waiter = prefixQuotas.isOn() ? prefixQuotas.admitPut(request, admitted) : admitted;
+    if (waiter instanceof EtcdError) admitted.fail(waiter);
     else proposer.propose(CommandKind.put, forwardPut, request, call, waiter);
   }
 
@@ -177,7 +184,7 @@ export class MemberKv implements KvService {
   }
 
   txn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { proposer, prefixQuotas, txnOperationsMax } = this.#parts;
+    const { proposer, prefixQuotas, rewrites, txnOperationsMax } = this.#parts;
     const problem =
       this.#refusesGrowth(call, txnCost(request)) ?? checkTxn(request, txnOperationsMax);
     if (problem !== null) {
@@ -185,8 +192,13 @@ export class MemberKv implements KvService {
     } else if (isReadOnlyTxn(request)) {
       this.#readTxn(request, call);
     } else {
-      const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, call) : call;
-      if (waiter instanceof EtcdError) call.fail(waiter);
+      const admitted = rewrites.admitTxn(request, call);
+      if (admitted instanceof EtcdError) {
+        call.fail(admitted);
+        return;
+      }
+      const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, admitted) : admitted;
+      if (waiter instanceof EtcdError) admitted.fail(waiter);
       else proposer.propose(CommandKind.txn, forwardTxn, request, call, waiter);
     }
   }

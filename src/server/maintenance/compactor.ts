@@ -21,6 +21,8 @@ export interface CompactorParts {
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
   readonly pace: CompactionPace;
+  /** Called after each sweep. */
+  readonly onFinished?: () => void;
   readonly memory: Pick<MemoryGuard, "shares">;
 }
 
@@ -139,6 +141,7 @@ export class Compactor {
       ...sizeFields(this.#parts.database),
     });
     this.#answerUpTo(result.revision);
+    this.#parts.onFinished?.();
   }
 
   /** Answers calls whose rows are gone. Calls for a later compaction wait for its own sweep. */

@@ -240,3 +240,17 @@ test("LogTrimmer leaves a snapshot file of the last entry at a stop, where there
   expect([ended, files()]).toEqual([3, [600]]);
   expect(JSON.stringify(logger)).toContain("failed to save a snapshot file");
 });
+
+test("a log in memory is trimmed by its size, without a pause between snapshots", () => {
+  const { apply, wal, disk } = setup({
+    entriesPerSnapshot: 1000,
+    catchupEntries: 0,
+    bytesMax: 100,
+  });
+  for (const writtenBytes of [99, 100, 199, 200]) {
+    wal.writtenBytes = writtenBytes;
+    apply(1);
+    while (disk.step());
+  }
+  expect(wal.released).toEqual([2, 4]);
+});

@@ -47,6 +47,8 @@ export interface LogTrimmerLimits {
   readonly snapshotFilesMax: number;
   /** 0 keeps all log segments. Otherwise a segment is removed as soon as nobody needs it. */
   readonly walSegmentsMax: number;
+  /** For a log that is kept in memory, the size at which it is trimmed without delay. */
+  readonly bytesMax?: number;
 }
 
 /** Minimum time between two snapshots, also during a flood of writes. */
@@ -139,9 +141,9 @@ export class LogTrimmer {
     if (this.#membersChanged) return true;
     const { clock, appliedIndex, limits, wal } = this.#parts;
     const entries = appliedIndex() - this.#snapshotIndex;
-    const isLong =
-      entries >= limits.entriesPerSnapshot ||
-      wal.statistics().writtenBytes - this.#snapshotBytes >= BYTES_PER_SNAPSHOT;
+    const bytes = wal.statistics().writtenBytes - this.#snapshotBytes;
+    if (entries > 0 && bytes >= (limits.bytesMax ?? Number.POSITIVE_INFINITY)) return true;
+    const isLong = entries >= limits.entriesPerSnapshot || bytes >= BYTES_PER_SNAPSHOT;
     return isLong && clock.monotonicMs() - this.#snapshotMs >= INTERVAL_MS_MIN;
   }
 
@@ -154,7 +156,7 @@ export class LogTrimmer {
     this.#report(index, error);
     this.#trim(snapshot);
     this.#busy = false;
-    if (this.#membersChanged) this.onApplied();
+    this.onApplied();
   }
 
   #report(index: number, error: DiskError | null): void {

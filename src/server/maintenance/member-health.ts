@@ -2,6 +2,7 @@
 import { type ActiveAlarm, ALARM_NAMES, alarmText, type HealthService } from "../../api/index.ts";
 import { CAIRN_VERSION, ETCD_VERSION } from "../../base/version.ts";
 import type { Alarms, Membership } from "../../cluster/index.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 
@@ -12,6 +13,7 @@ export interface HealthParts {
   readonly reads: Reads;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
+  readonly memory: Pick<MemoryGuard, "isFull">;
 }
 
 export class MemberHealth implements HealthService {
@@ -38,6 +40,10 @@ export class MemberHealth implements HealthService {
 
   stalledDiskMs(): number {
     return this.#parts.stalledDiskMs();
+  }
+
+  isMemoryFull(): boolean {
+    return this.#parts.memory.isFull();
   }
 
   probeRead(serializable: boolean, done: (error: string | null) => void): void {

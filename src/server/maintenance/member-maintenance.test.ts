@@ -20,6 +20,7 @@ import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import type { BackgroundTask } from "../../io/index.ts";
 import { silentLogger } from "../../io/index.ts";
 import { Store } from "../../mvcc/index.ts";
+import { Defragmenter } from "./defragmenter.ts";
 import { type MaintenanceParts, MemberMaintenance } from "./member-maintenance.ts";
 
 const ROWS = 2500;
@@ -51,7 +52,8 @@ function openMaintenance() {
       },
     },
   };
-  const server = new MemberMaintenance(parts as unknown as MaintenanceParts);
+  const defragmenter = new Defragmenter(parts as unknown as MaintenanceParts);
+  const server = new MemberMaintenance({ ...parts, defragmenter } as unknown as MaintenanceParts);
   return { database, tasks, server };
 }
 

@@ -37,14 +37,13 @@ import { type Alarms, hexId, type Membership } from "../../cluster/index.ts";
 import { BackendHash } from "../../database/index.ts";
 import { type KeyValueHash, KeyValueHashTask, type Store } from "../../mvcc/index.ts";
 import { CommandKind, errorOfRevision, type StateMachine } from "../../state-machine/index.ts";
-import { runCommittingTask } from "../background/committing-task.ts";
 import { type LongRead, LongReads } from "../background/long-reads.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import type { Defragmenter } from "./defragmenter.ts";
 import { answerDowngrade, type DowngradeParts, downgradeInfo } from "./downgrade.ts";
-import { sizeFields } from "./size-fields.ts";
 import { type SnapshotStreamParts, SnapshotStreams } from "./snapshot-stream.ts";
 
 export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
@@ -57,6 +56,7 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
+  readonly defragmenter: Defragmenter;
   readonly memberId: bigint;
   /** Returns the expiry dates of certificates and the like. */
   readonly expiries: () => ExpiryInit[];
@@ -81,8 +81,6 @@ export class MemberMaintenance implements MaintenanceService {
   readonly #parts: MaintenanceParts;
   readonly #hashes: LongReads;
   readonly #snapshots: SnapshotStreams;
-  /** Calls that the running defragmentation will answer. */
-  readonly #defragmenting: UnaryCall<DefragmentResponseInit>[] = [];
 
   constructor(parts: MaintenanceParts) {
     this.#parts = parts;
@@ -133,30 +131,7 @@ export class MemberMaintenance implements MaintenanceService {
    * share its result. The response has no header, as in etcd.
    */
   defragment(_request: DefragmentRequest, call: UnaryCall<DefragmentResponseInit>): void {
-    if (this.#defragmenting.push(call) > 1) return;
-    const { database, background, committer, logger, clock, instruments } = this.#parts;
-    const startMs = clock.monotonicMs();
-    const before = database.sizeBytes();
-    logger.info("starting defragment", sizeFields(database));
-    instruments.defragsInFlight.add(1);
-    const defragmentation = database.beginDefragmentation();
-    runCommittingTask(
-      background,
-      committer,
-      () => defragmentation.step(),
-      () => {
-        const tookMs = clock.monotonicMs() - startMs;
-        instruments.defragsInFlight.add(-1);
-        instruments.backendDefragSeconds.observe(tookMs / 1000);
-        logger.info("finished defragmenting directory", {
-          "current-db-size-bytes-diff": database.sizeBytes() - before,
-          ...sizeFields(database),
-          took: `${tookMs.toFixed(3)}ms`,
-        });
-        logger.info("finished defragment");
-        for (const waiting of this.#defragmenting.splice(0)) waiting.succeed({});
-      },
-    );
+    this.#parts.defragmenter.run(() => call.succeed({}));
   }
 
   hash(_request: HashRequest, call: UnaryCall<HashResponseInit>): void {

@@ -10,6 +10,7 @@ import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { Access } from "../access/access.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
+import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";
 import { ApplyObserver } from "../replication/apply-observer.ts";
 import { DiskWatch } from "../replication/disk-watch.ts";
@@ -83,7 +84,16 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const wake = () => loop.wake();
   const headers = new HeaderFactory(clusterId, memberId, () => node.term());
   const { memoryLimitBytes: limitBytes, readMemoryLimit: readLimit } = options;
-  const memory = new MemoryGuard({ limitBytes, readLimit, memory: options.memory, clock, logger });
+  const isInMemory = options.isInMemory === true;
+  const memory = new MemoryGuard({
+    limitBytes,
+    readLimit,
+    memory: options.memory,
+    deletionBytes: () => deletionBytes(store, isInMemory),
+    isInMemory,
+    clock,
+    logger,
+  });
   memory.onShares(({ recordCacheBytes }) => store.limitRecordCache(recordCacheBytes));
   const background = new Background(clock, () => memory.note());
   parts.add(background);

@@ -29,6 +29,7 @@ import { wrapServices } from "../methods/wrap-services.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
 import { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
 import { QuotaGuard } from "../quotas/quota-guard.ts";
+import { RewriteGuard } from "../quotas/rewrite-guard.ts";
 import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
@@ -123,6 +124,7 @@ export function buildServices(
     headers,
     quota,
     prefixQuotas,
+    rewrites: new RewriteGuard({ store, quota, memory, access, leases: lessor }),
     memory,
     compactor,
     counters: stateMachine.counters,
@@ -227,6 +229,7 @@ export function buildServices(
     wake,
   };
   const maintenance = new MemberMaintenance({
+    defragmenter: upkeep.defragmenter,
     moveLeadership: (target, done) => transferTo(handOver, target, done),
     reads,
     node,
@@ -269,6 +272,7 @@ export function buildServices(
     membership,
     reads,
     memberId,
+    memory,
     stalledDiskMs: () => {
       const stalledMs = loop.diskStalledMs();
       return stalledMs < electionTimeoutMs ? 0 : stalledMs;

@@ -10,9 +10,11 @@ import { LeaseExpiry } from "../lease/lease-expiry.ts";
 import { AutoCompactor } from "../maintenance/auto-compactor.ts";
 import { Checkpointer } from "../maintenance/checkpointer.ts";
 import { Compactor } from "../maintenance/compactor.ts";
+import { Defragmenter } from "../maintenance/defragmenter.ts";
 import { DowngradeMonitor } from "../maintenance/downgrade-monitor.ts";
 import { LogTrimmer } from "../maintenance/log-trimmer.ts";
 import { VersionLog } from "../membership/cluster-version.ts";
+import { memoryLogShare } from "../memory/memory-shares.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import type { CoreParts } from "./build-core.ts";
 import type { MemberOptions } from "./member-options.ts";
@@ -27,6 +29,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     core.state;
   const { database, wal, memberId, clusterId } = core.state.storage;
   const { appliedIndex, background, committer, peerRequests, reads, proposer } = core;
+  const isInMemory = options.isInMemory === true;
 
   const logTrimmer = new LogTrimmer({
     disk,
@@ -46,9 +49,20 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     }),
     snapshotDirectory: storage.snapshotDirectory,
     snapshotIndex: storage.snapshotIndex,
-    limits: options,
+    // A log in memory serves no restart, and followers catch up from the entries that raft keeps.
+    limits: isInMemory
+      ? { ...options, catchupEntries: 0, bytesMax: memoryLogShare(options.memoryLimitBytes) }
+      : options,
   });
   parts.add(logTrimmer);
+  const defragmenter = new Defragmenter({
+    database,
+    background,
+    committer,
+    clock,
+    logger,
+    instruments,
+  });
   const compactor = new Compactor({
     store,
     background,
@@ -59,6 +73,9 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     instruments,
     pace: options.compactionPace,
     memory: core.memory,
+    onFinished: () => {
+      if (isInMemory) defragmenter.reclaim();
+    },
   });
   parts.add({ start: () => compactor.wake(), onApplied: () => compactor.wake() });
   const checkpointer = new Checkpointer({
@@ -70,6 +87,8 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     disk,
     path: checkpointPath(storage),
   });
+  // A checkpoint only speeds up a restart.
+  if (isInMemory) checkpointer.end();
   // The checkpointer is stopped after the last commit.
   parts.add({ onApplied: () => checkpointer.onApplied() });
   const autoCompactor = new AutoCompactor(
@@ -122,6 +141,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   return {
     logTrimmer,
     compactor,
+    defragmenter,
     checkpointer,
     autoCompactor,
     leaseExpiry,

@@ -81,6 +81,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   /** Returns the current memory limit; absent if it never changes. */
   readonly readMemoryLimit?: (() => number) | undefined;
   readonly memory: ProcessMemory;
+  /** True if `disk` is in memory, so that files count against the memory limit. */
+  readonly isInMemory?: boolean;
   /** Disarms the alarm NOSPACE once there is room again. */
   readonly autoDisarm?: boolean;
   readonly batchIntervalMs: number;

@@ -31,6 +31,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
     quotaBytes,
     memoryLimitBytes: parts.memory.limitBytes,
+    isMemoryFull: parts.memory.isFull(),
     memoryRefusalsTotal: parts.memory.refusedCount,
     prefixQuotas: parts.prefixQuotas.uses().map((use) => ({
       prefix: utf8Text(use.prefix),

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { errMemoryLimit } from "../../api/index.ts";
+import { errMemoryFull, errMemoryLimit } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { MemoryGuard } from "./memory-guard.ts";
@@ -7,7 +8,7 @@ import { MemoryGuard } from "./memory-guard.ts";
 const MIB = 1024 * 1024;
 const LIMIT = 1000 * MIB;
 
-function setup(limitBytes = LIMIT) {
+function setup(limitBytes = LIMIT, isInMemory = false) {
   const clock = new SimClock();
   const memory = {
     residentBytes: () => state.liveBytes + state.garbageBytes,
@@ -16,10 +17,18 @@ function setup(limitBytes = LIMIT) {
       state.garbageBytes = 0;
     },
   };
-  const state = { limitBytes, liveBytes: 0, garbageBytes: 0, collections: 0 };
+  const state = { limitBytes, liveBytes: 0, garbageBytes: 0, collections: 0, deletionBytes: 0 };
   const logger = new RecordingLogger();
   const readLimit = () => state.limitBytes;
-  const guard = new MemoryGuard({ limitBytes, readLimit, memory, clock, logger });
+  const guard = new MemoryGuard({
+    limitBytes,
+    readLimit,
+    memory,
+    deletionBytes: () => state.deletionBytes,
+    isInMemory,
+    clock,
+    logger,
+  });
   /** Sets the memory of the process and lets the guard look at it. */
   const hold = (liveMib: number, garbageMib = 0) => {
     state.liveBytes = liveMib * MIB;
@@ -48,7 +57,7 @@ test("those who ask for most are refused first, then all, and lists last", () =>
   expect(guard.refuse(from("greedy"), 100)).toBe(errMemoryLimit);
   expect(guard.refuseAnswer(from("greedy"), 100)).toBeNull();
   hold(870);
-  expect(guard.refuse(from("modest"), 100)).toBe(errMemoryLimit);
+  expect(guard.refuse(from("modest"), 100)).toBe(errMemoryFull);
   expect(guard.refuseAnswer(from("modest"), 100)).toBeNull();
   expect(guard.refuseAnswer(from("greedy"), 100)).toBe(errMemoryLimit);
   hold(990);
@@ -68,7 +77,7 @@ test("the guard looks again after much growth, also within one turn", () => {
   guard.refuse(from("a"), 1);
   state.liveBytes = 990 * MIB;
   expect(guard.refuse(from("a"), 1)).toBeNull();
-  expect(guard.refuse(from("a"), 20 * MIB)).toBe(errMemoryLimit);
+  expect(guard.refuse(from("a"), 20 * MIB)).toBe(errMemoryFull);
 });
 
 test("shares shrink above a mark and come back", () => {
@@ -81,10 +90,60 @@ test("shares shrink above a mark and come back", () => {
   expect(seen).toEqual([125, 31.25, 7.8125, 125]);
 });
 
-test("memory that stays is not collected again and again", () => {
-  const { hold, state } = setup();
-  for (let i = 0; i < 10; i++) hold(950);
-  expect(state.collections).toBe(1);
+test("memory that stays is collected only every few seconds", () => {
+  const { clock, guard, hold, state } = setup();
+  hold(900);
+  for (let i = 0; i < 100; i++) {
+    // Garbage that passes no further mark changes no decision.
+    state.garbageBytes = 40 * MIB;
+    clock.advance(50);
+    guard.note();
+  }
+  expect(state.collections).toBe(3);
+});
+
+test("a full member notices freed memory although nothing has grown", () => {
+  const { guard, hold } = setup();
+  hold(900);
+  expect(guard.isFull()).toBe(true);
+  expect(guard.refuse(from("a"), 100)?.message).toMatch(/too many requests: .* memory limit/);
+  hold(100, 800);
+  hold(100, 800);
+  expect(guard.isFull()).toBe(false);
+  expect(guard.refuse(from("a"), 100)).toBeNull();
+});
+
+test("garbage of sliced work is collected below the limit, however little time passes", () => {
+  const { guard, hold, state } = setup();
+  hold(700);
+  let peakBytes = 0;
+  for (let i = 0; i < 1000; i++) {
+    budget.spendItem(1.5 * MIB);
+    state.garbageBytes += 4.5 * MIB;
+    peakBytes = Math.max(peakBytes, state.liveBytes + state.garbageBytes);
+    guard.note();
+    expect(guard.shares.answerBytes).toBe(125 * MIB);
+  }
+  expect(peakBytes).toBeLessThan(850 * MIB);
+  expect(state.collections).toBeLessThan(50);
+});
+
+test("writes stop early enough that all keys can still be deleted", () => {
+  const { guard, hold, state } = setup();
+  state.deletionBytes = 300 * MIB;
+  hold(500);
+  expect(guard.isFull()).toBe(false);
+  hold(620);
+  expect(guard.isFull()).toBe(true);
+  expect(guard.refuseAnswer(from("a"), 100)).toBeNull();
+});
+
+test("rewritten values need room only if the database is in memory", () => {
+  const [onDisk, inMemory] = [setup(), setup(LIMIT, true)];
+  for (const { hold } of [onDisk, inMemory]) hold(700);
+  expect(onDisk.guard.refuseStored(400 * MIB)).toBeNull();
+  expect(inMemory.guard.refuseStored(100 * MIB)).toBeNull();
+  expect(inMemory.guard.refuseStored(400 * MIB)).toBe(errMemoryFull);
 });
 
 test("a process without a limit is never looked at", () => {
@@ -103,7 +162,7 @@ test("a limit that changes while the member runs counts from then on", () => {
   state.limitBytes = LIMIT;
   clock.advance(10_000);
   hold(900);
-  expect(guard.refuse(from("a"), 100)).toBe(errMemoryLimit);
+  expect(guard.refuse(from("a"), 100)).toBe(errMemoryFull);
   state.limitBytes = 4 * LIMIT;
   clock.advance(10_000);
   hold(900);

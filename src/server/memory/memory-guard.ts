@@ -17,8 +17,18 @@
  *
  * The memory above the third mark is for work that cannot be refused, such as applying entries that
  * other members have committed.
+ *
+ * A forced collection stops the process for some milliseconds. It runs when the memory has passed a
+ * further mark, when garbage threatens the limit, and every few seconds while the memory stays above
+ * a mark, because memory that was freed remains resident until it is collected.
  */
-import { type CallContext, type EtcdError, errMemoryLimit } from "../../api/index.ts";
+import {
+  type CallContext,
+  type EtcdError,
+  errMemoryFull,
+  errMemoryLimit,
+} from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import type { Clock, Logger, ProcessMemory, Timer } from "../../io/index.ts";
 import { AskerShares } from "./asker-shares.ts";
 import { divideMemory, type MemoryShares } from "./memory-shares.ts";
@@ -43,6 +53,11 @@ const MARKS = [1, 3 / 4, 1 / 4] as const;
  */
 const LOOK_INTERVAL_MS = 50;
 const LOOK_GROWTH_PART = 1 / 64;
+/**
+ * Garbage that one unit of the work budget may leave behind. A unit stands for a KiB of data, which
+ * is often copied once more. Work on large values can fill the margin between two timed looks.
+ */
+const GARBAGE_BYTES_PER_UNIT = 2048;
 /** Time between two looks while the memory is above a mark and still growing. */
 const LOOK_PRESSED_MS = 10;
 /**
@@ -50,6 +65,19 @@ const LOOK_PRESSED_MS = 10;
  * pressure.
  */
 const COLLECTION_PAUSES = [0, 10, 1, 0] as const;
+/** Above the last mark, garbage may fill this fraction of the remaining memory before it is collected. */
+const LAST_ROOM_PART = 1 / 3;
+/**
+ * Time between two collections that only check whether memory has been freed, unless they would take
+ * more than one part in RECHECK_PAUSE of the time.
+ */
+const RECHECK_MS = 2000;
+const RECHECK_PAUSE = 100;
+/**
+ * Part of the margin that is meant for deletes, which take memory until they are compacted. If they
+ * could need more, writes are rejected that much earlier.
+ */
+const DELETION_PART = 1 / 4;
 /** Divisors of the memory shares, indexed by pressure. */
 const SHARE_DIVISORS = [1, 4, 16, 16] as const;
 const LOG_INTERVAL_MS = 10_000;
@@ -65,6 +93,10 @@ export interface MemoryGuardParts {
   /** Returns the current limit; absent if it never changes. */
   readonly readLimit?: (() => number) | undefined;
   readonly memory: ProcessMemory;
+  /** Returns the memory that deleting all keys would take until the next compaction. */
+  readonly deletionBytes?: () => number;
+  /** True if the stored values are in memory, too. */
+  readonly isInMemory?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -83,10 +115,12 @@ export class MemoryGuard {
   #shares: MemoryShares;
   #grownBytes = 0;
   #nextLookMs = 0;
-  #collectedMs = 0;
+  #lookedUnits = budget.total;
+  #collectedMs = Number.NEGATIVE_INFINITY;
   #collectionMs = 0;
-  /** Memory in use after the last collection. */
+  /** Least memory in use since the last collection. */
   #leftBytes = 0;
+  #deletionBytes = 0;
   #seenBytes = 0;
   #timer: Timer | null = null;
   #nextLogMs = 0;
@@ -126,6 +160,24 @@ export class MemoryGuard {
     return this.#refuse(call, answerBytes, 1);
   }
 
+  /**
+   * Returns the error for writes that would store `bytes` of values, or null if there is room. Only a
+   * member that keeps its values in memory can lack it.
+   */
+  refuseStored(bytes: number): EtcdError | null {
+    if (this.#parts.isInMemory !== true) return null;
+    this.#lookNow();
+    if (this.#pressureOf(this.#seenBytes + bytes) < 3) return null;
+    this.refusedCount++;
+    return errMemoryFull;
+  }
+
+  /** Returns whether the member rejects all writes that need memory. */
+  isFull(): boolean {
+    this.note();
+    return this.#pressure >= 2;
+  }
+
   #refuse({ context }: Asking, growthBytes: number, sparedMarks: 0 | 1): EtcdError | null {
     const { limitBytes } = this;
     if (limitBytes === Number.POSITIVE_INFINITY || growthBytes === 0) return null;
@@ -139,7 +191,7 @@ export class MemoryGuard {
     const marks = this.#pressure - sparedMarks;
     if (marks < 1 || (marks === 1 && !this.#askers.isLarge(context.peerAddress))) return null;
     this.refusedCount++;
-    return errMemoryLimit;
+    return sparedMarks === 0 && marks > 1 ? errMemoryFull : errMemoryLimit;
   }
 
   /** Counts a refusal by another part, and the bytes that it left behind as garbage. */
@@ -157,7 +209,10 @@ export class MemoryGuard {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs >= this.#nextLimitMs) this.#followLimit(nowMs);
     if (this.limitBytes === Number.POSITIVE_INFINITY) return;
-    if (nowMs >= this.#nextLookMs) this.#look(nowMs);
+    const garbageBytes = (budget.total - this.#lookedUnits) * GARBAGE_BYTES_PER_UNIT;
+    if (nowMs >= this.#nextLookMs || garbageBytes >= this.limitBytes * LOOK_GROWTH_PART) {
+      this.#look(nowMs);
+    }
   }
 
   #followLimit(nowMs: number): void {
@@ -181,7 +236,10 @@ export class MemoryGuard {
     const { memory } = this.#parts;
     this.#nextLookMs = nowMs + LOOK_INTERVAL_MS;
     this.#grownBytes = 0;
+    this.#lookedUnits = budget.total;
+    this.#deletionBytes = this.#parts.deletionBytes?.() ?? 0;
     let bytes = memory.residentBytes();
+    this.#leftBytes = Math.min(this.#leftBytes, bytes);
     if (this.#shouldCollect(bytes, nowMs)) {
       memory.collect();
       this.#collectedMs = this.#parts.clock.monotonicMs();
@@ -189,8 +247,9 @@ export class MemoryGuard {
       bytes = memory.residentBytes();
       this.#leftBytes = bytes;
     }
-    const pressure = this.#pressureOf(bytes);
-    if (pressure > 0 && bytes > this.#seenBytes) this.#lookSoon();
+    // What came since the last collection may be garbage, which is no reason to reject requests.
+    const pressure = this.#pressureOf(this.#leftBytes);
+    if (this.#pressureOf(bytes) > 0 && bytes > this.#seenBytes) this.#lookSoon();
     this.#seenBytes = bytes;
     if (pressure === this.#pressure) return;
     this.#divide(pressure);
@@ -210,24 +269,30 @@ export class MemoryGuard {
     });
   }
 
-  /**
-   * Returns whether a collection is worthwhile: memory is short and has grown since the last one.
-   */
   #shouldCollect(bytes: number, nowMs: number): boolean {
     const pressure = this.#pressureOf(bytes);
     if (pressure === 0) return false;
-    if (bytes < this.#leftBytes + this.limitBytes * LOOK_GROWTH_PART) return false;
-    return nowMs >= this.#collectedMs + this.#collectionMs * COLLECTION_PAUSES[pressure];
+    const sinceMs = nowMs - this.#collectedMs;
+    if (sinceMs >= Math.max(RECHECK_MS, this.#collectionMs * RECHECK_PAUSE)) return true;
+    if (sinceMs < this.#collectionMs * COLLECTION_PAUSES[pressure]) return false;
+    const grownBytes = bytes - this.#leftBytes;
+    if (grownBytes < this.limitBytes * LOOK_GROWTH_PART) return false;
+    if (pressure > this.#pressureOf(this.#leftBytes)) return true;
+    return pressure === 3 && grownBytes >= (this.limitBytes - this.#leftBytes) * LAST_ROOM_PART;
   }
 
   #pressureOf(bytes: number): Pressure {
     const { limitBytes } = this;
+    if (limitBytes === Number.POSITIVE_INFINITY) return 0;
     const marginBytes = Math.min(
       Math.max(MARGIN_BYTES_MIN, limitBytes * MARGIN_PART),
       (limitBytes - RUNTIME_BYTES) / 2,
     );
-    const freePart = (limitBytes - bytes) / marginBytes;
-    return MARKS.reduce((passed, part) => passed + (freePart < part ? 1 : 0), 0) as Pressure;
+    const freeBytes = limitBytes - bytes;
+    if (freeBytes < marginBytes * MARKS[2]) return 3;
+    const reservedBytes = Math.max(0, this.#deletionBytes - marginBytes * DELETION_PART);
+    if (freeBytes - reservedBytes < marginBytes * MARKS[1]) return 2;
+    return freeBytes - reservedBytes < marginBytes * MARKS[0] ? 1 : 0;
   }
 
   #warn(bytes: number, nowMs: number): void {

@@ -33,12 +33,19 @@ const WIDEST: MemoryShares = {
 const PART = 8;
 const PAGE_CACHE_PART = 16;
 const WATCH_QUEUE_PART = 1024;
+const MEMORY_LOG_PART = 64;
+const MEMORY_LOG_BYTES_MAX = 32 * MIB;
 const BATCH_PART = 64;
 const RECORD_CACHE_PART = 32;
 
 /** Returns the page cache's share of a memory limit. It never changes while a member runs. */
 export function pageCacheShare(limitBytes: number): number {
   return Math.floor(limitBytes / PAGE_CACHE_PART);
+}
+
+/** Returns the share of the write-ahead log of a member that keeps its files in memory. */
+export function memoryLogShare(limitBytes: number): number {
+  return Math.min(MEMORY_LOG_BYTES_MAX, Math.floor(limitBytes / MEMORY_LOG_PART));
 }
 
 /** Returns the shares of a limit. Under memory pressure, each is divided further by `divisor`. */

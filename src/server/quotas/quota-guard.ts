@@ -52,11 +52,14 @@ export class QuotaGuard {
    * always passes.
    */
   refuse(costBytes: number): EtcdError | null {
-    const { database, alarms, quotaBytes } = this.#parts;
-    if (costBytes === 0) return null;
-    if (database.inUseBytes() + costBytes < quotaBytes) return null;
+    const { alarms } = this.#parts;
+    if (costBytes === 0 || this.hasRoom(costBytes)) return null;
     if (!this.#raising && !alarms.isActive(AlarmType.NOSPACE)) this.#raise();
     return errNoSpace;
+  }
+
+  hasRoom(bytes: number): boolean {
+    return this.#parts.database.inUseBytes() + bytes < this.#parts.quotaBytes;
   }
 
   #raise(): void {
