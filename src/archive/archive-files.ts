@@ -1,7 +1,7 @@
 /** Reads and writes the objects of an archive. Throws ArchiveProblem for damage. */
 import { equalBytes } from "../base/bytes.ts";
 import { encodeCbor } from "../base/cbor.ts";
-import type { ObjectStore, StoredObject } from "../io/index.ts";
+import { type ObjectStore, paced, type StoredObject } from "../io/index.ts";
 import { ArchiveProblem, MissingObject } from "./archive-problem.ts";
 import {
   digestOf,
@@ -98,12 +98,12 @@ export class ArchiveFiles {
    * objects meanwhile, so those that are merged are listed after the others.
    */
   async listing(timeline: string, ...folders: readonly Folder[]): Promise<Listing> {
-    if (folders.length === 0) return parseListing(await this.store.list(`${timeline}/`));
-    const objects: StoredObject[] = [];
-    for (const folder of folders) {
-      objects.push(...(await this.store.list(`${timeline}/${folder}/`)));
+    const prefixes = folders.length === 0 ? [""] : folders.map((folder) => `${folder}/`);
+    let objects: StoredObject[] = [];
+    for (const prefix of prefixes) {
+      objects = objects.concat(await this.store.list(`${timeline}/${prefix}`));
     }
-    return parseListing(objects);
+    return paced(this.tools, parseListing(objects));
   }
 
   async base(timeline: string, index: number): Promise<Base> {
@@ -141,7 +141,7 @@ export class ArchiveFiles {
       if (kind !== ObjectKind.log) {
         throw new ArchiveProblem(`${name} is damaged: it holds something else`);
       }
-      const object = decodeLogObject(name, content);
+      const object = await paced(this.tools, decodeLogObject(name, content));
       if (object.number !== next++) {
         throw new ArchiveProblem(`${name} is damaged: it holds other numbers`);
       }

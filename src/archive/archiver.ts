@@ -6,6 +6,7 @@ import { NewerFormat } from "../base/newer-format.ts";
 import { ObjectStoreError, pause, type Timer } from "../io/index.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
+import { bufferSizes } from "./buffer-sizes.ts";
 import type { Mark } from "./log-object.ts";
 import { timelinesOf } from "./names.ts";
 import { Prover, type ProverParts } from "./prover.ts";
@@ -25,6 +26,8 @@ export interface ArchiverOptions extends ProverParts {
   readonly retentionMs: number;
   /** Small log objects from which a large one is made. */
   readonly objectsPerMerge: number;
+  /** The member's memory limit, which bounds the buffers. */
+  readonly memoryLimitBytes?: number;
   /** Epoch in which this instance archived before; null if it never did. */
   readonly epoch: Epoch | null;
   /** End of the archived log, if this instance wrote it just now. */
@@ -94,15 +97,17 @@ export class Archiver {
     this.#options = options;
     this.#ownedWallMs = options.clock.wallMs();
     this.#followedMs = options.clock.monotonicMs();
+    const { objectBytes, mergedBytes, uploads } = bufferSizes(options.memoryLimitBytes);
     this.#writer = new TimelineWriter(
       options.archive,
       options.source,
       options.epoch,
       options.isSynced,
+      objectBytes,
     );
     const { archive, source, clock } = options;
-    this.#bases = new BaseWriter(archive, source, clock);
-    this.#upkeep = new Upkeep({ ...options, bases: this.#bases });
+    this.#bases = new BaseWriter(archive, source, clock, uploads);
+    this.#upkeep = new Upkeep({ ...options, mergedBytes, bases: this.#bases });
     this.#prover = new Prover(options);
     if (options.end === undefined) return;
     this.#writer.position = options.end;

@@ -2,21 +2,20 @@
  * Writes bases: the database file in parts, and at last the manifest that makes them count. A restore
  * begins with one, so a base is due when the log since the last one is longer than the database.
  */
-import { type Clock, ObjectStoreError, pause, type StoredObject } from "../io/index.ts";
+import { type Clock, ObjectStoreError, paced, pause, type StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
-import { digestOf, ObjectKind, sealObject } from "./envelope.ts";
+import { bufferSizes } from "./buffer-sizes.ts";
+import { ObjectKind, pacedDigestOf, sealObject } from "./envelope.ts";
 import type { FileImage, LogSource } from "./log-source.ts";
 import { type Base, encodeBase, NO_FILE, type StoredFile } from "./manifests.ts";
 import { baseName, type Listing, partName } from "./names.ts";
+import { forEachSlice } from "./slices.ts";
 import { endOfTimeline, type Position } from "./timeline-end.ts";
 
 const PART_BYTES = 4 << 20;
-/** Bytes read from the database in one turn of the event loop. */
-const SLICE_BYTES = 256 << 10;
 /** Log after which a base is due, however small the database is. */
 const LOG_BYTES_MIN = 64 << 20;
 const SALT_BYTES = 32;
-const UPLOADS_AT_ONCE = 4;
 /** Time between two looks whether the database is new enough. */
 const APPLY_MS = 10;
 /** Time between two looks whether the log has the last entry of the database, and time for it to get there. */
@@ -65,6 +64,7 @@ export class BaseWriter {
   readonly #archive: ArchiveFiles;
   readonly #source: LogSource;
   readonly #clock: Clock;
+  readonly #uploads: number;
   #images: FileImage[] = [];
   /** Duration of the last base; 0 before the first. */
   tookMs = 0;
@@ -72,7 +72,13 @@ export class BaseWriter {
   index = 0;
   #isStopped = false;
 
-  constructor(archive: ArchiveFiles, source: LogSource, clock: Clock) {
+  constructor(
+    archive: ArchiveFiles,
+    source: LogSource,
+    clock: Clock,
+    uploads: number = bufferSizes().uploads,
+  ) {
+    this.#uploads = uploads;
     this.#archive = archive;
     this.#source = source;
     this.#clock = clock;
@@ -159,24 +165,23 @@ export class BaseWriter {
         reading = reading.then(() => this.#readPart(image, number * PART_BYTES));
         const part = await reading;
         if (part === null) return;
-        const digest = digestOf(this.#archive.tools, salt, part);
+        const digest = await pacedDigestOf(this.#archive.tools, salt, part);
         digests[number] = digest;
         await this.#create(ObjectKind.part, partName(timeline, index, digest), part);
       }
     };
-    await Promise.all(Array.from({ length: UPLOADS_AT_ONCE }, upload));
+    await Promise.all(Array.from({ length: this.#uploads }, upload));
     return { sizeBytes, digests };
   }
 
   /** Reads a part in slices, with other work in between. Returns null after `stop`. */
   async #readPart(image: FileImage, start: number): Promise<Uint8Array | null> {
     const part = new Uint8Array(Math.min(PART_BYTES, image.totalBytes - start));
-    for (let at = 0; at < part.length; at += SLICE_BYTES) {
-      if (this.#isStopped) return null;
-      image.readAt(start + at, part.subarray(at, at + SLICE_BYTES));
-      await pause(this.#clock, 0);
-    }
-    return part;
+    const reading = forEachSlice([part], (slice, at) => {
+      if (!this.#isStopped) image.readAt(start + at, slice);
+    });
+    await paced(this.#archive.tools, reading);
+    return this.#isStopped ? null : part;
   }
 
   /** An object that exists already is as good: an earlier try or another member wrote it. */

@@ -39,7 +39,7 @@ async function archive(store: FaultStore, log: ArchivedLog, keys: ObjectKeys | n
 }
 
 function filesOf(store: FaultStore, keys: ObjectKeys | null): ArchiveFiles {
-  return new ArchiveFiles(new EncryptedStore(store, keys, TEST_TOOLS.newDigest), TEST_TOOLS);
+  return new ArchiveFiles(new EncryptedStore(store, keys, TEST_TOOLS), TEST_TOOLS);
 }
 
 test("an archive goes on with a first and with a newer key, and is read with both", async () => {
@@ -62,7 +62,7 @@ test("an archive goes on with a first and with a newer key, and is read with bot
   expect(log.logger.lines.at(-1)?.fields.error).toContain(KEYS[1]!.id);
   expect(store.objects.size).toBe(before);
 
-  const encrypted = new EncryptedStore(store, keysOf(...KEYS), TEST_TOOLS.newDigest);
+  const encrypted = new EncryptedStore(store, keysOf(...KEYS), TEST_TOOLS);
   const found = new Set<string>();
   encrypted.onPlain = (name) => found.add(name);
   await verifyTimeline(new ArchiveFiles(encrypted, TEST_TOOLS), timeline!, () => {});

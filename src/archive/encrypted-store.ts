@@ -8,9 +8,16 @@
  * Objects that were stored before there was a key stay readable.
  */
 import { utf8, utf8Text } from "../base/bytes.ts";
-import type { NewDigest, ObjectKeys, ObjectStore, StoredObject } from "../io/index.ts";
+import { type ObjectKeys, type ObjectStore, paced, type StoredObject } from "../io/index.ts";
 import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
-import { FormatVersion, ObjectKind, readHeader, versionOf, withHeader } from "./envelope.ts";
+import {
+  type DigestTools,
+  FormatVersion,
+  ObjectKind,
+  readHeader,
+  versionOf,
+  withHeader,
+} from "./envelope.ts";
 
 const ID_BYTES = 16;
 
@@ -20,14 +27,14 @@ export class EncryptedStore implements ObjectStore {
   onPlain: (name: string) => void = () => {};
   readonly #store: ObjectStore;
   readonly #keys: ObjectKeys | null;
-  readonly #tools: { readonly newDigest: NewDigest };
+  readonly #tools: DigestTools;
 
   /** Without keys, objects are stored as they are, and encrypted ones cannot be read. */
-  constructor(store: ObjectStore, keys: ObjectKeys | null, newDigest: NewDigest) {
+  constructor(store: ObjectStore, keys: ObjectKeys | null, tools: DigestTools) {
     this.url = store.url;
     this.#store = store;
     this.#keys = keys;
-    this.#tools = { newDigest };
+    this.#tools = tools;
   }
 
   async create(name: string, bytes: Uint8Array): Promise<boolean> {
@@ -35,7 +42,7 @@ export class EncryptedStore implements ObjectStore {
     const key = await this.#keys.newest();
     const body = [utf8(key.id), ...(await key.encrypt(bytes, utf8(name)))];
     const { encrypted } = FormatVersion;
-    const object = withHeader(this.#tools, encrypted, ObjectKind.encrypted, body);
+    const object = await withHeader(this.#tools, encrypted, ObjectKind.encrypted, body);
     return this.#store.create(name, object.bytes);
   }
 
@@ -57,7 +64,8 @@ export class EncryptedStore implements ObjectStore {
   }
 
   async #decrypt(name: string, bytes: Uint8Array): Promise<Uint8Array> {
-    const { body, kind, length } = readHeader(this.#tools, name, bytes, FormatVersion.encrypted);
+    const reading = readHeader(this.#tools, name, bytes, FormatVersion.encrypted);
+    const { body, kind, length } = await paced(this.#tools, reading);
     const id = utf8Text(body.subarray(0, ID_BYTES));
     if (kind !== ObjectKind.encrypted || length !== bytes.length || !/^[0-9a-f]{16}$/.test(id)) {
       throw new ArchiveProblem(`${name} is damaged: it holds something else`);

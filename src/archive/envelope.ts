@@ -10,10 +10,12 @@
  *   16  32 SHA-256 of the body
  *   48     body: zstd over CBOR, or over raw bytes for a part of a database
  */
+import type { Steps } from "../base/budget.ts";
 import { copyPart, equalBytes, utf8 } from "../base/bytes.ts";
 import { NewerFormat } from "../base/newer-format.ts";
-import type { Compression, NewDigest, Random } from "../io/index.ts";
+import { type Compression, type NewDigest, type Pacing, paced, type Random } from "../io/index.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
+import { concatSteps, forEachSlice } from "./slices.ts";
 
 export const ObjectKind = {
   archive: 1,
@@ -29,13 +31,13 @@ export const FormatVersion = { plain: 1, encrypted: 2 } as const;
 const MAGIC = utf8("cairnArc");
 const HEADER_BYTES = 48;
 
-export interface ObjectTools {
+export interface ObjectTools extends Pacing {
   readonly compression: Compression;
   readonly newDigest: NewDigest;
   readonly random: Random;
 }
 
-type DigestTools = Pick<ObjectTools, "newDigest">;
+export type DigestTools = Pick<ObjectTools, "newDigest" | "nextTurn">;
 
 export interface SealedObject {
   readonly bytes: Uint8Array;
@@ -59,26 +61,20 @@ export async function sealObject(
   return withHeader(tools, FormatVersion.plain, kind, [body]);
 }
 
-export function withHeader(
+export async function withHeader(
   tools: DigestTools,
   version: number,
   kind: number,
   body: readonly Uint8Array[],
-): SealedObject {
-  const digest = digestOf(tools, ...body);
-  const length = body.reduce((sum, part) => sum + part.length, 0);
-  const bytes = new Uint8Array(HEADER_BYTES + length);
+): Promise<SealedObject> {
+  const digest = await pacedDigestOf(tools, ...body);
+  const bytes = await paced(tools, concatSteps([new Uint8Array(HEADER_BYTES), ...body]));
   const view = new DataView(bytes.buffer);
   bytes.set(MAGIC);
   view.setUint16(8, version, true);
   view.setUint16(10, kind, true);
-  view.setUint32(12, length, true);
+  view.setUint32(12, bytes.length - HEADER_BYTES, true);
   bytes.set(digest, 16);
-  let at = HEADER_BYTES;
-  for (const part of body) {
-    bytes.set(part, at);
-    at += part.length;
-  }
   return { bytes, digest };
 }
 
@@ -91,12 +87,12 @@ interface Framed {
 }
 
 /** Returns the object at the beginning of `rest`. Throws ArchiveProblem, NewerFormat. */
-export function readHeader(
+export function* readHeader(
   tools: DigestTools,
   name: string,
   rest: Uint8Array,
   version: number,
-): Framed {
+): Steps<Framed> {
   const found = versionOf(rest);
   if (found === null || found === 0) {
     throw new ArchiveProblem(`${name} is damaged: the header of an object is missing`);
@@ -111,7 +107,7 @@ export function readHeader(
   if (length > rest.length) {
     throw new ArchiveProblem(`${name} is cut off: ${length - rest.length} bytes are missing`);
   }
-  if (!equalBytes(digestOf(tools, body), digest)) {
+  if (!equalBytes(yield* digestSteps(tools, [body]), digest)) {
     throw new ArchiveProblem(`${name} is damaged: its checksum does not match`);
   }
   return { kind: view.getUint16(10, true), body, digest, length };
@@ -135,7 +131,10 @@ export async function* openObjects(
 ): AsyncGenerator<OpenedObject> {
   let at = 0;
   do {
-    const framed = readHeader(tools, name, bytes.subarray(at), FormatVersion.plain);
+    const framed = await paced(
+      tools,
+      readHeader(tools, name, bytes.subarray(at), FormatVersion.plain),
+    );
     const { kind, body, digest, length } = framed;
     yield { kind, content: await decompressed(tools, name, body), digest };
     at += length;
@@ -143,9 +142,9 @@ export async function* openObjects(
 }
 
 /** Compares the checksums of all objects in `bytes`. Throws ArchiveProblem, NewerFormat. */
-export function checkObjects(tools: DigestTools, name: string, bytes: Uint8Array): void {
+export function* checkObjects(tools: DigestTools, name: string, bytes: Uint8Array): Steps<void> {
   let at = 0;
-  do at += readHeader(tools, name, bytes.subarray(at), FormatVersion.plain).length;
+  do at += (yield* readHeader(tools, name, bytes.subarray(at), FormatVersion.plain)).length;
   while (at < bytes.length);
 }
 
@@ -173,6 +172,20 @@ export async function openObject(
     throw new ArchiveProblem(`${name} is damaged: it holds something else`);
   }
   return opened;
+}
+
+/** Like `digestOf`, for bytes that take too long for one turn. */
+export function pacedDigestOf(
+  tools: DigestTools,
+  ...parts: readonly Uint8Array[]
+): Promise<Uint8Array> {
+  return paced(tools, digestSteps(tools, parts));
+}
+
+function* digestSteps({ newDigest }: DigestTools, parts: readonly Uint8Array[]): Steps<Uint8Array> {
+  const digest = newDigest("sha256");
+  yield* forEachSlice(parts, (slice) => digest.update(slice));
+  return digest.finish();
 }
 
 export function digestOf({ newDigest }: DigestTools, ...parts: readonly Uint8Array[]): Uint8Array {

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { beginningOf } from "./find-moment.ts";
 import { BEFORE_ENTRIES } from "./log-object.ts";
 import { baseName, logName, mergedName, parseListing } from "./names.ts";
@@ -14,7 +15,7 @@ const TIMELINE = {
 };
 
 function beginsWhole(...names: string[]): boolean {
-  const listing = parseListing(names.map((name) => ({ name, bytes: 1 })));
+  const listing = runSteps(parseListing(names.map((name) => ({ name, bytes: 1 }))));
   return beginningOf(TIMELINE, listing) !== null;
 }
 

@@ -2,10 +2,11 @@
  * Content of one object of an archived log. Entries are stored in columns, so that packing twenty
  * thousand of them costs a copy and no object each.
  */
-import { concatBytes } from "../base/bytes.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { CborError, type CborValue, decodeCbor, encodeCbor } from "../base/cbor.ts";
 import type { Entry } from "../raft/index.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
+import { concatSteps } from "./slices.ts";
 
 /** State of the cluster at a moment. Everything up to the entry had been applied by then. */
 export interface Mark {
@@ -58,7 +59,10 @@ type Row = readonly CborValue[];
 /** Terms, each with the number of entries in a row that have it. */
 type Runs = [term: number, count: number][];
 
-export function encodeLogObject(object: LogObject): Uint8Array {
+/** Entries that can be packed or unpacked for one unit of the budget. */
+const ENTRIES_PER_UNIT = 16;
+
+export function* encodeLogObject(object: LogObject): Steps<Uint8Array> {
   const { entries, last, marks, takeover } = object;
   const lengths = new Uint8Array(entries.length * 4);
   const view = new DataView(lengths.buffer);
@@ -73,6 +77,8 @@ export function encodeLogObject(object: LogObject): Uint8Array {
     const run = terms.at(-1);
     if (run !== undefined && run[0] === entry.term) run[1]++;
     else terms.push([entry.term, 1]);
+    budget.spend(1 / ENTRIES_PER_UNIT);
+    if (budget.isSpent()) yield;
   }
   return encodeCbor([
     object.number,
@@ -82,7 +88,7 @@ export function encodeLogObject(object: LogObject): Uint8Array {
     terms,
     kinds,
     lengths,
-    concatBytes(data),
+    yield* concatSteps(data),
     object.epoch,
     object.isComplete,
     takeover === null ? null : [takeover.host, takeover.wallMs, takeover.revisionBump],
@@ -90,7 +96,7 @@ export function encodeLogObject(object: LogObject): Uint8Array {
 }
 
 /** Throws ArchiveProblem. The entries' data are views of `content`. */
-export function decodeLogObject(name: string, content: Uint8Array): LogObject {
+export function* decodeLogObject(name: string, content: Uint8Array): Steps<LogObject> {
   try {
     const row = decodeCbor(content) as Row;
     const [number, previousDigest, last, marks] = row as [number, Uint8Array, Row, Row[]];
@@ -113,7 +119,7 @@ export function decodeLogObject(name: string, content: Uint8Array): LogObject {
         const [wallMs, markIndex, revision] = mark as [number, number, number];
         return { wallMs, index: markIndex, revision };
       }),
-      entries: unpackEntries(index, terms, kinds, lengths, data),
+      entries: yield* unpackEntries(index, terms, kinds, lengths, data),
     };
   } catch (error) {
     if (!(error instanceof CborError || error instanceof TypeError)) throw error;
@@ -126,13 +132,13 @@ function readTakeover(row: Row): Takeover {
   return { host, wallMs, revisionBump };
 }
 
-function unpackEntries(
+function* unpackEntries(
   lastIndex: number,
   terms: Runs,
   kinds: Uint8Array,
   lengths: Uint8Array,
   data: Uint8Array,
-): Entry[] {
+): Steps<Entry[]> {
   const view = new DataView(lengths.buffer, lengths.byteOffset, lengths.length);
   const entries: Entry[] = [];
   let index = lastIndex - kinds.length + 1;
@@ -143,6 +149,8 @@ function unpackEntries(
       const end = at + view.getUint32(position * 4, true);
       entries.push({ term, index: index++, kind: kinds[position]!, data: data.subarray(at, end) });
       at = end;
+      budget.spend(1 / ENTRIES_PER_UNIT);
+      if (budget.isSpent()) yield;
     }
   }
   return entries;

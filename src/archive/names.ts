@@ -10,6 +10,7 @@
  *   TIMELINE/part/ENTRY/SHA256   piece of the database file
  *   TIMELINE/proof/TIME          whether a restore gave the right state
  */
+import { budget, type Steps } from "../base/budget.ts";
 import { bytesToHex } from "../base/bytes.ts";
 import { hexId } from "../cluster/index.ts";
 import type { StoredObject } from "../io/index.ts";
@@ -97,7 +98,7 @@ export interface Listing {
   readonly takeovers: ReadonlySet<number>;
 }
 
-export function parseListing(objects: readonly StoredObject[]): Listing {
+export function* parseListing(objects: readonly StoredObject[]): Steps<Listing> {
   const logs: LogFile[] = [];
   const merged: LogFile[] = [];
   const bases: BaseFile[] = [];
@@ -111,6 +112,8 @@ export function parseListing(objects: readonly StoredObject[]): Listing {
     else if (folder === "base") bases.push({ ...object, index: first });
     else if (folder === "part") parts.push({ ...object, index: first });
     else if (folder === "takeover") takeovers.add(first);
+    budget.spendItem(object.name.length);
+    if (budget.isSpent()) yield;
   }
   return { logs, merged, bases, parts, takeovers };
 }

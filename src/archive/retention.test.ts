@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { isBaseDue } from "./base-writer.ts";
 import type { Base } from "./manifests.ts";
 import { baseName, logName, mergedName, parseListing } from "./names.ts";
@@ -22,7 +23,7 @@ function base(index: number, wallMs: number, logNumber: number): Base {
 }
 
 function listingOf(names: readonly string[]) {
-  return parseListing(names.map((name) => ({ name, bytes: 10 })));
+  return runSteps(parseListing(names.map((name) => ({ name, bytes: 10 }))));
 }
 
 test("outdated keeps the newest base before the limit and the log after it", () => {
@@ -81,8 +82,10 @@ test("mergeable takes single objects after the merged ones, and replaced finds t
 
 test("mergeable passes over objects that are large already", () => {
   const sizes = [9, 9, 20, ...Array.from({ length: 20 }, () => 0.01)];
-  const listing = parseListing(
-    sizes.map((megabytes, i) => ({ name: logName(TIMELINE, i + 1), bytes: megabytes * 2 ** 20 })),
+  const listing = runSteps(
+    parseListing(
+      sizes.map((megabytes, i) => ({ name: logName(TIMELINE, i + 1), bytes: megabytes * 2 ** 20 })),
+    ),
   );
   expect(mergeable(listing, 5).map(({ first }) => first)).toEqual([4, 5, 6, 7, 8]);
 });

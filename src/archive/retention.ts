@@ -1,4 +1,5 @@
 /** Decides what an archive no longer needs. Pure functions over its listing. */
+import { bufferSizes } from "./buffer-sizes.ts";
 import type { Base } from "./manifests.ts";
 import type { Listing, LogFile } from "./names.ts";
 
@@ -57,12 +58,11 @@ export function newestFile({ logs, merged }: Listing): LogFile | undefined {
   return (log?.last ?? 0) >= (others?.last ?? 0) ? log : others;
 }
 
-const MERGED_BYTES_MAX = 16 << 20;
-
 /** Returns `count` single files to merge, or fewer large ones. Returns an empty list if it is too early. */
 export function mergeable(
   { logs, merged }: Pick<Listing, "logs" | "merged">,
   count: number,
+  bytesMax: number = bufferSizes().mergedBytes,
 ): LogFile[] {
   const after = merged.at(-1)?.last ?? 0;
   const files: LogFile[] = [];
@@ -70,7 +70,7 @@ export function mergeable(
   // The newest ones may still be looked at by a member that was the leader a moment ago.
   for (const file of logs.slice(0, -10)) {
     if (file.first <= after) continue;
-    if (bytes + file.bytes > MERGED_BYTES_MAX) {
+    if (bytes + file.bytes > bytesMax) {
       if (files.length > 1) return files;
       // One alone is large enough, and those after it still count.
       files.length = 0;
@@ -85,7 +85,7 @@ export function mergeable(
     bytes += file.bytes;
     if (files.length === count) return files;
   }
-  return bytes > MERGED_BYTES_MAX / 2 && files.length > 1 ? files : [];
+  return bytes > bytesMax / 2 && files.length > 1 ? files : [];
 }
 
 /** Returns single files whose content is in a merged one, too. */

@@ -1,4 +1,5 @@
 /** Finds the end of an archived log, and creates the object after it. */
+import { paced } from "../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
 import { ObjectKind, sealObject } from "./envelope.ts";
 import { type EntryIdentity, encodeLogObject, type LogObject } from "./log-object.ts";
@@ -23,7 +24,11 @@ export const BEGINNING = { number: 0, digest: new Uint8Array(0), epoch: 0, isCom
 
 export async function endOfTimeline(archive: ArchiveFiles, timeline: string): Promise<Position> {
   const file = newestFile(await archive.listing(timeline, "log", "merged"));
-  const object = file === undefined ? undefined : (await archive.log(file)).at(-1);
+  let object: ReadLogObject | undefined;
+  if (file !== undefined) {
+    // A merged file may unpack to far more than the memory limit, so only its last object is kept.
+    for await (object of archive.logObjects(file, await archive.read(file.name)));
+  }
   if (object === undefined) {
     const { start, isComplete, wallMs } = await archive.timeline(timeline);
     return { timeline, ...BEGINNING, last: start, isComplete, wallMs };
@@ -44,7 +49,7 @@ export async function appendObject(
   next: Omit<LogObject, "number" | "previousDigest">,
 ): Promise<Position | null> {
   const number = previous + 1;
-  const content = encodeLogObject({ ...next, number, previousDigest });
+  const content = await paced(archive.tools, encodeLogObject({ ...next, number, previousDigest }));
   const { bytes, digest } = await sealObject(archive.tools, ObjectKind.log, content);
   if (!(await archive.store.create(logName(timeline, number), bytes))) return null;
   const { last, epoch, isComplete } = next;

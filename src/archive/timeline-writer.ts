@@ -14,9 +14,6 @@ import type { LogSource } from "./log-source.ts";
 import { logName, nextTimeline, timelinesOf } from "./names.ts";
 import { appendObject, BEGINNING, endAfter, endOfTimeline, type Position } from "./timeline-end.ts";
 
-/** Entries of one object, before compression. */
-const OBJECT_BYTES = 8 << 20;
-
 /** Part of a timeline that an instance wrote. It is kept beside the data, for the next start. */
 export interface Epoch {
   readonly timeline: string;
@@ -47,12 +44,20 @@ export class TimelineWriter {
   readonly #source: LogSource;
   #own: Epoch | null;
   readonly #isSynced: boolean;
+  readonly #objectBytes: number;
 
   /**
    * `own` is the epoch that this instance began or continued; null if it did neither. `isSynced`
    * says that nothing is acknowledged before it is archived.
    */
-  constructor(archive: ArchiveFiles, source: LogSource, own: Epoch | null, isSynced: boolean) {
+  constructor(
+    archive: ArchiveFiles,
+    source: LogSource,
+    own: Epoch | null,
+    isSynced: boolean,
+    objectBytes: number,
+  ) {
+    this.#objectBytes = objectBytes;
     this.#isSynced = isSynced;
     this.#archive = archive;
     this.#source = source;
@@ -97,7 +102,7 @@ export class TimelineWriter {
     const { position } = this;
     if (position === null) return false;
     const isNews = this.#source.committed() > position.last.index;
-    const entries = isNews ? await this.#source.read(position.last.index, OBJECT_BYTES) : [];
+    const entries = isNews ? await this.#source.read(position.last.index, this.#objectBytes) : [];
     if (entries === null) this.position = null;
     if (entries === null) return false;
     const newest = entries.at(-1);

@@ -2,8 +2,7 @@
  * Keeps a timeline small and quick to restore: writes a base when one is due, joins small log objects
  * into large ones, and removes what is older than the archive must reach back.
  */
-import { concatBytes } from "../base/bytes.ts";
-import type { Clock, Logger } from "../io/index.ts";
+import { type Clock, type Logger, paced } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { type BaseWriter, isBaseDue } from "./base-writer.ts";
 import { checkObjects } from "./envelope.ts";
@@ -20,6 +19,7 @@ import {
   timelinesOf,
 } from "./names.ts";
 import { crowded, mergeable, outdated, replaced } from "./retention.ts";
+import { concatSteps } from "./slices.ts";
 import type { Position } from "./timeline-end.ts";
 
 const READS_AT_ONCE = 8;
@@ -33,6 +33,8 @@ export interface UpkeepParts {
   readonly retentionMs: number;
   /** Small log objects from which a large one is made. */
   readonly objectsPerMerge: number;
+  /** Maximum size of the large one. */
+  readonly mergedBytes: number;
 }
 
 /** Time between two looks for what is too old, at most: each reads all manifests. */
@@ -74,28 +76,29 @@ export class Upkeep {
 
   /** Writes the oldest small log objects as one. Returns false if there are too few. */
   async #mergeLog(timeline: string, { logs, merged }: Listing): Promise<boolean> {
-    const { archive, objectsPerMerge } = this.#parts;
+    const { archive, objectsPerMerge, mergedBytes } = this.#parts;
     const whole = logs.filter(({ name }) => !this.#damaged.has(name));
-    const files = mergeable({ logs: whole, merged }, objectsPerMerge);
+    const files = mergeable({ logs: whole, merged }, objectsPerMerge, mergedBytes);
     if (files.length === 0) return false;
     const contents: Uint8Array[] = [];
     for (let at = 0; at < files.length; at += READS_AT_ONCE) {
       const names = files.slice(at, at + READS_AT_ONCE).map(({ name }) => name);
       const read = await Promise.all(names.map((name) => archive.read(name)));
-      for (const [i, bytes] of read.entries()) this.#check(names[i]!, bytes);
+      for (const [i, bytes] of read.entries()) await this.#check(names[i]!, bytes);
       contents.push(...read);
     }
     await archive.store.create(
       mergedName(timeline, files[0]!.first, files.at(-1)!.last),
-      concatBytes(contents),
+      await paced(archive.tools, concatSteps(contents)),
     );
     return true;
   }
 
   /** The small objects go, so nothing may be missing in the large one. */
-  #check(name: string, bytes: Uint8Array): void {
+  async #check(name: string, bytes: Uint8Array): Promise<void> {
+    const { tools } = this.#parts.archive;
     try {
-      checkObjects(this.#parts.archive.tools, name, bytes);
+      await paced(tools, checkObjects(tools, name, bytes));
     } catch (error) {
       this.#damaged.add(name);
       throw error;

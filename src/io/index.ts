@@ -10,6 +10,7 @@ export { silentLogger } from "./logger.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export type { ObjectKey, ObjectKeys } from "./object-keys.ts";
 export { type ObjectStore, ObjectStoreError, type StoredObject } from "./object-store.ts";
+export { type Pacing, paced } from "./paced.ts";
 export type { PasswordHasher } from "./password-hasher.ts";
 export { PatientStore } from "./patient-store.ts";
 export type { ProcessMemory } from "./process-memory.ts";

@@ -63,6 +63,7 @@ function archiveMember(
     intervalMs: config["archive-interval"],
     retentionMs: config["archive-retention"],
     objectsPerMerge: OBJECTS_PER_MERGE,
+    memoryLimitBytes: member.options.memoryLimitBytes,
     epoch,
     end,
     isSynced: config["archive-sync"],

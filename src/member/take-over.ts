@@ -14,6 +14,7 @@ import {
   type Position,
   timelinesOf,
 } from "../archive/index.ts";
+import { runSteps } from "../base/budget.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import { initialClusterOf, parseInitialCluster } from "../cluster/index.ts";
@@ -202,7 +203,10 @@ function isBehind(
   appliedIndex: number,
   { last: { index } }: Position,
 ): boolean {
-  return appliedIndex < index && new LogReader(disk, walDirectory, index - 1).read(index) === null;
+  return (
+    appliedIndex < index &&
+    runSteps(new LogReader(disk, walDirectory, index - 1).read(index)) === null
+  );
 }
 
 function isExpected(error: unknown): error is Error {

@@ -1,6 +1,7 @@
 // Reads committed entries back from a log that goes on, changes its mind about entries that were not
 // committed, and spreads over many segments.
 import { expect, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed } from "../io/testing/test-seed.ts";
@@ -26,7 +27,7 @@ test("LogReader returns each committed entry once, as it counts in the end", () 
       if (random.chance(0.2)) reader = new LogReader(disk, DIRECTORY, read.length);
       const applied = commit - random.below(2);
       while (read.length < applied) {
-        const some = reader.read(applied);
+        const some = runSteps(reader.read(applied));
         if (some === null) throw new Error(`entry ${read.length + 1} is missing`);
         read.push(...some);
       }
@@ -51,7 +52,7 @@ test("LogReader returns each committed entry once, as it counts in the end", () 
     }
     readAll();
     expect(read).toEqual(entries.slice(0, read.length));
-    expect(new LogReader(disk, DIRECTORY, 0).read(0)).toEqual([]);
+    expect(runSteps(new LogReader(disk, DIRECTORY, 0).read(0))).toEqual([]);
   });
 });
 
@@ -67,9 +68,9 @@ test("LogReader has nothing of a log that begins later", () => {
     while (disk.step());
   }
   const reader = new LogReader(disk, DIRECTORY, 0);
-  expect(reader.read(50)?.[0]?.index).toBe(1);
+  expect(runSteps(reader.read(50))?.[0]?.index).toBe(1);
   expect(log.releaseBefore(30).length).toBeGreaterThan(0);
-  expect(reader.read(50)).toBeNull();
-  expect(new LogReader(disk, DIRECTORY, 2).read(50)).toBeNull();
-  expect(new LogReader(disk, DIRECTORY, 30).read(50)?.[0]?.index).toBe(31);
+  expect(runSteps(reader.read(50))).toBeNull();
+  expect(runSteps(new LogReader(disk, DIRECTORY, 2).read(50))).toBeNull();
+  expect(runSteps(new LogReader(disk, DIRECTORY, 30).read(50))?.[0]?.index).toBe(31);
 });

@@ -1,7 +1,8 @@
 /**
- * Reads committed entries from the files of a log that is being written. One call reads a few
- * megabytes, so the caller decides when to continue.
+ * Reads committed entries from the files of a log that is being written. One call returns a few
+ * megabytes, so the caller decides when to continue. It may have to skip most of a segment first.
  */
+import { budget, type Steps } from "../base/budget.ts";
 import { type Disk, DiskError, type DiskFile } from "../io/index.ts";
 import type { Entry } from "../raft/index.ts";
 import {
@@ -56,7 +57,7 @@ export class LogReader {
    * Returns the next entries up to `appliedIndex`, which are all committed. Returns null if the log
    * does not hold them: it begins later, or a received snapshot replaced it. Throws DiskError.
    */
-  read(appliedIndex: number): Entry[] | null {
+  *read(appliedIndex: number): Steps<Entry[] | null> {
     try {
       while (this.#after < appliedIndex) {
         this.#segment ??= selectSegments(
@@ -73,6 +74,7 @@ export class LogReader {
         const entries = this.#take(appliedIndex);
         if (entries.length > 0) return entries;
         if (isAtEnd && next === null) return null;
+        if (budget.isSpent()) yield;
       }
       return [];
     } catch (error) {
@@ -125,6 +127,7 @@ export class LogReader {
         if (bodyAt < 0 || checkBody(window.bytes, bodyAt, header) !== null) return true;
         visitRecords(window.bytes, bodyAt, header, this.#visit);
         advance(chain, header);
+        budget.spendItem(header.bytes);
       }
       return false;
     } finally {

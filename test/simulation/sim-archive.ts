@@ -40,7 +40,7 @@ export class SimArchive {
   }
 
   filesIn(store: ConstructorParameters<typeof EncryptedStore>[0]): ArchiveFiles {
-    const encrypted = new EncryptedStore(store, this.#keys, this.#tools.newDigest);
+    const encrypted = new EncryptedStore(store, this.#keys, this.#tools);
     return new ArchiveFiles(encrypted, this.#tools);
   }
 

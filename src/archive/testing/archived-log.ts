@@ -18,6 +18,7 @@ import { restoreDatabase } from "../restore-database.ts";
 import type { Epoch, TakenOver } from "../timeline-writer.ts";
 
 export const TEST_TOOLS: ObjectTools = {
+  nextTurn: async () => {},
   compression: {
     compress: async (bytes) => Bun.zstdCompressSync(bytes),
     decompress: async (bytes) => Bun.zstdDecompressSync(bytes),

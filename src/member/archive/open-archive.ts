@@ -37,7 +37,8 @@ export async function openArchiveAt(
   if (typeof source === "string") return source;
   const keys = source === null ? null : await KeyList.open(source, clock, logger);
   if (typeof keys === "string") return `--archive-key-${source!.kind}: ${keys}`;
-  const store = new EncryptedStore(new PatientStore(plain, clock), keys, newBunDigest);
-  const tools = { compression: zstd, newDigest: newBunDigest, random: new BunRandom() };
+  const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+  const tools = { compression: zstd, newDigest: newBunDigest, random: new BunRandom(), nextTurn };
+  const store = new EncryptedStore(new PatientStore(plain, clock), keys, tools);
   return { files: new ArchiveFiles(store, tools), store, keyId: keys?.ids().at(-1) ?? null };
 }

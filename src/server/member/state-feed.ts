@@ -4,7 +4,7 @@
  */
 import type { ArchiveState } from "../../api/index.ts";
 import type { DatabaseSnapshot } from "../../database/index.ts";
-import type { Disk } from "../../io/index.ts";
+import { type Disk, type Pacing, paced } from "../../io/index.ts";
 import type { KeyValueHash } from "../../mvcc/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { etcdVersionNumber } from "../../state-machine/index.ts";
@@ -54,10 +54,12 @@ export class StateFeed {
   readonly #log: CommittedLog;
   readonly #segmentsMax: number;
   readonly #disk: Disk;
+  readonly #pacing: Pacing;
 
   constructor(options: MemberOptions, core: FedParts) {
     this.#core = core;
     this.#disk = options.disk;
+    this.#pacing = { nextTurn: () => new Promise((resolve) => options.clock.soon(resolve)) };
     this.clusterId = core.state.storage.clusterId;
     this.replay = replaySettingsOf(options);
     this.#log = new CommittedLog(core.node, options.disk, options.walDirectory);
@@ -130,7 +132,7 @@ export class StateFeed {
 
   /** Reads committed entries after an index; null if this member does not have them any more. */
   async read(after: number, bytesMax: number): Promise<readonly Entry[] | null> {
-    return this.#log.read(after, bytesMax);
+    return paced(this.#pacing, this.#log.read(after, bytesMax));
   }
 
   /** Hashes the keys and their history. Returns null if a compaction changed them meanwhile. */

@@ -1,4 +1,5 @@
 /** Reads committed entries: from memory, or from the files of the log if they are older. */
+import type { Steps } from "../../base/budget.ts";
 import type { Disk } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { LogReader } from "../../wal/index.ts";
@@ -21,7 +22,7 @@ export class CommittedLog {
    * Returns some entries after an index, at least one if there is any. Returns null if this member
    * does not have them any more. Throws DiskError.
    */
-  read(after: number, bytesMax: number): readonly Entry[] | null {
+  *read(after: number, bytesMax: number): Steps<readonly Entry[] | null> {
     const { storage } = this.#node;
     const commit = this.#node.commit();
     if (after >= commit) return [];
@@ -29,9 +30,14 @@ export class CommittedLog {
       this.#reader = null;
       return storage.entries(after + 1, commit + 1, bytesMax);
     }
-    if (this.#reader?.after !== after) {
-      this.#reader = new LogReader(this.#disk, this.#directory, after);
-    }
-    return this.#reader.read(commit);
+    const reader =
+      this.#reader?.after === after
+        ? this.#reader
+        : new LogReader(this.#disk, this.#directory, after);
+    // Another call may begin between the steps, and must not share the reader.
+    this.#reader = null;
+    const entries = yield* reader.read(commit);
+    this.#reader = reader;
+    return entries;
   }
 }
