@@ -61,6 +61,13 @@ export interface StreamCall<Response> {
   send(response: Response): boolean;
   /** Queues an already encoded message, which many streams may share. */
   sendEncoded(bytes: Uint8Array): boolean;
+  /**
+   * Queues a part of an encoded message without copying it. `restBytes` is the size of the parts
+   * that follow, and nothing else may be sent until it is 0. Parts end between top-level fields, and
+   * all parts after the first continue the repeated field with which the first one ends. Absent if
+   * the transport only carries whole messages.
+   */
+  readonly sendPart?: ((pieces: readonly Uint8Array[], restBytes: number) => boolean) | undefined;
   end(): void;
   fail(error: EtcdError): void;
   /** Calls the listener whenever a full queue has room again. */

@@ -11,7 +11,7 @@ import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { encodeRecord, encodeTombstone } from "./record.ts";
 import { Store } from "./store.ts";
 import { checkpointSegment, checkpointSource } from "./testing/checkpoint-bytes.ts";
-import type { ChangeBatch } from "./types.ts";
+import type { ChangeEvent } from "./types.ts";
 
 const ALL = new Uint8Array([0]);
 
@@ -41,9 +41,8 @@ function sweep(store: Store): void {
 }
 
 function deletesFrom(store: Store, revision: number): string[] {
-  const read = store.readChanges(revision, 1000, 1 << 20);
-  if (read === "compacted") throw new Error(read);
-  const events = read.batches.flatMap((batch: ChangeBatch) => batch.events);
+  const events: ChangeEvent[] = [];
+  expect(store.readChanges(revision, 0, (event) => events.push(event) > 0)).toBe("end");
   return events.filter((e) => e.type === 1).map((e) => `${utf8Text(e.key)}@${e.revision}`);
 }
 

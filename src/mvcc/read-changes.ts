@@ -1,47 +1,35 @@
-/**
- * Turns rows of the database into changes for watchers that catch up, whole revisions at a time.
- */
+/** Turns rows of the database into changes for watchers that catch up. */
 import { assert } from "../base/assert.ts";
+import { budget } from "../base/budget.ts";
 import { encodeDeleted, isBareRevision } from "./record.ts";
 import type { StoreCore } from "./store-core.ts";
 import { CHANGE_DELETE, CHANGE_PUT, StoredChange } from "./stored-change.ts";
-import type { ChangeBatch, ChangeEvent } from "./types.ts";
+import type { ChangeReadOutcome, ChangeVisit } from "./types.ts";
 
+/** See `ChangeSource.readChanges`. */
 export function readChanges(
   core: StoreCore,
-  fromRevision: number,
-  revisionsMax: number,
-  bytesMax: number,
-): { batches: ChangeBatch[]; nextRevision: number } | "compacted" {
-  if (fromRevision < core.compactRevision) return "compacted";
-  const batches: ChangeBatch[] = [];
-  let events: ChangeEvent[] = [];
-  let revision = 0;
-  let bytes = 0;
-  const rows = core.database.rows(Math.max(fromRevision, 0), 0);
+  revision: number,
+  sub: number,
+  visit: ChangeVisit,
+): ChangeReadOutcome {
+  if (revision < core.compactRevision) return "compacted";
+  const rows = core.database.rows(Math.max(revision, 0), sub);
   // Rows above the store's revision belong to an entry that is still being applied.
   while (rows.next() && rows.main <= core.revision) {
     const value = rows.value();
+    budget.spendItem(value.length);
     if (isBareRevision(value)) continue;
-    if (rows.main !== revision) {
-      if (batches.length >= revisionsMax || bytes > bytesMax) {
-        return { batches, nextRevision: rows.main };
-      }
-      revision = rows.main;
-      events = [];
-      batches.push({ revision, events });
-    }
-    bytes += value.length;
     const { reader } = core;
-    const readable = reader.read(value);
-    assert(readable, `the record of revision ${revision}.${rows.sub} can be read`);
-    if (rows.tombstone) {
-      const kv = encodeDeleted(value.subarray(reader.keyStart, reader.keyEnd), revision);
-      events.push(new StoredChange(CHANGE_DELETE, revision, rows.sub, kv, false));
-    } else {
-      const created = reader.version === 1;
-      events.push(new StoredChange(CHANGE_PUT, revision, rows.sub, value, created));
-    }
+    const { main } = rows;
+    if (!reader.read(value))
+      assert(false, `the record of revision ${main}.${rows.sub} can be read`);
+    const kv = rows.tombstone
+      ? encodeDeleted(value.subarray(reader.keyStart, reader.keyEnd), main)
+      : value;
+    const type = rows.tombstone ? CHANGE_DELETE : CHANGE_PUT;
+    const created = !rows.tombstone && reader.version === 1;
+    if (!visit(new StoredChange(type, main, rows.sub, kv, created))) return "stopped";
   }
-  return { batches, nextRevision: core.revision + 1 };
+  return "end";
 }

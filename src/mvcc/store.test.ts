@@ -218,19 +218,16 @@ class Bench {
   checkHistory(): void {
     const { model, store } = this;
     const seen: unknown[] = [];
-    for (let from = model.compactRevision + 1; from <= model.revision; ) {
-      const read = store.readChanges(from, 3, 200);
-      if (read === "compacted") throw new Error(read);
-      for (const batch of read.batches) {
-        for (const e of batch.events) seen.push([e.revision, e.sub, utf8Text(e.key), e.type === 1]);
-      }
-      expect(read.nextRevision).toBeGreaterThan(from);
-      from = read.nextRevision;
-    }
+    let [revision, sub] = [model.compactRevision + 1, 0];
+    const visit = (e) => {
+      [revision, sub] = [e.revision, e.sub + 1];
+      return seen.push([e.revision, e.sub, utf8Text(e.key), e.type === 1]) % 3 !== 0;
+    };
+    while (store.readChanges(revision, sub, visit) === "stopped");
     const wanted = model.changesFrom(model.compactRevision + 1);
     expect(seen).toEqual(wanted.map((c) => [c.main, c.sub, c.key, c.dead]));
     if (model.compactRevision > 1) {
-      expect(store.readChanges(model.compactRevision - 1, 1, 1)).toBe("compacted");
+      expect(store.readChanges(model.compactRevision - 1, 0, visit)).toBe("compacted");
     }
   }
 }
@@ -376,7 +373,7 @@ test("a revision without a key, which a restore leaves, counts and is never read
   database.commitNow();
   const store = Store.open({ database, onChanges: () => {} });
   expect([store.revision(), store.compactRevision(), store.keyCount()]).toEqual([1000, 1000, 0]);
-  expect(store.readChanges(1000, 10, 1000)).toEqual({ batches: [], nextRevision: 1001 });
+  expect(store.readChanges(1000, 0, () => false)).toBe("end");
   const hashNow = () => {
     const task = store.beginHash(1000, true) as KeyValueHashTask;
     while (!withBudget(10, () => task.step()));

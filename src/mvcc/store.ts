@@ -42,7 +42,9 @@ import {
 import { StoreTransaction } from "./store-transaction.ts";
 import type {
   ChangeBatch,
+  ChangeReadOutcome,
   ChangeSource,
+  ChangeVisit,
   KeyRevisions,
   RangeOptions,
   RangeResult,
@@ -225,12 +227,8 @@ export class Store implements ChangeSource {
     visitHistory(this.#core, key, revision, visit);
   }
 
-  readChanges(
-    fromRevision: number,
-    revisionsMax: number,
-    bytesMax: number,
-  ): { batches: ChangeBatch[]; nextRevision: number } | "compacted" {
-    return readChanges(this.#core, fromRevision, revisionsMax, bytesMax);
+  readChanges(revision: number, sub: number, visit: ChangeVisit): ChangeReadOutcome {
+    return readChanges(this.#core, revision, sub, visit);
   }
 
   get duringLongWork(): () => void {

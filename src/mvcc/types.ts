@@ -58,6 +58,12 @@ export interface RangeResult {
 /** Number of keys after which work that cannot be interrupted calls `duringLongWork`. */
 export const LONG_WORK_STEP = 256;
 
+/** Receives a change from history, and returns whether to continue. */
+export type ChangeVisit = (event: ChangeEvent) => boolean;
+
+/** Reason why reading changes has ended. "compacted" means that the first revision is compacted. */
+export type ChangeReadOutcome = "stopped" | "end" | "compacted";
+
 /** Part of the store that the watch hub needs. */
 export interface ChangeSource {
   /** Returns the newest revision; 1 in an empty store. */
@@ -65,16 +71,10 @@ export interface ChangeSource {
   /** Returns the last compacted revision; -1 before the first compaction. */
   compactRevision(): number;
   /**
-   * Returns the changes of whole revisions from `fromRevision` on, in ascending order: at most
-   * `revisionsMax`, or fewer once `bytesMax` is exceeded. `nextRevision` is where the next call
-   * continues, revision() + 1 if everything was read. Returns "compacted" if fromRevision <
-   * compactRevision().
+   * Visits the changes from (`revision`, `sub`) up to `revision()` in order, until `visit` returns
+   * false. It charges the budget, which `visit` must check.
    */
-  readChanges(
-    fromRevision: number,
-    revisionsMax: number,
-    bytesMax: number,
-  ): { batches: ChangeBatch[]; nextRevision: number } | "compacted";
+  readChanges(revision: number, sub: number, visit: ChangeVisit): ChangeReadOutcome;
   /**
    * Returns the encoded record of a key as of a revision, or undefined if it did not exist or is
    * compacted.

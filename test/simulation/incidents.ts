@@ -142,8 +142,12 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "mvcc/watch/watch-hub.ts",
-        from: "watcher.nextRevision = Math.max(watcher.nextRevision, told + 1);",
-        to: "void told;",
+        from: "this.#telling.skipTo(this.#source.revision());",
+        to: `for (const { watchers } of this.#synced.buckets) {
+      for (const watcher of watchers) watcher.nextRevision = Math.max(1, watcher.startRevision);
+    }
+    this.#telling.toldRevision = 0;
+    this.#telling.skipTo(this.#source.revision());`,
       },
     ],
   },
@@ -154,9 +158,7 @@ export const incidents: readonly Incident[] = [
       {
         file: "mvcc/watch/catch-up.ts",
         from: "this.#owner.compacted(watcher, compactRevision);",
-        to: `watcher.nextRevision = compactRevision;
-        lowest = Math.min(lowest, compactRevision);
-        highest = Math.max(highest, compactRevision);`,
+        to: "this.#owner.advance(watcher, compactRevision);",
       },
     ],
   },
@@ -205,9 +207,10 @@ export const incidents: readonly Incident[] = [
     name: "20221 a watch on the future gets the past after a snapshot",
     edits: [
       {
-        file: "mvcc/watch/watch-hub.ts",
-        from: "watcher.nextRevision = Math.max(watcher.nextRevision, told + 1);",
-        to: "watcher.nextRevision = told + 1;",
+        file: "mvcc/watch/telling.ts",
+        from: `if (!this.#isDue(watcher)) continue;
+        this.#owner.advance(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));`,
+        to: `if (watcher.state === "synced") this.#owner.advance(watcher, this.toldRevision + 1);`,
       },
       {
         file: "mvcc/watch/watcher-set.ts",

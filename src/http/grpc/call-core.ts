@@ -83,6 +83,8 @@ export class CallCore implements DeadlineEntry {
   #startedMs = 0;
   #waitingBytes = 0;
   #started = false;
+  /** True while a message that is sent in parts is incomplete. */
+  #isWithinMessage = false;
   #awaitsArrival = false;
 
   constructor(stream: Http2Stream, plan: CallPlan, server: CallServer, peer: GrpcPeer) {
@@ -230,10 +232,26 @@ export class CallCore implements DeadlineEntry {
     this.#sendHeadersOnce();
     const envelope = new Uint8Array(ENVELOPE_BYTES);
     putEnvelope(envelope, 0, byteCount);
-    const all = [envelope, ...pieces];
-    if (!this.stream.sendPieces(all, byteCount + ENVELOPE_BYTES, mayDrop)) return false;
+    if (mayDrop && !this.stream.mayQueue(byteCount + ENVELOPE_BYTES)) return false;
+    this.stream.sendBytes(envelope, 0, ENVELOPE_BYTES);
+    this.stream.sendPieces(pieces);
     this.#countSent(byteCount);
     return true;
+  }
+
+  /** Sends a part of a message; see `StreamCall.sendPart`. */
+  sendPart(pieces: readonly Uint8Array[], restBytes: number): void {
+    if (!this.#isWithinMessage) {
+      let byteCount = restBytes;
+      for (const piece of pieces) byteCount += piece.length;
+      this.#sendHeadersOnce();
+      const envelope = new Uint8Array(ENVELOPE_BYTES);
+      putEnvelope(envelope, 0, byteCount);
+      this.stream.sendBytes(envelope, 0, ENVELOPE_BYTES);
+      this.#countSent(byteCount);
+    }
+    this.#isWithinMessage = restBytes > 0;
+    this.stream.sendPieces(pieces);
   }
 
   /** Sends a message that many streams share, without copying it while it waits. */

@@ -81,6 +81,13 @@ export class StreamServerCall
     return !core.stream.isFull();
   }
 
+  sendPart(pieces: readonly Uint8Array[], restBytes: number): boolean {
+    const core = this.#core;
+    if (!this.#maySend()) return false;
+    core.sendPart(pieces, restBytes);
+    return !core.stream.isFull();
+  }
+
   #maySend(): boolean {
     const core = this.#core;
     if (core.ended) {

@@ -2,24 +2,25 @@
  * Bytes of one stream that wait for flow control or for the socket. They are not copied. Most
  * streams have no queue.
  */
-interface Piece {
-  readonly bytes: Uint8Array;
-  position: number;
-  readonly end: number;
-}
+import { budget } from "../../base/budget.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 
 const SMALL_COPY_BYTES = 32;
 const COMPACT_AT = 64;
+/** Units of the budget for copying one piece, apart from its bytes. */
+const PIECE_UNITS = 1 / 16;
 
 export class OutputQueue {
   byteCount = 0;
-  #pieces: Piece[] = [];
+  #pieces: Uint8Array[] = [];
   #first = 0;
+  /** Number of bytes of the first piece that were taken. */
+  #takenBytes = 0;
 
-  push(bytes: Uint8Array, start: number, end: number): void {
-    if (start === end) return;
-    this.#pieces.push({ bytes, position: start, end });
-    this.byteCount += end - start;
+  push(bytes: Uint8Array): void {
+    if (bytes.length === 0) return;
+    this.#pieces.push(bytes);
+    this.byteCount += bytes.length;
   }
 
   /** Moves the next `count` bytes to target[at...]. */
@@ -28,18 +29,22 @@ export class OutputQueue {
     let position = at;
     while (left > 0) {
       const piece = this.#pieces[this.#first]!;
-      const part = Math.min(left, piece.end - piece.position);
-      copy(piece.bytes, piece.position, piece.position + part, target, position);
-      piece.position += part;
+      const part = Math.min(left, piece.length - this.#takenBytes);
+      copy(piece, this.#takenBytes, this.#takenBytes + part, target, position);
+      this.#takenBytes += part;
       position += part;
       left -= part;
-      if (piece.position === piece.end) this.#drop();
+      if (this.#takenBytes === piece.length) this.#drop();
     }
     this.byteCount -= count;
+    budget.spendItem(count);
   }
 
   #drop(): void {
-    this.#first++;
+    budget.spend(PIECE_UNITS);
+    this.#takenBytes = 0;
+    // The piece is released at once, because its bytes no longer count as waiting.
+    this.#pieces[this.#first++] = EMPTY_BYTES;
     if (this.#first === this.#pieces.length) {
       this.#pieces = [];
       this.#first = 0;
@@ -52,7 +57,7 @@ export class OutputQueue {
 
 function copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
   if (end - start > SMALL_COPY_BYTES) {
-    to.set(from.subarray(start, end), at);
+    to.set(end - start === from.length ? from : from.subarray(start, end), at);
     return;
   }
   for (let i = start; i < end; i++) to[at + i - start] = from[i]!;

@@ -185,19 +185,18 @@ export class Http2Stream implements ReceiveAccount {
     if (!this.dead) this.#enqueue(bytes, start, end);
   }
 
-  /**
-   * Sends many pieces with `byteCount` bytes in all. `mayDrop` and the result are as in
-   * `closeData`.
-   */
-  sendPieces(pieces: readonly Uint8Array[], byteCount: number, mayDrop: boolean): boolean {
-    if (this.dead) return true;
-    if (mayDrop && byteCount >= STEAL_BYTES_MIN && !this.connection.answers.allows(byteCount)) {
-      return false;
-    }
+  /** Returns whether a response of this size may wait, or must be dropped because too many do. */
+  mayQueue(byteCount: number): boolean {
+    return this.dead || byteCount < STEAL_BYTES_MIN || this.connection.answers.allows(byteCount);
+  }
+
+  /** Sends many pieces without a copy. The caller must not change them afterwards. */
+  sendPieces(pieces: readonly Uint8Array[]): void {
+    if (this.dead) return;
     this.queue ??= new OutputQueue();
-    for (const piece of pieces) this.queue.push(piece, 0, piece.length);
-    this.connection.noteQueued(this, byteCount);
-    return true;
+    const bytesBefore = this.queue.byteCount;
+    for (const piece of pieces) this.queue.push(piece);
+    this.connection.noteQueued(this, this.queue.byteCount - bytesBefore);
   }
 
   /** Ends the answer after everything that is queued, with trailers or without. */
@@ -229,7 +228,7 @@ export class Http2Stream implements ReceiveAccount {
 
   #enqueue(bytes: Uint8Array, start: number, end: number): void {
     if (this.queue === null) this.queue = new OutputQueue();
-    this.queue.push(bytes, start, end);
+    this.queue.push(end - start === bytes.length ? bytes : bytes.subarray(start, end));
     this.connection.noteQueued(this, end - start);
   }
 }

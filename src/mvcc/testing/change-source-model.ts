@@ -6,8 +6,15 @@
  */
 
 import { encodeKeyValue, ProtoWriter } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import { latin1Text } from "../../base/bytes.ts";
-import type { ChangeBatch, ChangeEvent, ChangeSource } from "../types.ts";
+import type {
+  ChangeBatch,
+  ChangeEvent,
+  ChangeReadOutcome,
+  ChangeSource,
+  ChangeVisit,
+} from "../types.ts";
 
 export interface MemoryChange {
   readonly key: Uint8Array;
@@ -26,8 +33,8 @@ interface MemoryRecord {
 export class MemoryChangeSource implements ChangeSource {
   /** Everything that ever happened. */
   readonly log: ChangeBatch[] = [];
-  /** Makes reads shorter than they were asked for, as a full byte bound does. */
-  revisionsPerReadMax = Infinity;
+  /** Number of changes that were read from history. */
+  changesRead = 0;
   #batches: ChangeBatch[] = [];
   readonly #records = new Map<string, MemoryRecord[]>();
   #revision = 1;
@@ -92,23 +99,22 @@ export class MemoryChangeSource implements ChangeSource {
     this.#batches = left;
   }
 
-  readChanges(
-    fromRevision: number,
-    revisionsMax: number,
-    bytesMax: number,
-  ): { batches: ChangeBatch[]; nextRevision: number } | "compacted" {
-    if (fromRevision < this.#compactRevision) return "compacted";
-    const batches: ChangeBatch[] = [];
-    let bytes = 0;
+  readChanges(revision: number, sub: number, visit: ChangeVisit): ChangeReadOutcome {
+    if (revision < this.#compactRevision) return "compacted";
     for (const batch of this.#batches) {
-      if (batch.revision < fromRevision) continue;
-      if (batches.length >= Math.min(revisionsMax, this.revisionsPerReadMax) || bytes > bytesMax) {
-        return { batches, nextRevision: batch.revision };
+      if (batch.revision < revision) continue;
+      const { events } = batch;
+      // A compaction may have removed events, in which case positions and subs differ.
+      const isComplete = events.at(-1)!.sub === events.length - 1;
+      const firstSub = batch.revision === revision ? sub : 0;
+      for (let i = isComplete ? firstSub : 0; i < events.length; i++) {
+        if (events[i]!.sub < firstSub) continue;
+        this.changesRead++;
+        budget.spendItem(events[i]!.kv.length);
+        if (!visit(events[i]!)) return "stopped";
       }
-      batches.push(batch);
-      for (const event of batch.events) bytes += event.kv.length;
     }
-    return { batches, nextRevision: this.#revision + 1 };
+    return "end";
   }
 
   recordAt(key: Uint8Array, revision: number): Uint8Array | undefined {

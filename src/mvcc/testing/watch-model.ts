@@ -3,9 +3,11 @@
  * model stream checks W1-W9 of every response as it comes and keeps what each watcher saw.
  */
 import { decodeKeyValue, decodeWatchResponse } from "../../api/index.ts";
+import { budget, runSteps } from "../../base/budget.ts";
 import { concatBytes, latin1Text } from "../../base/bytes.ts";
 import type { ChangeEvent } from "../types.ts";
 import type { EventSelection } from "../watch/event-selection.ts";
+import type { RevisionReader } from "../watch/revision-reader.ts";
 import type { WatchHub } from "../watch/watch-hub.ts";
 import type { Watcher, WatcherRequest, WatchSink } from "../watch/watcher.ts";
 import type { WatcherSet } from "../watch/watcher-set.ts";
@@ -49,12 +51,25 @@ export function wants(request: WatcherRequest, event: ChangeEvent): boolean {
   return key >= start && (end === "\u0000" || key < end);
 }
 
+function readAllParts(reader: RevisionReader): { pieces: Uint8Array[]; eventCount: number } {
+  const pieces: Uint8Array[] = [];
+  let eventCount = 0;
+  for (let part = runSteps(reader.next()); part !== "end"; part = runSteps(reader.next())) {
+    if (part === "compacted") fail("a compacted revision was offered");
+    pieces.push(part.bytes);
+    eventCount += part.eventCount;
+  }
+  return { pieces, eventCount };
+}
+
 export class ModelStream implements WatchSink {
   readonly stream: WatcherSet;
   readonly watchers = new Map<number, ModelWatcher>();
   /** Responses that the consumer still takes. */
   room = Infinity;
   responses = 0;
+  /** Units of the budget that each response costs. */
+  responseUnits = 0;
   lastProgress = 0;
   readonly #hub: WatchHub;
   readonly #source: MemoryChangeSource;
@@ -113,12 +128,28 @@ export class ModelStream implements WatchSink {
   }
 
   deliver(watcher: Watcher, events: EventSelection, headerRevision: number): void {
+    this.#receive(watcher, events.fields, events.eventCount, headerRevision);
+  }
+
+  deliverLarge(watcher: Watcher, reader: RevisionReader, headerRevision: number): void {
+    const { pieces, eventCount } = readAllParts(reader);
+    if (eventCount > 0) this.#receive(watcher, pieces, eventCount, headerRevision);
+    this.stream.finishLarge(watcher, eventCount);
+  }
+
+  #receive(
+    watcher: Watcher,
+    fields: readonly Uint8Array[],
+    eventCount: number,
+    headerRevision: number,
+  ): void {
     if (this.room <= 0) fail("sent to a full consumer");
     this.room--;
     this.responses++;
+    budget.spend(this.responseUnits);
     const model = this.watchers.get(watcher.id) ?? fail("event for an unknown watcher");
-    const response = decodeWatchResponse(concatBytes(events.fields() as Uint8Array[]));
-    if (response.events.length !== events.eventCount) fail("events lost in encoding");
+    const response = decodeWatchResponse(concatBytes(fields));
+    if (response.events.length !== eventCount) fail("events lost in encoding");
     // W4: a revision that was begun in an earlier response is over.
     const closed = model.lastRevision;
     for (const event of response.events) {

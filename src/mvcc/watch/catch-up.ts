@@ -1,225 +1,247 @@
 /**
- * Sends watchers the history until they are synced.
+ * Sends history to the watchers that are behind, until they are synced.
  *
- * It works in slices. Some revisions are read once and compared with all watchers that need them.
- * Then each watcher gets one response and continues at the end of the slice. All of this can be
- * interrupted, because history does not change. Slices begin alternately at the lowest and at the
- * highest revision that a watcher needs, so that watchers far behind and those that are nearly
- * synced do not delay each other.
+ * It works in passes. A pass reads one window of history and serves every watcher that needs it and
+ * whose stream has room. Passes start alternately at the lowest and at the highest revision that a
+ * watcher needs, so that watchers far behind and those that are nearly synced do not delay each
+ * other. A full stream costs nothing until it drains.
  */
-import { assert } from "../../base/assert.ts";
+import { budget, STEP_UNITS, type Steps } from "../../base/budget.ts";
 import type { ChangeEvent, ChangeSource } from "../types.ts";
-import { EventMatcher } from "./event-matcher.ts";
-import type { Watcher } from "./watcher.ts";
-import { WatcherGroup } from "./watcher-group.ts";
+import type { EventSelection } from "./event-selection.ts";
+import {
+  EventWindow,
+  WINDOW_BYTES_MAX,
+  WINDOW_EVENTS_MAX,
+  WINDOW_REVISIONS_MAX,
+} from "./event-window.ts";
+import { LargeRevision } from "./large-revision.ts";
+import { ChunkCache, RevisionReader } from "./revision-reader.ts";
+import type { Telling } from "./telling.ts";
+import { WATCHER_UNITS, type Watcher } from "./watcher.ts";
+import type { WatcherSet } from "./watcher-set.ts";
 
-/** Most revisions in one response to a watcher that catches up, as in etcd. */
-const SLICE_REVISIONS_MAX = 1000;
-const SLICE_BYTES_MAX = 4 << 20;
-/** Revisions in one call of the source. They are few, because a call cannot be interrupted. */
-const READ_REVISIONS_MAX = 128;
-const READ_BYTES_MAX = 1 << 18;
+/** Maximum number of large revisions whose surveys are kept. */
+const SURVEYS_MAX = 4;
+/** Units that one pass spends on a survey before other watchers get their turn. */
+const SURVEY_UNITS = 10 * STEP_UNITS;
+/** Units for looking at one stream. */
+const STREAM_UNITS = 1 / 8;
 
-/** Costs in units of work, about a microsecond each. */
-const READ_UNITS_PER_EVENT = 2;
-const DELIVER_UNITS = 2;
-/** Events that are encoded in one call. Their previous values may have to be read from disk. */
-const ENCODED_AT_ONCE_MAX = 100;
-
-/** Handles watchers that have caught up or must end. */
+/** Sends responses and changes the states of watchers. */
 export interface CatchUpOwner {
-  /** Revision that synced watchers have or are getting now. */
-  readonly matchedRevision: number;
-  /** Sends the watcher its events of the slice. Returns false if its stream is full. */
-  deliver(watcher: Watcher): boolean;
-  synced(watcher: Watcher): void;
-  park(watcher: Watcher): void;
+  deliver(watcher: Watcher, selection: EventSelection): void;
+  deliverLarge(watcher: Watcher, reader: RevisionReader): void;
+  /** Notes that the watcher has received everything below `revision`. */
+  advance(watcher: Watcher, revision: number): void;
   compacted(watcher: Watcher, compactRevision: number): void;
 }
 
-interface Slice {
-  readonly round: number;
-  readonly matcher: EventMatcher;
+/** Events of the whole revisions below `nextRevision`. */
+interface History {
   readonly events: ChangeEvent[];
-  readonly members: Watcher[];
-  readonly fromRevision: number;
-  /** Revision up to which all events are in `events`, plus one. */
-  nextRevision: number;
-  revisions: number;
-  bytes: number;
-  phase: "read" | "match" | "deliver";
-  eventsMatched: number;
-  membersServed: number;
+  readonly nextRevision: number;
 }
 
 export class CatchUp {
   readonly #source: ChangeSource;
   readonly #owner: CatchUpOwner;
-  readonly #nextRound: () => number;
-  readonly #group = new WatcherGroup();
-  readonly #watchers = new Set<Watcher>();
-  #slice: Slice | null = null;
+  readonly #telling: Telling;
+  /** Streams that may have both room and watchers that are behind. */
+  readonly #ready = new Set<WatcherSet>();
+  /** Large revisions, the least recently used one first. */
+  readonly #surveys = new Map<number, LargeRevision>();
+  #cache: ChunkCache | null = null;
+  #pass: Steps<void> | null = null;
   #lowestFirst = true;
 
-  constructor(source: ChangeSource, owner: CatchUpOwner, nextRound: () => number) {
+  constructor(source: ChangeSource, telling: Telling, owner: CatchUpOwner) {
     this.#source = source;
+    this.#telling = telling;
     this.#owner = owner;
-    this.#nextRound = nextRound;
   }
 
-  get size(): number {
-    return this.#watchers.size;
+  get isBusy(): boolean {
+    return this.#pass !== null || this.#ready.size > 0;
   }
 
-  add(watcher: Watcher): void {
-    this.#group.add(watcher);
-    this.#watchers.add(watcher);
+  /** Adds a stream that has room and a watcher that is behind. */
+  add(set: WatcherSet): void {
+    this.#ready.add(set);
   }
 
-  remove(watcher: Watcher): void {
-    this.#group.remove(watcher);
-    this.#watchers.delete(watcher);
+  /** Releases the memory that serves large revisions. */
+  dropCaches(): void {
+    if (this.#surveys.size > 0) this.#surveys.clear();
+    this.#cache = null;
   }
 
-  /** Drops the slice, because its history is no longer the store's. */
-  dropSlice(): void {
-    this.#slice = null;
+  /** Runs until the budget is spent or the current pass is over. */
+  step(): void {
+    this.#pass ??= this.#runPass();
+    if (this.#pass.next().done) this.#pass = null;
   }
 
-  /** Works for about `units` units. Returns whether work remains. */
-  pump(units: number): boolean {
-    let left = units;
-    while (left > 0 && this.#watchers.size > 0) {
-      if (this.#slice === null) {
-        left -= this.#watchers.size >>> 3;
-        if (!this.#begin()) break;
-      }
-      const slice: Slice = this.#slice!;
-      if (slice.phase === "read") left -= this.#read(slice);
-      else if (slice.phase === "match") left -= this.#match(slice, left);
-      else left -= this.#deliver(slice, left);
+  *#runPass(): Steps<void> {
+    const from = yield* this.#chooseStart();
+    if (from === null) return;
+    const surveyed = this.#surveys.get(from);
+    const history = surveyed === undefined ? yield* this.#read(from) : null;
+    if (from < this.#source.compactRevision()) {
+      yield* this.#serve(0, this.#source.compactRevision(), null);
+    } else if (history === null) {
+      yield* this.#serveLarge(surveyed ?? new LargeRevision(this.#source, from));
+    } else {
+      yield* this.#serveHistory(from, history);
     }
-    if (this.#watchers.size === 0) this.#slice = null;
-    return this.#watchers.size > 0;
   }
 
-  /** Ends watchers that cannot continue, and starts a slice for the others, if there are any. */
-  #begin(): boolean {
-    const compactRevision = this.#source.compactRevision();
-    let lowest = Infinity;
+  /** Returns the revision at which the next pass starts, or null if no watcher can be served. */
+  *#chooseStart(): Steps<number | null> {
+    let lowest = Number.POSITIVE_INFINITY;
     let highest = 0;
-    for (const watcher of this.#watchers) {
-      if (!watcher.owner.sink.writable) {
-        this.#owner.park(watcher);
-      } else if (watcher.nextRevision < compactRevision) {
-        this.#owner.compacted(watcher, compactRevision);
-      } else {
-        const next = watcher.nextRevision;
-        if (next < lowest) lowest = next;
-        if (next > highest) highest = next;
+    for (const set of this.#ready) {
+      if (!set.isWritable || set.behind.isEmpty) this.#ready.delete(set);
+      else {
+        lowest = Math.min(lowest, set.behind.lowestRevision);
+        highest = Math.max(highest, set.behind.highestRevision);
       }
+      budget.spend(STREAM_UNITS);
+      if (budget.isSpent()) yield;
     }
-    if (lowest === Infinity) return false;
-    const fromRevision = this.#lowestFirst ? lowest : highest;
+    if (lowest > highest) return null;
+    const from = this.#lowestFirst ? lowest : highest;
     this.#lowestFirst = !this.#lowestFirst;
-    const round = this.#nextRound();
-    this.#slice = {
-      round,
-      matcher: new EventMatcher(this.#source, this.#group, round),
-      events: [],
-      members: [],
-      fromRevision,
-      nextRevision: fromRevision,
-      revisions: 0,
-      bytes: 0,
-      phase: "read",
-      eventsMatched: 0,
-      membersServed: 0,
+    return from;
+  }
+
+  /** Reads one window. Returns null if its first revision does not fit or is compacted. */
+  *#read(from: number): Steps<History | null> {
+    const events: ChangeEvent[] = [];
+    let revisions = 0;
+    let bytes = 0;
+    let nextRevision = 0;
+    const visit = (event: ChangeEvent): boolean => {
+      if (event.revision !== events.at(-1)?.revision) revisions++;
+      // Revisions that synced watchers were not told yet are left to `Telling`.
+      if (
+        event.revision > this.#telling.matchedRevision ||
+        revisions > WINDOW_REVISIONS_MAX ||
+        events.length >= WINDOW_EVENTS_MAX ||
+        bytes >= WINDOW_BYTES_MAX
+      ) {
+        nextRevision = event.revision;
+        return false;
+      }
+      events.push(event);
+      bytes += event.kv.length;
+      return !budget.isSpent();
     };
-    return true;
+    for (;;) {
+      const last = events.at(-1);
+      const sub = last === undefined ? 0 : last.sub + 1;
+      const outcome = this.#source.readChanges(last?.revision ?? from, sub, visit);
+      if (outcome === "compacted") return null;
+      if (outcome === "end") nextRevision = Number.POSITIVE_INFINITY;
+      if (nextRevision > 0) break;
+      yield;
+    }
+    nextRevision = Math.min(nextRevision, this.#telling.matchedRevision + 1);
+    while (events.at(-1)?.revision === nextRevision) events.pop();
+    return nextRevision === from ? null : { events, nextRevision };
   }
 
-  #read(slice: Slice): number {
-    const answer = this.#source.readChanges(
-      slice.nextRevision,
-      Math.min(READ_REVISIONS_MAX, SLICE_REVISIONS_MAX - slice.revisions),
-      READ_BYTES_MAX,
+  *#serveHistory(from: number, { events, nextRevision }: History): Steps<void> {
+    // A pass over many watchers takes several turns. If new revisions were told meanwhile, these
+    // watchers would be behind again, and under constant writes they would never become synced.
+    const isLast = nextRevision > this.#telling.matchedRevision;
+    if (isLast) this.#telling.hold();
+    const window = new EventWindow(this.#source, events);
+    const surveys = new Map<number, LargeRevision>();
+    yield* this.#serve(from, nextRevision, (watcher) =>
+      this.#sendWindow(watcher, window, nextRevision, surveys),
     );
-    if (answer === "compacted") {
-      // A compaction removed the rest. The events that were read are complete and are still sent.
-      // Watchers that need compacted ones are told when the next slice begins.
-      this.#enrollMembers(slice);
-      return 1;
-    }
-    assert(answer.nextRevision > slice.nextRevision, "the source must advance");
-    const told = this.#owner.matchedRevision;
-    const eventsBefore = slice.events.length;
-    for (const batch of answer.batches) {
-      // Synced watchers were not told of this revision yet, so all watchers will get it in the same
-      // way.
-      if (batch.revision > told) break;
-      slice.revisions++;
-      for (const event of batch.events) {
-        slice.events.push(event);
-        slice.bytes += event.kv.length;
-      }
-    }
-    slice.nextRevision = Math.min(answer.nextRevision, told + 1);
-    const complete =
-      slice.nextRevision > told ||
-      slice.revisions >= SLICE_REVISIONS_MAX ||
-      slice.bytes >= SLICE_BYTES_MAX;
-    if (complete) this.#enrollMembers(slice);
-    return 1 + READ_UNITS_PER_EVENT * (slice.events.length - eventsBefore);
+    if (isLast) this.#telling.release();
   }
 
-  /** Chooses the watchers of this slice: all that need its revisions now. */
-  #enrollMembers(slice: Slice): void {
-    slice.phase = "match";
-    for (const watcher of this.#watchers) {
-      const next = watcher.nextRevision;
-      if (next < slice.fromRevision || next >= slice.nextRevision) continue;
-      slice.matcher.enroll(watcher);
-      slice.members.push(watcher);
+  /** Sends one response from a window that ends before `endRevision`. */
+  *#sendWindow(
+    watcher: Watcher,
+    window: EventWindow,
+    endRevision: number,
+    surveys: Map<number, LargeRevision>,
+  ): Steps<void> {
+    const selection = window.select(watcher, watcher.nextRevision, 0, watcher.withPrevious);
+    while (selection !== null && !selection.encode()) yield;
+    if (!canReceive(watcher)) return;
+    const rest = selection?.rest ?? null;
+    if (selection !== null && selection.eventCount > 0) this.#owner.deliver(watcher, selection);
+    else if (rest !== null && rest.revision === watcher.nextRevision) {
+      // The previous values make this revision too large for the watcher.
+      const large = surveys.get(rest.revision) ?? new LargeRevision(this.#source, rest.revision);
+      surveys.set(rest.revision, large);
+      yield* this.#survey(large, Number.POSITIVE_INFINITY);
+      if (large.isSurveyed && canReceive(watcher)) this.#sendLarge(watcher, large);
+      return;
+    }
+    if (watcher.state === "behind") this.#owner.advance(watcher, rest?.revision ?? endRevision);
+  }
+
+  *#serveLarge(large: LargeRevision): Steps<void> {
+    const { revision } = large;
+    this.#surveys.delete(revision);
+    this.#surveys.set(revision, large);
+    if (this.#surveys.size > SURVEYS_MAX) this.#surveys.delete(this.#surveys.keys().next().value!);
+    yield* this.#survey(large, SURVEY_UNITS);
+    if (!large.isSurveyed) return;
+    yield* this.#serve(revision, revision + 1, (watcher) => this.#sendLarge(watcher, large));
+  }
+
+  /** Continues a survey until it is complete, `units` are spent, or its revision is compacted. */
+  *#survey(large: LargeRevision, units: number): Steps<void> {
+    const endUnits = budget.total + units;
+    while (!large.isSurveyed && large.survey() && budget.total < endUnits) {
+      if (budget.isSpent()) yield;
     }
   }
 
-  #match(slice: Slice, units: number): number {
-    let used = 0;
-    while (used < units && slice.eventsMatched < slice.events.length) {
-      used += 1 + slice.matcher.match(slice.events[slice.eventsMatched++]!, null);
+  #sendLarge(watcher: Watcher, large: LargeRevision): undefined {
+    if (large.findChunk(0, watcher) < 0) this.#owner.advance(watcher, large.revision + 1);
+    else {
+      this.#cache ??= new ChunkCache();
+      const reader = new RevisionReader(this.#source, this.#cache, large, watcher);
+      this.#owner.deliverLarge(watcher, reader);
     }
-    if (slice.eventsMatched === slice.events.length) slice.phase = "deliver";
-    return used;
   }
 
-  #deliver(slice: Slice, units: number): number {
-    let used = 0;
-    while (used < units && slice.membersServed < slice.members.length) {
-      const watcher = slice.members[slice.membersServed++]!;
-      used += DELIVER_UNITS;
-      if (watcher.state !== "catching-up" || watcher.round !== slice.round) continue;
-      const seen = watcher.selection!.eventCount;
-      if (seen > ENCODED_AT_ONCE_MAX && !watcher.selection!.encode(ENCODED_AT_ONCE_MAX)) {
-        // The next call goes on with this watcher.
-        slice.membersServed--;
-        return units;
-      }
-      if (seen > 0) {
-        used += seen >>> 2;
-        if (!this.#owner.deliver(watcher)) {
-          watcher.selection = null;
-          this.#owner.park(watcher);
+  /**
+   * Calls `send` for the watchers whose next revision is in [from, to), while their streams have
+   * room, and cancels those whose next revision is compacted.
+   */
+  *#serve(
+    from: number,
+    to: number,
+    send: ((watcher: Watcher) => Steps<void> | undefined) | null,
+  ): Steps<void> {
+    for (const set of this.#ready) {
+      for (;;) {
+        budget.spend(STREAM_UNITS);
+        if (budget.isSpent()) yield;
+        const watcher = set.isWritable ? set.behind.firstIn(from, to) : undefined;
+        if (watcher === undefined) break;
+        budget.spend(WATCHER_UNITS);
+        const compactRevision = this.#source.compactRevision();
+        if (send === null || watcher.nextRevision < compactRevision) {
+          this.#owner.compacted(watcher, compactRevision);
           continue;
         }
+        const steps = send(watcher);
+        if (steps !== undefined) yield* steps;
       }
-      watcher.selection = null;
-      // The sink may have closed the stream while it got the events.
-      if ((watcher.state as string) !== "catching-up") continue;
-      watcher.nextRevision = slice.nextRevision;
-      if (slice.nextRevision > this.#owner.matchedRevision) this.#owner.synced(watcher);
     }
-    if (slice.membersServed === slice.members.length) this.#slice = null;
-    return used;
   }
+}
+
+function canReceive(watcher: Watcher): boolean {
+  return watcher.state === "behind" && watcher.owner.isWritable;
 }

@@ -1,100 +1,87 @@
 /**
- * Events of one response. All watchers that see the same events share it.
- *
- * Selections form a tree. An event moves a watcher from its selection to the one with this event
- * added. Watchers with the same events are then at the same node, so their response is encoded
- * once. An event is encoded at most twice, with and without prev_kv.
+ * Events of one response. All watchers that see the same events of a window share the selection, so
+ * it is encoded once.
  */
-import { assert } from "../../base/assert.ts";
+import { budget } from "../../base/budget.ts";
 import { varintBytes, writeVarint } from "../record.ts";
-import type { ChangeEvent, ChangeSource } from "../types.ts";
+import type { ChangeEvent } from "../types.ts";
 
-/**
- * Event with its encodings for field 11 of a WatchResponse, which are made when they are needed.
- */
-export class SharedEvent {
-  readonly event: ChangeEvent;
-  #plain: Uint8Array | null = null;
-  #withPrevious: Uint8Array | null = null;
-
-  constructor(event: ChangeEvent) {
-    this.event = event;
-  }
-
-  field(source: ChangeSource, withPrevious: boolean): Uint8Array {
-    const { event } = this;
-    if (withPrevious) {
-      if (this.#withPrevious !== null) return this.#withPrevious;
-      // A creation has no previous value, and a compacted one is left out, as in etcd.
-      const before = event.created ? undefined : source.recordAt(event.key, event.revision - 1);
-      if (before !== undefined) {
-        this.#withPrevious = encodeEventField(event.type, event.kv, before);
-        return this.#withPrevious;
-      }
-      this.#withPrevious = this.field(source, false);
-      return this.#withPrevious;
-    }
-    this.#plain ??= encodeEventField(event.type, event.kv, null);
-    return this.#plain;
-  }
+/** Part of a window that a selection needs. */
+export interface SelectionSource {
+  readonly events: readonly ChangeEvent[];
+  /** Size at which a selection is cut short. */
+  readonly selectionBytesMax: number;
+  /** Whether a selection may be cut inside a revision. */
+  readonly isDivisible: boolean;
+  field(index: number, withPrevious: boolean): Uint8Array;
+  /** Counts memory that the window holds through one of its selections. */
+  noteCached(bytes: number): void;
 }
 
 export class EventSelection {
-  /** Whether the events come with prev_kv. */
-  readonly withPrevious: boolean;
-  readonly eventCount: number;
+  /** Encoded `events` fields of a WatchResponse, in order. */
+  readonly fields: Uint8Array[] = [];
+  byteCount = 0;
+  /**
+   * First event that did not fit, or null. If there are no fields before it, its revision is too
+   * large for this watcher to be held in memory.
+   */
+  rest: ChangeEvent | null = null;
   /** Encoded parts of the response, which the encoder keeps here. */
   shared: object | null = null;
-  readonly #source: ChangeSource;
-  readonly #parent: EventSelection | null;
-  readonly #last: SharedEvent | null;
-  /** Selection with one more event. Events come in order, so only the newest one is kept. */
-  #child: EventSelection | null = null;
-  #fields: Uint8Array[] | null = null;
-  /** Selection whose last event is encoded next. */
-  #rest: EventSelection = this;
+  readonly #source: SelectionSource;
+  readonly #indexes: readonly number[];
+  readonly #withPrevious: boolean;
 
-  private constructor(
-    source: ChangeSource,
-    withPrevious: boolean,
-    parent: EventSelection | null,
-    last: SharedEvent | null,
-  ) {
+  /** `indexes` are the positions of the events in the source, in ascending order. */
+  constructor(source: SelectionSource, indexes: readonly number[], withPrevious: boolean) {
     this.#source = source;
-    this.withPrevious = withPrevious;
-    this.#parent = parent;
-    this.#last = last;
-    this.eventCount = parent === null ? 0 : parent.eventCount + 1;
+    this.#indexes = indexes;
+    this.#withPrevious = withPrevious;
   }
 
-  static empty(source: ChangeSource, withPrevious: boolean): EventSelection {
-    return new EventSelection(source, withPrevious, null, null);
+  get eventCount(): number {
+    return this.fields.length;
   }
 
-  plus(event: SharedEvent): EventSelection {
-    if (this.#child === null || this.#child.#last !== event) {
-      this.#child = new EventSelection(this.#source, this.withPrevious, this, event);
+  /** First event, whether or not it is encoded. It is undefined if the filters drop all events. */
+  get firstEvent(): ChangeEvent | undefined {
+    const index = this.#indexes[0];
+    return index === undefined ? undefined : this.#source.events[index];
+  }
+
+  /** Counts memory that was added to `shared`. */
+  noteShared(bytes: number): void {
+    this.#source.noteCached(bytes);
+  }
+
+  /** Encodes events until the budget is spent. Returns whether the selection is complete. */
+  encode(): boolean {
+    const { fields } = this;
+    const indexes = this.#indexes;
+    while (fields.length < indexes.length && this.rest === null) {
+      if (this.byteCount >= this.#source.selectionBytesMax) {
+        this.#cut();
+        break;
+      }
+      const field = this.#source.field(indexes[fields.length]!, this.#withPrevious);
+      fields.push(field);
+      this.byteCount += field.length;
+      if (budget.isSpent()) return fields.length === indexes.length;
     }
-    return this.#child;
+    return true;
   }
 
-  /** Encodes up to `eventsMax` more events. Returns whether all are encoded. */
-  encode(eventsMax: number): boolean {
-    this.#fields ??= new Array<Uint8Array>(this.eventCount);
-    let node = this.#rest;
-    for (let left = eventsMax; left > 0 && node.eventCount > 0; left--) {
-      assert(node.#last !== null && node.#parent !== null, "a selection lost its events");
-      this.#fields[node.eventCount - 1] = node.#last.field(this.#source, this.withPrevious);
-      node = node.#parent;
+  /** Ends the selection before the next event, or before the revision of that event. */
+  #cut(): void {
+    const { fields } = this;
+    const { events, isDivisible } = this.#source;
+    const eventAt = (position: number): ChangeEvent => events[this.#indexes[position]!]!;
+    const { revision } = eventAt(fields.length);
+    while (!isDivisible && fields.length > 0 && eventAt(fields.length - 1).revision === revision) {
+      this.byteCount -= fields.pop()!.length;
     }
-    this.#rest = node;
-    return node.eventCount === 0;
-  }
-
-  /** Returns the encoded `events` fields in order, with which a WatchResponse ends. */
-  fields(): readonly Uint8Array[] {
-    this.encode(Number.POSITIVE_INFINITY);
-    return this.#fields!;
+    this.rest = eventAt(fields.length);
   }
 }
 
@@ -103,7 +90,8 @@ const TYPE_TAG = 8;
 const KV_TAG = 18;
 const PREV_KV_TAG = 26;
 
-function encodeEventField(type: number, kv: Uint8Array, before: Uint8Array | null): Uint8Array {
+/** Encodes an event as field 11 of a WatchResponse. */
+export function encodeEventField({ type, kv }: ChangeEvent, before: Uint8Array | null): Uint8Array {
   let body = (type === 0 ? 0 : 2) + 1 + varintBytes(kv.length) + kv.length;
   if (before !== null) body += 1 + varintBytes(before.length) + before.length;
   const field = new Uint8Array(1 + varintBytes(body) + body);

@@ -28,7 +28,10 @@ test("IntervalMap finds what a list of intervals finds, through sets and deletes
         expect(map.size).toBe(model.size);
         for (const point of points) {
           const found: number[] = [];
-          map.stab(point, found);
+          for (let next = map.nextContaining(point, "", ""); next !== undefined; ) {
+            found.push(next);
+            next = map.nextContaining(point, commands[next][1], commands[next][2]);
+          }
           const expected = [...model.values()]
             .filter(({ start, end }) => start <= point && point < end)
             .map(({ value }) => value);
@@ -45,9 +48,8 @@ test("IntervalMap stays flat when intervals come in order", () => {
   const name = (index: number) => `k${String(index).padStart(6, "0")}`;
   for (let index = 0; index < 50_000; index++) map.set(name(index), name(index + 1), index);
   for (let index = 0; index < 50_000; index++) {
-    const found: number[] = [];
-    map.stab(name(index), found);
-    if (found.length !== 1 || found[0] !== index) throw new Error(`point ${index}: ${found}`);
+    const found = map.nextContaining(name(index), "", "");
+    if (found !== index) throw new Error(`point ${index}: ${found}`);
   }
   // A list of that many nodes would be deeper than the stack.
 });

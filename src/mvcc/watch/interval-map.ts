@@ -1,9 +1,9 @@
 /**
- * Finds the values of all intervals [start, end) that contain a key. The watch hub keeps one value
+ * Finds the values of the intervals [start, end) that contain a key. The watch hub keeps one value
  * for each interval, so thousands of watchers of one prefix are one node.
  *
  * An AVL tree ordered by (start, end); each node also knows the largest end of its subtree, so that
- * `stab` takes O(log n + matches). Keys are latin1 text, one character per byte, so comparing text
+ * `nextContaining` takes O(log n). Keys are latin1 text, one character per byte, so comparing text
  * is comparing bytes. OPEN_END sorts after every key.
  */
 export const OPEN_END = "\uffff";
@@ -50,9 +50,12 @@ export class IntervalMap<Value> {
     return this.#size < before;
   }
 
-  /** Appends the values of all intervals with start <= point < end to `found`. */
-  stab(point: string, found: Value[]): void {
-    stabSubtree(this.#root, point, found);
+  /**
+   * Returns the value of the first interval after (`afterStart`, `afterEnd`) that has
+   * start <= point < end.
+   */
+  nextContaining(point: string, afterStart: string, afterEnd: string): Value | undefined {
+    return nextInSubtree(this.#root, point, afterStart, afterEnd)?.value;
   }
 
   #insert(node: Node<Value> | null, start: string, end: string, value: Value): Node<Value> {
@@ -96,13 +99,19 @@ function compareInterval<Value>(start: string, end: string, node: Node<Value>): 
   return 0;
 }
 
-function stabSubtree<Value>(node: Node<Value> | null, point: string, found: Value[]): void {
-  while (node !== null && node.endMax > point) {
-    stabSubtree(node.left, point, found);
-    if (node.start > point) return;
-    if (node.end > point) found.push(node.value);
-    node = node.right;
+function nextInSubtree<Value>(
+  root: Node<Value> | null,
+  point: string,
+  afterStart: string,
+  afterEnd: string,
+): Node<Value> | null {
+  for (let node = root; node !== null && node.endMax > point; node = node.right) {
+    if (compareInterval(afterStart, afterEnd, node) >= 0) continue;
+    const found = nextInSubtree(node.left, point, afterStart, afterEnd);
+    if (found !== null || node.start > point) return found;
+    if (node.end > point) return node;
   }
+  return null;
 }
 
 function leftmost<Value>(node: Node<Value>): Node<Value> {

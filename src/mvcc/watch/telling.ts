@@ -1,32 +1,39 @@
 /**
- * Tells synced watchers of committed transactions, one after the other. A key may have a million
- * watchers, so each call tells some of them. The watchers of a transaction are chosen before the
- * first one is told.
+ * Sends committed transactions to synced watchers. A key may have a million watchers, so this runs
+ * in steps.
  *
- * Later transactions wait. Their number and size are bounded: beyond that, each new one first
- * finishes telling the oldest one.
+ * Transactions that are committed meanwhile wait, and are then sent together. If too many wait,
+ * they are dropped, and the watchers read them from history.
  */
 import { assert } from "../../base/assert.ts";
-import type { ChangeBatch, ChangeSource } from "../types.ts";
-import { EventMatcher } from "./event-matcher.ts";
-import type { Watcher } from "./watcher.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import type { ChangeBatch, ChangeEvent, ChangeSource } from "../types.ts";
+import type { EventSelection } from "./event-selection.ts";
+import {
+  EventWindow,
+  WINDOW_BYTES_MAX,
+  WINDOW_EVENTS_MAX,
+  WINDOW_REVISIONS_MAX,
+} from "./event-window.ts";
+import { WATCHER_UNITS, type Watcher } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
 
-/** Watchers to tell in one call, which takes about a millisecond. */
-const WATCHERS_PER_CALL = 1000;
-const WAITING_MAX = 1000;
-const WAITING_BYTES_MAX = 16 << 20;
+const WAITING_EVENTS_MAX = 8 * WINDOW_EVENTS_MAX;
+const WAITING_BYTES_MAX = 4 * WINDOW_BYTES_MAX;
 
-export interface TellingOptions {
-  readonly source: ChangeSource;
-  /** The synced watchers. */
-  readonly group: WatcherGroup;
-  readonly nextRound: () => number;
-  /** Sends a watcher its selection; `revision` is that of the transaction. */
-  readonly tell: (watcher: Watcher, revision: number) => void;
-  /** Makes a watcher read the history from `revision` on. */
-  readonly sendToHistory: (watcher: Watcher, revision: number) => void;
-  readonly watchersPerCall?: number;
+export interface TellingOwner {
+  deliver(watcher: Watcher, selection: EventSelection): void;
+  /** Notes that the watcher has received everything below `revision`, and needs history from there. */
+  advance(watcher: Watcher, revision: number): void;
+}
+
+/** Consecutive revisions that wait, up to `revision`. */
+interface Waiting {
+  revision: number;
+  revisionCount: number;
+  /** Null if the events must be read from history. */
+  readonly events: ChangeEvent[] | null;
+  bytes: number;
 }
 
 export class Telling {
@@ -36,121 +43,162 @@ export class Telling {
   matchedRevision: number;
   /** Newest transaction that was added. */
   newestRevision: number;
-  readonly #options: TellingOptions;
-  readonly #watchersPerCall: number;
-  /** Watchers of the current transaction. The array is used again for the next one. */
-  readonly #matched: Watcher[] = [];
-  #position = 0;
-  /** Watchers that must read the current transaction from history, because it has no events here. */
-  #behind: Generator<Watcher, void> | null = null;
-  readonly #waiting: ChangeBatch[] = [];
+  readonly #source: ChangeSource;
+  readonly #group: WatcherGroup;
+  readonly #owner: TellingOwner;
+  /** Steps that tell the revisions up to `matchedRevision`, or null if that is done. */
+  #steps: Steps<void> | null = null;
+  readonly #waiting: Waiting[] = [];
+  #waitingEvents = 0;
   #waitingBytes = 0;
+  #isHeld = false;
 
-  constructor(options: TellingOptions) {
-    this.#options = options;
-    this.#watchersPerCall = options.watchersPerCall ?? WATCHERS_PER_CALL;
-    const revision = options.source.revision();
+  /** `group` holds the synced watchers. */
+  constructor(source: ChangeSource, group: WatcherGroup, owner: TellingOwner) {
+    this.#source = source;
+    this.#group = group;
+    this.#owner = owner;
+    const revision = source.revision();
     this.toldRevision = revision;
     this.matchedRevision = revision;
     this.newestRevision = revision;
   }
 
   get isBusy(): boolean {
-    return this.matchedRevision > this.toldRevision;
+    return this.#steps !== null;
   }
 
   /** Adds a transaction. Every revision is added exactly once, in order. */
-  add(batch: ChangeBatch): void {
-    assert(batch.revision === this.newestRevision + 1, "a revision was left out or told twice");
-    this.newestRevision = batch.revision;
-    if (!this.isBusy) {
-      this.#match(batch);
-      this.work(this.#watchersPerCall);
-      return;
-    }
-    this.#waiting.push(batch);
-    this.#waitingBytes += bytesOf(batch);
-    while (this.#waiting.length > WAITING_MAX || this.#waitingBytes > WAITING_BYTES_MAX) {
-      this.#sendToHistory(Infinity);
-      this.#tellUpTo(this.#matched.length);
-      this.#goOn();
-    }
-  }
-
-  /** Tells up to `count` watchers. Returns the rest of `count`. */
-  work(count: number): number {
-    let left = count;
-    while (this.isBusy) {
-      left = this.#sendToHistory(left);
-      if (this.#behind !== null) return 0;
-      const end = Math.min(this.#matched.length, this.#position + left);
-      left -= end - this.#position;
-      this.#tellUpTo(end);
-      if (end < this.#matched.length) return 0;
-      this.#goOn();
-    }
-    return left;
-  }
-
-  /** Continues after a received snapshot. What was not told yet is read from history. */
-  restart(revision: number): void {
-    this.#behind = null;
-    this.#matched.length = 0;
-    this.#position = 0;
-    this.#waiting.length = 0;
-    this.#waitingBytes = 0;
-    this.toldRevision = revision;
-    this.matchedRevision = revision;
+  add({ revision, events }: ChangeBatch): void {
+    assert(revision === this.newestRevision + 1, "a revision was left out or told twice");
     this.newestRevision = revision;
-  }
-
-  /** Chooses all watchers before anything is sent, because a sink may close streams then. */
-  #match(batch: ChangeBatch): void {
-    this.matchedRevision = batch.revision;
-    const { source, group, nextRound } = this.#options;
-    if (group.size === 0) return;
-    if (batch.events.length === 0) {
-      this.#behind = group.all();
+    if (this.#group.size === 0 && this.#steps === null && !this.#isHeld) {
+      this.toldRevision = revision;
+      this.matchedRevision = revision;
       return;
     }
-    const matcher = new EventMatcher(source, group, nextRound());
-    for (const event of batch.events) matcher.match(event, this.#matched);
+    if (events.length === 0 || events.length > WINDOW_EVENTS_MAX) this.#addHistory();
+    else this.#addEvents(events);
+    if (this.#waitingEvents > WAITING_EVENTS_MAX || this.#waitingBytes > WAITING_BYTES_MAX) {
+      this.#addHistory();
+    }
+    this.#startNext();
   }
 
-  /** Sends up to `count` watchers to the history. Returns the rest of `count`. */
-  #sendToHistory(count: number): number {
-    let left = count;
-    for (; left > 0 && this.#behind !== null; left--) {
-      const { done, value: watcher } = this.#behind.next();
-      if (done) this.#behind = null;
-      else if (watcher.nextRevision <= this.matchedRevision) {
-        this.#options.sendToHistory(watcher, this.matchedRevision);
+  /** Adds all revisions up to this one, whose events must be read from history. */
+  skipTo(revision: number): void {
+    if (revision <= this.newestRevision) return;
+    this.newestRevision = revision;
+    this.#addHistory();
+    this.#startNext();
+  }
+
+  /** Keeps `matchedRevision` where it is until `release` is called. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  release(): void {
+    this.#isHeld = false;
+    this.#startNext();
+  }
+
+  /** Runs until the budget is spent or the current revisions are told. */
+  step(): void {
+    if (!this.#steps!.next().done) return;
+    this.#steps = null;
+    this.toldRevision = this.matchedRevision;
+    this.#startNext();
+  }
+
+  #addEvents(events: readonly ChangeEvent[]): void {
+    let bytes = 0;
+    for (const { kv } of events) bytes += kv.length;
+    this.#waitingEvents += events.length;
+    this.#waitingBytes += bytes;
+    const revision = this.newestRevision;
+    const last = this.#waiting.at(-1);
+    if (
+      last?.events &&
+      last.revisionCount < WINDOW_REVISIONS_MAX &&
+      last.events.length + events.length <= WINDOW_EVENTS_MAX &&
+      last.bytes + bytes <= WINDOW_BYTES_MAX
+    ) {
+      last.revision = revision;
+      last.revisionCount++;
+      last.events.push(...events);
+      last.bytes += bytes;
+    } else this.#waiting.push({ revision, revisionCount: 1, events: events.slice(), bytes });
+  }
+
+  /** Replaces everything that waits, because all watchers will have to read history anyway. */
+  #addHistory(): void {
+    this.#waiting.length = 0;
+    this.#waitingEvents = 0;
+    this.#waitingBytes = 0;
+    this.#waiting.push({ revision: this.newestRevision, revisionCount: 0, events: null, bytes: 0 });
+  }
+
+  #startNext(): void {
+    if (this.#steps !== null || this.#isHeld) return;
+    const next = this.#waiting.shift();
+    if (next === undefined) return;
+    this.#waitingEvents -= next.events?.length ?? 0;
+    this.#waitingBytes -= next.bytes;
+    this.matchedRevision = next.revision;
+    this.#steps = next.events === null ? this.#sendToHistory() : this.#tell(next.events);
+  }
+
+  *#tell(events: readonly ChangeEvent[]): Steps<void> {
+    const window = new EventWindow(this.#source, events);
+    let previousKey = "";
+    for (const key of window.sortedKeys) {
+      if (key === previousKey) continue;
+      let bucket = this.#group.firstBucket(key, previousKey);
+      for (; bucket !== undefined; bucket = this.#group.nextBucket(key, previousKey, bucket)) {
+        // The list is copied, because watchers come and go while it is walked.
+        for (const watcher of bucket.watchers.slice()) {
+          budget.spend(WATCHER_UNITS);
+          if (budget.isSpent()) yield;
+          if (!this.#isDue(watcher)) continue;
+          const { nextRevision, withPrevious } = watcher;
+          const selection = window.select(watcher, nextRevision, 0, withPrevious)!;
+          while (watcher.owner.isWritable && !selection.encode()) yield;
+          if (this.#isDue(watcher)) this.#send(watcher, selection);
+        }
+      }
+      previousKey = key;
+      budget.spend(1);
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  /** Sends the selection, which is encoded unless the watcher's stream is full. */
+  #send(watcher: Watcher, selection: EventSelection): void {
+    if (!watcher.owner.isWritable) {
+      const first = selection.firstEvent;
+      if (first !== undefined) this.#owner.advance(watcher, first.revision);
+      return;
+    }
+    if (selection.eventCount > 0) this.#owner.deliver(watcher, selection);
+    // The sink may have closed the stream while it received the events.
+    if (watcher.state !== "synced") return;
+    if (selection.rest === null) watcher.nextRevision = this.matchedRevision + 1;
+    else this.#owner.advance(watcher, selection.rest.revision);
+  }
+
+  *#sendToHistory(): Steps<void> {
+    for (const bucket of this.#group.buckets) {
+      for (const watcher of bucket.watchers.slice()) {
+        budget.spend(WATCHER_UNITS);
+        if (budget.isSpent()) yield;
+        if (!this.#isDue(watcher)) continue;
+        this.#owner.advance(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));
       }
     }
-    return left;
   }
 
-  #tellUpTo(end: number): void {
-    const { tell } = this.#options;
-    const matched = this.#matched;
-    while (this.#position < end) tell(matched[this.#position++]!, this.matchedRevision);
+  #isDue(watcher: Watcher): boolean {
+    return watcher.state === "synced" && watcher.nextRevision <= this.matchedRevision;
   }
-
-  /** Continues with the next transaction, because all watchers were told of this one. */
-  #goOn(): void {
-    // Setting the length of an array is slow, and usually nobody watches.
-    if (this.#matched.length > 0) this.#matched.length = 0;
-    this.#position = 0;
-    this.toldRevision = this.matchedRevision;
-    if (this.#waiting.length === 0) return;
-    const next = this.#waiting.shift()!;
-    this.#waitingBytes -= bytesOf(next);
-    this.#match(next);
-  }
-}
-
-function bytesOf({ events }: ChangeBatch): number {
-  let bytes = 0;
-  for (const { kv } of events) bytes += kv.length;
-  return bytes;
 }

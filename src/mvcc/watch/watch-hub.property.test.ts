@@ -100,12 +100,13 @@ class World {
   readonly hub: WatchHub;
   readonly streams: ModelStream[];
 
-  constructor(backendOf: (model: MemoryChangeSource) => Backend, watchersPerCall: number) {
+  constructor(backendOf: (model: MemoryChangeSource) => Backend, responseUnits: number) {
     this.model = new MemoryChangeSource();
-    this.model.revisionsPerReadMax = 2;
     this.backend = backendOf(this.model);
-    this.hub = new WatchHub(this.backend.source, watchersPerCall);
+    this.hub = new WatchHub(this.backend.source);
     this.streams = Array.from({ length: STREAMS }, () => new ModelStream(this.hub, this.model));
+    // Expensive responses make the hub pause between the watchers of one transaction.
+    for (const stream of this.streams) stream.responseUnits = responseUnits;
   }
 
   run(command: Command): void {
@@ -170,8 +171,8 @@ const commandsArbitrary = fc.array(commandArbitrary, { minLength: 20, maxLength:
 function holds(runs: number, backendOf: (model: MemoryChangeSource) => Backend): void {
   let progressReplies = 0;
   fc.assert(
-    fc.property(commandsArbitrary, fc.constantFrom(1, 2, 1000), (commands, watchersPerCall) => {
-      const world = new World(backendOf, watchersPerCall);
+    fc.property(commandsArbitrary, fc.constantFrom(0, 250, 1000), (commands, responseUnits) => {
+      const world = new World(backendOf, responseUnits);
       for (const command of commands) world.run(command);
       world.finish();
       progressReplies += world.streams.reduce((sum, stream) => sum + stream.lastProgress, 0);
@@ -203,15 +204,8 @@ test("WatchHub keeps W1-W9 over the real store", () => {
       },
       onLease: () => {},
     });
-    const readChanges: ChangeSource["readChanges"] = (from, _revisionsMax, bytesMax) =>
-      store.readChanges(from, 2, bytesMax);
     return {
-      source: {
-        revision: () => store.revision(),
-        compactRevision: () => store.compactRevision(),
-        readChanges,
-        recordAt: (key, revision) => store.recordAt(key, revision),
-      },
+      source: store,
       commit: (changes) => {
         batch = null;
         const transaction = store.beginTransaction();

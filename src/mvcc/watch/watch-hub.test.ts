@@ -247,7 +247,7 @@ describe("WatchHub", () => {
       ])!,
     );
     expect(new Set(selections).size).toBe(3);
-    const fields = selections.map((one) => one.fields());
+    const fields = selections.map((one) => one.fields);
     const [plain, , , withPrevious, onlyB] = fields.sort((x, y) => y.length - x.length);
     expect(plain!.length).toBe(2);
     expect(onlyB!.length).toBe(1);

@@ -1,21 +1,23 @@
 /**
  * All watchers of one member. The server calls `notify` for each committed transaction, in the same
- * turn, and `pump` in spare turns while that returns true.
+ * turn, and `pump` in the background while that returns true.
  *
  * A synced watcher has got all its events up to `revision`, and gets the rest in order. Any other
  * watcher has got all below its `nextRevision`, and gets the rest from history, or is told that
  * history was compacted. No watcher misses an event (etcd#17529).
  */
-import { assert } from "../../base/assert.ts";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import type { ChangeBatch, ChangeSource } from "../types.ts";
 import { CatchUp, type CatchUpOwner } from "./catch-up.ts";
-import { Telling } from "./telling.ts";
-import type { Watcher, WatchSink } from "./watcher.ts";
+import type { EventSelection } from "./event-selection.ts";
+import type { RevisionReader } from "./revision-reader.ts";
+import { Telling, type TellingOwner } from "./telling.ts";
+import { WATCHER_UNITS, type Watcher, type WatchSink } from "./watcher.ts";
 import { WatcherGroup } from "./watcher-group.ts";
 import { WatcherSet, type WatcherSetHub } from "./watcher-set.ts";
 
-/** Longer responses are encoded in steps, while the watcher catches up. */
-const EVENTS_AT_ONCE_MAX = 1000;
+/** Maximum number of watchers that are removed at once when their stream closes. */
+const CLOSED_AT_ONCE_MAX = 16;
 
 export interface WatchStatistics {
   /** etcd_debugging_mvcc_watch_stream_total */
@@ -28,35 +30,23 @@ export interface WatchStatistics {
   readonly eventsTotal: number;
 }
 
-export class WatchHub implements WatcherSetHub, CatchUpOwner {
+export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
   readonly #source: ChangeSource;
   readonly #synced = new WatcherGroup();
-  readonly #catchUp: CatchUp;
-  readonly #sets = new Set<WatcherSet>();
   readonly #telling: Telling;
-  #round = 0;
+  readonly #catchUp: CatchUp;
+  /** Remaining watchers of each closed stream. */
+  readonly #closing: Iterator<Watcher>[] = [];
+  #streamCount = 0;
   #watcherCount = 0;
-  #parkedCount = 0;
+  #slowCount = 0;
   #eventsTotal = 0;
   #onWork: () => void = () => {};
 
-  /** `watchersPerCall` is the number of watchers that are told of a transaction in its own turn. */
-  constructor(source: ChangeSource, watchersPerCall?: number) {
+  constructor(source: ChangeSource) {
     this.#source = source;
-    const nextRound = () => ++this.#round;
-    this.#catchUp = new CatchUp(source, this, nextRound);
-    this.#telling = new Telling({
-      source,
-      group: this.#synced,
-      nextRound,
-      tell: (watcher, revision) => this.#tell(watcher, revision),
-      sendToHistory: (watcher, revision) => {
-        watcher.nextRevision = revision;
-        this.#withdraw(watcher);
-        this.#startCatchUp(watcher);
-      },
-      watchersPerCall,
-    });
+    this.#telling = new Telling(source, this.#synced, this);
+    this.#catchUp = new CatchUp(source, this.#telling, this);
   }
 
   /** Revision up to which all synced watchers have their events. */
@@ -80,142 +70,151 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner {
   }
 
   openSet(sink: WatchSink): WatcherSet {
-    const set = new WatcherSet(this, sink);
-    this.#sets.add(set);
-    return set;
+    this.#streamCount++;
+    return new WatcherSet(this, sink);
   }
 
   /**
    * Tells synced watchers of a committed transaction. Every revision comes here exactly once, in
-   * order. If there are many watchers, `pump` tells the rest.
+   * order. What takes more than one step is left to `pump`.
    */
   notify(batch: ChangeBatch): void {
+    const wasBusy = this.#telling.isBusy;
     this.#telling.add(batch);
-    if (this.#telling.isBusy) this.#onWork();
+    if (!wasBusy) this.#startTelling();
   }
 
-  #tell(watcher: Watcher, revision: number): void {
-    if (watcher.state === "synced") {
-      const isLong = watcher.selection!.eventCount > EVENTS_AT_ONCE_MAX;
-      const isTold = !isLong && this.deliver(watcher);
-      watcher.nextRevision = Math.max(watcher.nextRevision, isTold ? revision + 1 : revision);
-      if (isLong) {
-        this.#withdraw(watcher);
-        this.#startCatchUp(watcher);
-      } else if (!isTold) this.park(watcher);
-    }
-    watcher.selection = null;
-  }
-
-  /**
-   * Tells watchers for about `units` of work, some microseconds each. Returns whether work remains.
-   * Synced watchers get at most half of the time, so that the others catch up, too.
-   */
-  pump(units: number): boolean {
-    const half = (units + 1) >>> 1;
-    const left = this.#telling.work(half);
-    const isBehind = this.#catchUp.pump(units - half + left);
-    return isBehind || this.#telling.isBusy;
+  /** Works for about `units` of the budget. Returns whether work remains. */
+  pump(units: number = STEP_UNITS): boolean {
+    // Each kind of work has its own share, so that none of them can starve another.
+    const kinds = Number(this.#telling.isBusy) + Number(this.#catchUp.isBusy);
+    const share = units / Math.max(1, kinds + Number(this.#closing.length > 0));
+    budget.renew(share);
+    while (this.#telling.isBusy && !budget.isSpent()) this.#telling.step();
+    budget.renew(share);
+    while (this.#catchUp.isBusy && !budget.isSpent()) this.#catchUp.step();
+    budget.renew(share);
+    while (this.#closing.length > 0 && !budget.isSpent()) this.#dismissNext();
+    if (this.#slowCount === 0) this.#catchUp.dropCaches();
+    return this.#telling.isBusy || this.#catchUp.isBusy || this.#closing.length > 0;
   }
 
   /**
-   * Continues after a received snapshot or a restore replaced the store. Every watcher continues at
-   * its own next revision, and not where it once started (etcd#15271).
+   * Continues after a received snapshot replaced the store. Every watcher continues at its own next
+   * revision, and not where it once started (etcd#15271).
    */
   onStoreReplaced(): void {
-    this.#catchUp.dropSlice();
-    const told = this.revision;
-    this.#telling.restart(this.#source.revision());
-    for (const set of this.#sets) {
-      set.sentRevision = 0;
-      for (const watcher of set.watchers.values()) {
-        if (watcher.state === "synced") {
-          watcher.nextRevision = Math.max(watcher.nextRevision, told + 1);
-        } else if (watcher.state !== "catching-up") continue;
-        this.#withdraw(watcher);
-        this.admit(watcher);
-      }
-    }
+    this.#catchUp.dropCaches();
+    this.#telling.skipTo(this.#source.revision());
+    this.#startTelling();
   }
 
   statistics(): WatchStatistics {
     return {
-      streams: this.#sets.size,
+      streams: this.#streamCount,
       watchers: this.#watcherCount,
-      slowWatchers: this.#catchUp.size + this.#parkedCount,
+      slowWatchers: this.#slowCount,
       eventsTotal: this.#eventsTotal,
     };
   }
 
-  // The following methods are for WatcherSet and CatchUp only.
-
-  admit(watcher: Watcher): void {
-    if (watcher.state === "parked") this.#parkedCount--;
-    else if (watcher.state === "closed") this.#watcherCount++;
-    if (watcher.nextRevision > this.matchedRevision) this.#join(watcher);
-    else this.#startCatchUp(watcher);
+  /** Tells watchers for one step. It is part of the caller's step, so the budget is not renewed. */
+  #startTelling(): void {
+    const endUnits = budget.total + STEP_UNITS;
+    while (this.#telling.isBusy && budget.total < endUnits) this.#telling.step();
+    if (this.#telling.isBusy) this.#onWork();
   }
 
-  #startCatchUp(watcher: Watcher): void {
-    watcher.state = "catching-up";
-    this.#catchUp.add(watcher);
-    this.#onWork();
+  // The following methods are for WatcherSet, Telling and CatchUp only.
+
+  admit(watcher: Watcher): void {
+    this.#watcherCount++;
+    this.#place(watcher);
   }
 
   dismiss(watcher: Watcher): void {
-    this.#withdraw(watcher);
-    watcher.state = "closed";
+    this.#withdraw(watcher, "closed");
     this.#watcherCount--;
   }
 
+  resume(set: WatcherSet): void {
+    if (set.behind.isEmpty || !set.isWritable) return;
+    const wasBusy = this.#catchUp.isBusy;
+    this.#catchUp.add(set);
+    if (!wasBusy) this.#onWork();
+  }
+
   forget(set: WatcherSet): void {
-    this.#sets.delete(set);
+    this.#streamCount--;
+    if (set.watchers.size > CLOSED_AT_ONCE_MAX) {
+      this.#closing.push(set.watchers.values());
+      this.#onWork();
+    } else for (const watcher of set.watchers.values()) this.dismiss(watcher);
+    if (this.#slowCount === 0) this.#catchUp.dropCaches();
   }
 
-  deliver(watcher: Watcher): boolean {
-    const { sink } = watcher.owner;
-    if (!sink.writable) return false;
-    const events = watcher.selection;
-    assert(events !== null && events.eventCount > 0, "a response needs events");
-    this.#eventsTotal += events.eventCount;
+  deliver(watcher: Watcher, selection: EventSelection): void {
+    this.#eventsTotal += selection.eventCount;
     watcher.owner.sentRevision = this.matchedRevision;
-    sink.deliver(watcher, events, this.matchedRevision);
-    return true;
+    watcher.owner.sink.deliver(watcher, selection, this.matchedRevision);
   }
 
-  synced(watcher: Watcher): void {
-    this.#withdraw(watcher);
-    this.#join(watcher);
+  deliverLarge(watcher: Watcher, reader: RevisionReader): void {
+    watcher.owner.behind.remove(watcher);
+    watcher.state = "receiving";
+    watcher.owner.sentRevision = this.matchedRevision;
+    watcher.owner.sink.deliverLarge(watcher, reader, this.matchedRevision);
   }
 
-  #join(watcher: Watcher): void {
-    watcher.state = "synced";
-    watcher.owner.syncedCount++;
-    this.#synced.add(watcher);
+  finishLarge(watcher: Watcher, eventCount: number | null): void {
+    this.#eventsTotal += eventCount ?? 0;
+    if (watcher.state !== "receiving") return;
+    this.advance(watcher, watcher.nextRevision + (eventCount === null ? 0 : 1));
+    if (this.#slowCount === 0) this.#catchUp.dropCaches();
   }
 
-  park(watcher: Watcher): void {
-    this.#withdraw(watcher);
-    watcher.state = "parked";
-    watcher.owner.parked.add(watcher);
-    this.#parkedCount++;
+  advance(watcher: Watcher, revision: number): void {
+    this.#withdraw(watcher, "closed");
+    watcher.nextRevision = revision;
+    this.#place(watcher);
   }
 
   compacted(watcher: Watcher, compactRevision: number): void {
-    this.#withdraw(watcher);
-    watcher.state = "compacted";
+    this.#withdraw(watcher, "compacted");
     watcher.owner.sink.compacted(watcher, compactRevision);
   }
 
-  /** Removes the watcher from the set of its state. */
-  #withdraw(watcher: Watcher): void {
+  #dismissNext(): void {
+    budget.spend(WATCHER_UNITS);
+    const next = this.#closing.at(-1)!.next();
+    if (next.done) this.#closing.pop();
+    else this.dismiss(next.value);
+  }
+
+  /** Makes the watcher synced or behind, depending on its next revision. */
+  #place(watcher: Watcher): void {
+    const { owner } = watcher;
+    if (watcher.nextRevision > this.matchedRevision) {
+      watcher.state = "synced";
+      owner.syncedCount++;
+      this.#synced.add(watcher);
+    } else {
+      watcher.state = "behind";
+      this.#slowCount++;
+      owner.behind.add(watcher);
+      this.resume(owner);
+    }
+  }
+
+  /** Undoes `#place`. */
+  #withdraw(watcher: Watcher, state: "closed" | "compacted"): void {
     if (watcher.state === "synced") {
       watcher.owner.syncedCount--;
       this.#synced.remove(watcher);
-    } else if (watcher.state === "catching-up") this.#catchUp.remove(watcher);
-    else if (watcher.state === "parked") {
-      watcher.owner.parked.delete(watcher);
-      this.#parkedCount--;
-    }
+    } else if (watcher.state === "behind") {
+      watcher.owner.behind.remove(watcher);
+      this.#slowCount--;
+    } else if (watcher.state === "receiving") this.#slowCount--;
+    watcher.state = state;
   }
 }

@@ -3,13 +3,13 @@
  * Watchers of the same key or range share one bucket.
  */
 import { assert } from "../../base/assert.ts";
-import { IntervalMap } from "./interval-map.ts";
+import { IntervalMap, OPEN_END } from "./interval-map.ts";
 import type { Watcher, WatcherBucket } from "./watcher.ts";
 
 export class WatcherGroup {
+  readonly buckets = new Set<WatcherBucket>();
   readonly #byKey = new Map<string, WatcherBucket>();
   readonly #byRange = new IntervalMap<WatcherBucket>();
-  readonly #buckets = new Set<WatcherBucket>();
   #size = 0;
 
   get size(): number {
@@ -36,37 +36,31 @@ export class WatcherGroup {
     watcher.bucket = null;
     this.#size--;
     if (bucket.watchers.length > 0) return;
-    this.#buckets.delete(bucket);
+    this.buckets.delete(bucket);
     if (watcher.end === null) this.#byKey.delete(watcher.start);
     else this.#byRange.delete(watcher.start, watcher.end);
   }
 
-  /** Appends the buckets of all watchers whose key or range covers the key. */
-  find(key: string, found: WatcherBucket[]): void {
-    const exact = this.#byKey.get(key);
-    if (exact !== undefined) found.push(exact);
-    this.#byRange.stab(key, found);
+  /**
+   * Returns the first bucket that covers `key` but not `previousKey`, which is smaller. A walk over
+   * ascending keys therefore finds each bucket once, however many of the keys it covers.
+   */
+  firstBucket(key: string, previousKey: string): WatcherBucket | undefined {
+    return this.#byKey.get(key) ?? this.#byRange.nextContaining(key, previousKey, OPEN_END);
   }
 
-  /**
-   * Visits all watchers. The group may change meanwhile: a watcher that stays in it is visited at
-   * least once.
-   */
-  *all(): Generator<Watcher, void> {
-    for (const { watchers } of this.#buckets) {
-      // A removal moves the last watcher down, so walking downwards misses none.
-      for (let i = watchers.length - 1; i >= 0; i = Math.min(i, watchers.length) - 1) {
-        yield watchers[i]!;
-      }
-    }
+  /** Returns the bucket that follows `bucket`, which may have left the group meanwhile. */
+  nextBucket(key: string, previousKey: string, bucket: WatcherBucket): WatcherBucket | undefined {
+    const { start, end } = bucket;
+    return this.#byRange.nextContaining(key, end === null ? previousKey : start, end ?? OPEN_END);
   }
 
   #bucketFor(watcher: Watcher): WatcherBucket {
     const { start, end } = watcher;
     const known = end === null ? this.#byKey.get(start) : this.#byRange.get(start, end);
     if (known !== undefined) return known;
-    const bucket: WatcherBucket = { watchers: [] };
-    this.#buckets.add(bucket);
+    const bucket: WatcherBucket = { start, end, watchers: [] };
+    this.buckets.add(bucket);
     if (end === null) this.#byKey.set(start, bucket);
     else this.#byRange.set(start, end, bucket);
     return bucket;

@@ -4,6 +4,7 @@
 import { assert } from "../../base/assert.ts";
 import { isOpenEnd, latin1Text } from "../../base/bytes.ts";
 import { OPEN_END } from "./interval-map.ts";
+import { RevisionQueue } from "./revision-queue.ts";
 import { Watcher, type WatcherRequest, type WatchSink } from "./watcher.ts";
 
 /** Reason why a watcher cannot be created. */
@@ -19,14 +20,17 @@ export interface WatcherSetHub {
   admit(watcher: Watcher): void;
   /** Removes a watcher. */
   dismiss(watcher: Watcher): void;
+  /** Serves the watchers of a stream that are behind, if it has room. */
+  resume(set: WatcherSet): void;
+  finishLarge(watcher: Watcher, eventCount: number | null): void;
+  /** Removes a closed stream and all its watchers. */
   forget(set: WatcherSet): void;
 }
 
 export class WatcherSet {
   readonly sink: WatchSink;
   readonly watchers = new Map<number, Watcher>();
-  /** Watchers that wait for this stream to drain. */
-  readonly parked = new Set<Watcher>();
+  readonly behind = new RevisionQueue();
   /** Number of synced watchers, which the hub counts. */
   syncedCount = 0;
   /** Revision of the newest response with events. Progress is never reported below it. */
@@ -44,6 +48,10 @@ export class WatcherSet {
   constructor(hub: WatcherSetHub, sink: WatchSink) {
     this.#hub = hub;
     this.sink = sink;
+  }
+
+  get isWritable(): boolean {
+    return !this.#closed && this.sink.writable;
   }
 
   /**
@@ -76,7 +84,7 @@ export class WatcherSet {
   /** Returns whether there was such a watcher. */
   cancel(id: number): boolean {
     const watcher = this.watchers.get(id);
-    if (watcher === undefined) return false;
+    if (watcher === undefined || this.#closed) return false;
     this.watchers.delete(id);
     this.#future.delete(watcher);
     this.#hub.dismiss(watcher);
@@ -107,20 +115,23 @@ export class WatcherSet {
     return revision >= this.sentRevision && this.#hasProgressed(watcher) ? revision : null;
   }
 
-  /** Continues with parked watchers, because the sink is writable again. */
+  /** Continues with the watchers that are behind, because the sink is writable again. */
   drained(): void {
-    if (this.parked.size === 0) return;
-    const waiting = [...this.parked];
-    this.parked.clear();
-    for (const watcher of waiting) this.#hub.admit(watcher);
+    this.#hub.resume(this);
+  }
+
+  /**
+   * Ends a call of `deliverLarge`. `eventCount` is the number of events that were sent, or null if
+   * nothing was sent because a compaction interfered. The hub then tries again or cancels the watcher.
+   */
+  finishLarge(watcher: Watcher, eventCount: number | null): void {
+    this.#hub.finishLarge(watcher, eventCount);
   }
 
   /** Ends all watchers. Nothing is sent any more. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    for (const watcher of this.watchers.values()) this.#hub.dismiss(watcher);
-    this.watchers.clear();
     this.#future.clear();
     this.#hub.forget(this);
   }

@@ -1,6 +1,10 @@
 /** Watcher of a stream, and the interface through which its stream gets events. */
 import type { EventSelection } from "./event-selection.ts";
+import type { RevisionReader } from "./revision-reader.ts";
 import type { WatcherSet } from "./watcher-set.ts";
+
+/** Units of the budget for looking at one watcher or changing its state. */
+export const WATCHER_UNITS = 1;
 
 /** Request of a client for a watcher. */
 export interface WatcherRequest {
@@ -24,14 +28,16 @@ export interface WatcherRequest {
 }
 
 /**
- * States of a watcher. "synced": it has everything up to the hub's revision. "catching-up": it gets
- * history. "parked": it waits, because its stream is full. "compacted": history that it needed is
- * gone, and it was told so. Only its id is kept, as in etcd.
+ * States of a watcher. "synced": it has everything up to the hub's revision. "behind": it reads
+ * history whenever its stream has room. "receiving": its stream is sending it a large revision.
+ * "compacted": history that it needed is gone, and it was told so. Only its id is kept, as in etcd.
  */
-export type WatcherState = "synced" | "catching-up" | "parked" | "compacted" | "closed";
+export type WatcherState = "synced" | "behind" | "receiving" | "compacted" | "closed";
 
 /** Watchers of one key or one range. */
 export interface WatcherBucket {
+  readonly start: string;
+  readonly end: string | null;
   readonly watchers: Watcher[];
 }
 
@@ -60,12 +66,10 @@ export class Watcher {
    * be higher.
    */
   nextRevision: number;
-  /** Place of the watcher in its group. */
+  /** Bucket of the watcher while it is synced. */
   bucket: WatcherBucket | null = null;
+  /** Position in its bucket, or in the queue of watchers that are behind. */
   slot = 0;
-  /** Events that the watcher sees in the batch with the number `round`. */
-  round = 0;
-  selection: EventSelection | null = null;
 
   constructor(
     owner: WatcherSet,
@@ -87,6 +91,11 @@ export class Watcher {
     this.fragment = request.fragment;
     this.progressNotify = request.progressNotify;
   }
+
+  /** Returns a number below 8 that is equal for watchers that get the same events of a range. */
+  variant(withPrevious: boolean): number {
+    return (this.dropPuts ? 1 : 0) | (this.dropDeletes ? 2 : 0) | (withPrevious ? 4 : 0);
+  }
 }
 
 /** Receives the events of a watch stream. */
@@ -98,6 +107,11 @@ export interface WatchSink {
   readonly writable: boolean;
   /** Sends one response with all events of the selection, under this header revision. */
   deliver(watcher: Watcher, events: EventSelection, headerRevision: number): void;
+  /**
+   * Sends the events of one large revision as one response. The sink is not writable until it has
+   * called `WatcherSet.finishLarge`.
+   */
+  deliverLarge(watcher: Watcher, reader: RevisionReader, headerRevision: number): void;
   /** Cancels the watcher, because history that it needed was compacted. */
   compacted(watcher: Watcher, compactRevision: number): void;
 }

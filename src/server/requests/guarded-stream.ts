@@ -59,6 +59,14 @@ export class GuardedStream implements StreamCall<unknown> {
     return this.#mayGoOn() && this.#call.sendEncoded(bytes);
   }
 
+  get sendPart(): StreamCall<unknown>["sendPart"] {
+    return this.#call.sendPart === undefined ? undefined : this.#sendPart;
+  }
+
+  #sendPart(pieces: readonly Uint8Array[], restBytes: number): boolean {
+    return this.#mayGoOn() && this.#call.sendPart!(pieces, restBytes);
+  }
+
   end(): void {
     this.#over();
     if (!this.#isRefused) this.#call.end();

@@ -16,7 +16,7 @@ import {
   Store,
 } from "../../mvcc/index.ts";
 import { PLAIN_WATCH } from "../../mvcc/testing/watch-model.ts";
-import type { Watcher, WatcherSet, WatchSink } from "../../mvcc/watch/index.ts";
+import type { EventSelection, Watcher, WatcherSet, WatchSink } from "../../mvcc/watch/index.ts";
 import type { LogEntry } from "../../state-machine/index.ts";
 import { RandomEntries } from "../testing/random-entries.ts";
 import { StateFixture } from "./testing/state-fixture.ts";
@@ -50,9 +50,8 @@ class Watch implements WatchSink {
     });
   }
 
-  deliver(watcher: Watcher): void {
-    for (const field of watcher.selection!.fields())
-      this.events.push(Buffer.from(field).toString("latin1"));
+  deliver(_watcher: Watcher, { fields }: EventSelection): void {
+    for (const field of fields) this.events.push(Buffer.from(field).toString("latin1"));
   }
 
   compacted(): void {

@@ -201,15 +201,15 @@ describe("MemberWatches and progress by the clock", () => {
     call.take();
     fixture.commit([put("a", "1")]);
     call.take();
-    fixture.clock.advance(tickMs - 1);
+    fixture.advance(tickMs - 1);
     expect(seen(call)).toEqual([]);
-    fixture.clock.advance(1);
+    fixture.advance(1);
     expect(seen(call)).toEqual(["#1 @2"]);
-    fixture.clock.advance(tickMs);
+    fixture.advance(tickMs);
     expect(seen(call)).toEqual(["#0 @2", "#1 @2"]);
     call.request({ cancel_request: { watch_id: 0 } });
     call.request({ cancel_request: { watch_id: 1 } });
-    fixture.clock.advance(tickMs);
+    fixture.advance(tickMs);
     expect(fixture.clock.pendingCount).toBe(0);
   });
 
@@ -217,7 +217,7 @@ describe("MemberWatches and progress by the clock", () => {
     const fixture = new WatchFixture({ limits });
     const call = fixture.open(100);
     call.request({ create_request: { key: a, progress_notify: true, start_revision: 3 } });
-    fixture.clock.advance(tickMs);
+    fixture.advance(tickMs);
     expect(seen(call)).toEqual(["#0 @1 created"]);
     call.request({ create_request: { key: utf8("b"), progress_notify: true } });
     call.reading = false;
@@ -225,15 +225,15 @@ describe("MemberWatches and progress by the clock", () => {
     fixture.commit([put("a", filler(200))]);
     fixture.commit([put("a", "4")]);
     call.take();
-    fixture.clock.advance(3 * tickMs);
+    fixture.advance(3 * tickMs);
     expect(seen(call)).toEqual([]);
     call.reading = true;
     call.drainAll();
     fixture.settle();
     expect(seen(call)).toEqual(["#0 @4 | PUT a=4(2/4/3)"]);
-    fixture.clock.advance(tickMs);
+    fixture.advance(tickMs);
     expect(seen(call)).toEqual(["#1 @4"]);
-    fixture.clock.advance(tickMs);
+    fixture.advance(tickMs);
     expect(seen(call)).toEqual(["#0 @4", "#1 @4"]);
   });
 
@@ -242,9 +242,9 @@ describe("MemberWatches and progress by the clock", () => {
     const call = fixture.open();
     call.request({ create_request: { key: a, progress_notify: true } });
     call.take();
-    fixture.clock.advance(99);
+    fixture.advance(99);
     expect(call.take().length).toBe(0);
-    fixture.clock.advance(11);
+    fixture.advance(11);
     expect(call.take().length).toBe(1);
   });
 });

@@ -12,13 +12,11 @@ import {
 } from "../../api/index.ts";
 import { assert } from "../../base/assert.ts";
 import type { WatchStatistics } from "../../mvcc/watch/index.ts";
+import { SharedTask } from "./shared-task.ts";
 import type { WatchServiceParts } from "./watch-limits.ts";
 import { WatchResponseEncoder } from "./watch-response-encoder.ts";
 import { WatchSession } from "./watch-session.ts";
 import type { WatchStreamUse } from "./watch-stream-use.ts";
-
-/** The hub's work units in one turn, which take about a millisecond. */
-const PUMP_UNITS = 1000;
 
 export interface WatchServiceStatistics extends WatchStatistics {
   /**
@@ -30,6 +28,7 @@ export interface WatchServiceStatistics extends WatchStatistics {
 export class MemberWatches implements WatchService {
   readonly #parts: WatchServiceParts;
   readonly #encoder: WatchResponseEncoder;
+  readonly #task: SharedTask;
   readonly #sessions = new Set<WatchSession>();
   #stopped = false;
 
@@ -37,7 +36,8 @@ export class MemberWatches implements WatchService {
     assert(parts.limits.streamQueueBytesMax > 0, "streams need room for a response");
     this.#parts = parts;
     this.#encoder = new WatchResponseEncoder((revision) => parts.headers.header(revision));
-    const pump = () => parts.hub.pump(PUMP_UNITS);
+    this.#task = new SharedTask(parts.background);
+    const pump = () => parts.hub.pump();
     parts.hub.onWork(() => parts.background.add(pump));
   }
 
@@ -46,7 +46,7 @@ export class MemberWatches implements WatchService {
       call.fail(errStopped);
       return;
     }
-    const session = new WatchSession(this.#parts, this.#encoder, requests, call, () =>
+    const session = new WatchSession(this.#parts, this.#encoder, this.#task, requests, call, () =>
       this.#sessions.delete(session),
     );
     this.#sessions.add(session);
@@ -59,6 +59,7 @@ export class MemberWatches implements WatchService {
    */
   review(changed: ReadonlySet<string> | null): void {
     for (const session of this.#sessions) session.review(changed);
+    this.#task.runNow();
   }
 
   /**
@@ -72,11 +73,15 @@ export class MemberWatches implements WatchService {
 
   /** Returns the streams with the most waiting data first, then those that received the most. */
   heaviestStreams(countMax: number): WatchStreamUse[] {
-    const uses = Array.from(this.#sessions, (session) => session.use());
-    uses.sort(
-      (a, b) => b.waitingBytes - a.waitingBytes || b.behind - a.behind || b.bytes - a.bytes,
-    );
-    return uses.slice(0, countMax);
+    const heaviest: WatchSession[] = [];
+    for (const session of this.#sessions) {
+      let at = heaviest.length;
+      while (at > 0 && session.isHeavierThan(heaviest[at - 1]!)) at--;
+      if (at === countMax) continue;
+      heaviest.splice(at, 0, session);
+      if (heaviest.length > countMax) heaviest.pop();
+    }
+    return heaviest.map((session): WatchStreamUse => session.use());
   }
 
   statistics(): WatchServiceStatistics {

@@ -6,6 +6,7 @@ import {
   encodeWatchResponse,
   type WatchResponseInit,
 } from "../../api/index.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import { MemoryChangeSource } from "../../mvcc/testing/change-source-model.ts";
 import { PLAIN_WATCH } from "../../mvcc/testing/watch-model.ts";
 import { type EventSelection, WatchHub } from "../../mvcc/watch/index.ts";
@@ -91,7 +92,9 @@ describe("WatchResponseEncoder", () => {
           const { events } = selectionOf(changes, withPrevious);
           const encoder = new WatchResponseEncoder(header);
           const whole = decodeWatchResponse(encoder.whole(5, events, 9));
-          const messages = encoder.fragments(5, events, 9, bytesMax);
+          const messages = encoder
+            .pieces(5, events, 9, bytesMax)
+            .map((pieces) => concatBytes(pieces));
           const responses = messages.map((message) => decodeWatchResponse(message));
           expect(responses.flatMap((response) => response.events)).toEqual(whole.events);
           responses.forEach((response, index) => {

@@ -2,10 +2,12 @@
  * Assembles responses with events: a small head with header and watch id, followed by event fields
  * that the hub has encoded once for all watchers. Watchers with the same id and the same events
  * share the whole message. This is common, because many clients watch one key on a stream of their
- * own.
+ * own. Large responses are not assembled, but sent as lists of pieces.
  */
 import { encodeResponseHeader, ProtoWriter, type ResponseHeaderInit } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import type { EventSelection } from "../../mvcc/watch/index.ts";
+import { FragmentPacker } from "./fragment-packer.ts";
 
 /**
  * Most whole messages cached for each selection of events. Messages for further ids are assembled
@@ -13,27 +15,22 @@ import type { EventSelection } from "../../mvcc/watch/index.ts";
  */
 const SHARED_MESSAGES_MAX = 64;
 
+/** Units of the budget for copying or queueing one piece of a message, apart from its bytes. */
+export const PIECE_UNITS = 1 / 16;
+
 const HEADER_TAG = 10;
 const WATCH_ID_TAG = 16;
-const FRAGMENT_TAG = 56;
-const FRAGMENT_BYTES = 2;
 
-/** Encoded events that watchers with the same selection share under one header. */
-class SharedParts {
+/** Messages that watchers with the same selection share under one header. */
+class SharedMessages {
   readonly revision: number;
   /** The encoded header field. */
   readonly header: Uint8Array;
-  readonly fields: readonly Uint8Array[];
-  readonly fieldsBytes: number;
   readonly messages = new Map<number, Uint8Array>();
 
-  constructor(revision: number, header: Uint8Array, fields: readonly Uint8Array[]) {
+  constructor(revision: number, header: Uint8Array) {
     this.revision = revision;
     this.header = header;
-    this.fields = fields;
-    let bytes = 0;
-    for (const field of fields) bytes += field.length;
-    this.fieldsBytes = bytes;
   }
 }
 
@@ -47,88 +44,80 @@ export class WatchResponseEncoder {
 
   /** Returns all events in one message. */
   whole(watchId: number, events: EventSelection, revision: number): Uint8Array {
-    const parts = this.#parts(events, revision);
-    const known = parts.messages.get(watchId);
+    const shared = this.#shared(events, revision);
+    const known = shared.messages.get(watchId);
     if (known !== undefined) return known;
-    this.#writeHead(parts, watchId);
-    const message = this.#join(parts.fields, 0, parts.fields.length, parts.fieldsBytes);
-    if (parts.messages.size < SHARED_MESSAGES_MAX) parts.messages.set(watchId, message);
+    this.#writeHead(shared.header, watchId);
+    const message = this.#join(events);
+    if (shared.messages.size < SHARED_MESSAGES_MAX) {
+      shared.messages.set(watchId, message);
+      events.noteShared(message.length);
+    }
     return message;
   }
 
-  /**
-   * Splits a response into messages below `bytesMax`, with `fragment` set on all but the last.
-   * Events are never split, so a message with a single large event may exceed the limit.
-   */
-  fragments(
+  /** Returns the pieces of one message, or of several fragments if it would reach `bytesMax`. */
+  pieces(
     watchId: number,
     events: EventSelection,
     revision: number,
     bytesMax: number,
-  ): Uint8Array[] {
-    const parts = this.#parts(events, revision);
-    const { fields } = parts;
-    const headBytes = this.#writeHead(parts, watchId);
-    if (headBytes + parts.fieldsBytes < bytesMax || fields.length < 2) {
-      return [this.whole(watchId, events, revision)];
-    }
-    const messages: Uint8Array[] = [];
-    for (let from = 0; from < fields.length; ) {
-      let to = from + 1;
-      let bytes = fields[from]!.length;
-      while (to < fields.length) {
-        const more = bytes + fields[to]!.length;
-        if (headBytes + FRAGMENT_BYTES + more >= bytesMax) break;
-        bytes = more;
-        to++;
-      }
-      this.#writeHead(parts, watchId);
-      if (to < fields.length) {
-        this.#head.varint32(FRAGMENT_TAG);
-        this.#head.varint32(1);
-      }
-      messages.push(this.#join(fields, from, to, bytes));
-      from = to;
-    }
+  ): Uint8Array[][] {
+    const head = this.head(watchId, revision);
+    if (head.length + events.byteCount < bytesMax) return [[head, ...events.fields]];
+    const packer = new FragmentPacker(head, bytesMax);
+    const messages: Uint8Array[][] = [];
+    for (const field of events.fields) packer.add(field, messages);
+    messages.push(packer.finish());
     return messages;
   }
 
-  #parts(events: EventSelection, revision: number): SharedParts {
+  /** Returns the fields with which a response starts: the header and the watch id. */
+  head(watchId: number, revision: number): Uint8Array {
+    this.#writeHead(this.#encodeHeader(revision), watchId);
+    return this.#head.finish();
+  }
+
+  #shared(events: EventSelection, revision: number): SharedMessages {
     const known = events.shared;
-    if (known instanceof SharedParts && known.revision === revision) return known;
+    if (known instanceof SharedMessages && known.revision === revision) return known;
+    const shared = new SharedMessages(revision, this.#encodeHeader(revision));
+    events.shared = shared;
+    return shared;
+  }
+
+  #encodeHeader(revision: number): Uint8Array {
     const head = this.#head;
     head.reset();
     head.varint32(HEADER_TAG);
     const at = head.beginNested();
     encodeResponseHeader(head, this.#header(revision));
     head.endNested(at);
-    const parts = new SharedParts(revision, head.finish(), events.fields());
-    events.shared = parts;
-    return parts;
+    return head.finish();
   }
 
-  /** Writes header and id into the scratch writer and returns their size. */
-  #writeHead(parts: SharedParts, watchId: number): number {
+  /** Writes header and id into the scratch writer. */
+  #writeHead(header: Uint8Array, watchId: number): void {
     const head = this.#head;
     head.reset();
-    head.raw(parts.header);
+    head.raw(header);
     if (watchId !== 0) {
       head.varint32(WATCH_ID_TAG);
       head.int64(watchId);
     }
-    return head.position;
   }
 
-  #join(fields: readonly Uint8Array[], from: number, to: number, fieldsBytes: number): Uint8Array {
+  #join({ fields, byteCount }: EventSelection): Uint8Array {
     const headBytes = this.#head.position;
-    const message = new Uint8Array(headBytes + fieldsBytes);
+    const message = new Uint8Array(headBytes + byteCount);
     const head = this.#head.bytes;
     for (let i = 0; i < headBytes; i++) message[i] = head[i]!;
     let at = headBytes;
-    for (let i = from; i < to; i++) {
-      message.set(fields[i]!, at);
-      at += fields[i]!.length;
+    for (const field of fields) {
+      message.set(field, at);
+      at += field.length;
     }
+    budget.spend(fields.length * PIECE_UNITS);
     return message;
   }
 }

@@ -4,7 +4,8 @@
  * Every response enters the call's single queue at once. So the answer to a create request precedes
  * the watcher's events, and a progress notification follows all events up to its revision. While a
  * client does not read, the hub sends nothing to this call (`writable`) and its requests are paused
- * (`pause`). The queue holds at most `streamQueueBytesMax` and one more response.
+ * (`pause`). The queue holds at most `streamQueueBytesMax` and one more response, or one more part
+ * of a large one (large-response.ts).
  */
 import {
   EtcdError,
@@ -13,6 +14,7 @@ import {
   errRequestTooManyRequests,
   errWatchCanceled,
   GRPC_CODE_NAMES,
+  GrpcCode,
   ProtoWriter,
   type RequestStream,
   type StreamCall,
@@ -21,17 +23,22 @@ import {
   type WatchRequest,
   type WatchResponseInit,
 } from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import type { Timer } from "../../io/index.ts";
 import {
   type CreateProblem,
   type EventSelection,
+  type RevisionReader,
   type Watcher,
   type WatcherSet,
   type WatchSink,
   watchedRange,
 } from "../../mvcc/watch/index.ts";
+import { type LargeOutcome, LargeResponse, type ResponseOutput } from "./large-response.ts";
+import type { SharedTask } from "./shared-task.ts";
 import { PROGRESS_NOTIFY_INTERVAL_MS_MIN, type WatchServiceParts } from "./watch-limits.ts";
-import type { WatchResponseEncoder } from "./watch-response-encoder.ts";
+import { PIECE_UNITS, type WatchResponseEncoder } from "./watch-response-encoder.ts";
 import type { WatchStreamUse } from "./watch-stream-use.ts";
 
 /** Error for ids beyond 2^53. */
@@ -50,6 +57,23 @@ const WATCHER_BYTES = 1024;
 /** Pause before a full stream is checked again, when its call announces no drain event. */
 const RETRY_MS = 10;
 
+/** Size up to which events are copied into one message. Larger responses refer to shared pieces. */
+const JOINED_BYTES_MAX = 8 * 1024;
+/** Maximum size of the header and the watch id of a response. */
+const HEAD_BYTES_MAX = 64;
+
+/** Units of the budget for handling a request, and for checking the permission of a watcher. */
+const REQUEST_UNITS = 4;
+const REVIEW_UNITS = 2;
+/** Units for looking at a watcher when progress notifications are due. */
+const PROGRESS_UNITS = 1 / 8;
+
+/** Its code makes clients reconnect and resume their watches after the last complete response. */
+const errResponseInterrupted = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: a revision was compacted while its watch events were being sent",
+);
+
 const CREATE_REASONS: Readonly<Record<CreateProblem, string>> = {
   "negative-revision": errCompacted.message,
   "empty-range": "mvcc: watcher range is empty",
@@ -61,9 +85,10 @@ function statusText({ code, message }: EtcdError): string {
   return `rpc error: code = ${GRPC_CODE_NAMES[code]} desc = ${message}`;
 }
 
-export class WatchSession implements WatchSink {
+export class WatchSession implements WatchSink, ResponseOutput {
   readonly #parts: WatchServiceParts;
   readonly #encoder: WatchResponseEncoder;
+  readonly #task: SharedTask;
   readonly #requests: RequestStream<WatchRequest>;
   readonly #call: StreamCall<WatchResponseInit>;
   readonly #stream: WatcherSet;
@@ -84,17 +109,23 @@ export class WatchSession implements WatchSink {
    * Fragments that found no room, and all later responses. Clients drop incomplete fragments when
    * another response comes between them.
    */
-  readonly #unsent: Uint8Array[] = [];
+  readonly #unsent: (readonly Uint8Array[])[] = [];
+  #large: LargeResponse | null = null;
+  /** Check of the watchers' permissions. No events are sent until it is over. */
+  #review: Steps<void> | null = null;
+  #progressRound: Steps<void> | null = null;
 
   constructor(
     parts: WatchServiceParts,
     encoder: WatchResponseEncoder,
+    task: SharedTask,
     requests: RequestStream<WatchRequest>,
     call: StreamCall<WatchResponseInit>,
     onClosed: () => void,
   ) {
     this.#parts = parts;
     this.#encoder = encoder;
+    this.#task = task;
     this.#requests = requests;
     this.#call = call;
     this.#onClosed = onClosed;
@@ -136,23 +167,35 @@ export class WatchSession implements WatchSink {
   use(): WatchStreamUse {
     const watchers = this.#stream.watchers;
     const [first] = watchers.values();
-    let behind = 0;
-    for (const watcher of watchers.values()) if (watcher.state !== "synced") behind++;
     return {
       client: this.#call.context.peerAddress,
       range: first === undefined ? null : watchedRange(first),
       watchers: watchers.size,
-      behind,
+      behind: this.#behindCount,
       bytes: this.#eventBytes,
       waitingEvents: this.pendingEvents(),
       waitingBytes: this.#call.queuedBytes,
     };
   }
 
+  /** Compares by waiting data first, then by watchers that are behind, then by data sent. */
+  isHeavierThan(other: WatchSession): boolean {
+    const difference =
+      this.#call.queuedBytes - other.#call.queuedBytes ||
+      this.#behindCount - other.#behindCount ||
+      this.#eventBytes - other.#eventBytes;
+    return difference > 0;
+  }
+
+  get #behindCount(): number {
+    return this.#stream.watchers.size - this.#stream.syncedCount;
+  }
+
   /** Ends the call and releases its resources. */
   fail(error: EtcdError): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#large = null;
     this.#stream.close();
     this.#progressTimer?.cancel();
     this.#retryTimer?.cancel();
@@ -160,10 +203,22 @@ export class WatchSession implements WatchSink {
     this.#call.fail(error);
   }
 
+  /** Continues the session's long work, and returns whether it can do more at once. */
+  readonly #work = (): boolean => {
+    if (this.#closed) return false;
+    if (this.#review !== null) {
+      if (!this.#review.next().done) return true;
+      this.#review = null;
+      this.#stream.drained();
+    }
+    if (this.#progressRound?.next().done) this.#progressRound = null;
+    return this.#sendLarge() || this.#progressRound !== null;
+  };
+
   // The interface for the hub.
 
   get writable(): boolean {
-    return !this.#blocked && !this.#closed;
+    return !this.#blocked && !this.#closed && this.#large === null && this.#review === null;
   }
 
   deliver(watcher: Watcher, events: EventSelection, headerRevision: number): void {
@@ -174,22 +229,35 @@ export class WatchSession implements WatchSink {
   }
 
   #deliver(watcher: Watcher, events: EventSelection, headerRevision: number): void {
-    watcher.quiet = false;
-    if (this.#eventsSinceEmpty > 0 && this.#call.queuedBytes === 0) this.#eventsSinceEmpty = 0;
-    this.#eventsSinceEmpty += events.eventCount;
-    if (!watcher.fragment) {
+    this.#countEvents(watcher, events.eventCount);
+    const bytesMax = watcher.fragment
+      ? this.#parts.limits.fragmentBytesMax
+      : Number.POSITIVE_INFINITY;
+    if (events.byteCount <= JOINED_BYTES_MAX && events.byteCount + HEAD_BYTES_MAX < bytesMax) {
       const message = this.#encoder.whole(watcher.id, events, headerRevision);
       this.#eventBytes += message.length;
+      budget.spendItem(message.length);
       this.#sent(this.#call.sendEncoded(message));
       return;
     }
-    const { fragmentBytesMax } = this.#parts.limits;
-    const messages = this.#encoder.fragments(watcher.id, events, headerRevision, fragmentBytesMax);
-    for (const message of messages) {
-      this.#eventBytes += message.length;
-      this.#unsent.push(message);
+    for (const pieces of this.#encoder.pieces(watcher.id, events, headerRevision, bytesMax)) {
+      this.#eventBytes += byteCountOf(pieces);
+      this.#unsent.push(pieces);
     }
-    this.#sendFragments();
+    this.#sendUnsent();
+  }
+
+  #countEvents(watcher: Watcher, eventCount: number): void {
+    watcher.quiet = false;
+    if (this.#eventsSinceEmpty > 0 && this.#call.queuedBytes === 0) this.#eventsSinceEmpty = 0;
+    this.#eventsSinceEmpty += eventCount;
+  }
+
+  deliverLarge(watcher: Watcher, reader: RevisionReader, headerRevision: number): void {
+    const head = this.#encoder.head(watcher.id, headerRevision);
+    const { fragmentBytesMax } = this.#parts.limits;
+    this.#large = new LargeResponse(watcher, reader, head, this, fragmentBytesMax);
+    if (this.#sendLarge()) this.#task.add(this.#work);
   }
 
   compacted(watcher: Watcher, compactRevision: number): void {
@@ -200,6 +268,47 @@ export class WatchSession implements WatchSink {
       canceled: true,
       compact_revision: compactRevision,
     });
+  }
+
+  // Large responses.
+
+  get takesParts(): boolean {
+    return this.#call.sendPart !== undefined;
+  }
+
+  sendEvents(pieces: readonly Uint8Array[], restBytes: number): void {
+    this.#eventBytes += byteCountOf(pieces);
+    this.#write(pieces, restBytes);
+  }
+
+  refuseMemory(bytes: number): EtcdError | null {
+    return this.#parts.memory.refuseAnswer(this.#call, bytes);
+  }
+
+  /** Continues the large response. Returns whether it can continue without waiting for the client. */
+  #sendLarge(): boolean {
+    const large = this.#large;
+    while (large !== null && large === this.#large && !this.#blocked) {
+      const step = large.steps.next();
+      if (step.done) this.#finishLarge(large, step.value);
+      else if (budget.isSpent()) return !this.#blocked;
+    }
+    return false;
+  }
+
+  #finishLarge({ watcher, hasBegun, eventCount }: LargeResponse, outcome: LargeOutcome): void {
+    if (this.#closed) return;
+    if (outcome !== "sent" && hasBegun) {
+      // A message that has begun can be neither completed nor taken back.
+      this.fail(errResponseInterrupted);
+      return;
+    }
+    this.#large = null;
+    if (outcome === "too-large") this.#cancel(watcher.id, tooLargeReason(watcher.nextRevision));
+    else if (outcome === "sent" && eventCount > 0) this.#countEvents(watcher, eventCount);
+    this.#stream.finishLarge(watcher, outcome === "sent" ? eventCount : null);
+    if (hasBegun) this.#continueSending();
+    else this.#stream.drained();
   }
 
   // Requests of the client.
@@ -213,6 +322,7 @@ export class WatchSession implements WatchSink {
       times.control(() => this.#cancel(cancel_request.watch_id));
     else if (progress_request !== undefined) times.progress(() => this.#progress());
     // A request without any content is ignored, as in etcd.
+    budget.spend(REQUEST_UNITS);
   }
 
   #create(request: WatchCreateRequest): void {
@@ -277,6 +387,10 @@ export class WatchSession implements WatchSink {
 
   #cancel(watchId: number, reason = ""): void {
     if (!this.#stream.cancel(watchId)) return;
+    if (this.#large?.watcher.state === "closed" && !this.#large.hasBegun) {
+      this.#large = null;
+      this.#stream.drained();
+    }
     this.#send({
       header: this.#parts.headers.header(this.#parts.hub.storeRevision),
       watch_id: watchId,
@@ -286,8 +400,8 @@ export class WatchSession implements WatchSink {
   }
 
   /**
-   * Ends the watchers whose range the user may no longer read. Runs before anything else is
-   * applied, so that they see no later key (GHSA-xg4h). `changed` names the users with fewer
+   * Ends the watchers whose range the user may no longer read. The stream receives no events until
+   * that is done, so that they see no later key (GHSA-xg4h). `changed` names the users with fewer
    * permissions, or is null for everybody.
    */
   review(changed: ReadonlySet<string> | null): void {
@@ -299,11 +413,18 @@ export class WatchSession implements WatchSink {
       if (!(asker instanceof EtcdError)) this.#userName = asker.userName;
     }
     if (changed !== null && !changed.has(this.#userName)) return;
-    for (const watcher of [...this.#stream.watchers.values()]) {
-      const denied = access.refuseUser(this.#userName, [
+    this.#review = this.#reviewWatchers();
+    this.#task.add(this.#work);
+  }
+
+  *#reviewWatchers(): Steps<void> {
+    for (const watcher of this.#stream.watchers.values()) {
+      const denied = this.#parts.access.refuseUser(this.#userName, [
         { writes: false, ...watchedRange(watcher) },
       ]);
       if (denied !== null) this.#cancel(watcher.id, statusText(denied));
+      budget.spend(REVIEW_UNITS);
+      if (budget.isSpent()) yield;
     }
   }
 
@@ -319,20 +440,25 @@ export class WatchSession implements WatchSink {
   #startProgressTimer(): void {
     if (this.#progressTimer !== null || this.#closed) return;
     this.#progressTimer = this.#parts.clock.setTimer(this.#progressIntervalMs, () => {
-      this.#progressTimer = null;
-      this.#progressTick();
+      this.#progressRound = this.#notifyQuietWatchers();
+      this.#task.add(this.#work);
     });
   }
 
-  #progressTick(): void {
+  *#notifyQuietWatchers(): Steps<void> {
     let wanted = false;
     for (const watcher of this.#stream.watchers.values()) {
-      if (!watcher.progressNotify || watcher.state === "compacted") continue;
-      wanted = true;
-      if (watcher.quiet && this.writable)
-        this.#parts.times.progress(() => this.#notifyProgress(watcher));
-      watcher.quiet = true;
+      if (watcher.progressNotify && watcher.state !== "compacted") {
+        wanted = true;
+        if (watcher.quiet && this.writable) {
+          this.#parts.times.progress(() => this.#notifyProgress(watcher));
+        }
+        watcher.quiet = true;
+      }
+      budget.spend(PROGRESS_UNITS);
+      if (budget.isSpent()) yield;
     }
+    this.#progressTimer = null;
     if (wanted) this.#startProgressTimer();
   }
 
@@ -346,21 +472,32 @@ export class WatchSession implements WatchSink {
 
   #send(response: WatchResponseInit): void {
     if (this.#closed) return;
-    if (this.#unsent.length === 0) {
+    budget.spend(1);
+    if (this.#unsent.length === 0 && !this.#large?.hasBegun) {
       this.#sent(this.#call.send(response));
       return;
     }
     const writer = new ProtoWriter();
     encodeWatchResponse(writer, response);
-    this.#unsent.push(writer.finish());
+    this.#unsent.push([writer.finish()]);
+    this.#requests.pause();
   }
 
-  #sendFragments(): void {
+  #sendUnsent(): void {
     let sent = 0;
-    while (sent < this.#unsent.length && this.writable) {
-      this.#sent(this.#call.sendEncoded(this.#unsent[sent++]!));
+    while (sent < this.#unsent.length && !this.#blocked && !this.#closed) {
+      this.#write(this.#unsent[sent++]!, 0);
     }
     this.#unsent.splice(0, sent);
+  }
+
+  /** Sends a message, or a part of one if `restBytes` more follow. */
+  #write(pieces: readonly Uint8Array[], restBytes: number): void {
+    const call = this.#call;
+    budget.spend(pieces.length * PIECE_UNITS);
+    budget.spendItem(byteCountOf(pieces));
+    if (call.sendPart !== undefined) this.#sent(call.sendPart(pieces, restBytes));
+    else this.#sent(call.sendEncoded(pieces.length === 1 ? pieces[0]! : concatBytes(pieces)));
   }
 
   #sent(accepted: boolean): void {
@@ -389,9 +526,24 @@ export class WatchSession implements WatchSink {
       return;
     }
     this.#blocked = false;
-    this.#sendFragments();
-    if (!this.writable) return;
-    this.#requests.resume();
-    if (this.writable) this.#stream.drained();
+    this.#continueSending();
   }
+
+  #continueSending(): void {
+    if (this.#large !== null) this.#task.add(this.#work);
+    if (!this.#large?.hasBegun) this.#sendUnsent();
+    if (this.#blocked || this.#closed || this.#unsent.length > 0) return;
+    this.#requests.resume();
+    this.#stream.drained();
+  }
+}
+
+function byteCountOf(pieces: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const piece of pieces) bytes += piece.length;
+  return bytes;
+}
+
+function tooLargeReason(revision: number): string {
+  return `etcdserver: the events of revision ${revision} are too large for one watch response; enable fragments`;
 }

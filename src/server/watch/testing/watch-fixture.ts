@@ -15,6 +15,8 @@ import {
   type WatchResponse,
   type WatchResponseInit,
 } from "../../../api/index.ts";
+import { budget } from "../../../base/budget.ts";
+import { concatBytes } from "../../../base/bytes.ts";
 import type { Random } from "../../../io/index.ts";
 import { SimClock } from "../../../io/testing/sim-clock.ts";
 import {
@@ -54,6 +56,9 @@ export class FakeWatchCall implements StreamCall<WatchResponseInit>, RequestStre
   #abort: () => void = () => {};
   #waiting: WatchRequest[] = [];
   #owesDrain = false;
+  /** Parts of the message that is being received. */
+  #parts: Uint8Array[] = [];
+  #restBytes = 0;
   ended = false;
 
   constructor(highWaterBytes = Infinity, context: Partial<CallContext> = {}) {
@@ -97,9 +102,29 @@ export class FakeWatchCall implements StreamCall<WatchResponseInit>, RequestStre
   }
 
   sendEncoded(bytes: Uint8Array): boolean {
-    this.messages.push(bytes);
-    this.responses.push(decodeWatchResponse(bytes));
-    if (!this.reading) this.queuedBytes += bytes.length;
+    if (this.#restBytes > 0) throw new Error("a message was sent inside another one");
+    this.#receive(bytes);
+    return this.#queue(bytes.length);
+  }
+
+  sendPart: StreamCall<WatchResponseInit>["sendPart"] = (pieces, restBytes) => {
+    const bytes = concatBytes(pieces);
+    if (this.#restBytes > 0 && this.#restBytes !== bytes.length + restBytes) {
+      throw new Error("the parts do not add up to the announced length");
+    }
+    this.#restBytes = restBytes;
+    this.#parts.push(bytes);
+    if (restBytes === 0) this.#receive(concatBytes(this.#parts.splice(0)));
+    return this.#queue(bytes.length);
+  };
+
+  #receive(message: Uint8Array): void {
+    this.messages.push(message);
+    this.responses.push(decodeWatchResponse(message));
+  }
+
+  #queue(byteCount: number): boolean {
+    if (!this.reading) this.queuedBytes += byteCount;
     if (this.queuedBytes < this.highWaterBytes) return true;
     this.#owesDrain = true;
     return false;
@@ -140,6 +165,7 @@ export class FakeWatchCall implements StreamCall<WatchResponseInit>, RequestStre
 export interface WatchServerSetup {
   readonly limits?: Partial<WatchServiceLimits>;
   readonly access?: WatchAccess;
+  readonly refuseAnswer?: () => EtcdError | null;
 }
 
 /** A watch service over a store in memory, driven by hand. */
@@ -166,7 +192,7 @@ export class WatchFixture {
         refuse: () => null,
         refuseUser: () => null,
       },
-      memory: { refuse: () => null },
+      memory: { refuse: () => null, refuseAnswer: setup.refuseAnswer ?? (() => null) },
       times: new WatchTimes(new MemberInstruments(), this.clock),
       limits: {
         progressNotifyIntervalMs: 600_000,
@@ -189,13 +215,29 @@ export class WatchFixture {
     if (batch !== null) this.hub.notify(batch);
   }
 
-  /** Runs background work until none is left. */
-  settle(): void {
-    for (const task of this.#tasks) {
-      for (let turns = 0; task(); turns++) {
-        if (turns > 10_000) throw new Error("spare-time work does not end");
-      }
-      this.#tasks.delete(task);
+  /** Runs one step of a background task. Returns false if there was none. */
+  step(): boolean {
+    const [task] = this.#tasks;
+    if (task === undefined) return false;
+    this.#tasks.delete(task);
+    budget.renew();
+    if (task()) this.#tasks.add(task);
+    return true;
+  }
+
+  /** Runs background work until none is left. Returns the units of its longest step. */
+  settle(): number {
+    let longest = 0;
+    for (let steps = 0, before = budget.total; this.step(); before = budget.total) {
+      if (++steps > 100_000) throw new Error("background work does not end");
+      longest = Math.max(longest, budget.total - before);
     }
+    return longest;
+  }
+
+  /** Advances the clock, and runs the work that its timers start. */
+  advance(ms: number): void {
+    this.clock.advance(ms);
+    this.settle();
   }
 }

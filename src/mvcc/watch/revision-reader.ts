@@ -1,0 +1,184 @@
+/**
+ * Reads one watcher's events of a large revision from history, one encoded part at a time. Readers
+ * share a bounded cache, so that many watchers of one range read and encode each chunk once.
+ */
+import { budget, type Steps } from "../../base/budget.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import type { ChangeEvent, ChangeSource } from "../types.ts";
+import { EventWindow } from "./event-window.ts";
+import { CHUNK_BYTES_MAX, type Chunk, type LargeRevision } from "./large-revision.ts";
+import type { Watcher } from "./watcher.ts";
+
+/** Size of each of the caches. */
+const CACHE_BYTES_MAX = 8 << 20;
+/** Approximate memory of a cached part or event, apart from its data. */
+const OVERHEAD_BYTES = 400;
+
+interface EventPart {
+  /** Whole `events` fields of a WatchResponse. */
+  readonly bytes: Uint8Array;
+  readonly eventCount: number;
+  /** Sub at which the next part starts. */
+  readonly nextSub: number;
+}
+
+/** Map that drops its oldest entries when it exceeds its size. */
+class BoundedCache<Value> {
+  readonly #entries = new Map<string, { readonly value: Value; readonly bytes: number }>();
+  #bytes = 0;
+
+  get(name: string): Value | undefined {
+    return this.#entries.get(name)?.value;
+  }
+
+  add(name: string, value: Value, bytes: number): void {
+    if (this.#entries.has(name)) return;
+    this.#entries.set(name, { value, bytes });
+    this.#bytes += bytes;
+    if (this.#bytes <= CACHE_BYTES_MAX) return;
+    // Several entries are dropped at once, because each new iterator first skips the deleted ones.
+    for (const [oldest, entry] of this.#entries) {
+      if (this.#bytes <= CACHE_BYTES_MAX * 0.75) return;
+      this.#entries.delete(oldest);
+      this.#bytes -= entry.bytes;
+    }
+  }
+
+  delete(name: string): void {
+    this.#bytes -= this.#entries.get(name)?.bytes ?? 0;
+    this.#entries.delete(name);
+  }
+}
+
+/** Encoding of a part, which every reader that needs the part helps to finish. */
+interface PartJob {
+  readonly steps: Steps<EventPart | null>;
+  result: EventPart | null | undefined;
+}
+
+export class ChunkCache {
+  /** Encoded parts of chunks that lie entirely inside the range of a watcher. */
+  readonly parts = new BoundedCache<EventPart>();
+  /** Such parts that are still being encoded. */
+  readonly jobs = new BoundedCache<PartJob>();
+  /** Events of the other chunks, from which each watcher selects. */
+  readonly windows = new BoundedCache<EventWindow>();
+}
+
+export class RevisionReader {
+  readonly #source: ChangeSource;
+  readonly #cache: ChunkCache;
+  readonly #large: LargeRevision;
+  readonly #watcher: Watcher;
+  readonly #withPrevious: boolean;
+  #chunkIndex = 0;
+  #sub = 0;
+
+  constructor(source: ChangeSource, cache: ChunkCache, large: LargeRevision, watcher: Watcher) {
+    this.#source = source;
+    this.#cache = cache;
+    this.#large = large;
+    this.#watcher = watcher;
+    this.#withPrevious = watcher.withPrevious && large.revision > source.compactRevision();
+  }
+
+  /** True once a compaction has removed the previous values. Later parts may lack `prev_kv`. */
+  get hasLostPrevious(): boolean {
+    return this.#withPrevious && this.#large.revision <= this.#source.compactRevision();
+  }
+
+  rewind(): void {
+    this.#chunkIndex = 0;
+    this.#sub = 0;
+  }
+
+  /** Returns the next part, which has at least one event. */
+  *next(): Steps<EventPart | "end" | "compacted"> {
+    for (;;) {
+      if (this.#large.revision < this.#source.compactRevision()) return "compacted";
+      const index = this.#large.findChunk(this.#chunkIndex, this.#watcher);
+      if (index < 0) return "end";
+      const chunk = this.#large.chunks[index]!;
+      const part = yield* this.#part(chunk, Math.max(this.#sub, chunk.firstSub));
+      if (part === null) return "compacted";
+      this.#sub = part.nextSub;
+      this.#chunkIndex = part.nextSub > chunk.lastSub ? index + 1 : index;
+      budget.spend(1);
+      if (budget.isSpent()) yield;
+      if (part.eventCount > 0) return part;
+    }
+  }
+
+  /** Returns the part of the chunk that starts at `sub`, or null if the revision is compacted. */
+  *#part(chunk: Chunk, sub: number): Steps<EventPart | null> {
+    const { start, end } = this.#watcher;
+    const isCovered = end !== null && start <= chunk.lowestKey && chunk.highestKey < end;
+    if (!isCovered) return yield* this.#encode(chunk, sub, false);
+    const { parts, jobs } = this.#cache;
+    const variant = this.#watcher.variant(this.#withPrevious);
+    const name = `${this.#large.revision} ${sub} ${chunk.lastSub} ${variant}`;
+    const known = parts.get(name);
+    if (known !== undefined) return known;
+    const job = jobs.get(name) ?? { steps: this.#encode(chunk, sub, true), result: undefined };
+    jobs.add(name, job, CHUNK_BYTES_MAX);
+    while (job.result === undefined) {
+      const step = job.steps.next();
+      if (!step.done) {
+        yield;
+        continue;
+      }
+      job.result = step.value;
+      jobs.delete(name);
+      if (step.value !== null)
+        parts.add(name, step.value, step.value.bytes.length + OVERHEAD_BYTES);
+    }
+    return job.result;
+  }
+
+  *#encode(chunk: Chunk, sub: number, isCovered: boolean): Steps<EventPart | null> {
+    const watcher = this.#watcher;
+    const { revision } = this.#large;
+    const { windows } = this.#cache;
+    const name = `${revision} ${chunk.firstSub} ${chunk.lastSub}`;
+    let window = windows.get(name);
+    if (window === undefined) {
+      const events = yield* this.#read(chunk);
+      if (events === null) return null;
+      window = new EventWindow(this.#source, events, CHUNK_BYTES_MAX);
+    }
+    const selection = window.select(watcher, revision, sub, this.#withPrevious);
+    while (selection !== null && !selection.encode()) yield;
+    window.dropEncodings();
+    const part = {
+      bytes: concatBytes(selection?.fields ?? []),
+      eventCount: selection?.eventCount ?? 0,
+      nextSub: selection?.rest?.sub ?? chunk.lastSub + 1,
+    };
+    if (!isCovered || part.nextSub <= chunk.lastSub) windows.add(name, window, memoryOf(window));
+    return part;
+  }
+
+  *#read({ firstSub, lastSub }: Chunk): Steps<ChangeEvent[] | null> {
+    const { revision } = this.#large;
+    const events: ChangeEvent[] = [];
+    let sub = firstSub;
+    const visit = (event: ChangeEvent): boolean => {
+      const isInside = event.revision === revision && event.sub <= lastSub;
+      if (isInside) events.push(event);
+      sub = isInside ? event.sub + 1 : lastSub + 1;
+      return sub <= lastSub && !budget.isSpent();
+    };
+    for (;;) {
+      const outcome = this.#source.readChanges(revision, sub, visit);
+      if (outcome === "compacted") return null;
+      if (outcome === "end" || sub > lastSub) return events;
+      yield;
+    }
+  }
+}
+
+function memoryOf({ events }: EventWindow): number {
+  let bytes = 0;
+  for (const { key, kv } of events) bytes += kv.length + key.length + OVERHEAD_BYTES;
+  return bytes;
+}
