@@ -78,6 +78,15 @@ groups:
           summary: A disk finishes no sync any more.
           description: 'Cluster {{ $labels.job }}: the disk of {{ $labels.instance }} stood still for longer than an election takes. Look at the kernel log of that machine.'
 
+      - alert: CairnMemoryFull
+        expr: cairn_memory_full{job=~".*(etcd|cairn).*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A member has reached its memory limit and rejects all writes.
+          description: 'Cluster {{ $labels.job }}: delete keys and compact, or raise --memory-limit on {{ $labels.instance }}.'
+
       - alert: CairnPeersSlow
         expr: |
           histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*(etcd|cairn).*"}[5m])) > 0.15

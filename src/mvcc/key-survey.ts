@@ -23,8 +23,12 @@ export class KeySurvey {
     this.#core = core;
   }
 
-  /** Returns the size of the first `keysMax` keys of [key, rangeEnd) and their values. */
-  bytesOfRange(key: Uint8Array, rangeEnd: Uint8Array, keysMax: number): number {
+  /** Returns the size of the first `keysMax` keys of [key, rangeEnd) and their values, and their number. */
+  bytesOfRange(
+    key: Uint8Array,
+    rangeEnd: Uint8Array,
+    keysMax: number,
+  ): { bytes: number; keys: number } {
     const { index } = this.#core;
     let bytes = 0;
     let count = 0;
@@ -32,7 +36,7 @@ export class KeySurvey {
       bytes += index.keyLength(id) + index.valueBytes(id);
       return ++count < keysMax;
     });
-    return bytes;
+    return { bytes, keys: count };
   }
 
   /** Returns the living key from which on the range has `count` of them, or null if it has fewer. */

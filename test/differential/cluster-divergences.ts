@@ -11,6 +11,14 @@ export const clusterDivergences: readonly Divergence[] = [
     cairn: "The check `disk` fails after an election timeout",
   },
   {
+    id: "health-memory",
+    section: "running",
+    topic: "`/health` at the memory limit",
+    etcd: "Has no memory limit",
+    cairn:
+      "Fails while all writes are rejected, except with `exclude=MEMORY`, `exclude=NOSPACE` or `serializable=true`",
+  },
+  {
     id: "lease-checkpoints",
     section: "clusters",
     topic: "Leases when the leader changes",

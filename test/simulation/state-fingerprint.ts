@@ -43,7 +43,7 @@ export function stateFingerprint({ state }: { readonly state: ComparedState }): 
     return true;
   });
   // What quotas of prefixes count: the index knows it, whatever way it was loaded.
-  hash.add(String(store.survey().bytesOfRange(FROM, OPEN_END, Number.POSITIVE_INFINITY)));
+  hash.add(String(store.survey().bytesOfRange(FROM, OPEN_END, Number.POSITIVE_INFINITY).bytes));
   const leases = lessor.byExpiry().sort((a, b) => (a.id < b.id ? -1 : 1));
   for (const { id, ttlSeconds } of leases) {
     hash.add(`${id} ${ttlSeconds}`);

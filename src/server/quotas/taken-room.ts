@@ -5,14 +5,21 @@
  */
 import type { KeyInterval } from "../../state-machine/index.ts";
 
+/** Maximum number of recorded intervals that one lookup compares. */
+const COMPARED_MAX = 1000;
+
 export class TakenRoom {
   /** Single keys, which is most intervals. */
   readonly #keys = new Set<string>();
   readonly #ranges = new Set<KeyInterval>();
 
-  /** Returns whether the interval contains any recorded key. */
+  /**
+   * Returns whether the interval may contain a recorded key. If there are too many to compare, it is
+   * assumed to, so that it makes no room until other writes have finished.
+   */
   meets(interval: KeyInterval): boolean {
     const { begin, end } = interval;
+    if (this.#ranges.size + (isSingle(interval) ? 0 : this.#keys.size) > COMPARED_MAX) return true;
     for (const range of this.#ranges) if (range.begin < end && begin < range.end) return true;
     if (isSingle(interval)) return this.#keys.has(begin);
     for (const key of this.#keys) if (begin <= key && key < end) return true;

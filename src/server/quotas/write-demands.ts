@@ -40,6 +40,10 @@ export interface Room {
  * The bound keeps the loop short, because no other request runs meanwhile.
  */
 const KEYS_COUNTED_MAX = 1000;
+/** The same bound for all ranges and prefixes of one transaction together. */
+const ALL_KEYS_COUNTED_MAX = 16_000;
+/** Keys that take as long to count as a range takes to find. */
+const KEYS_PER_LOOKUP = 32;
 /** Sorts behind every key, in texts with one character per byte. */
 const NO_END = "\u0100";
 const OPEN_END = new Uint8Array([0]);
@@ -125,6 +129,7 @@ function addDeletes(
 ): void {
   const joined = new KeyIntervals();
   joined.add(deleted);
+  const allowance = { keys: ALL_KEYS_COUNTED_MAX };
   for (const interval of joined.intervals()) {
     if (taken.meets(interval)) continue;
     makers.push(interval);
@@ -136,7 +141,7 @@ function addDeletes(
     }
     const rangeEnd = end === NO_END ? OPEN_END : latin1Bytes(end);
     for (const total of store.totals().list()) {
-      const bytes = bytesWithin(store, total, key, rangeEnd);
+      const bytes = bytesWithin(store, total, key, rangeEnd, allowance);
       if (bytes > 0) addTo(demands, total, -bytes, 0);
     }
   }
@@ -148,15 +153,21 @@ function bytesWithin(
   { prefix, bytes }: PrefixTotal,
   key: Uint8Array,
   rangeEnd: Uint8Array,
+  allowance: { keys: number },
 ): number {
   const prefixEnd = prefixRangeEnd(prefix);
   const hasStart = compareBytes(key, prefix) <= 0;
   const hasEnd =
     isOpenEnd(rangeEnd) || (!isOpenEnd(prefixEnd) && compareBytes(prefixEnd, rangeEnd) <= 0);
   if (hasStart && hasEnd) return bytes;
-  return store
-    .survey()
-    .bytesOfRange(hasStart ? prefix : key, hasEnd ? prefixEnd : rangeEnd, KEYS_COUNTED_MAX);
+  const from = hasStart ? prefix : key;
+  const to = hasEnd ? prefixEnd : rangeEnd;
+  if (allowance.keys <= 0 || (!isOpenEnd(to) && compareBytes(from, to) >= 0)) return 0;
+  const survey = store.survey();
+  const keysMax = Math.min(KEYS_COUNTED_MAX, allowance.keys);
+  const counted = survey.bytesOfRange(from, to, keysMax);
+  allowance.keys -= KEYS_PER_LOOKUP + counted.keys;
+  return counted.bytes;
 }
 
 /** Adds to the demand of the longest matching prefix and of all prefixes around it. */
