@@ -4,7 +4,13 @@ import type protobuf from "protobufjs";
 type TypeName = (type: protobuf.ReflectionObject) => string;
 
 /** Answers that a service may encode itself. */
-const ENCODED_ANSWERS = new Set(["RangeResponse", "RangeStreamResponse"]);
+const ENCODED_ANSWERS = new Set([
+  "RangeResponse",
+  "RangeStreamResponse",
+  "PutResponse",
+  "DeleteRangeResponse",
+  "TxnResponse",
+]);
 
 /** Name of the service in `Services`, such as `kv`. */
 function keyOf(service: protobuf.Service): string {

@@ -9,8 +9,16 @@ export class EncodedMessage<Message = unknown> {
   /** Number of keys in the answer, for statistics. */
   readonly keyCount: number;
   readonly plain: () => Message;
+  /** The message without its records, for logs, which must not decode a large one. */
+  readonly outline: object;
 
-  constructor(pieces: readonly Uint8Array[], plain: () => Message, keyCount = 0) {
+  constructor(
+    pieces: readonly Uint8Array[],
+    plain: () => Message,
+    keyCount = 0,
+    outline: object = {},
+  ) {
+    this.outline = outline;
     this.pieces = pieces;
     this.plain = plain;
     this.keyCount = keyCount;
@@ -23,4 +31,9 @@ export class EncodedMessage<Message = unknown> {
 /** Returns the message, decoded if necessary. */
 export function plainMessage<Message>(message: Message | EncodedMessage<Message>): Message {
   return message instanceof EncodedMessage ? message.plain() : message;
+}
+
+/** Returns the message, or only its outline if it is encoded. */
+export function outlineOf(message: unknown): object {
+  return message instanceof EncodedMessage ? message.outline : (message as object);
 }

@@ -1,6 +1,6 @@
 export { ALARM_NAMES, alarmText } from "./alarm-names.ts";
 export * from "./calls.ts";
-export { EncodedMessage, plainMessage } from "./encoded-message.ts";
+export { EncodedMessage, outlineOf, plainMessage } from "./encoded-message.ts";
 export { errorOfMessage } from "./error-lookup.ts";
 export * from "./errors.ts";
 export type { EtcdApi } from "./generated/calls.ts";

@@ -27,7 +27,6 @@ const COMMIT_WRITES = 100_000;
 const COMMIT_BYTES = 64 << 20;
 /** Bytes of entries that wait for the mark that tells their time. */
 const WAITING_BYTES_MAX = 256 << 20;
-const NOTHING = (): void => {};
 /** Checkpoint of no leases. */
 const NO_EFFECT = encodeCommand(CommandKind.leaseCheckpoint, 1, 0, "", 0, EMPTY_BYTES);
 
@@ -214,7 +213,7 @@ class Replay {
         throw new ArchiveProblem(`entries ${applied + 1} to ${entry.index - 1} are missing`);
       }
       const applying = this.#keepsHistory ? withoutCompaction(entry) : entry;
-      while (!stateMachine.apply(applying, 0, NOTHING, NOTHING));
+      stateMachine.applyNow(applying);
       if (database.pendingWrites() > COMMIT_WRITES || database.pendingBytes() > COMMIT_BYTES) {
         database.commitNow();
       }

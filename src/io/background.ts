@@ -98,6 +98,11 @@ export class Background {
     return true;
   }
 
+  /** Runs work for requests in later turns, before background work. */
+  serveLater(task: RequestTask): void {
+    this.#addTo(this.#requests, task);
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#tasks.clear();

@@ -93,6 +93,7 @@ export function memberOptions(
     audit,
     archive: archiveOf(config),
     opensDebugPages: config["enable-pprof"],
+    responseBytesMax: config["max-response-bytes"],
     slowCallMs: config["warning-unary-request-duration"],
     features: GATES.map(({ name, stage }) => ({ name, stage, enabled: gates.get(name) === true })),
   };

@@ -26,13 +26,13 @@ function openStore(database: Database, checkpoint?: Uint8Array, ignored: string[
 
 function put(store: Store, key: string, value = "v"): number {
   const transaction = store.beginTransaction();
-  transaction.put(utf8(key), utf8(value), 0n, false);
+  transaction.put(utf8(key), utf8(value), 0n);
   return transaction.end();
 }
 
 function remove(store: Store, key: string): number {
   const transaction = store.beginTransaction();
-  transaction.deleteRange(utf8(key), utf8(""), false);
+  transaction.deleteRange(utf8(key), utf8(""));
   return transaction.end();
 }
 

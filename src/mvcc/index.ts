@@ -10,14 +10,15 @@ export { REVISION_LIMIT } from "./key-index/index.ts";
 export type { FoundKeys } from "./key-survey.ts";
 export type { KeyValueHash } from "./key-value-hash.ts";
 export { KeyValueHashTask } from "./key-value-hash.ts";
-export { type PackedRecords, unpackRecords } from "./packed-records.ts";
 export type { PrefixTotal } from "./prefix-totals.ts";
 export { encodeDeleted, encodeRecord, isBareRevision, RecordReader, recordKey } from "./record.ts";
+export { RecordList } from "./record-list.ts";
 export { StoreLoader } from "./restore.ts";
 export type { PrefixSpace, SpaceSample } from "./space-sample.ts";
-export type { StoreOptions } from "./store.ts";
+export type { HistoryPin, StoreOptions } from "./store.ts";
 export { Store } from "./store.ts";
-export type { DeleteResult, StoreTransaction } from "./store-transaction.ts";
+export type { StoreTransaction } from "./store-transaction.ts";
+export { ALL_CHANGES, type StoreView } from "./store-view.ts";
 export type {
   ChangeBatch,
   ChangeEvent,

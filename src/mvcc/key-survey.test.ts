@@ -6,7 +6,7 @@ import { Store } from "./store.ts";
 test("a search ends if the store was replaced by a smaller one", () => {
   const store = Store.open({ database: openTestDatabase(), onChanges: () => {} });
   const transaction = store.beginTransaction();
-  transaction.put(utf8("a"), utf8("b"), 0n, false);
+  transaction.put(utf8("a"), utf8("b"), 0n);
   transaction.end();
   const search = (firstId: number) =>
     store.survey().find(utf8("a"), store.revision(), null, firstId);

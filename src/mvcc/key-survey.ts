@@ -39,13 +39,6 @@ export class KeySurvey {
     return { bytes, keys: count };
   }
 
-  /** Returns the living key from which on the range has `count` of them, or null if it has fewer. */
-  keyFromEnd(key: Uint8Array, rangeEnd: Uint8Array, count: number): Uint8Array | null {
-    const { index } = this.#core;
-    const before = index.countLive(key, rangeEnd) - count;
-    return before < 0 ? null : index.copyKey(index.idAfter(key, before));
-  }
-
   /** Bytes of the living keys of [key, rangeEnd) and their values, estimated where there are many. */
   estimateBytes(key: Uint8Array, rangeEnd: Uint8Array): number {
     const { index, totals } = this.#core;

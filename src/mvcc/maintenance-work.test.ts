@@ -34,14 +34,14 @@ function open() {
 
 function put(store: Store, key: Uint8Array, valueBytes: number): void {
   const transaction = store.beginTransaction();
-  transaction.put(key, new Uint8Array(valueBytes), 0n, false);
+  transaction.put(key, new Uint8Array(valueBytes), 0n);
   transaction.end();
 }
 
 function putAndDelete(store: Store, count: number): void {
   for (let i = 0; i < count; i++) put(store, keyOf(i), 1);
   const transaction = store.beginTransaction();
-  for (let i = 0; i < count; i++) transaction.deleteRange(keyOf(i), new Uint8Array(0), false);
+  for (let i = 0; i < count; i++) transaction.deleteRange(keyOf(i), new Uint8Array(0));
   transaction.end();
 }
 

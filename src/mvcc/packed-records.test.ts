@@ -2,15 +2,17 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { encodeRangeResponse, ProtoWriter } from "../api/index.ts";
+import { runSteps } from "../base/budget.ts";
 import { concatBytes, utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { runs } from "../io/testing/test-seed.ts";
 import { KeyIndex } from "./key-index/index.ts";
-import { unpackRecords } from "./packed-records.ts";
 import { RecordBlocks } from "./record-blocks.ts";
+import { RecordList } from "./record-list.ts";
 import { Store } from "./store.ts";
 
 const KEYS = 600;
+const LATEST = Number.POSITIVE_INFINITY;
 const keyOf = (i: number) => utf8(`k${String(i).padStart(4, "0")}`);
 
 function openStore(): Store {
@@ -20,13 +22,13 @@ function openStore(): Store {
 
 function put(store: Store, key: Uint8Array, valueBytes: number): void {
   const transaction = store.beginTransaction();
-  transaction.put(key, new Uint8Array(valueBytes).fill(118), 0n, false);
+  transaction.put(key, new Uint8Array(valueBytes).fill(118), 0n);
   transaction.end();
 }
 
 function deleteRange(store: Store, from: Uint8Array, to: Uint8Array): void {
   const transaction = store.beginTransaction();
-  transaction.deleteRange(from, to, false);
+  transaction.deleteRange(from, to);
   transaction.end();
 }
 
@@ -60,25 +62,26 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 function check(store: Store, { from, to, back, limit, keysOnly }: Step & { kind: "read" }): void {
   const revision = back === 0 ? 0 : Math.max(store.revision() - back, 1);
   const end = to === KEYS ? new Uint8Array(1) : keyOf(to);
-  const options = { revision, limit, countOnly: false, keysOnly };
-  const range = store.range(keyOf(from), end, options);
-  const packed = store.readPacked(keyOf(from), end, revision, keysOnly, limit);
-  if (typeof range === "string" || typeof packed === "string") {
-    expect(packed as string).toBe(range as string);
-    return;
-  }
+  if (store.revisionProblem(revision) !== undefined) return;
+  const view = store.view(revision || store.revision());
+  const all: Uint8Array[] = [];
+  runSteps(
+    view.scan(
+      keyOf(from),
+      end,
+      () => all.push(keysOnly ? view.keyOnlyRecord() : view.record()) > 0,
+    ),
+  );
+  const kvs = limit > 0 ? all.slice(0, limit) : all;
+  const list = new RecordList(limit);
+  const lastId = runSteps(view.readInto(list, keyOf(from), end, keysOnly));
   const writer = new ProtoWriter();
-  encodeRangeResponse(writer, { kvs: range.kvs });
-  expect(Buffer.compare(concatBytes(packed.pieces), writer.finish())).toBe(0);
-  expect(unpackRecords(packed.pieces)).toEqual(range.kvs.map((kv) => new Uint8Array(kv)));
-  expect(packed.count).toBe(range.kvs.length);
-  if (packed.nextKey === null) {
-    expect(range.count).toBe(range.kvs.length);
-    return;
-  }
-  expect(packed.count).toBe(limit);
-  const rest = store.range(packed.nextKey, end, { ...options, limit: 0 });
-  expect((rest as typeof range).count).toBe(range.count - limit);
+  encodeRangeResponse(writer, { kvs });
+  expect([list.count, list.bytes]).toEqual([kvs.length, writer.position]);
+  expect(Buffer.compare(concatBytes(list.pieces()), writer.finish())).toBe(0);
+  expect(list.records()).toEqual(kvs.map((kv) => new Uint8Array(kv)));
+  const restCount = lastId === 0 ? 0 : runSteps(view.count(view.keyAfter(lastId), end));
+  expect(restCount).toBe(all.length - kvs.length);
 }
 
 test("packed records are those of a range, byte for byte", () => {
@@ -112,25 +115,25 @@ test("records are looked up once for all lists until one of them changes", () =>
   const leaves: number[] = [];
   index.scanLeaves(keyOf(0), new Uint8Array(1), (leaf) => leaves.push(leaf) > 0);
   const leaf = leaves[0]!;
-  const first = blocks.find(leaf, 0, 100)!;
+  const first = blocks.find(leaf, LATEST, 100)!;
   expect(lookups.length).toBe(100);
-  expect(blocks.find(leaf, 0, 1)).toBe(first);
+  expect(blocks.find(leaf, LATEST, 1)).toBe(first);
   // Another leaf's change costs a look at the revisions, no records.
   index.changes++;
-  expect(blocks.find(leaf, 0, 1)).toBe(first);
+  expect(blocks.find(leaf, LATEST, 1)).toBe(first);
   expect(lookups.length).toBe(100);
   index.put(index.find(keyOf(5)), keyOf(5), 200, 0, false, 0);
   expect(blocks.find(leaf, 150, 100)).toBeNull();
-  expect(blocks.find(leaf, 0, 100)!.bytes).not.toEqual(first.bytes);
+  expect(blocks.find(leaf, LATEST, 100)!.bytes).not.toEqual(first.bytes);
   expect(blocks.find(leaf, 200, 100)).not.toBeNull();
   expect(lookups.slice(100)).toEqual([200]);
   // A new key moves those behind it, and they are copied all the same; so does one that goes.
   index.put(0, utf8("k0050-"), 201, 0, false, 0);
-  blocks.find(leaf, 0, 100);
+  blocks.find(leaf, LATEST, 100);
   expect(lookups.slice(101)).toEqual([201]);
   index.delete(index.find(keyOf(20)), keyOf(20), 202, 0);
   index.prune(index.find(keyOf(20)), 203);
-  expect(blocks.find(leaf, 0, 100)!.starts.length).toBe(101);
+  expect(blocks.find(leaf, LATEST, 100)!.starts.length).toBe(101);
   expect(lookups.slice(102)).toEqual([]);
 });
 
@@ -141,11 +144,11 @@ test("blocks stay below their bound, and those used last stay", () => {
   const leaves: number[] = [];
   index.scanLeaves(keyOf(0), new Uint8Array(1), (leaf) => leaves.push(leaf) > 0);
   expect(leaves.length).toBeGreaterThan(4);
-  const first = blocks.find(leaves[0]!, 0, 100);
+  const first = blocks.find(leaves[0]!, LATEST, 100);
   for (const leaf of leaves.slice(1)) {
-    blocks.find(leaf, 0, 100);
+    blocks.find(leaf, LATEST, 100);
     expect(blocks.bytes).toBeLessThanOrEqual(400_000);
-    expect(blocks.find(leaves[0]!, 0, 1)).toBe(first);
+    expect(blocks.find(leaves[0]!, LATEST, 1)).toBe(first);
   }
-  expect(blocks.find(leaves[1]!, 0, 1)).toBeNull();
+  expect(blocks.find(leaves[1]!, LATEST, 1)).toBeNull();
 });

@@ -4,18 +4,9 @@
  */
 import { varintBytes, writeVarint } from "./record.ts";
 
-const KVS_TAG = 0x12;
+export const KVS_TAG = 0x12;
 /** Size from which on a record is referred to instead of copied. */
 const REFERRED_BYTES_MIN = 4096;
-
-/** Some records of a range in key order. */
-export interface PackedRecords {
-  /** Parts of the answer. They never change. */
-  readonly pieces: Uint8Array[];
-  readonly count: number;
-  /** Key to continue with if the limit ended the reading, or null. */
-  readonly nextKey: Uint8Array | null;
-}
 
 /** Returns the size of a record with its tag and its length. */
 export function packedBytes(recordBytes: number): number {
@@ -23,19 +14,28 @@ export function packedBytes(recordBytes: number): number {
 }
 
 /** Writes one record at `at` and returns where the next one goes. */
-export function writePacked(out: Uint8Array, at: number, record: Uint8Array): number {
-  const start = writeHead(out, at, record.length);
+export function writePacked(
+  out: Uint8Array,
+  at: number,
+  record: Uint8Array,
+  tag: number = KVS_TAG,
+): number {
+  const start = writeHead(out, at, record.length, tag);
   out.set(record, start);
   return start + record.length;
 }
 
-function writeHead(out: Uint8Array, at: number, recordBytes: number): number {
-  out[at] = KVS_TAG;
+function writeHead(out: Uint8Array, at: number, recordBytes: number, tag: number): number {
+  out[at] = tag;
   return writeVarint(out, at + 1, recordBytes);
 }
 
 /** Adds records to `pieces`. */
-export function packRecords(records: readonly Uint8Array[], pieces: Uint8Array[]): void {
+export function packRecords(
+  records: readonly Uint8Array[],
+  pieces: Uint8Array[],
+  tag: number,
+): void {
   let size = 0;
   for (const { length } of records) {
     size += length < REFERRED_BYTES_MIN ? packedBytes(length) : packedBytes(length) - length;
@@ -45,10 +45,10 @@ export function packRecords(records: readonly Uint8Array[], pieces: Uint8Array[]
   let at = 0;
   for (const record of records) {
     if (record.length < REFERRED_BYTES_MIN) {
-      at = writePacked(out, at, record);
+      at = writePacked(out, at, record, tag);
       continue;
     }
-    at = writeHead(out, at, record.length);
+    at = writeHead(out, at, record.length, tag);
     pieces.push(out.subarray(start, at), record);
     start = at;
   }

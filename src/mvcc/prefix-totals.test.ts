@@ -20,11 +20,15 @@ const OPEN_END = Uint8Array.of(0);
 function recount(store: Store, prefix: Uint8Array): number {
   const reader = new RecordReader();
   let bytes = 0;
-  store.visit(prefix, prefixRangeEnd(prefix), 0, false, (record) => {
+  for (const record of store.range(prefix, prefixRangeEnd(prefix), {
+    revision: 0,
+    limit: 0,
+    countOnly: false,
+    keysOnly: false,
+  }).kvs) {
     expect(reader.read(record)).toBe(true);
     bytes += reader.keyEnd - reader.keyStart + reader.valueEnd - reader.valueStart;
-    return true;
-  });
+  }
   return bytes;
 }
 
@@ -51,10 +55,10 @@ class World {
       const key = utf8(KEYS[random.below(KEYS.length)]!);
       if (random.chance(0.6)) {
         const lease = random.chance(0.2) ? 7n : 0n;
-        transaction.put(key, new Uint8Array(random.below(300)), lease, false);
+        transaction.put(key, new Uint8Array(random.below(300)), lease);
       } else {
         const end = random.chance(0.3) ? prefixRangeEnd(key) : new Uint8Array(0);
-        transaction.deleteRange(key, end, false);
+        transaction.deleteRange(key, end);
       }
     }
     transaction.end();

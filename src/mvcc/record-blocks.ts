@@ -6,6 +6,7 @@
  * is checked after every change of the index; returned parts of a block never change; the size of
  * all blocks is bounded, and those that were not used for the longest time are dropped first.
  */
+import { budget } from "../base/budget.ts";
 import type { KeyIndex } from "./key-index/index.ts";
 import { TOMBSTONE_BIT } from "./key-index/index.ts";
 import { packedBytes, writePacked } from "./packed-records.ts";
@@ -34,8 +35,10 @@ const NO_BLOCK: KeptBlock = {
   checkedChanges: 0,
 };
 
-/** Largest record that is packed. Finding a larger one costs little compared with sending it. */
-const RECORD_BYTES_MAX = 64 * 1024;
+/** Maximum size of the keys and values in a block. Large records cost little to find compared with sending them. */
+const CONTENT_BYTES_MAX = 1024 * 1024;
+/** A block is made in one piece, so it is abandoned after this much work, for example on a slow disk. */
+const MAKING_UNITS_MAX = 2500;
 /** Fewest wanted records for which a block is made. */
 const WANTED_MIN = 32;
 /** Memory for the numbers of an entry, and for the objects around a block. */
@@ -79,7 +82,7 @@ export class RecordBlocks {
   }
 
   /**
-   * Returns the records of a leaf as of a revision (0: newest), of which `wantedCount` are wanted.
+   * Returns the records of a leaf as of a revision, of which `wantedCount` are wanted.
    * Returns null if they must be looked up one by one.
    */
   find(leaf: number, revision: number, wantedCount: number): RecordBlock | null {
@@ -91,7 +94,7 @@ export class RecordBlocks {
     // An outdated block stays, because most of its records can be used for the next one.
     const next = block ?? kept;
     if (next !== undefined) this.#keep(leaf, next);
-    return block !== null && (revision === 0 || block.newestMain <= revision) ? block : null;
+    return block !== null && block.newestMain <= revision ? block : null;
   }
 
   #isRight(block: KeptBlock, leaf: number): boolean {
@@ -116,14 +119,17 @@ export class RecordBlocks {
     const mains = new Float64Array(count);
     const subs = new Uint32Array(count);
     let newestMain = 0;
+    let contentBytes = 0;
     for (let i = 0; i < count; i++) {
       const id = index.idAt(leaf, i);
       const main = index.mod(id);
       if (main > newestMain) newestMain = main;
+      contentBytes += index.keyLength(id) + index.valueBytes(id);
       mains[i] = main;
       subs[i] = index.subAndTombstone(id);
     }
-    if (revision > 0 && newestMain > revision) return null;
+    if (newestMain > revision || contentBytes > CONTENT_BYTES_MAX) return null;
+    const endUnits = budget.total + MAKING_UNITS_MAX;
     const places = placesIn(before, mains, subs);
     const records: Uint8Array[] = [];
     const starts = new Uint32Array(count + 1);
@@ -135,12 +141,13 @@ export class RecordBlocks {
         size += before.starts[place + 1]! - before.starts[place]!;
       } else if (subs[i]! < TOMBSTONE_BIT) {
         const record = this.#record(mains[i]!, subs[i]!);
-        if (record.length > RECORD_BYTES_MAX) return null;
+        if (budget.total > endUnits) return null;
         records.push(record);
         size += packedBytes(record.length);
       }
     }
     starts[count] = size;
+    budget.spendItem(size);
     const bytes = pack(starts, places, before, records);
     return { bytes, starts, mains, subs, newestMain, checkedChanges: index.changes };
   }

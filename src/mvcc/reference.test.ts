@@ -64,11 +64,11 @@ async function perform(random: SeededRandom, etcd: Member, store: Store): Promis
     if (used.has(key)) continue;
     used.add(key);
     if (random.below(3) === 0) {
-      transaction.deleteRange(utf8(key), utf8(""), false);
+      transaction.deleteRange(utf8(key), utf8(""));
       requests.push({ request_delete_range: { key: base64(key) } });
     } else {
       const value = "v".repeat(random.below(300));
-      transaction.put(utf8(key), utf8(value), 0n, false);
+      transaction.put(utf8(key), utf8(value), 0n);
       requests.push({ request_put: { key: base64(key), value: base64(value) } });
     }
   }
@@ -110,7 +110,7 @@ describeWithReference("Store beside a real etcd", () => {
           const everything = { key: base64("key"), range_end: base64("kez") };
           await call(etcd, "/v3/kv/deleterange", everything);
           const transaction = store.beginTransaction();
-          transaction.deleteRange(utf8("key"), utf8("kez"), false);
+          transaction.deleteRange(utf8("key"), utf8("kez"));
           transaction.end();
         }
         await expectEqualHashes(etcd, store, database);
@@ -177,7 +177,7 @@ describeWithReference("Store beside a real etcd", () => {
 
 function checkWithEtcdutl(directory: string, database: Database, store: Store): void {
   const transaction = store.beginTransaction();
-  transaction.put(utf8("ours"), utf8("more"), 0n, false);
+  transaction.put(utf8("ours"), utf8("more"), 0n);
   transaction.end();
   database.commitNow();
   const snapshot = database.openSnapshot();

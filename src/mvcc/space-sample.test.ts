@@ -8,11 +8,11 @@ test("a sample reads few records of deleted keys, however many prefixes they hav
   const store = Store.open({ database, onChanges: () => {} });
   for (let i = 0; i < 1000; i++) {
     const change = store.beginTransaction();
-    change.put(utf8(`/jobs/${i}/state`), utf8("done"), 0n, false);
+    change.put(utf8(`/jobs/${i}/state`), utf8("done"), 0n);
     change.end();
   }
   const deletion = store.beginTransaction();
-  deletion.deleteRange(utf8("/"), utf8("0"), false);
+  deletion.deleteRange(utf8("/"), utf8("0"));
   deletion.end();
   let reads = 0;
   const read = database.getRevision.bind(database);

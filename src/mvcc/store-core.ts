@@ -4,12 +4,11 @@
  *
  * Invariant: every revision in the index above the compact revision has its row in the database.
  */
-import { assert } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
 import { type Database, DatabaseDamage } from "../database/index.ts";
 import { type KeyIndex, PastCounts } from "./key-index/index.ts";
 import { PrefixTotals } from "./prefix-totals.ts";
-import { encodeKeyOnly, RecordReader } from "./record.ts";
+import { RecordReader } from "./record.ts";
 import { RecordBlocks } from "./record-blocks.ts";
 
 const HOT_SLOTS = 4096;
@@ -31,8 +30,8 @@ export class StoreCore {
   isReplaced = false;
   /** Compact revision when the first segment of the checkpoint's file was written, or NaN. */
   checkpointCompacted = Number.NaN;
-  /** See `ChangeSource`. */
-  duringLongWork = (): void => {};
+  /** True while the index and the database hold changes of a transaction that has not ended. */
+  hasOpenChanges = false;
   readonly reader = new RecordReader();
   totals = new PrefixTotals();
   readonly blocks: RecordBlocks;
@@ -49,6 +48,11 @@ export class StoreCore {
     this.past = new PastCounts(index);
     const record = (main: number, sub: number) => this.record(main, sub);
     this.blocks = new RecordBlocks(index, record, BLOCK_BYTES_MAX);
+  }
+
+  /** Latest revision of which the index holds a change. */
+  get indexRevision(): number {
+    return this.hasOpenChanges ? this.revision + 1 : this.revision;
   }
 
   /**
@@ -96,19 +100,5 @@ export class StoreCore {
     }
     budget.spendItem(record.length);
     return record;
-  }
-
-  /** Returns the newest record without value and lease, from the index alone. */
-  newestKeyOnly(id: number): Uint8Array {
-    const { index } = this;
-    return encodeKeyOnly(index.copyKey(id), index.create(id), index.mod(id), index.version(id));
-  }
-
-  /** Returns key and revisions at the revision that `locateLive` just found. */
-  foundKeyOnly(id: number): Uint8Array {
-    const { index, reader } = this;
-    const readable = reader.read(this.record(index.foundMain, index.foundSub));
-    assert(readable, "a stored record can be read");
-    return encodeKeyOnly(index.copyKey(id), reader.create, reader.mod, reader.version);
   }
 }

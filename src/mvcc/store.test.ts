@@ -108,9 +108,9 @@ class Bench {
       for (const operation of command.operations) {
         if (operation.kind === "put") {
           const { key, value, lease } = operation;
-          transaction.put(utf8(key), utf8(value), lease, false);
+          transaction.put(utf8(key), utf8(value), lease);
         } else {
-          transaction.deleteRange(utf8(operation.key), utf8(operation.rangeEnd), false);
+          transaction.deleteRange(utf8(operation.key), utf8(operation.rangeEnd));
         }
       }
       this.model.transaction(command.operations);
@@ -351,18 +351,17 @@ test("Store agrees with a list of changes over compactions, commits, checkpoints
   expect(deltasUsed).toBeGreaterThan(0);
 });
 
-test("a transaction calls others after every few hundred keys", () => {
+test("whenSettled waits for a transaction that has changed something", () => {
   const store = Store.open({ database: openTestDatabase(), onChanges: () => {} });
-  let calls = 0;
-  store.duringLongWork = () => calls++;
+  const seen: number[] = [];
+  const note = () => seen.push(store.revision());
   const transaction = store.beginTransaction();
-  for (let i = 0; i < 10_000; i++) transaction.put(utf8(`${i}`), utf8("v"), 0n, false);
-  expect(calls).toBe(39);
-  transaction.range(utf8("1"), utf8("10"), READ);
-  expect(calls).toBe(39);
-  transaction.range(utf8("0"), utf8("a"), READ);
-  expect(calls).toBe(40);
+  store.whenSettled(note);
+  transaction.put(utf8("a"), utf8("v"), 0n);
+  store.whenSettled(note);
+  expect([seen, store.getRecord(utf8("a"))]).toEqual([[1], undefined]);
   transaction.end();
+  expect(seen).toEqual([1, 2]);
 });
 
 test("a revision without a key, which a restore leaves, counts and is never read", () => {

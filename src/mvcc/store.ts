@@ -4,10 +4,10 @@
  *
  * Invariants: each transaction that changes something raises the revision by one, and it never goes back, not even
  * after a restart; reads below the compact revision are refused as soon as it is set; rows are in the same database
- * batch as the applied index.
+ * batch as the applied index; readers never see a part of a revision.
  */
 import { assert } from "../base/assert.ts";
-import { budget } from "../base/budget.ts";
+import { budget, runSteps } from "../base/budget.ts";
 import {
   bumpRevision,
   META_FINISHED_COMPACTION,
@@ -22,24 +22,15 @@ import {
 import { type CompactionResult, CompactionSweep } from "./compaction.ts";
 import { KeySurvey } from "./key-survey.ts";
 import { EMPTY_HASH, type KeyValueHash, KeyValueHashTask } from "./key-value-hash.ts";
-import type { PackedRecords } from "./packed-records.ts";
 import type { PrefixTotals } from "./prefix-totals.ts";
 import { readChanges } from "./read-changes.ts";
+import { RecordList } from "./record-list.ts";
 import { type RestoreOptions, readCompactions, StoreLoader } from "./restore.ts";
 import { SpaceSample } from "./space-sample.ts";
 import type { StoreCore } from "./store-core.ts";
-import {
-  type ChangeVisitor,
-  countRange,
-  type RevisionVisitor,
-  readPacked,
-  readRange,
-  readRecord,
-  visitHistory,
-  visitRange,
-  visitRevisions,
-} from "./store-reads.ts";
+import { type ChangeVisitor, readRecord, visitHistory } from "./store-reads.ts";
 import { StoreTransaction } from "./store-transaction.ts";
+import { StoreView } from "./store-view.ts";
 import type {
   ChangeBatch,
   ChangeReadOutcome,
@@ -60,6 +51,13 @@ export interface StoreOptions extends RestoreOptions {
   earlier?: Store;
 }
 
+/** Keeps the history that could be read when the pin was taken. */
+export interface HistoryPin {
+  /** Returns true once a received snapshot has replaced the store, so that earlier views are invalid. */
+  isLost(): boolean;
+  release(): void;
+}
+
 const COMPACTION_HASHES_MAX = 10;
 
 export class Store implements ChangeSource {
@@ -75,6 +73,9 @@ export class Store implements ChangeSource {
   /** Checkpoint file with which the store was opened. */
   readonly openedWith: CheckpointExtent | null = null;
   #inTransaction = false;
+  /** Number of pins by the compact revision at which they were taken. */
+  #pins = new Map<number, number>();
+  #awaitingSettled: (() => void)[] = [];
 
   static open(options: StoreOptions): Store {
     return new Store(options);
@@ -102,22 +103,23 @@ export class Store implements ChangeSource {
   /**
    * Continues with what the loader read, after a received snapshot replaced the database. The history is the same but
    * longer, so reads at a revision continue, and watchers get what they missed. Running hashes finish on the old
-   * state, and checkpoints begin again.
+   * state, and checkpoints begin again. An open transaction is abandoned, because the new state contains it.
    */
   replaceBy(loader: StoreLoader): void {
-    assert(!this.#inTransaction, "no transaction is open");
     const before = this.#core;
     const core = loader.core(before.database);
     assert(core.revision >= before.revision, "a received state is not older");
     before.isReplaced = true;
-    core.duringLongWork = before.duringLongWork;
     core.blocks.setLimit(before.blocks.bytesMax);
     core.totals = before.totals;
     core.totals.restart();
     this.#core = core;
     this.#sweeps.length = 0;
     this.#hashes.length = 0;
+    this.#pins = new Map();
+    this.#inTransaction = false;
     this.#begin(loader);
+    this.#notifySettled();
   }
 
   #begin(found: Pick<StoreLoader, "checkpointRevision" | "scheduled" | "finished">): void {
@@ -136,15 +138,60 @@ export class Store implements ChangeSource {
     return this.#core.compactRevision;
   }
 
-  /** Reads a range. If `rangeEnd` is empty, it is only `key`; a single zero byte means no end. */
+  /**
+   * Returns a view of a revision that can be read, by default the latest one. With `subLimit`, it shows only that
+   * many changes of the revision.
+   */
+  view(revision: number = this.#core.revision, subLimit?: number): StoreView {
+    return new StoreView(this.#core, revision, subLimit);
+  }
+
+  /** Keeps later compactions from removing rows until the pin is released. They still take effect for new reads. */
+  pinHistory(): HistoryPin {
+    const core = this.#core;
+    const pins = this.#pins;
+    const { compactRevision } = core;
+    pins.set(compactRevision, (pins.get(compactRevision) ?? 0) + 1);
+    return {
+      isLost: () => core.isReplaced,
+      release: () => {
+        const left = pins.get(compactRevision)! - 1;
+        if (left === 0) pins.delete(compactRevision);
+        else pins.set(compactRevision, left);
+      },
+    };
+  }
+
+  /** Returns false while the index holds part of a revision. Only code that reads the index directly must care. */
+  isSettled(): boolean {
+    return !this.#core.hasOpenChanges;
+  }
+
+  /** Calls back as soon as the index holds only whole revisions, which may be at once. */
+  whenSettled(callback: () => void): void {
+    if (this.isSettled()) callback();
+    else this.#awaitingSettled.push(callback);
+  }
+
+  #notifySettled(): void {
+    for (const callback of this.#awaitingSettled.splice(0)) callback();
+  }
+
+  /**
+   * Reads a range without a pause, for tools. A member reads through `view`. If `rangeEnd` is empty, the range is only
+   * `key`; a single zero byte means no end.
+   */
   range(
     key: Uint8Array,
     rangeEnd: Uint8Array,
-    options: RangeOptions,
+    { revision, limit, countOnly, keysOnly }: RangeOptions,
   ): RangeResult | RevisionProblem {
-    const problem = this.revisionProblem(options.revision);
+    const problem = this.revisionProblem(revision);
     if (problem !== undefined) return problem;
-    return readRange(this.#core, key, rangeEnd, this.#readable(options.revision), options);
+    const view = this.view(revision > 0 ? revision : this.revision());
+    const list = new RecordList(limit);
+    if (!countOnly) runSteps(view.readInto(list, key, rangeEnd, keysOnly));
+    return { kvs: list.records(), count: runSteps(view.count(key, rangeEnd)) };
   }
 
   /** Returns why a revision cannot be read. 0 or less is the newest one. */
@@ -154,69 +201,27 @@ export class Store implements ChangeSource {
     return revision < this.#core.compactRevision ? "compacted" : undefined;
   }
 
-  /** Visits records in key order until `visit` returns false. */
-  visit(
-    key: Uint8Array,
-    rangeEnd: Uint8Array,
-    revision: number,
-    keysOnly: boolean,
-    visit: (record: Uint8Array) => boolean,
-  ): RevisionProblem | undefined {
-    const problem = this.revisionProblem(revision);
-    if (problem !== undefined) return problem;
-    if (rangeEnd.length === 0) {
-      const options = { revision, limit: 0, countOnly: false, keysOnly };
-      const single = readRange(this.#core, key, rangeEnd, this.#readable(revision), options);
-      for (const record of single.kvs) visit(record);
-    } else {
-      visitRange(this.#core, key, rangeEnd, this.#readable(revision), keysOnly, visit);
-    }
-    return undefined;
-  }
-
-  /** Visits the current keys of a range, see store-reads.ts. */
-  visitRevisions(
-    key: Uint8Array,
-    rangeEnd: Uint8Array,
-    keysMax: number,
-    visit: RevisionVisitor,
-  ): Uint8Array | null {
-    return visitRevisions(this.#core, key, rangeEnd, keysMax, visit);
-  }
-
-  /** Returns the first `limit` records (0: all) of a range in the form of an answer. */
-  readPacked(
-    key: Uint8Array,
-    rangeEnd: Uint8Array,
-    revision: number,
-    keysOnly: boolean,
-    limit: number,
-  ): PackedRecords | RevisionProblem {
-    const problem = this.revisionProblem(revision);
-    if (problem !== undefined) return problem;
-    return readPacked(this.#core, key, rangeEnd, this.#readable(revision), keysOnly, limit);
-  }
-
-  /** Counts the keys of [key, rangeEnd) at a revision (0: newest) that can be read. */
+  /** Counts the keys of a range without a pause, at a revision (0: latest) that can be read. */
   count(key: Uint8Array, rangeEnd: Uint8Array, revision: number): number {
     assert(this.revisionProblem(revision) === undefined, "counting at a readable revision");
-    if (rangeEnd.length === 0) return readRecord(this.#core, key, this.#readable(revision)) ? 1 : 0;
-    return countRange(this.#core, key, rangeEnd, this.#readable(revision));
+    return runSteps(this.view(revision > 0 ? revision : this.revision()).count(key, rangeEnd));
   }
 
   /** Returns the newest record of a key. */
   getRecord(key: Uint8Array): Uint8Array | undefined {
-    return readRecord(this.#core, key, 0);
+    const core = this.#core;
+    return readRecord(core, key, core.hasOpenChanges ? core.revision : 0);
   }
 
   recordAt(key: Uint8Array, revision: number): Uint8Array | undefined {
     if (revision <= 0 || this.revisionProblem(revision) !== undefined) return undefined;
-    return readRecord(this.#core, key, this.#readable(revision));
+    return readRecord(this.#core, key, revision === this.#core.indexRevision ? 0 : revision);
   }
 
   /** Returns the revisions of a living key from the index, so that most compares of transactions read no record. */
   keyRevisions(key: Uint8Array): KeyRevisions | undefined {
-    const { index } = this.#core;
+    const { index, hasOpenChanges } = this.#core;
+    assert(!hasOpenChanges, "the index holds only whole revisions");
     const id = index.find(key);
     if (id === 0 || !index.isLive(id)) return undefined;
     return { create: index.create(id), mod: index.mod(id), version: index.version(id) };
@@ -224,19 +229,11 @@ export class Store implements ChangeSource {
 
   /** Visits changes of a key, see store-reads.ts. */
   visitHistory(key: Uint8Array, revision: number, visit: ChangeVisitor): void {
-    visitHistory(this.#core, key, revision, visit);
+    visitHistory(this.#core, key, Math.min(revision, this.#core.revision), visit);
   }
 
   readChanges(revision: number, sub: number, visit: ChangeVisit): ChangeReadOutcome {
     return readChanges(this.#core, revision, sub, visit);
-  }
-
-  get duringLongWork(): () => void {
-    return this.#core.duringLongWork;
-  }
-
-  set duringLongWork(work: () => void) {
-    this.#core.duringLongWork = work;
   }
 
   beginTransaction(): StoreTransaction {
@@ -248,6 +245,7 @@ export class Store implements ChangeSource {
   readonly #ended = (batch: ChangeBatch | null): void => {
     this.#inTransaction = false;
     if (batch !== null) this.#onChanges(batch);
+    if (this.#awaitingSettled.length > 0) this.#notifySettled();
   };
 
   /** Makes everything before `revision` unreadable at once. `compactionStep` removes the rows. */
@@ -279,6 +277,7 @@ export class Store implements ChangeSource {
   compactionStep(rowsMax: number = Number.POSITIVE_INFINITY): CompactionResult | undefined {
     const sweep = this.#sweeps[0];
     if (sweep === undefined) return undefined;
+    for (const pinned of this.#pins.keys()) if (pinned < sweep.revision) return undefined;
     const { rows, rewrittenBytes } = sweep;
     const isOver = sweep.step(rowsMax);
     this.sweptRows += sweep.rows - rows;
@@ -395,10 +394,5 @@ export class Store implements ChangeSource {
   /** Returns the size of the key index in memory. */
   indexBytes(): number {
     return this.#core.index.allocatedBytes();
-  }
-
-  /** Returns 0 for the newest revision, also when it is named, and other revisions as they are. */
-  #readable(revision: number): number {
-    return revision <= 0 || revision === this.#core.revision ? 0 : revision;
   }
 }

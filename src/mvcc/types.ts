@@ -55,9 +55,6 @@ export interface RangeResult {
   readonly count: number;
 }
 
-/** Number of keys after which work that cannot be interrupted calls `duringLongWork`. */
-export const LONG_WORK_STEP = 256;
-
 /** Receives a change from history, and returns whether to continue. */
 export type ChangeVisit = (event: ChangeEvent) => boolean;
 

@@ -43,7 +43,7 @@ export function applyGuardedPut(
   if (revision === 0) return null;
   const header = { revision };
   counters.txns++;
-  return { succeeded: true, responses: [{ response_put: { header } }], header };
+  return { header, succeeded: true, responses: [{ response_put: { header } }] };
 }
 
 /**
@@ -60,7 +60,7 @@ function applyPut(
   if (lease !== 0n && !lessor.has(lease)) return 0;
   const key = copyPart(bytes, put.key.start, put.key.end);
   const transaction = store.beginTransaction();
-  transaction.put(key, bytes, lease, false, value.start, value.end);
+  transaction.putPart(key, bytes, value.start, value.end, lease);
   lessor.attach(key, lease);
   counters.notePut(key.length + value.end - value.start);
   return transaction.end();

@@ -26,15 +26,13 @@ export {
 } from "./membership-entry.ts";
 export { type LeaseKeys, leaseNeed, putNeed, rangeNeed, txnNeed } from "./needs.ts";
 export {
-  errorOfRevision,
-  executeRange,
-  finishRange,
-  keyAfter,
-  planRange,
-  type RangePlan,
-  type RangeView,
-} from "./range.ts";
-export { hasRevisionFilter } from "./range-arranger.ts";
+  type KvResponse,
+  type PendingRead,
+  PendingResponse,
+  pendingRange,
+  ResponseSize,
+} from "./pending-response.ts";
+export { errorOfRevision, hasRevisionFilter } from "./range.ts";
 export {
   openReplicatedState,
   type ReplicatedState,
@@ -58,5 +56,4 @@ export {
   StateMachine,
   type StateMachineParts,
 } from "./state-machine.ts";
-export type { Steps } from "./steps.ts";
-export { type CommittedView, readOnlySteps, runReadOnly, type TxnView } from "./txn.ts";
+export { runReadOnly } from "./txn.ts";

@@ -1,189 +1,192 @@
 /**
- * Reads ranges from any view of the store, with limits, filters and sorting. Reads inside and
- * outside of transactions use this code, so they have the same special cases of etcd.
+ * Reads a range with its limit, filters and order. This is the only implementation: it serves Range
+ * requests, ranges in transactions and previous values, and has etcd's special cases once.
  */
 import {
+  decodeKeyValue,
   type EtcdError,
+  encodeKeyValue,
   errCompacted,
   errFutureRev,
+  ProtoWriter,
   type RangeRequest,
-  type RangeResponseInit,
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from "../api/index.ts";
-import { assert } from "../base/assert.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
-import {
-  type KeyRevisions,
-  type RangeOptions,
-  type RangeResult,
-  type RevisionProblem,
-  recordKey,
-} from "../mvcc/index.ts";
-import { hasRevisionFilter, RangeArranger } from "./range-arranger.ts";
-import { PAGE_COUNT, runSteps, type Steps } from "./steps.ts";
-
-/** State to read: the newest committed one, or the inside of a transaction. */
-export interface RangeView {
-  range(
-    key: Uint8Array,
-    rangeEnd: Uint8Array,
-    options: RangeOptions,
-  ): RangeResult | RevisionProblem;
-}
-
-/** Newest state, with the revisions of living keys from the index. */
-export interface NewestView extends RangeView {
-  keyRevisions(key: Uint8Array): KeyRevisions | undefined;
-}
+import { RecordList, type RevisionProblem, type StoreView } from "../mvcc/index.ts";
+import { RangeSorter } from "./range-sorter.ts";
 
 export function errorOfRevision(problem: RevisionProblem): EtcdError {
   return problem === "compacted" ? errCompacted : errFutureRev;
 }
 
-/** Plan for a request: what to read from the view, and what to do with the records. */
-export interface RangePlan {
-  readonly options: RangeOptions;
-  /** 0 for no limit. */
-  readonly limit: number;
-  /** True if records must be decoded, to filter or sort them or to drop their values. */
-  readonly arranges: boolean;
+export function hasRevisionFilter(request: RangeRequest): boolean {
+  return (
+    request.min_mod_revision !== 0 ||
+    request.max_mod_revision !== 0 ||
+    request.min_create_revision !== 0 ||
+    request.max_create_revision !== 0
+  );
 }
 
-export function planRange(request: RangeRequest): RangePlan {
-  const sorted = request.sort_order !== SortOrder.NONE && !isNaturalOrder(request);
-  const sortsPage = request.sort_order === SortOrder.NONE && request.sort_target !== SortTarget.KEY;
-  const wholeRange = sorted || hasRevisionFilter(request);
-  const byValue = request.sort_target === SortTarget.VALUE;
-  const limit = Math.max(request.limit, 0);
-  return {
-    limit,
-    arranges: wholeRange || sortsPage || (request.keys_only && byValue),
-    options: {
-      revision: request.revision,
-      // etcd reads one more record than the limit, and sorts the page afterwards.
-      limit: wholeRange || limit === 0 ? 0 : sortsPage ? limit + 1 : limit,
-      countOnly: request.count_only,
-      keysOnly: request.keys_only && !byValue,
-    },
-  };
-}
+export class RangeRead {
+  readonly records: RecordList;
+  /** Number of keys in the range, regardless of the limit and the filters. */
+  count = 0;
+  /** True if the limit left out keys. */
+  more = false;
+  readonly #view: StoreView;
+  readonly #request: RangeRequest;
+  readonly #limit: number;
+  #sorter: RangeSorter | null = null;
 
-/** Makes the answer, without its header, from the records. */
-export function finishRange(
-  plan: RangePlan,
-  request: RangeRequest,
-  result: RangeResult,
-): RangeResponseInit {
-  if (request.count_only) return { count: result.count };
-  if (plan.arranges) {
-    const arranger = new RangeArranger(request, plan.limit);
-    for (const record of result.kvs) arranger.add(record);
-    return { ...runSteps(arranger.finish()), count: result.count };
+  /** The view decides the revision. `tag` is that of the records' field in the response. */
+  constructor(view: StoreView, request: RangeRequest, tag?: number) {
+    this.#view = view;
+    this.#request = request;
+    this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+    this.records = new RecordList(request.limit, tag);
   }
-  const more = plan.limit > 0 && result.count > plan.limit;
-  return { kvs: result.kvs, more, count: result.count };
-}
 
-/** Returns the answer without its header, or why the revision cannot be read. */
-export function executeRange(
-  view: RangeView,
-  request: RangeRequest,
-): RangeResponseInit | EtcdError {
-  const plan = planRange(request);
-  if (plan.arranges && !plan.options.countOnly) {
-    // At an older revision each page may have to count the whole range, so everything is read at
-    // once.
-    const pageCount = request.revision > 0 ? 0 : PAGE_COUNT;
-    const answer = runSteps(rangeSteps(view, request, request.revision, pageCount));
-    return typeof answer === "string" ? errorOfRevision(answer) : answer;
+  /** Returns the memory that sorting holds in addition to the records. */
+  sortingBytes(): number {
+    return this.#sorter?.heldBytes() ?? 0;
   }
-  const result = view.range(request.key, request.range_end, plan.options);
-  if (typeof result === "string") return errorOfRevision(result);
-  return finishRange(plan, request, result);
-}
 
-/**
- * Reads a range in steps of `pageCount` records (0: all at once) at `revision` (0: newest),
- * whatever the request says.
- */
-export function* rangeSteps(
-  view: RangeView,
-  request: RangeRequest,
-  revision: number,
-  pageCount: number,
-): Steps<RangeResponseInit | RevisionProblem> {
-  const plan = planRange(request);
-  const rangeEnd = request.range_end;
-  if (plan.options.countOnly) {
-    const counted = view.range(request.key, rangeEnd, { ...plan.options, revision });
-    return typeof counted === "string" ? counted : { count: counted.count };
+  /** Returns a lower bound for the size of the records, from the index alone. */
+  *recordBytesMin(): Steps<number> {
+    const request = this.#request;
+    const isKnown = !hasRevisionFilter(request) && (request.limit <= 0 || !isSorted(request));
+    if (request.count_only || !isKnown) return 0;
+    let bytes = 0;
+    let left = this.#limit;
+    yield* this.#view.scan(request.key, request.range_end, () => {
+      bytes += this.#view.recordBytesMin(request.keys_only);
+      return --left > 0;
+    });
+    return bytes;
   }
-  const arranger = new RangeArranger(request, plan.limit);
-  // If the index tells which few of many records are wanted, only those are read.
-  const fetches = !plan.options.keysOnly && arrangesByIndex(request, plan);
-  const keysOnly = plan.options.keysOnly || fetches;
-  const readMax = plan.options.limit > 0 ? plan.options.limit : Number.POSITIVE_INFINITY;
-  let key = request.key;
-  let readCount = 0;
-  let isCut = false;
-  for (;;) {
-    const wanted = Math.min(pageCount > 0 ? pageCount : readMax, readMax - readCount);
-    const limit = Number.isFinite(wanted) ? wanted : 0;
-    const page = view.range(key, rangeEnd, { revision, limit, countOnly: false, keysOnly });
-    if (typeof page === "string") return page;
-    for (const record of page.kvs) arranger.add(record);
-    readCount += page.kvs.length;
-    yield* arranger.settle();
-    isCut = readCount === readMax || arranger.isFull();
-    if (isCut || page.kvs.length < wanted) break;
-    key = keyAfter(page.kvs.at(-1)!);
-    yield;
+
+  *run(): Steps<void> {
+    const request = this.#request;
+    const { key, range_end } = request;
+    const view = this.#view;
+    if (request.count_only) {
+      this.count = yield* view.count(key, range_end);
+    } else if (isSorted(request) || hasRevisionFilter(request)) {
+      yield* this.#arrange();
+    } else {
+      const { records } = this;
+      yield* view.readInto(records, key, range_end, request.keys_only);
+      this.count = records.room() > 0 ? records.count : yield* view.count(key, range_end);
+      this.more = this.count > records.count;
+    }
   }
-  let count = readCount;
-  if (isCut) {
-    const counting = { revision, limit: 0, countOnly: true, keysOnly: false };
-    const counted = view.range(request.key, rangeEnd, counting);
-    if (typeof counted === "string") return counted;
-    count = counted.count;
+
+  /** Filters and sorts by the index where it can, and reads only the records of the response. */
+  *#arrange(): Steps<void> {
+    const request = this.#request;
+    const { key, range_end, sort_target: target } = request;
+    const view = this.#view;
+    const filters = hasRevisionFilter(request);
+    // One key more than the limit tells whether there are more.
+    const wantedCount = this.#limit + 1;
+    const isDescending = request.sort_order === SortOrder.DESCEND;
+    const sorter = isSorted(request)
+      ? new RangeSorter(isDescending, target === SortTarget.VALUE, wantedCount)
+      : null;
+    this.#sorter = sorter;
+    // Without an explicit order, etcd sorts only the first keys, unless a filter made it read all.
+    const sortsAll = sorter !== null && (filters || request.sort_order !== SortOrder.NONE);
+    const needsOnlyLast = target === SortTarget.KEY && isDescending && !filters;
+    const from =
+      needsOnlyLast && request.limit > 0 && range_end.length > 0
+        ? yield* view.keyFromEnd(key, range_end, wantedCount)
+        : key;
+    let visitedCount = 0;
+    let passedCount = 0;
+    let isComplete = from === key;
+    const scan = view.scan(from, range_end, (id) => {
+      visitedCount++;
+      if (filters && !this.#passesFilters()) return true;
+      passedCount++;
+      if (sorter !== null) this.#addTo(sorter, id, visitedCount);
+      else if (passedCount < wantedCount) this.#addRecord();
+      if (sortsAll || passedCount < wantedCount) return true;
+      isComplete = false;
+      return false;
+    });
+    for (const _ of scan) {
+      yield;
+      if (sorter !== null) yield* sorter.merge();
+    }
+    this.more = passedCount > this.#limit;
+    this.count = isComplete ? visitedCount : yield* view.count(key, range_end);
+    if (sorter === null) return;
+    const ids = yield* sorter.finish();
+    for (let at = 0; at < ids.length && at < this.#limit; at++) {
+      if (budget.isSpent()) yield;
+      view.locate(ids[at]!);
+      this.#addRecord();
+    }
   }
-  const arranged = yield* arranger.finish();
-  const more = plan.arranges ? arranged.more : plan.limit > 0 && count > plan.limit;
-  const kvs = fetches ? fetch(view, arranged.kvs, revision) : arranged.kvs;
-  return typeof kvs === "string" ? kvs : { kvs, more, count };
-}
 
-function arrangesByIndex(request: RangeRequest, plan: RangePlan): boolean {
-  const isShort = plan.limit > 0 && plan.limit < PAGE_COUNT;
-  const byValue = request.sort_target === SortTarget.VALUE;
-  return plan.arranges && isShort && plan.options.limit === 0 && !byValue;
-}
-
-/** Reads the whole records for those without values. */
-function fetch(
-  view: RangeView,
-  records: readonly Uint8Array[],
-  revision: number,
-): Uint8Array[] | RevisionProblem {
-  const whole: Uint8Array[] = [];
-  const options = { revision, limit: 0, countOnly: false, keysOnly: false };
-  for (const record of records) {
-    const found = view.range(recordKey(record), EMPTY_BYTES, options);
-    if (typeof found === "string") return found;
-    assert(found.kvs.length === 1, "a key of the range is there");
-    whole.push(found.kvs[0]!);
+  #passesFilters(): boolean {
+    const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision } =
+      this.#request;
+    const mod = this.#view.modRevision();
+    if (min_mod_revision !== 0 && mod < min_mod_revision) return false;
+    if (max_mod_revision !== 0 && mod > max_mod_revision) return false;
+    if (min_create_revision === 0 && max_create_revision === 0) return true;
+    const create = this.#view.createRevision();
+    if (min_create_revision !== 0 && create < min_create_revision) return false;
+    return max_create_revision === 0 || create <= max_create_revision;
   }
-  return whole;
+
+  /** Adds the located key, which is number `position` in key order. */
+  #addTo(sorter: RangeSorter, id: number, position: number): void {
+    const view = this.#view;
+    switch (this.#request.sort_target) {
+      case SortTarget.VERSION:
+        sorter.add(id, view.version(), EMPTY_BYTES);
+        return;
+      case SortTarget.CREATE:
+        sorter.add(id, view.createRevision(), EMPTY_BYTES);
+        return;
+      case SortTarget.MOD:
+        sorter.add(id, view.modRevision(), EMPTY_BYTES);
+        return;
+      case SortTarget.VALUE: {
+        const record = view.record();
+        const { valueStart, valueEnd } = view.readRecord(record);
+        sorter.add(id, 0, record.subarray(valueStart, valueEnd));
+        return;
+      }
+      default:
+        sorter.add(id, position, EMPTY_BYTES);
+    }
+  }
+
+  #addRecord(): void {
+    const { keys_only, sort_target } = this.#request;
+    const view = this.#view;
+    if (!keys_only) this.records.add(view.record());
+    // When etcd sorts by value, it reads whole records and drops only their values.
+    else if (sort_target === SortTarget.VALUE) this.records.add(withoutValue(view.record()));
+    else this.records.add(view.keyOnlyRecord());
+  }
 }
 
-/** Returns the smallest key after that of an encoded KeyValue: the key and a zero byte. */
-export function keyAfter(record: Uint8Array): Uint8Array {
-  const key = recordKey(record);
-  const after = new Uint8Array(key.length + 1);
-  after.set(key);
-  return after;
+/** Targets other than the key are sorted in ascending order by default, as in etcd. */
+function isSorted({ sort_target, sort_order }: RangeRequest): boolean {
+  return sort_target !== SortTarget.KEY || sort_order === SortOrder.DESCEND;
 }
 
-function isNaturalOrder(request: RangeRequest): boolean {
-  return request.sort_target === SortTarget.KEY && request.sort_order === SortOrder.ASCEND;
+function withoutValue(record: Uint8Array): Uint8Array {
+  const kv = decodeKeyValue(record);
+  const writer = new ProtoWriter(64 + kv.key.length);
+  encodeKeyValue(writer, { ...kv, value: EMPTY_BYTES });
+  return writer.finish();
 }

@@ -5,11 +5,14 @@
  *
  * Every entry moves the applied index in the same batch as its effects, even if it fails
  * (etcd#13766, etcd#11651). Entries that were applied before a crash are skipped.
+ *
+ * Deletes, transactions and lease revocations run in steps, between which readers see the previous
+ * revision and the database does not commit. Their replies hold no records (pending-response.ts).
  */
 import {
   AlarmRequestAlarmAction,
   type CompactionResponseInit,
-  type DeleteRangeResponseInit,
+  type DeleteRangeRequest,
   decodeAlarmRequest,
   decodeCompactionRequest,
   decodeDeleteRangeRequest,
@@ -30,13 +33,11 @@ import {
   errLeaseNotFound,
   errLeaseTTLTooLarge,
   type LeaseGrantResponseInit,
-  type LeaseRevokeResponseInit,
-  type PutResponseInit,
   type TxnRequest,
-  type TxnResponseInit,
 } from "../api/index.ts";
 import { type AuthStore, MEMBER_ITSELF, type Need } from "../auth/index.ts";
 import { assert } from "../base/assert.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import type { Alarms, Membership } from "../cluster/index.ts";
@@ -61,16 +62,7 @@ import {
 import { decodeMembershipEntry } from "./membership-entry.ts";
 import { deleteRangeNeed, leaseNeed, putNeed, txnNeed } from "./needs.ts";
 import { errorOfRevision } from "./range.ts";
-import type { Steps } from "./steps.ts";
-import {
-  type CommittedView,
-  checkPath,
-  choosePath,
-  comparesRanges,
-  pathSteps,
-  runPath,
-  type TxnPath,
-} from "./txn.ts";
+import { checkPath, choosePath, runPath } from "./txn.ts";
 
 export interface StateMachineParts {
   readonly database: Database;
@@ -86,7 +78,7 @@ export interface StateMachineParts {
   readonly onToken: (userName: string, token: string) => void;
 }
 
-/** Answer without ids and term in its header, or an error. */
+/** Response without ids and term in its header, a `PendingResponse`, or an error. */
 export type Reply = object | EtcdError;
 
 /** Entry of the log, with the parts that the state machine needs. */
@@ -101,25 +93,28 @@ export interface LogEntry {
 /** Receives every reply. Only the member `origin` has a caller that waits for it. */
 export type ReplySink = (requestId: number, kind: number, reply: Reply, origin: number) => void;
 
+interface UnfinishedEntry {
+  readonly entry: LogEntry;
+  readonly command: Command;
+  readonly steps: Steps<Reply>;
+}
+
+/** Amount of a half-applied entry that is kept in memory before it is spilled to the file. */
+const SPILL_BYTES = 1 << 20;
+const SPILL_WRITES = 16_384;
+
+const NOTHING = (): void => {};
+
 export class StateMachine {
   readonly counters = new ApplyCounters();
   readonly #parts: StateMachineParts;
-  readonly #view: CommittedView;
   readonly #etcd: EtcdJudge;
-  /** Transaction whose compares are running, and their next step. */
-  #choosing: { readonly index: number; readonly steps: Steps<TxnPath> } | null = null;
+  /** The entry that is being applied in steps. */
+  #unfinished: UnfinishedEntry | null = null;
 
   constructor(parts: StateMachineParts) {
     this.#parts = parts;
     this.#etcd = new EtcdJudge(parts);
-    const { store, lessor } = parts;
-    this.#view = {
-      range: (key, rangeEnd, options) => store.range(key, rangeEnd, options),
-      revision: () => store.revision(),
-      compactRevision: () => store.compactRevision(),
-      leaseExists: (id) => lessor.has(id),
-      keyRevisions: (key) => store.keyRevisions(key),
-    };
   }
 
   appliedIndex(): number {
@@ -130,18 +125,13 @@ export class StateMachine {
     return this.#parts.database.appliedTerm();
   }
 
-  /** Committed state, for reads outside the log. */
-  view(): CommittedView {
-    return this.#view;
-  }
-
   /**
    * Applies the next committed entry. `nowMs` is the monotonic time at which new leases begin. The
    * sink gets the reply if somebody may wait for it; that of a membership change has kind 0 and
    * comes after `onMembership`.
    *
-   * Returns false if the compares of a transaction need more time. Nothing has changed then, and
-   * the caller repeats the call with the same entry.
+   * Returns false if the budget was spent before the entry was finished. The caller then renews the
+   * budget, spills the database if `needsSpill` says so, and repeats the call with the same entry.
    */
   apply(
     entry: LogEntry,
@@ -155,30 +145,90 @@ export class StateMachine {
     if (entry.index !== appliedIndex + 1) {
       assert(false, `entry ${entry.index} does not follow the applied ${appliedIndex}`);
     }
+    if (this.#unfinished !== null) {
+      if (this.#unfinished.entry.index === entry.index) return this.#resume(sink);
+      // A received snapshot has overtaken that entry.
+      this.#unfinished = null;
+    }
     if (entry.kind === ENTRY_MEMBERSHIP) {
       this.#applyMembership(entry, sink, onMembership);
     } else if (entry.data.length === 0) {
-      this.#parts.times.noteLeader(this.#view.revision(), entry.term, this.appliedTerm());
+      this.#parts.times.noteLeader(this.#parts.store.revision(), entry.term, this.appliedTerm());
       this.#applied(entry);
     } else {
       const command = decodeCommand(entry.data);
       if (command === null) assert(false, `log entry ${entry.index} holds no command`);
       this.#parts.membership.neededRelease.note(command.kind);
-      const reply = this.#applyCommand(command, nowMs);
-      if (reply === null) return false;
-      // This comes before the reply, whose receiver may commit the database at once.
-      this.#applied(entry);
-      if (command.requestId !== 0) sink(command.requestId, command.kind, reply, command.origin);
+      const reply = this.#applyCommand(entry, command, nowMs);
+      if (reply === null) return this.#resume(sink);
+      this.#finish(entry, command, reply, sink);
     }
     return true;
+  }
+
+  /** Applies an entry without a pause and drops its reply, for replays outside of a member. */
+  applyNow(entry: LogEntry): void {
+    for (budget.renew(); !this.apply(entry, 0, NOTHING, NOTHING); budget.renew()) {
+      if (this.needsSpill()) this.#parts.database.spillNow();
+    }
+  }
+
+  /** Returns whether a half-applied entry holds so much memory that the database must spill it. */
+  needsSpill(): boolean {
+    const { database } = this.#parts;
+    if (!database.areCommitsHeld()) return false;
+    return database.pendingBytes() >= SPILL_BYTES || database.pendingWrites() >= SPILL_WRITES;
+  }
+
+  /** Finishes a half-applied entry, if there is one, so that a stopping member can commit. */
+  finishEntry(): void {
+    const { database } = this.#parts;
+    while (database.areCommitsHeld()) {
+      if (this.needsSpill()) {
+        database.spill(() => this.finishEntry());
+        return;
+      }
+      budget.renew();
+      this.#resume(NOTHING);
+    }
+  }
+
+  /** Runs one step of the unfinished entry. Returns true if it was the last one. */
+  #resume(sink: ReplySink): boolean {
+    const { entry, command, steps } = this.#unfinished!;
+    const step = steps.next();
+    if (!step.done) return false;
+    this.#unfinished = null;
+    this.#finish(entry, command, step.value, sink);
+    return true;
+  }
+
+  #finish(entry: LogEntry, command: Command, reply: Reply, sink: ReplySink): void {
+    const { database } = this.#parts;
+    // This comes before the reply, whose receiver may commit the database at once.
+    this.#applied(entry);
+    if (database.areCommitsHeld()) database.releaseCommits();
+    if (command.requestId !== 0) sink(command.requestId, command.kind, reply, command.origin);
+  }
+
+  #beginSteps(entry: LogEntry, command: Command, steps: Steps<Reply>): null {
+    this.#unfinished = { entry, command, steps };
+    return null;
+  }
+
+  /** Begins the changes of an entry that may take several steps. */
+  #beginWriting(): KvWriter {
+    const { database, store, lessor } = this.#parts;
+    database.holdCommits();
+    return new KvWriter(store, lessor, this.counters);
   }
 
   #applied({ index, term }: LogEntry): void {
     this.#parts.database.setApplied(index, term);
   }
 
-  /** Returns null if the command needs more time. Nothing has changed then. */
-  #applyCommand(command: Command, nowMs: number): Reply | null {
+  /** Returns null if the command runs in steps, none of which has run yet. */
+  #applyCommand(entry: LogEntry, command: Command, nowMs: number): Reply | null {
     const refused = command.isFromEtcd
       ? this.#etcd.refuse(command)
       : alarmGate(this.#parts.alarms, command);
@@ -187,15 +237,15 @@ export class StateMachine {
       case CommandKind.put:
         return this.#put(command);
       case CommandKind.deleteRange:
-        return this.#deleteRange(command);
+        return this.#deleteRange(entry, command);
       case CommandKind.txn:
-        return this.#txn(command);
+        return this.#txn(entry, command);
       case CommandKind.compaction:
         return this.#compact(command);
       case CommandKind.leaseGrant:
         return this.#leaseGrant(command, nowMs);
       case CommandKind.leaseRevoke:
-        return this.#leaseRevoke(command);
+        return this.#leaseRevoke(entry, command);
       case CommandKind.leaseCheckpoint:
         return this.#leaseCheckpoint(command.request);
       case CommandKind.alarm:
@@ -270,7 +320,7 @@ export class StateMachine {
     );
   }
 
-  #put(command: Command): PutResponseInit | EtcdError {
+  #put(command: Command): Reply {
     const { store, lessor, auth } = this.#parts;
     const revision = auth.isEnabled() ? 0 : applyPlainPut(command, store, lessor, this.counters);
     if (revision > 0) return { header: { revision } };
@@ -280,22 +330,23 @@ export class StateMachine {
     if (request.lease !== 0n && !lessor.has(request.lease)) return errLeaseNotFound;
     const writer = new KvWriter(store, lessor, this.counters);
     const response = writer.put(request);
-    const header = { revision: writer.end() };
-    if (!(response instanceof EtcdError)) response.header = header;
+    if (!(response instanceof EtcdError)) return writer.end(response);
+    writer.end({});
     return response;
   }
 
-  #deleteRange(command: Command): DeleteRangeResponseInit | EtcdError {
+  #deleteRange(entry: LogEntry, command: Command): Reply | null {
     const request = decodeDeleteRangeRequest(command.request);
     const refused = this.#refuse(command, () => deleteRangeNeed(request));
-    if (refused !== null) return refused;
-    const writer = new KvWriter(this.#parts.store, this.#parts.lessor, this.counters);
-    const response = writer.deleteRange(request);
-    response.header = { revision: writer.end() };
-    return response;
+    return refused ?? this.#beginSteps(entry, command, this.#deleteSteps(request));
   }
 
-  #txn(command: Command): TxnResponseInit | EtcdError | null {
+  *#deleteSteps(request: DeleteRangeRequest): Steps<Reply> {
+    const writer = this.#beginWriting();
+    return writer.end(yield* writer.deleteRange(request));
+  }
+
+  #txn(entry: LogEntry, command: Command): Reply | null {
     const { store, lessor, auth } = this.#parts;
     if (!auth.isEnabled()) {
       const response = applyGuardedPut(command, store, lessor, this.counters);
@@ -303,31 +354,18 @@ export class StateMachine {
     }
     const request = decodeTxnRequest(command.bytes, command.requestStart);
     const refused = this.#refuse(command, () => txnNeed(request, lessor));
-    if (refused !== null) return refused;
-    const path = comparesRanges(request)
-      ? this.#chooseInSteps(request)
-      : choosePath(this.#view, request);
-    if (path === null) return null;
-    const problem = checkPath(this.#view, request, path);
-    if (problem !== null) return problem;
-    const writer = new KvWriter(store, lessor, this.counters);
-    const response = runPath(writer, request, path);
-    this.counters.txns++;
-    response.header = { revision: writer.end() };
-    return response;
+    return refused ?? this.#beginSteps(entry, command, this.#txnSteps(request));
   }
 
-  /** Compares some keys of the transaction. Returns null while more are left. */
-  #chooseInSteps(request: TxnRequest): TxnPath | null {
-    const index = this.appliedIndex() + 1;
-    // A received snapshot may have overtaken the transaction.
-    if (this.#choosing?.index !== index) {
-      this.#choosing = { index, steps: pathSteps(this.#view, this.#parts.store, request) };
-    }
-    const { done, value } = this.#choosing.steps.next();
-    if (!done) return null;
-    this.#choosing = null;
-    return value;
+  *#txnSteps(request: TxnRequest): Steps<Reply> {
+    const { store, lessor } = this.#parts;
+    const path = yield* choosePath(store.view(), request);
+    const error = yield* checkPath(store, lessor, path);
+    if (error !== null) return error;
+    const writer = this.#beginWriting();
+    const response = yield* runPath(writer, path);
+    this.counters.txns++;
+    return writer.end(response);
   }
 
   #compact(command: Command): CompactionResponseInit | EtcdError {
@@ -351,20 +389,22 @@ export class StateMachine {
     return { header: { revision: store.revision() }, ID: lease.id, TTL: lease.ttlSeconds };
   }
 
-  #leaseRevoke(command: Command): LeaseRevokeResponseInit | EtcdError {
-    const { store, lessor } = this.#parts;
+  #leaseRevoke(entry: LogEntry, command: Command): Reply | null {
+    const { lessor } = this.#parts;
     const { ID } = decodeLeaseRevokeRequest(command.request);
     // root may do this with a token from before the last change of users, as in etcd.
     const isRoot = this.#refuse(command, () => "root") === null;
     const refused = isRoot ? null : this.#refuse(command, () => [leaseNeed(ID, true, lessor)]);
     if (refused !== null) return refused;
     if (!lessor.has(ID)) return errLeaseNotFound;
-    const writer = new KvWriter(store, lessor, this.counters);
-    for (const key of lessor.sortedKeys(ID)) writer.deleteKey(key);
-    const revision = writer.end();
-    lessor.revoke(ID);
+    return this.#beginSteps(entry, command, this.#revokeSteps(ID));
+  }
+
+  *#revokeSteps(id: bigint): Steps<Reply> {
+    const writer = this.#beginWriting();
+    yield* writer.revokeLease(id);
     this.counters.leasesRevoked++;
-    return { header: { revision } };
+    return writer.end({});
   }
 
   #leaseCheckpoint(bytes: Uint8Array): Reply {

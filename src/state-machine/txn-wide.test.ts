@@ -7,26 +7,25 @@ import {
   decodeKeyValue,
   decodeRangeRequest,
   decodeTxnRequest,
-  EtcdError,
   encodeRangeRequest,
   encodeTxnRequest,
   type KeyValue,
   ProtoWriter,
   type RangeRequestInit,
 } from "../api/index.ts";
+import { budget, runSteps } from "../base/budget.ts";
 import { compareBytes, utf8, utf8Text } from "../base/bytes.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { runs } from "../io/testing/test-seed.ts";
 import { CommandKind } from "./command.ts";
-import { executeRange, rangeSteps } from "./range.ts";
+import { pendingRange } from "./pending-response.ts";
 import type { Reply, ReplySink } from "./state-machine.ts";
-import { runSteps } from "./steps.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
-import { holds, newestSteps } from "./txn-compare.ts";
+import { holdsForKey, holdsForRange } from "./txn-compare.ts";
 
 const KEYS = 1700;
-const { store, machine: filledMachine } = filled();
-const view = filledMachine.view();
+const { store } = filled();
+const view = store.view();
 const LAST = store.revision();
 /** Before the second round of puts. */
 const MIDDLE = KEYS + 1;
@@ -35,13 +34,13 @@ function filled() {
   const fixture = new MachineFixture(new FaultDisk());
   const put = (index: number, value: string) => {
     const transaction = fixture.store.beginTransaction();
-    transaction.put(utf8(nameOf(index)), utf8(value), index % 400 === 399 ? 7n : 0n, false);
+    transaction.put(utf8(nameOf(index)), utf8(value), index % 400 === 399 ? 7n : 0n);
     transaction.end();
   };
   for (let i = 0; i < KEYS; i++) put((i * 701) % KEYS, `v${(i * 37) % 211}`);
   for (let i = 0; i < KEYS; i += 3) put(i, `w${i % 17}`);
   const transaction = fixture.store.beginTransaction();
-  transaction.deleteRange(utf8(nameOf(800)), utf8(nameOf(820)), false);
+  transaction.deleteRange(utf8(nameOf(800)), utf8(nameOf(820)));
   transaction.end();
   return fixture;
 }
@@ -105,8 +104,8 @@ test("holds: as if every record were read and decoded", () => {
       const expected = plainlyHolds(compare);
       seen.add(expected);
       const decoded = decodeTxnRequest(writer.finish()).compare[0]!;
-      expect(holds(view, decoded)).toBe(expected);
-      if (range_end.length > 0) expect(runSteps(newestSteps(view, store, decoded))).toBe(expected);
+      if (range_end.length === 0) expect(holdsForKey(view, decoded)).toBe(expected);
+      else expect(runSteps(holdsForRange(view, decoded))).toBe(expected);
     }),
     { numRuns: runs(300) },
   );
@@ -128,7 +127,7 @@ test("a transaction changes nothing until its compares have seen all keys, in st
   const replies: Reply[] = [];
   const sink: ReplySink = (_id, _kind, reply) => replies.push(reply);
   let calls = 1;
-  while (!machine.apply(entry, 0, sink, () => {})) {
+  for (budget.renew(); !machine.apply(entry, 0, sink, () => {}); budget.renew()) {
     expect([replies.length, before.revision(), machine.appliedIndex()]).toEqual([
       0,
       revision,
@@ -138,7 +137,6 @@ test("a transaction changes nothing until its compares have seen all keys, in st
   }
   expect(replies).toMatchObject([{ succeeded: true, header: { revision: revision + 1 } }]);
   expect(machine.appliedIndex()).toBe(entry.index);
-  // Records are read 500 at a time.
   expect(calls).toBeGreaterThan((2 * KEYS) / 500);
 });
 
@@ -178,7 +176,7 @@ function textOf({ key, value, version, create_revision, mod_revision }: KeyValue
   return `${utf8Text(key)} ${utf8Text(value)} ${version} ${create_revision} ${mod_revision}`;
 }
 
-test("executeRange, rangeSteps: as if everything were read, decoded and sorted", () => {
+test("a range: as if everything were read, decoded and sorted", () => {
   const aRange = fc.record({
     key: aKey,
     range_end: anEnd,
@@ -197,14 +195,9 @@ test("executeRange, rangeSteps: as if everything were read, decoded and sorted",
       encodeRangeRequest(writer, init);
       const request = decodeRangeRequest(writer.finish());
       const expected = plainRange(init as Required<RangeRequestInit>);
-      const atOnce = executeRange(view, request);
-      const inSteps = runSteps(rangeSteps(view, request, init.revision || LAST, 100));
-      for (const answer of [atOnce, inSteps]) {
-        if (answer instanceof EtcdError || typeof answer === "string") throw answer;
-        const texts = (answer.kvs ?? []).map((kv) => textOf(decodeKeyValue(kv as Uint8Array)));
-        const { count, more } = answer;
-        expect({ count, more: more ?? false, texts }).toEqual(expected);
-      }
+      const { kvs, count, more } = pendingRange(request, LAST).readNow(store);
+      const texts = kvs.map((kv) => textOf(decodeKeyValue(kv)));
+      expect({ count, more, texts }).toEqual(expected);
     }),
     { numRuns: runs(300) },
   );

@@ -17,10 +17,12 @@ import {
   type TxnRequestInit,
   type TxnResponseInit,
 } from "../api/index.ts";
+import { budget, runSteps } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { runs } from "../io/testing/test-seed.ts";
 import { CommandKind } from "./command.ts";
+import { PendingResponse } from "./pending-response.ts";
 import { checkTxn, isReadOnlyTxn, isSerializableTxn, txnCost } from "./request-checks.ts";
 import type { Reply, ReplySink } from "./state-machine.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
@@ -101,8 +103,9 @@ class Pair {
     let answer: Reply = {};
     const entry = { term: 1, index: ++this.#index, kind: 0, data };
     const sink: ReplySink = (_i, _k, reply) => {
-      answer = reply;
+      answer = reply instanceof PendingResponse ? reply.readNow(this.fixture.store) : reply;
     };
+    do budget.renew(0);
     while (!this.fixture.machine.apply(entry, 0, sink, () => {}));
     return answer;
   }
@@ -116,10 +119,10 @@ class Pair {
     const request = decoded(init);
     if (checkTxn(request, 128) !== null) return;
     if (isReadOnlyTxn(request)) {
-      const reply = runReadOnly(this.fixture.machine.view(), request);
+      const { store } = this.fixture;
+      const pending = runSteps(runReadOnly(store, request));
+      const reply = pending instanceof EtcdError ? pending : pending.readNow(store);
       const expected = this.model.run(request);
-      // The service adds the header.
-      if (!(reply instanceof EtcdError)) reply.header = { revision: this.model.revision };
       expect(likeModel(reply)).toEqual(expected);
     }
     const reply = this.#apply(commandOf(CommandKind.txn, 1, encodeTxnRequest, init));

@@ -1,7 +1,7 @@
 /**
- * Runs transactions. All compares, also nested ones, see the state before the transaction. Then all
- * operations that will run are checked, and only then the state changes. So a failed transaction
- * changes nothing.
+ * Runs transactions in steps. All compares, also nested ones, see the state before the transaction.
+ * Then all operations that will run are checked, and only then the state changes. So a failed
+ * transaction changes nothing.
  */
 import {
   EtcdError,
@@ -11,227 +11,150 @@ import {
   errLeaseNotFound,
   type PutRequest,
   type RangeRequest,
+  type RangeResponseInit,
   type RequestOp,
   type ResponseOpInit,
   type TxnRequest,
   type TxnResponseInit,
 } from "../api/index.ts";
 import { assert } from "../base/assert.ts";
-import { EMPTY_BYTES } from "../base/bytes.ts";
-import type { RangeResult, RevisionProblem } from "../mvcc/index.ts";
+import { budget, type Steps } from "../base/budget.ts";
+import type { Lessor } from "../lease/index.ts";
+import type { Store, StoreView } from "../mvcc/index.ts";
 import { EarlierWrites } from "./earlier-writes.ts";
 import type { KvWriter } from "./kv-writer.ts";
-import { executeRange, type NewestView, type RangeView, rangeSteps } from "./range.ts";
-import { PAGE_COUNT, type Steps } from "./steps.ts";
-import { compareSteps, holds, newestSteps, type RevisionIndex } from "./txn-compare.ts";
-
-/** State before a transaction, for its compares and checks. */
-export interface TxnView extends RangeView {
-  revision(): number;
-  compactRevision(): number;
-  leaseExists(id: bigint): boolean;
-}
-
-/** Newest committed state, with its key index. */
-export interface CommittedView extends TxnView, NewestView {}
+import { type PendingRead, PendingResponse, pendingRead } from "./pending-response.ts";
+import { holdsForKey, holdsForRange } from "./txn-compare.ts";
 
 /** Branch that runs, and those of the nested transactions in it, in order. */
 export interface TxnPath {
   readonly succeeded: boolean;
+  readonly operations: readonly RequestOp[];
   readonly nested: readonly TxnPath[];
 }
 
-/** Options that tell whether a key exists without reading its record. */
-const PRESENCE = { revision: 0, limit: 0, countOnly: true, keysOnly: false };
+/** Cost of visiting an operation, apart from its work in the store. */
+const OPERATION_UNITS = 1 / 4;
 
-export function choosePath(view: NewestView, request: TxnRequest): TxnPath {
+/** Charges the budget for one operation, and returns whether the step must end before it. */
+function mustPause(): boolean {
+  budget.spend(OPERATION_UNITS);
+  return budget.isSpent();
+}
+
+export function* choosePath(view: StoreView, request: TxnRequest): Steps<TxnPath> {
   let succeeded = true;
   for (const compare of request.compare) {
-    succeeded = holds(view, compare);
+    if (mustPause()) yield;
+    succeeded =
+      compare.range_end.length === 0
+        ? holdsForKey(view, compare)
+        : yield* holdsForRange(view, compare);
     if (!succeeded) break;
   }
+  const operations = succeeded ? request.success : request.failure;
   const nested: TxnPath[] = [];
-  for (const { request_txn: inner } of branchOf(request, succeeded)) {
-    if (inner !== undefined) nested.push(choosePath(view, inner));
+  for (const { request_txn: inner } of operations) {
+    if (inner === undefined) continue;
+    if (mustPause()) yield;
+    nested.push(yield* choosePath(view, inner));
   }
-  return { succeeded, nested };
+  return { succeeded, operations, nested };
 }
 
-/** Returns whether the compares of a transaction may look at many keys. */
-export function comparesRanges({ compare, success, failure }: TxnRequest): boolean {
-  for (const { range_end } of compare) if (range_end.length > 0) return true;
-  return hasWide(success) || hasWide(failure);
-}
-
-function hasWide(operations: readonly RequestOp[]): boolean {
-  for (const { request_txn: nested } of operations) {
-    if (nested !== undefined && comparesRanges(nested)) return true;
-  }
-  return false;
-}
-
-/** Chooses the branches in steps, between which the state must not change. */
-export function* pathSteps(
-  view: NewestView,
-  index: RevisionIndex,
-  request: TxnRequest,
-): Steps<TxnPath> {
-  let succeeded = true;
-  for (const compare of request.compare) {
-    if (compare.range_end.length === 0) succeeded = holds(view, compare);
-    else succeeded = yield* newestSteps(view, index, compare);
-    if (!succeeded) break;
-  }
-  const nested: TxnPath[] = [];
-  for (const { request_txn: inner } of branchOf(request, succeeded)) {
-    if (inner !== undefined) nested.push(yield* pathSteps(view, index, inner));
-  }
-  return { succeeded, nested };
-}
-
-function branchOf(request: TxnRequest, succeeded: boolean): RequestOp[] {
-  return succeeded ? request.success : request.failure;
-}
-
-const NOTHING_EARLIER = new EarlierWrites();
-
-/** Checks all puts and then all ranges that will run, in etcd's order. */
-export function checkPath(view: TxnView, request: TxnRequest, path: TxnPath): EtcdError | null {
-  const operations = branchOf(request, path.succeeded);
-  if (operations.length === 1 && operations[0]!.request_txn === undefined) {
-    // Most transactions have one operation.
-    const { request_put: put, request_range: range } = operations[0]!;
-    return checkPutNow(view, put, NOTHING_EARLIER) ?? checkRangeNow(view, range);
-  }
+/** Checks the operations that will run. As in etcd, an error of a put precedes that of a range. */
+export function* checkPath(store: Store, lessor: Lessor, path: TxnPath): Steps<EtcdError | null> {
+  const view = store.view();
   const earlier = new EarlierWrites();
-  return (
-    walk(request, path, (operation) => {
-      const problem = checkPutNow(view, operation.request_put, earlier);
-      earlier.note(operation);
-      return problem;
-    }) ?? walk(request, path, (operation) => checkRangeNow(view, operation.request_range))
-  );
-}
-
-function walk(
-  request: TxnRequest,
-  path: TxnPath,
-  check: (operation: RequestOp) => EtcdError | null,
-): EtcdError | null {
-  let nested = 0;
-  for (const operation of branchOf(request, path.succeeded)) {
-    const problem =
-      operation.request_txn !== undefined
-        ? walk(operation.request_txn, path.nested[nested++]!, check)
-        : check(operation);
-    if (problem !== null) return problem;
+  let rangeError: EtcdError | null = null;
+  for (const operation of path.nested.length === 0 ? path.operations : operationsOf(path)) {
+    if (mustPause()) yield;
+    const { request_put: put, request_range: range } = operation;
+    const putError = put === undefined ? null : checkPut(view, lessor, put, earlier);
+    if (putError !== null) return putError;
+    if (range !== undefined) rangeError ??= checkRange(view, store.compactRevision(), range);
+    earlier.note(operation);
   }
-  return null;
+  return rangeError;
 }
 
-function checkPutNow(
-  view: TxnView,
-  put: PutRequest | undefined,
+/** Lists the operations of a path in order, with those of nested transactions. */
+function* operationsOf({ operations, nested }: TxnPath): Generator<RequestOp> {
+  let next = 0;
+  for (const operation of operations) {
+    yield operation;
+    if (operation.request_txn !== undefined) yield* operationsOf(nested[next++]!);
+  }
+}
+
+function checkPut(
+  view: StoreView,
+  lessor: Lessor,
+  put: PutRequest,
   earlier: EarlierWrites,
 ): EtcdError | null {
-  if (put === undefined) return null;
   if (put.ignore_value || put.ignore_lease) {
-    const present = view.range(put.key, EMPTY_BYTES, PRESENCE) as RangeResult;
-    if (present.count === 0 || earlier.deleted(put.key)) return errKeyNotFound;
+    if (!view.find(put.key) || earlier.deleted(put.key)) return errKeyNotFound;
   }
-  if (put.lease !== 0n && !view.leaseExists(put.lease)) return errLeaseNotFound;
-  return null;
+  return put.lease !== 0n && !lessor.has(put.lease) ? errLeaseNotFound : null;
 }
 
-function checkRangeNow(view: TxnView, range: RangeRequest | undefined): EtcdError | null {
-  if (range === undefined || range.revision === 0) return null;
-  if (range.revision > view.revision()) return errFutureRev;
-  if (range.revision < view.compactRevision()) return errCompacted;
-  return null;
+function checkRange(
+  view: StoreView,
+  compactRevision: number,
+  { revision }: RangeRequest,
+): EtcdError | null {
+  if (revision === 0) return null;
+  if (revision > view.revision) return errFutureRev;
+  return revision < compactRevision ? errCompacted : null;
 }
 
 /** Runs checked operations in the open transaction `writer`. */
-export function runPath(writer: KvWriter, request: TxnRequest, path: TxnPath): TxnResponseInit {
-  let nested = 0;
+export function* runPath(writer: KvWriter, path: TxnPath): Steps<TxnResponseInit> {
+  let next = 0;
   const responses: ResponseOpInit[] = [];
-  for (const operation of branchOf(request, path.succeeded)) {
-    if (operation.request_txn !== undefined) {
-      const inner = runPath(writer, operation.request_txn, path.nested[nested++]!);
-      responses.push({ response_txn: { ...inner, header: {} } });
+  for (const operation of path.operations) {
+    if (mustPause()) yield;
+    if (operation.request_put !== undefined) {
+      const response = writer.put(operation.request_put);
+      if (response instanceof EtcdError) assert(false, `a checked put failed: ${response}`);
+      responses.push({ response_put: response });
+    } else if (operation.request_range !== undefined) {
+      responses.push({ response_range: writer.range(operation.request_range) });
+    } else if (operation.request_delete_range !== undefined) {
+      const response = yield* writer.deleteRange(operation.request_delete_range);
+      responses.push({ response_delete_range: response });
     } else {
-      responses.push(runOperation(writer, operation));
+      assert(operation.request_txn !== undefined, "an empty operation passed the checks");
+      responses.push({ response_txn: yield* runPath(writer, path.nested[next++]!) });
     }
   }
-  return { succeeded: path.succeeded, responses };
-}
-
-function runOperation(writer: KvWriter, operation: RequestOp): ResponseOpInit {
-  if (operation.request_range !== undefined) {
-    return { response_range: readInside(writer, operation.request_range, writer.revision()) };
-  }
-  if (operation.request_put !== undefined) {
-    const response = writer.put(operation.request_put);
-    if (response instanceof EtcdError) assert(false, `a checked put failed: ${response}`);
-    response.header = { revision: writer.revision() };
-    return { response_put: response };
-  }
-  const deletion = operation.request_delete_range;
-  assert(deletion !== undefined, "an operation without a request passed the checks");
-  const response = writer.deleteRange(deletion);
-  return { response_delete_range: { ...response, header: { revision: writer.revision() } } };
-}
-
-function readInside(view: RangeView, request: RangeRequest, revision: number) {
-  const response = executeRange(view, request);
-  assert(!(response instanceof EtcdError), `a checked range failed: ${response}`);
-  return { ...response, header: { revision } };
-}
-
-/** Runs a transaction that only reads, on the newest committed state. The answer has no header. */
-export function runReadOnly(view: CommittedView, request: TxnRequest): TxnResponseInit | EtcdError {
-  const path = choosePath(view, request);
-  const problem = checkPath(view, request, path);
-  if (problem !== null) return problem;
-  const revision = view.revision();
-  const responses = branchOf(request, path.succeeded).map((operation) => {
-    assert(operation.request_range !== undefined, "a read-only transaction has only ranges");
-    return { response_range: readInside(view, operation.request_range, revision) };
-  });
-  return { succeeded: path.succeeded, responses };
+  return { header: {}, succeeded: path.succeeded, responses };
 }
 
 /**
- * Runs a read-only transaction in steps. All reads use the revision that is newest when the steps
- * begin. Returns "compacted" if a compaction removed that revision.
+ * Runs a transaction that has only ranges, at the revision that is the latest in its first step.
+ * The history must stay pinned from then on.
  */
-export function* readOnlySteps(
-  view: TxnView,
+export function* runReadOnly(
+  store: Store,
   request: TxnRequest,
-  revision: number,
-): Steps<TxnResponseInit | EtcdError | RevisionProblem> {
-  let succeeded = true;
-  for (const compare of request.compare) {
-    const answer = yield* compareSteps(view, compare, revision);
-    if (typeof answer === "string") return answer;
-    succeeded = answer;
-    if (!succeeded) break;
-    yield;
-  }
-  const operations = branchOf(request, succeeded);
-  for (const { request_range: range } of operations) {
-    // The state may have newer revisions by now, which count as future ones.
-    if (range !== undefined && range.revision > revision) return errFutureRev;
-    const problem = checkRangeNow(view, range);
-    if (problem !== null) return problem;
-  }
+): Steps<PendingResponse<TxnResponseInit> | EtcdError> {
+  const view = store.view();
+  const compactRevision = store.compactRevision();
+  const { revision } = view;
+  const { succeeded, operations } = yield* choosePath(view, request);
   const responses: ResponseOpInit[] = [];
+  const reads: PendingRead[] = [];
   for (const { request_range: range } of operations) {
     assert(range !== undefined, "a read-only transaction has only ranges");
+    if (mustPause()) yield;
+    const error = checkRange(view, compactRevision, range);
+    if (error !== null) return error;
+    const response: RangeResponseInit = { header: { revision } };
+    responses.push({ response_range: response });
     const at = range.revision > 0 ? range.revision : revision;
-    const response = yield* rangeSteps(view, range, at, PAGE_COUNT);
-    if (typeof response === "string") return response;
-    responses.push({ response_range: { ...response, header: { revision } } });
-    yield;
+    reads.push(pendingRead({ field: "kvs", response }, range, at));
   }
-  return { succeeded, responses };
+  return new PendingResponse({ header: { revision }, succeeded, responses }, reads);
 }

@@ -58,7 +58,7 @@ async function putAll(store: Store, database: Database, count: number): Promise<
     const start = performance.now();
     for (const key of keys) {
       const transaction = store.beginTransaction();
-      transaction.put(key, value, 0n, false);
+      transaction.put(key, value, 0n);
       transaction.end();
       database.setApplied(++index, 1);
     }
@@ -121,7 +121,7 @@ measure("count of everything", 10_000, () => {
 });
 const revision = store.revision();
 const churn = store.beginTransaction();
-churn.deleteRange(utf8("/registry/pods/ns-1/"), utf8("/registry/pods/ns-10"), false);
+churn.deleteRange(utf8("/registry/pods/ns-1/"), utf8("/registry/pods/ns-10"));
 churn.end();
 database.setApplied(++index, 1);
 measure("count of everything just before", 100, () => {

@@ -22,10 +22,10 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "state-machine/state-machine.ts",
-        from: "const reply = this.#applyCommand(command, nowMs);",
+        from: "const reply = this.#applyCommand(entry, command, nowMs);",
         to: `this.#parts.database.setApplied(entry.index, entry.term);
       if (entry.index % 7 === 0) this.#parts.database.commit();
-      const reply = this.#applyCommand(command, nowMs);`,
+      const reply = this.#applyCommand(entry, command, nowMs);`,
       },
     ],
   },
@@ -73,8 +73,8 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "state-machine/state-machine.ts",
-        from: `      // This comes before the reply, whose receiver may commit the database at once.
-      this.#applied(entry);`,
+        from: `    // This comes before the reply, whose receiver may commit the database at once.
+    this.#applied(entry);`,
         to: `      const isWritten = !isAuthChange(command.kind);
       this.#parts.database.setApplied(entry.index, entry.term, isWritten);`,
       },
@@ -116,12 +116,12 @@ export const incidents: readonly Incident[] = [
       },
       {
         file: "state-machine/state-machine.ts",
-        from: "const path = comparesRanges(request)",
+        from: "const refused = this.#refuse(command, () => txnNeed(request, lessor));",
         to: `if (command.origin !== this.#parts.own) {
       request.success = request.success.filter((each) => each.request_range === undefined);
       request.failure = request.failure.filter((each) => each.request_range === undefined);
     }
-    const path = comparesRanges(request)`,
+    const refused = this.#refuse(command, () => txnNeed(request, lessor));`,
       },
     ],
   },

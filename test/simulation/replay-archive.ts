@@ -9,8 +9,6 @@ import { openReplicatedState } from "../../src/state-machine/index.ts";
 import type { Recorder } from "./recorder.ts";
 import { settled } from "./settled.ts";
 
-const NOTHING = (): void => {};
-
 export function replayArchive(files: ArchiveFiles, recorder: Recorder): void {
   const [timeline, ...others] = settled(files.timelines());
   const replay = timeline === undefined ? null : settled(files.timeline(timeline)).replay;
@@ -32,7 +30,7 @@ export function replayArchive(files: ArchiveFiles, recorder: Recorder): void {
         recorder.report({ rule: "archive-skip", message });
         return;
       }
-      for (const entry of entries) while (!stateMachine.apply(entry, 0, NOTHING, NOTHING));
+      for (const entry of entries) stateMachine.applyNow(entry);
     }
   }
 }

@@ -3,6 +3,7 @@
  * in good order, killed, loses its power, is stopped and goes on, and may begin anew with an empty disk.
  */
 
+import { budget } from "../../src/base/budget.ts";
 import { newBunDigest } from "../../src/io/bun/index.ts";
 import { silentLogger } from "../../src/io/index.ts";
 import type { MemberOptions, RemoteCluster } from "../../src/server/index.ts";
@@ -57,7 +58,9 @@ export type Beginning =
   | { readonly kind: "join"; readonly initialCluster: string; readonly remote: RemoteCluster };
 
 const REMOVED_GRACE_ELECTIONS = 4;
-const LONG_ENTRIES_SHARE = 0.05;
+/** Share of the steps of entries that pause as early as they can, and end their turn. */
+const LONG_ENTRIES_SHARE = 0.6;
+const LONG_ENTRY_UNITS = 5000;
 
 export class SimMember {
   readonly name: string;
@@ -272,9 +275,13 @@ export class SimMember {
     const random = world.random(`long entries of ${this.name}`);
     stateMachine.apply = (...entry) => {
       // As if it changed thousands of keys.
-      if (random.chance(LONG_ENTRIES_SHARE)) store.duringLongWork();
-      return apply(...entry);
+      if (random.chance(LONG_ENTRIES_SHARE)) budget.spend(LONG_ENTRY_UNITS);
+      const isDone = apply(...entry);
+      if (!isDone && !store.isSettled()) this.#crashSoon("sweep");
+      return isDone;
     };
+    const { database } = member.state.storage;
+    stateMachine.needsSpill = () => database.areCommitsHeld() && database.pendingWrites() > 1;
     const sweep = store.compactionStep.bind(store);
     store.compactionStep = (rowsMax) => {
       this.#crashSoon("sweep");

@@ -38,10 +38,14 @@ const OPEN_END = new Uint8Array(1);
 export function stateFingerprint({ state }: { readonly state: ComparedState }): string {
   const { store, lessor, membership, alarms, auth } = state;
   const hash = new TextHash();
-  store.visit(FROM, OPEN_END, 0, false, (record) => {
+  for (const record of store.range(FROM, OPEN_END, {
+    revision: 0,
+    limit: 0,
+    countOnly: false,
+    keysOnly: false,
+  }).kvs) {
     hash.bytes(record);
-    return true;
-  });
+  }
   // What quotas of prefixes count: the index knows it, whatever way it was loaded.
   hash.add(String(store.survey().bytesOfRange(FROM, OPEN_END, Number.POSITIVE_INFINITY).bytes));
   const leases = lessor.byExpiry().sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -5,9 +5,9 @@ import type * as wire from "./messages.ts";
 export interface KvService {
   range: Unary<wire.RangeRequest, wire.RangeResponseInit | EncodedMessage<wire.RangeResponseInit>>;
   rangeStream: ServerStream<wire.RangeRequest, wire.RangeStreamResponseInit | EncodedMessage<wire.RangeStreamResponseInit>>;
-  put: Unary<wire.PutRequest, wire.PutResponseInit>;
-  deleteRange: Unary<wire.DeleteRangeRequest, wire.DeleteRangeResponseInit>;
-  txn: Unary<wire.TxnRequest, wire.TxnResponseInit>;
+  put: Unary<wire.PutRequest, wire.PutResponseInit | EncodedMessage<wire.PutResponseInit>>;
+  deleteRange: Unary<wire.DeleteRangeRequest, wire.DeleteRangeResponseInit | EncodedMessage<wire.DeleteRangeResponseInit>>;
+  txn: Unary<wire.TxnRequest, wire.TxnResponseInit | EncodedMessage<wire.TxnResponseInit>>;
   compact: Unary<wire.CompactionRequest, wire.CompactionResponseInit>;
 }
 export interface WatchService {

@@ -120,6 +120,12 @@ const member = [
     "the database is not mapped into memory; --page-cache-bytes sets the size of its cache",
   ),
   row("feature-gates", "gates", "", "Features to turn on or off: Name=true,Name=false."),
+  row(
+    "max-response-bytes",
+    "size",
+    "0",
+    "cairn: maximum size of the keys and values in one response; 0 for gRPC's limit of 2 GiB.",
+  ),
   row("page-cache-bytes", "size", "64M", "cairn: memory for cached pages of the database."),
   row(
     "memory-limit",

@@ -14,13 +14,13 @@ function open(disk: FaultDisk): { database: Database; store: Store } {
 
 function putKey(store: Store, key: Uint8Array): void {
   const transaction = store.beginTransaction();
-  transaction.put(key, utf8("v"), 0n, false);
+  transaction.put(key, utf8("v"), 0n);
   transaction.end();
 }
 
 function deleteKey(store: Store, key: Uint8Array): void {
   const transaction = store.beginTransaction();
-  transaction.deleteRange(key, new Uint8Array(0), false);
+  transaction.deleteRange(key, new Uint8Array(0));
   transaction.end();
 }
 

@@ -16,8 +16,8 @@ function change(store: Store, numbers: readonly number[], isPut = true): void {
   for (const number of numbers) {
     const key = utf8(`/registry/${number * 7}`);
     const transaction = store.beginTransaction();
-    if (isPut) transaction.put(key, utf8("v"), number % 9 === 0 ? 5n : 0n, false);
-    else transaction.deleteRange(key, EMPTY, false);
+    if (isPut) transaction.put(key, utf8("v"), number % 9 === 0 ? 5n : 0n);
+    else transaction.deleteRange(key, EMPTY);
     transaction.end();
   }
 }

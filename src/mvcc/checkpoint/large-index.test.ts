@@ -17,13 +17,13 @@ function keyOf(number: number): Uint8Array {
 
 function change(store: Store, number: number, lease = 0n): void {
   const transaction = store.beginTransaction();
-  transaction.put(keyOf(number), utf8(`value ${number}`), lease, false);
+  transaction.put(keyOf(number), utf8(`value ${number}`), lease);
   transaction.end();
 }
 
 function remove(store: Store, number: number): void {
   const transaction = store.beginTransaction();
-  transaction.deleteRange(keyOf(number), new Uint8Array(0), false);
+  transaction.deleteRange(keyOf(number), new Uint8Array(0));
   transaction.end();
 }
 
@@ -41,7 +41,7 @@ function filled(): { store: Store; database: Database } {
   const store = Store.open({ database, onChanges: () => {} });
   for (let first = 0; first < KEYS; first += 500) {
     const transaction = store.beginTransaction();
-    for (let i = first; i < first + 500; i++) transaction.put(keyOf(i), utf8("v"), 0n, false);
+    for (let i = first; i < first + 500; i++) transaction.put(keyOf(i), utf8("v"), 0n);
     transaction.end();
   }
   for (let i = 0; i < KEYS; i += 700) change(store, i);

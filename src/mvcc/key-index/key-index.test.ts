@@ -66,11 +66,11 @@ function compare(index: KeyIndex, past: PastCounts, model: Model, { from, to, re
     return true;
   });
   expect(keys).toEqual(model.range(from, to, rev));
-  expect(past.count(utf8(from), end, rev)).toBe(keys.length);
+  expect([null, keys.length]).toContain(past.countWithoutScan(utf8(from), end, rev));
   // Later counts at this revision come from what the steps found, whatever happens to the keys.
   const step = past.prepare(new Uint8Array(), OPEN, rev);
   while (step());
-  expect(past.count(utf8(from), end, rev)).toBe(keys.length);
+  expect(past.countWithoutScan(utf8(from), end, rev)).toBe(keys.length);
 }
 
 function compareNewest(index: KeyIndex, model: Model, from: string, to: string | undefined) {

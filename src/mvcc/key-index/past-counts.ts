@@ -4,11 +4,13 @@
  * count again and again, such as pages of a long list, the keys of that walk are kept, and later
  * counts inside the range use them.
  */
+import { budget } from "../../base/budget.ts";
 import { compareBytes, isOpenEnd } from "../../base/bytes.ts";
 import type { KeyIndex } from "./key-index.ts";
 
 /** Up to this number, subtracting creations and deletions is always faster than a walk. */
 const FEW_TOGGLES = 1024;
+const TOGGLES_PER_UNIT = 16;
 /** Number of walks that are kept: two, so that states can be compared. */
 const KEPT_MAX = 2;
 
@@ -23,19 +25,14 @@ export class PastCounts {
     this.#stepEntries = stepEntries;
   }
 
-  count(key: Uint8Array, rangeEnd: Uint8Array, revision: number): number {
+  /** Returns the number of keys at a revision, or null if the range must be scanned for it. */
+  countWithoutScan(key: Uint8Array, rangeEnd: Uint8Array, revision: number): number | null {
     const known = this.#find(key, rangeEnd, revision);
     if (known !== undefined) return known.count(key, rangeEnd);
     const togglesCount = this.#index.toggles.countAfter(revision);
-    if (!this.#needsWalk(key, rangeEnd, togglesCount)) {
-      return this.#index.countLive(key, rangeEnd) - this.#netOfLast(togglesCount, key, rangeEnd);
-    }
-    let count = 0;
-    this.#index.scan(key, rangeEnd, true, (id) => {
-      if (this.#index.locateLive(id, revision)) count++;
-      return true;
-    });
-    return count;
+    if (this.#needsWalk(key, rangeEnd, togglesCount)) return null;
+    budget.spend(togglesCount / TOGGLES_PER_UNIT);
+    return this.#index.countLive(key, rangeEnd) - this.#netOfLast(togglesCount, key, rangeEnd);
   }
 
   /**

@@ -210,8 +210,8 @@ test("WatchHub keeps W1-W9 over the real store", () => {
         batch = null;
         const transaction = store.beginTransaction();
         for (const { key, value } of changes) {
-          if (value === undefined) transaction.deleteRange(key, new Uint8Array(0), false);
-          else transaction.put(key, value, 0n, false);
+          if (value === undefined) transaction.deleteRange(key, new Uint8Array(0));
+          else transaction.put(key, value, 0n);
         }
         transaction.end();
         const expected = model.commit(changes);

@@ -10,6 +10,7 @@ import {
   type MethodName,
   type MethodRow,
   ObservedCall,
+  outlineOf,
   ReceivedWrite,
   type ResponseHeaderInit,
   receivePut,
@@ -89,7 +90,8 @@ export class AuditLog {
         return;
       }
       const startMs = call.arrivedMs ?? clock.monotonicMs();
-      const onEnd = ({ header }: AnswerHeader, error: EtcdError | null): void => {
+      const onEnd = (response: AnswerHeader, error: EtcdError | null): void => {
+        const { header } = outlineOf(response) as AnswerHeader;
         const { isAudited, fields } = caller ?? this.#lateCallerOf(call.context);
         if (!isAudited) return;
         const revision = header?.revision ?? 0;

@@ -2,7 +2,13 @@
  * Makes the audit lines of one caller's puts or updates. One object serves all of them, because
  * busy members handle many.
  */
-import type { AnswerObserver, EtcdError, ResponseHeaderInit, UnaryCall } from "../../api/index.ts";
+import {
+  type AnswerObserver,
+  type EtcdError,
+  outlineOf,
+  type ResponseHeaderInit,
+  type UnaryCall,
+} from "../../api/index.ts";
 import type { AuditWriter } from "./audit-writer.ts";
 
 export interface ObservedMethod {
@@ -24,11 +30,8 @@ export class WriteObserver implements AnswerObserver {
     this.#beginning = `"${method.name}"${callerFields}`;
   }
 
-  succeeded(
-    call: UnaryCall<never>,
-    requestBytes: number,
-    { header }: { readonly header?: ResponseHeaderInit },
-  ): void {
+  succeeded(call: UnaryCall<never>, requestBytes: number, response: object): void {
+    const { header } = outlineOf(response) as { readonly header?: ResponseHeaderInit };
     this.#add(call, requestBytes, header?.revision ?? 0, null);
   }
 

@@ -20,16 +20,22 @@ export interface CommitterOptions {
   readonly bytesMax?: number;
   /** Called when the database file holds the state up to this entry. */
   readonly onDurable?: (index: number, term: number) => void;
+  /** Returns whether a half-applied entry must be moved from memory to the file. */
+  readonly needsSpill?: () => boolean;
+  /** Called when the file can take more of such an entry. */
+  readonly onSpilled?: () => void;
 }
 
 export class DatabaseCommitter {
+  /** Size at which a batch is committed. It follows the memory limit. */
+  bytesMax: number;
   readonly #database: Database;
   readonly #clock: Clock;
   readonly #instruments: MemberInstruments;
   readonly #options: CommitterOptions;
-  readonly #bytesMax: number;
   readonly #stopwatch: CommitStopwatch;
   #timer: Timer | null = null;
+  #isSpilling = false;
   #stopped = false;
 
   constructor(
@@ -42,7 +48,7 @@ export class DatabaseCommitter {
     this.#database = database;
     this.#clock = clock;
     this.#options = options;
-    this.#bytesMax = options.bytesMax ?? BYTES_MAX;
+    this.bytesMax = options.bytesMax ?? BYTES_MAX;
     this.#stopwatch = new CommitStopwatch(clock, instruments);
     database.commitInPieces((fire) => clock.soon(fire), this.#stopwatch.begin);
   }
@@ -51,7 +57,7 @@ export class DatabaseCommitter {
   onApplied(): void {
     if (this.#stopped) return;
     const isFull =
-      this.#database.pendingBytes() >= this.#bytesMax || this.#database.hasManyChangedPages();
+      this.#database.pendingBytes() >= this.bytesMax || this.#database.hasManyChangedPages();
     if (isFull || this.#database.pendingWrites() >= this.#options.writesMax) {
       this.commit();
       return;
@@ -63,12 +69,24 @@ export class DatabaseCommitter {
     });
   }
 
+  /** Called between the steps of an entry, when the database cannot commit. */
+  spillIfNeeded(): void {
+    if (this.#stopped || this.#isSpilling || this.#options.needsSpill?.() !== true) return;
+    this.#isSpilling = true;
+    this.#database.spill(() => {
+      this.#isSpilling = false;
+      this.spillIfNeeded();
+      if (!this.#stopped) this.#options.onSpilled?.();
+    });
+  }
+
   /**
-   * Returns false while a full batch waits for the previous commit. `onDurable` is called when that
-   * commit has ended.
+   * Returns false while a full batch waits for the previous commit or spill. `onDurable` or
+   * `onSpilled` is called when that has ended.
    */
   hasRoom(): boolean {
-    return this.#database.pendingBytes() < this.#bytesMax || !this.#database.isCommitting();
+    if (!this.#database.isCommitting()) return true;
+    return this.#database.pendingBytes() < this.bytesMax && this.#options.needsSpill?.() !== true;
   }
 
   /** Commits the writes made until now and calls `done` once they are durable. */

@@ -9,6 +9,8 @@ export interface LongRead {
   begin(): void;
   /** Reads a little and returns whether more is left. The last step answers the caller. */
   step(): boolean;
+  /** Called instead of `begin` if the read was aborted while it waited. */
+  abandon?(): void;
 }
 
 const WAITING_MAX = 1024;
@@ -27,7 +29,9 @@ export class LongReads {
   /** Starts or queues a read. Returns false if too many wait already. */
   add(read: LongRead): boolean {
     if (this.#waiting.length >= WAITING_MAX) {
-      this.#waiting = this.#waiting.filter((waiting) => !waiting.aborted);
+      const waiting = this.#waiting;
+      this.#waiting = waiting.filter(({ aborted }) => !aborted);
+      for (const other of waiting) if (other.aborted) other.abandon?.();
       if (this.#waiting.length >= WAITING_MAX) return false;
     }
     this.#waiting.push(read);
@@ -38,7 +42,10 @@ export class LongReads {
   #startNext(): void {
     while (this.#running < this.#runningMax && this.#waiting.length > 0) {
       const read = this.#waiting.shift()!;
-      if (read.aborted) continue;
+      if (read.aborted) {
+        read.abandon?.();
+        continue;
+      }
       this.#running++;
       read.begin();
       this.#background.add(() => this.#step(read));

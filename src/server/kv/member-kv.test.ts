@@ -14,12 +14,16 @@ import {
   type RangeStreamResponseInit,
   type TxnResponseInit,
 } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { Background } from "../../io/index.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { openReplicatedState } from "../../state-machine/index.ts";
-import { putKey } from "../testing/stand-ins.ts";
+import { openMemoryGuard, putKey } from "../testing/stand-ins.ts";
 import { newTestCall, TestStream } from "../testing/test-call.ts";
 import { type KvServiceParts, MemberKv } from "./member-kv.ts";
+import { ResponseReader } from "./response-reader.ts";
 
 const passCall = (_request: object, call: object) => call;
 
@@ -28,14 +32,25 @@ function open() {
   const { store, stateMachine } = openReplicatedState(database, { leases: { ttlSecondsMin: 2 } });
   for (const key of ["a", "b", "c"]) putKey(store, key, `value of ${key}`);
   const waiting: ((problem: EtcdError | null) => void)[] = [];
+  const headers = { header: (revision: number) => ({ revision }) };
+  const clock = new SimClock();
+  const background = new Background(clock);
+  const memory = openMemoryGuard();
+  const reader = new ResponseReader({
+    store,
+    database,
+    background,
+    headers,
+    memory,
+    responseBytesMax: 1 << 20,
+  });
   const server = new MemberKv({
     store,
-    view: stateMachine.view(),
+    background,
+    reader,
     counters: stateMachine.counters,
     reads: { isReady: () => false, wait: (done: (typeof waiting)[number]) => waiting.push(done) },
-    headers: { header: (revision: number) => ({ revision }) },
-    slicedRange: { serve: () => false },
-    slicedTxn: { isLong: () => false },
+    headers,
     quota: { refuse: () => null },
     prefixQuotas: { isOn: () => false },
     rewrites: { admitPut: passCall, admitTxn: passCall },
@@ -47,7 +62,7 @@ function open() {
   const finish = (problem: EtcdError | null) => {
     for (const done of waiting.splice(0)) done(problem);
   };
-  return { server, finish };
+  return { server, finish, store, clock };
 }
 
 /**
@@ -113,4 +128,28 @@ test("reads that found no read index fail with its error", () => {
   server.range(decodeRangeRequest(writer.finish()), call);
   finish(errTimeout);
   expect(call.error).toBe(errTimeout);
+});
+
+test("gets on a slow disk are spread over turns, and keep their requests", () => {
+  const { server, store, clock } = open();
+  const getRecord = store.getRecord.bind(store);
+  store.getRecord = (key) => {
+    budget.spend(3000);
+    return getRecord(key);
+  };
+  const calls = Array.from({ length: 50 }, () => {
+    const writer = new ProtoWriter();
+    encodeRangeRequest(writer, { key: utf8("b"), serializable: true });
+    const { request, overwrite } = received(writer, decodeRangeRequest);
+    const call = newTestCall<RangeResponseInit>();
+    server.range(request, call);
+    overwrite();
+    return call;
+  });
+  const servedCount = () => calls.filter(({ answered }) => answered).length;
+  for (let before = 0; before < calls.length; clock.runNext(clock.monotonicMs())) {
+    expect(servedCount() - before).toBe(2);
+    before = servedCount();
+  }
+  for (const { response } of calls) expect(keysOf(response.kvs)).toEqual(["b"]);
 });

@@ -8,6 +8,7 @@ import {
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   errCompacted,
+  errRequestTooManyRequests,
   forwardPut,
   forwardTxn,
   type KvService,
@@ -16,6 +17,7 @@ import {
   type RangeAnswer,
   type RangeRequest,
   type RangeStreamAnswer,
+  ReceivedWrite,
   RangeRequestSortTarget as SortTarget,
   type StreamCall,
   type TxnRequest,
@@ -23,22 +25,20 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
+import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import {
   type ApplyCounters,
   CommandKind,
-  type CommittedView,
   checkDeleteRange,
   checkPut,
   checkRange,
   checkTxn,
-  executeRange,
   isReadOnlyTxn,
   isSerializableTxn,
   type LeaseKeys,
   putCost,
   rangeNeed,
-  runReadOnly,
   txnCost,
   txnNeed,
 } from "../../state-machine/index.ts";
@@ -51,15 +51,16 @@ import type { RewriteGuard } from "../quotas/rewrite-guard.ts";
 import type { Reads } from "../replication/reads.ts";
 import { GuardedStream } from "../requests/guarded-stream.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
-import { keepRange, keptMessage } from "../requests/kept-message.ts";
+import { keepRange, keepReadOnlyTxn } from "../requests/kept-message.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import { DeferredReads } from "./deferred-reads.ts";
 import { checkRangeStream, inOneMessage, startRangeStream } from "./range-stream.ts";
-import type { SlicedRange } from "./sliced-range.ts";
-import type { SlicedTxn } from "./sliced-txn.ts";
+import type { ResponseReader } from "./response-reader.ts";
+import { WriteWaiter } from "./write-waiter.ts";
 
 export interface KvServiceParts {
   readonly store: Store;
-  readonly view: CommittedView;
+  readonly background: Background;
   readonly reads: Reads;
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
@@ -68,8 +69,7 @@ export interface KvServiceParts {
   readonly rewrites: RewriteGuard;
   readonly memory: MemoryGuard;
   readonly compactor: Compactor;
-  readonly slicedRange: SlicedRange;
-  readonly slicedTxn: SlicedTxn;
+  readonly reader: ResponseReader;
   readonly counters: ApplyCounters;
   readonly access: Access;
   readonly leases: LeaseKeys;
@@ -81,9 +81,11 @@ const NO_RECORDS: Uint8Array[] = [];
 
 export class MemberKv implements KvService {
   readonly #parts: KvServiceParts;
+  readonly #deferred: DeferredReads;
 
   constructor(parts: KvServiceParts) {
     this.#parts = parts;
+    this.#deferred = new DeferredReads(parts.background);
   }
 
   range(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {
@@ -101,7 +103,21 @@ export class MemberKv implements KvService {
   }
 
   #serveRange(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {
-    const { store, headers, view, slicedRange, counters } = this.#parts;
+    if (this.#parts.background.mayStart()) this.#readRange(request, call);
+    else {
+      keepRange(request);
+      this.#defer(request, call, () => this.#readRange(request, call));
+    }
+  }
+
+  /** Serves a read in a later turn, because this one has done enough work. */
+  #defer(request: RangeRequest | TxnRequest, call: UnaryCall<never>, serve: () => void): void {
+    call.keepRequest?.(request);
+    if (!this.#deferred.add(serve)) call.fail(errRequestTooManyRequests);
+  }
+
+  #readRange(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {
+    const { store, headers, reader, counters } = this.#parts;
     if (this.#refuses(call, () => rangeNeed(request))) return;
     counters.ranges++;
     if (isPlainGet(request)) {
@@ -114,14 +130,9 @@ export class MemberKv implements KvService {
       });
       return;
     }
-    if (slicedRange.serve(request, call)) return;
-    const response = executeRange(view, request);
-    if (response instanceof EtcdError) {
-      call.fail(response);
-      return;
-    }
-    response.header = headers.header(store.revision());
-    call.succeed(response);
+    keepRange(request);
+    call.keepRequest?.(request);
+    reader.range(request, call);
   }
 
   rangeStream(request: RangeRequest, call: StreamCall<RangeStreamAnswer>): void {
@@ -154,7 +165,9 @@ export class MemberKv implements KvService {
   put(request: PutRequest, call: UnaryCall<PutResponseInit>): void {
     const { proposer, prefixQuotas, rewrites } = this.#parts;
     const problem = this.#refusesGrowth(call, putCost(request)) ?? checkPut(request);
-    const admitted = problem ?? rewrites.admitPut(request, call);
+    const hasRecords = !(request instanceof ReceivedWrite) && request.prev_kv;
+    const caller = hasRecords ? new WriteWaiter(this.#parts.reader, call) : call;
+    const admitted = problem ?? rewrites.admitPut(request, caller);
     if (admitted instanceof EtcdError) {
       call.fail(admitted);
       return;
@@ -179,6 +192,7 @@ export class MemberKv implements KvService {
         encodeDeleteRangeRequest,
         request,
         call,
+        new WriteWaiter(this.#parts.reader, call),
       );
     }
   }
@@ -192,7 +206,7 @@ export class MemberKv implements KvService {
     } else if (isReadOnlyTxn(request)) {
       this.#readTxn(request, call);
     } else {
-      const admitted = rewrites.admitTxn(request, call);
+      const admitted = rewrites.admitTxn(request, new WriteWaiter(this.#parts.reader, call));
       if (admitted instanceof EtcdError) {
         call.fail(admitted);
         return;
@@ -204,13 +218,15 @@ export class MemberKv implements KvService {
   }
 
   #readTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { reads } = this.#parts;
-    if (isSerializableTxn(request) || reads.isReady()) {
-      this.#serveTxn(request, call);
-      return;
-    }
-    const kept = keptMessage(request);
-    this.#awaitRead(kept, call, () => this.#serveTxn(kept, call));
+    const { reads, background, reader } = this.#parts;
+    keepReadOnlyTxn(request);
+    call.keepRequest?.(request);
+    const read = (): void => {
+      if (!this.#refusesTxn(request, call)) reader.txn(request, call);
+    };
+    const serve = (): void => (background.mayStart() ? read() : this.#defer(request, call, read));
+    if (isSerializableTxn(request) || reads.isReady()) serve();
+    else this.#awaitRead(request, call, serve);
   }
 
   /** Calls `serve` once this member's state is new enough for a linearizable read. */
@@ -227,22 +243,6 @@ export class MemberKv implements KvService {
       if (failure !== null) call.fail(failure);
       else serve();
     });
-  }
-
-  #serveTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { store, view, headers, slicedTxn } = this.#parts;
-    if (this.#refusesTxn(request, call)) return;
-    if (slicedTxn.isLong(request)) {
-      slicedTxn.start(request, call);
-      return;
-    }
-    const response = runReadOnly(view, request);
-    if (response instanceof EtcdError) {
-      call.fail(response);
-      return;
-    }
-    response.header = headers.header(store.revision());
-    call.succeed(response);
   }
 
   /**

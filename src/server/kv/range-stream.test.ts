@@ -17,10 +17,11 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
+import { runSteps } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { runs } from "../../io/testing/test-seed.ts";
-import { executeRange, type TxnView } from "../../state-machine/index.ts";
+import { pendingRange } from "../../state-machine/index.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import { openTestStore, putKey } from "../testing/stand-ins.ts";
 import { TestStream } from "../testing/test-call.ts";
@@ -36,19 +37,17 @@ function setup(keys: number, valueBytes = 1, requestBytesMax = 1 << 20) {
   const store = openTestStore(openTestDatabase());
   const name = (i: number) => `k${String(i).padStart(4, "0")}`;
   for (let i = 0; i < keys; i++) putKey(store, name(i), "v".repeat(valueBytes));
-  const view: TxnView = {
-    range: (key, rangeEnd, options) => store.range(key, rangeEnd, options),
-    revision: () => store.revision(),
-    compactRevision: () => store.compactRevision(),
-    leaseExists: () => false,
-  };
   const headers = new HeaderFactory(1n, 2n, () => 3);
   const start = (request: RangeRequest, window = 1000) => {
     const stream = new TestStream<RangeStreamResponseInit>(window);
-    startRangeStream({ store, view, headers, requestBytesMax }, request, stream);
+    startRangeStream(
+      { store, background: { run: (steps) => runSteps(steps) }, headers, requestBytesMax },
+      request,
+      stream,
+    );
     return stream;
   };
-  return { store, view, name, start };
+  return { store, name, start };
 }
 
 const ALL = { key: utf8("k"), range_end: utf8("l") };
@@ -64,7 +63,7 @@ const texts = (response: RangeResponseInit) =>
   (response.kvs ?? []).map((record) => utf8Text(decodeKeyValue(record as Uint8Array).key));
 
 test("startRangeStream: all messages together are the unary answer", () => {
-  const { store, view, name, start } = setup(60);
+  const { store, name, start } = setup(60);
   for (let i = 0; i < 60; i += 7) putKey(store, name(i), "w");
   const index = fc.nat(62).map((i) => utf8(name(i)));
   fc.assert(
@@ -82,7 +81,7 @@ test("startRangeStream: all messages together are the unary answer", () => {
         const request = requestOf(init);
         const stream = start(request, window);
         while (!stream.ended) expect(stream.drain()).toBe(true);
-        const unary = executeRange(view, request) as RangeResponseInit;
+        const unary = pendingRange(request, store.revision()).readNow(store);
         const answer = merged(stream);
         expect(answer.count ?? 0).toBe(unary.count!);
         expect(answer.more ?? false).toBe(unary.more ?? false);

@@ -22,17 +22,21 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import { copyBytes } from "../../base/bytes.ts";
-import type { Store } from "../../mvcc/index.ts";
-import { errorOfRevision, hasRevisionFilter, type TxnView } from "../../state-machine/index.ts";
+import type { Background } from "../../io/index.ts";
+import { RecordList, type Store } from "../../mvcc/index.ts";
+import { errorOfRevision, hasRevisionFilter } from "../../state-machine/index.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
-import { asStreamMessage, packedAnswer } from "./packed-answer.ts";
+import { asStreamMessage, encodedRange } from "./encoded-response.ts";
 
 const FIRST_CHUNK_COUNT = 10;
+/** A chunk ends at this multiple of the request limit, even if values suddenly become larger. */
+const CHUNK_REQUESTS_MAX = 4;
 
 export interface RangeStreamParts {
   readonly store: Store;
-  readonly view: TxnView;
+  readonly background: Background;
   readonly headers: HeaderFactory;
   readonly requestBytesMax: number;
 }
@@ -54,7 +58,7 @@ export function startRangeStream(
   request: RangeRequest,
   call: StreamCall<RangeStreamAnswer>,
 ): void {
-  new RangeStreaming(parts, request, call).start();
+  new RangeStreaming(parts, request, call).readNext();
 }
 
 /** Returns a unary call whose response is sent as the stream's only message. */
@@ -85,7 +89,8 @@ class RangeStreaming {
   #nextKey: Uint8Array;
   #sentCount = 0;
   #chunkCount = FIRST_CHUNK_COUNT;
-  #total = 0;
+  /** Number of keys in the range; -1 until they are counted. */
+  #total = -1;
 
   constructor(parts: RangeStreamParts, request: RangeRequest, call: StreamCall<RangeStreamAnswer>) {
     this.#parts = parts;
@@ -94,62 +99,74 @@ class RangeStreaming {
     this.#header = parts.headers.header(parts.store.revision());
     this.#revision = request.revision > 0 ? request.revision : parts.store.revision();
     this.#nextKey = copyBytes(request.key);
-    const isSingle = request.range_end.length === 0;
-    this.#rangeEnd = isSingle ? nextKeyOf(request.key) : copyBytes(request.range_end);
-    this.#limit = Math.max(request.limit, 0);
-  }
-
-  start(): void {
-    const options = { revision: this.#revision, limit: 0, countOnly: true, keysOnly: false };
-    const counted = this.#parts.view.range(this.#nextKey, this.#rangeEnd, options);
-    if (typeof counted === "string") {
-      this.#call.fail(errorOfRevision(counted));
-      return;
-    }
-    this.#total = counted.count;
-    if (this.#request.count_only) this.#end([], false);
-    else this.#run();
+    this.#rangeEnd = copyBytes(request.range_end);
+    this.#limit = request.count_only ? 0 : request.limit > 0 ? request.limit : Infinity;
   }
 
   /** Sends chunks until the client stops reading or everything is sent. */
-  #run(): void {
+  readNext(): void {
+    this.#parts.background.run(this.#sendChunks(), () => {});
+  }
+
+  *#sendChunks(): Steps<void> {
     const call = this.#call;
-    const wantedCount = this.#limit === 0 ? this.#total : Math.min(this.#limit, this.#total);
     while (!call.aborted) {
-      const count = Math.min(this.#chunkCount, wantedCount - this.#sentCount);
-      const pieces = this.#read(count);
-      if (pieces === null) return;
-      if (this.#sentCount === wantedCount) {
-        this.#end(pieces, wantedCount < this.#total);
+      const chunk = yield* this.#readPinned();
+      if (chunk === null) return;
+      if (this.#sentCount === Math.min(this.#limit, this.#total)) {
+        const more = !this.#request.count_only && this.#sentCount < this.#total;
+        const outline = { header: this.#header, more, count: this.#total };
+        call.send(asStreamMessage(encodedRange(outline, chunk)));
+        call.end();
         return;
       }
-      const chunk = packedAnswer(undefined, pieces, false, 0);
-      this.#adapt(chunk.byteCount);
-      if (!call.send(asStreamMessage(chunk))) {
-        call.onDrain(() => this.#run());
+      this.#adapt(chunk.bytes);
+      if (!call.send(asStreamMessage(encodedRange({ more: false, count: 0 }, chunk)))) {
+        call.onDrain(() => this.readNext());
         return;
       }
+      if (budget.isSpent()) yield;
     }
   }
 
-  #end(pieces: readonly Uint8Array[], more: boolean): void {
-    this.#call.send(asStreamMessage(packedAnswer(this.#header, pieces, more, this.#total)));
-    this.#call.end();
-  }
-
-  /** Returns the next `count` records, encoded, or null if the call has failed. */
-  #read(count: number): readonly Uint8Array[] | null {
-    if (count === 0) return [];
+  /**
+   * Reads the next chunk, or returns null if the call has ended. The history is pinned only for one
+   * chunk, so that a client that stops reading cannot delay compactions.
+   */
+  *#readPinned(): Steps<RecordList | null> {
     const { store } = this.#parts;
-    const { keys_only } = this.#request;
-    const page = store.readPacked(this.#nextKey, this.#rangeEnd, this.#revision, keys_only, count);
-    if (typeof page === "string") {
-      this.#call.fail(errorOfRevision(page));
-      return null;
+    while (!this.#call.aborted) {
+      const problem = store.revisionProblem(this.#revision);
+      if (problem !== undefined) {
+        this.#call.fail(errorOfRevision(problem));
+        return null;
+      }
+      const pin = store.pinHistory();
+      const steps = this.#readChunk();
+      let step = steps.next();
+      for (; !step.done; step = steps.next()) {
+        yield;
+        if (pin.isLost() || this.#call.aborted) break;
+      }
+      pin.release();
+      if (step.done) return step.value;
     }
-    this.#sentCount += page.count;
-    this.#nextKey = page.nextKey ?? this.#rangeEnd;
-    return page.pieces;
+    return null;
+  }
+
+  /** Moves the stream's position only in its last step, so that it can be started again. */
+  *#readChunk(): Steps<RecordList> {
+    const view = this.#parts.store.view(this.#revision);
+    if (this.#total < 0) this.#total = yield* view.count(this.#nextKey, this.#rangeEnd);
+    const leftCount = Math.min(this.#limit, this.#total) - this.#sentCount;
+    const chunk = new RecordList(Math.min(this.#chunkCount, leftCount));
+    if (leftCount === 0) return chunk;
+    chunk.bytesMax = CHUNK_REQUESTS_MAX * this.#parts.requestBytesMax;
+    const { keys_only } = this.#request;
+    const lastId = yield* view.readInto(chunk, this.#nextKey, this.#rangeEnd, keys_only);
+    this.#sentCount += chunk.count;
+    if (lastId !== 0) this.#nextKey = view.keyAfter(lastId);
+    return chunk;
   }
 
   /**
@@ -163,10 +180,4 @@ class RangeStreaming {
       this.#chunkCount = Math.max(1, Math.floor(this.#chunkCount / 2));
     }
   }
-}
-
-function nextKeyOf(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

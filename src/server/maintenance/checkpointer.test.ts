@@ -28,7 +28,7 @@ function setUp(disk = new FaultDisk()) {
   const put = (count: number, keys = 100) => {
     for (let i = 0; i < count; i++) {
       const transaction = store.beginTransaction();
-      transaction.put(utf8(`key ${i % keys}`), utf8("v"), 0n, false);
+      transaction.put(utf8(`key ${i % keys}`), utf8("v"), 0n);
       transaction.end();
     }
     committer.onApplied();
@@ -102,7 +102,7 @@ function putTogether(store: Store): void {
   for (let revision = 0; revision < 11; revision++) {
     const transaction = store.beginTransaction();
     for (let i = 0; i < 1000; i++) {
-      transaction.put(utf8(`key ${revision} ${i}`), utf8("v"), 0n, false);
+      transaction.put(utf8(`key ${revision} ${i}`), utf8("v"), 0n);
     }
     transaction.end();
   }

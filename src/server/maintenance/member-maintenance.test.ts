@@ -30,7 +30,7 @@ function openMaintenance() {
   const store = Store.open({ database, onChanges: () => {} });
   for (let i = 0; i < ROWS; i++) {
     const transaction = store.beginTransaction();
-    transaction.put(utf8(`k${i}`), utf8("v"), 0n, false);
+    transaction.put(utf8(`k${i}`), utf8("v"), 0n);
     transaction.end();
   }
   database.commitNow();

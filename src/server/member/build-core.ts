@@ -97,10 +97,15 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   memory.onShares(({ recordCacheBytes }) => store.limitRecordCache(recordCacheBytes));
   const background = new Background(clock, () => memory.note());
   parts.add(background);
-  const committer = new DatabaseCommitter(database, clock, instruments, {
+  const committer: DatabaseCommitter = new DatabaseCommitter(database, clock, instruments, {
     intervalMs: options.batchIntervalMs,
     writesMax: options.batchWritesMax,
     onDurable: events.durable,
+    needsSpill: () => stateMachine.needsSpill(),
+    onSpilled: () => loop.applyMore(),
+  });
+  memory.onShares(({ batchBytes }) => {
+    committer.bytesMax = batchBytes;
   });
   parts.add(committer);
   const peerRequests = new PeerRequests();
@@ -237,11 +242,11 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
       memory.note();
       events.applied();
     },
+    onPaused: () => committer.spillIfNeeded(),
     sendSnapshot: (message) => snapshotSender.send(message),
     installSnapshot: events.snapshotReceived,
   });
   parts.add(loop);
-  store.duringLongWork = () => loop.showLife();
   const proposer: Proposer = new Proposer({
     node,
     loop,

@@ -14,8 +14,7 @@ import { MemberAuth } from "../auth/member-auth.ts";
 import { Passwords } from "../auth/passwords.ts";
 import { MemberHistory } from "../kv/member-history.ts";
 import { MemberKv } from "../kv/member-kv.ts";
-import { SlicedRange } from "../kv/sliced-range.ts";
-import { SlicedTxn } from "../kv/sliced-txn.ts";
+import { RESPONSE_BYTES_MAX, ResponseReader } from "../kv/response-reader.ts";
 import { LeaseIdSource } from "../lease/lease-id-source.ts";
 import { MemberLeases } from "../lease/member-leases.ts";
 import { MemberHealth } from "../maintenance/member-health.ts";
@@ -115,10 +114,18 @@ export function buildServices(
   });
   parts.add(prefixQuotas);
   const memberQuotas = new MemberPrefixQuotas({ guard: prefixQuotas, reads, proposer, headers });
-  const view = stateMachine.view();
+  const reader = new ResponseReader({
+    store,
+    database,
+    background,
+    headers,
+    memory,
+    responseBytesMax: Math.min(options.responseBytesMax || RESPONSE_BYTES_MAX, RESPONSE_BYTES_MAX),
+  });
   const kv = new MemberKv({
     store,
-    view,
+    background,
+    reader,
     reads,
     proposer,
     headers,
@@ -128,8 +135,6 @@ export function buildServices(
     memory,
     compactor,
     counters: stateMachine.counters,
-    slicedRange: new SlicedRange({ store, view, background, headers, memory }),
-    slicedTxn: new SlicedTxn({ store, view, background, headers }),
     access,
     leases: lessor,
     get txnOperationsMax() {

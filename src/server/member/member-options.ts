@@ -74,6 +74,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly autoPromote?: boolean;
   readonly requestBytesMax: number;
   readonly txnOperationsMax: number;
+  /** Maximum size of the records in one response. Absent or 0, it is as large as gRPC allows. */
+  readonly responseBytesMax?: number | undefined;
   /** Space quota in bytes; Infinity for none. */
   readonly quotaBytes: number;
   /** Memory limit of the process in bytes; Infinity for none. */

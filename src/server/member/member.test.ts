@@ -1,7 +1,13 @@
 // Tests a whole member from start to stop, also on failing disks: writes that are not on disk are
 // never acknowledged.
 import { expect, test } from "bun:test";
-import { type DeleteRangeResponseInit, errNoSpace, errStopped } from "../../api/index.ts";
+import {
+  type DeleteRangeResponseInit,
+  decodeRangeRequest,
+  errNoSpace,
+  errStopped,
+  type RangeResponseInit,
+} from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { Membership } from "../../cluster/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
@@ -92,24 +98,42 @@ test("Member refuses what comes after a stop, and answers what was waiting", () 
   expect(stopped).toBe(true);
 });
 
-test("Member shows the others that it is there while it deletes many keys", () => {
-  const world = new MemberWorld().start();
-  const { loop } = world.member.parts;
-  for (let i = 0; i < 9000; i++) {
-    world.put(`k${i}`);
-    if (i % 1000 === 0) world.run();
-  }
-  world.run();
-  let signs = 0;
-  loop.showLife = () => signs++;
-  const call = newTestCall<DeleteRangeResponseInit>();
-  const [key, range_end] = [utf8("k"), utf8("l")];
-  world.member.services.kv.deleteRange({ key, range_end, prev_kv: false }, call);
-  world.run();
-  expect(call.response?.deleted).toBe(9000);
-  expect(signs).toBe(35);
-  world.stop();
-});
+test.each(["finishes", "is stopped"])(
+  "Member serves reads during a large delete that %s",
+  (ending) => {
+    const world = new MemberWorld().start();
+    for (let i = 0; i < 9000; i++) {
+      world.put(`k${i}`.padEnd(400, "."));
+      if (i % 1000 === 0) world.run();
+    }
+    world.run();
+    world.disk.syncMode = "step";
+    const { store } = world.member.state;
+    const revision = store.revision();
+    const call = newTestCall<DeleteRangeResponseInit>();
+    const [key, range_end] = [utf8("k"), utf8("l")];
+    world.member.services.kv.deleteRange({ key, range_end, prev_kv: false }, call);
+    const step = () => world.clock.runNext(world.clock.monotonicMs()) || world.disk.step();
+    while (store.isSettled()) step();
+    // Without the disk, the entry stops when its batch is full.
+    world.clock.advance(1000);
+    expect(store.isSettled()).toBe(false);
+    const read = newTestCall<RangeResponseInit>();
+    const request = { ...decodeRangeRequest(new Uint8Array()), key, range_end };
+    world.member.services.kv.range({ ...request, serializable: true, limit: 1 }, read);
+    world.clock.advance(1);
+    expect(read.response).toMatchObject({ header: { revision }, count: 9000, more: true });
+    if (ending === "finishes") {
+      while (!call.answered) step();
+      expect(call.response?.deleted).toBe(9000);
+    }
+    world.stop();
+    expect(world.member.state.storage.database.volatileRows()).toBe(0);
+    const restarted = world.start().member.state.store;
+    expect([restarted.revision(), restarted.keyCount()]).toEqual([revision + 1, 0]);
+    world.stop();
+  },
+);
 
 test("Member writes nothing to disk while it is idle", () => {
   const world = new MemberWorld().start();

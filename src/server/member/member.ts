@@ -200,6 +200,7 @@ export class Member {
     const { database, wal } = parts.state.storage;
     this.#stopped = true;
     parts.list.stop();
+    parts.state.stateMachine.finishEntry();
     database.commit(() => {
       this.flushAuditLog();
       parts.checkpointer.stop();

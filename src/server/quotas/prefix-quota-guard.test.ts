@@ -313,11 +313,15 @@ test("through leases that end, restarts and full prefixes, totals stay right and
       for (const prefix of PREFIXES) {
         let bytes = 0;
         const { store } = world.member.state;
-        store.visit(utf8(prefix), prefixRangeEnd(utf8(prefix)), 0, false, (record) => {
+        for (const record of store.range(utf8(prefix), prefixRangeEnd(utf8(prefix)), {
+          revision: 0,
+          limit: 0,
+          countOnly: false,
+          keysOnly: false,
+        }).kvs) {
           const { key, value } = decodeKeyValue(record);
           bytes += key.length + value.length;
-          return true;
-        });
+        }
         expect([seed, i, prefix, used[prefix]]).toEqual([seed, i, prefix, bytes]);
         expect(bytes).toBeLessThanOrEqual(150);
       }

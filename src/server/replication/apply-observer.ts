@@ -1,16 +1,11 @@
 /** Measures how long commands take to apply, and logs slow ones. */
-import {
-  EncodedMessage,
-  EtcdError,
-  type MemberInstruments,
-  ProtoWriter,
-  plainMessage,
-} from "../../api/index.ts";
+import { EtcdError, type MemberInstruments, ProtoWriter } from "../../api/index.ts";
 import type { LogFields, Logger } from "../../io/index.ts";
 import {
   COMMAND_NAMES,
   commandText,
   methodOfCommand,
+  PendingResponse,
   type Reply,
 } from "../../state-machine/index.ts";
 
@@ -66,9 +61,10 @@ export class ApplyObserver {
   }
 }
 
+/** Returns the size of a reply without its records, which are read only after the entry. */
 function replyBytes(kind: number, reply: object): number {
-  if (reply instanceof EncodedMessage) return reply.byteCount;
+  const response = reply instanceof PendingResponse ? reply.outline : reply;
   const writer = new ProtoWriter();
-  methodOfCommand(kind)?.encodeResponse(writer, plainMessage(reply) as never);
+  methodOfCommand(kind)?.encodeResponse(writer, response as never);
   return writer.position;
 }

@@ -2,6 +2,7 @@
  * Applies committed entries to the state machine, in order and a little at a time, so that a flood of
  * entries never delays heartbeats, pings or new requests.
  */
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
 
@@ -19,6 +20,8 @@ export interface ApplyQueueOptions {
   readonly limit: () => number;
   /** Everything up to `index` is applied. */
   readonly onApplied: (index: number) => void;
+  /** Called after each step of an entry that needs more time. */
+  readonly onPaused?: (() => void) | undefined;
 }
 
 export class ApplyQueue {
@@ -64,6 +67,7 @@ export class ApplyQueue {
     if (!this.#mayApply()) return false;
     const index = this.#chunk(nowMs);
     if (index > 0) this.#options.onApplied(index);
+    if (this.#unfinished !== null) this.#options.onPaused?.();
     return this.#mayApply();
   };
 
@@ -81,7 +85,9 @@ export class ApplyQueue {
     const { apply, limit } = this.#options;
     const last = limit();
     let index = 0;
-    for (let count = 0; count < CHUNK_COUNT; count++) {
+    // Reading a response renews the budget, so the end of the step is noted here.
+    const endUnits = budget.total + STEP_UNITS;
+    for (let count = 0; count < CHUNK_COUNT && budget.total < endUnits; count++) {
       const entry = this.#unfinished ?? this.#take(last);
       if (entry === null) break;
       this.#unfinished = null;

@@ -45,6 +45,8 @@ export interface RaftLoopOptions {
   readonly onTick: () => void;
   /** Called each time that some entries were applied. */
   readonly onApplied: () => void;
+  /** Called after each step of an entry that is not finished yet. */
+  readonly onPaused?: () => void;
   readonly sendSnapshot: (message: SnapshotMessage) => void;
   /** Makes a received snapshot the member's state. The log already names it durably. */
   readonly installSnapshot: (metadata: SnapshotMetadata, done: () => void) => void;
@@ -82,6 +84,7 @@ export class RaftLoop {
       background: options.background,
       apply: options.apply,
       limit: options.applyLimit,
+      onPaused: options.onPaused,
       onApplied: (index) => this.#applied(index),
     });
     this.#held = new HeldProposals(clock, options.proposalTimeoutMs);

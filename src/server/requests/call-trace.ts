@@ -2,9 +2,9 @@
  * Formats a slow call like the `trace` lines of etcd's log: the operation, its keys and its result.
  */
 import {
-  type EncodedMessage,
+  EncodedMessage,
+  outlineOf,
   type PutRequest,
-  plainMessage,
   type RangeRequest,
   type RangeResponseInit,
   type ResponseHeaderInit,
@@ -24,7 +24,7 @@ type Details = readonly (readonly [name: string, value: string | number | boolea
 interface Operation {
   readonly name: string;
   readonly isWrite: (request: never) => boolean;
-  readonly details: (request: never, response: never, requestBytes: number) => Details;
+  readonly details: (request: never, response: never, call: SlowCall) => Details;
 }
 
 const keyText = (key: Uint8Array): string => utf8Text(key.subarray(0, KEY_BYTES_MAX));
@@ -33,16 +33,16 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   "/etcdserverpb.KV/Range": {
     name: "range",
     isWrite: () => false,
-    details: ({ key, range_end }: RangeRequest, { kvs = [] }: RangeResponseInit) => [
+    details: ({ key, range_end }: RangeRequest, { kvs = [] }: RangeResponseInit, { response }) => [
       ["range_begin", keyText(key)],
       ["range_end", keyText(range_end)],
-      ["response_count", kvs.length],
+      ["response_count", response instanceof EncodedMessage ? response.keyCount : kvs.length],
     ],
   },
   "/etcdserverpb.KV/Put": {
     name: "put",
     isWrite: () => true,
-    details: ({ key }: PutRequest, _response: object, requestBytes) => [
+    details: ({ key }: PutRequest, _response: object, { requestBytes }) => [
       ["key", keyText(key)],
       ["req_size", requestBytes],
     ],
@@ -65,9 +65,9 @@ export function traceFields(
 ): LogFields | null {
   const operation = OPERATIONS[call.path];
   if (operation === undefined || request === null || call.response === null) return null;
-  const response = plainMessage(call.response as EncodedMessage) as { header?: ResponseHeaderInit };
+  const response = outlineOf(call.response) as { header?: ResponseHeaderInit };
   const details: Details = [
-    ...operation.details(request as never, response as never, call.requestBytes),
+    ...operation.details(request as never, response as never, call),
     ["response_revision", response.header?.revision ?? 0],
   ];
   const duration = `${call.tookMs.toFixed(3)}ms`;

@@ -2,7 +2,7 @@
  * Copies requests that have to wait. The bytes of a request are views of a socket's buffer: they
  * are valid only until the handler returns, and each view keeps the whole buffer in memory.
  */
-import { type RangeRequest, ReceivedWrite } from "../../api/index.ts";
+import { type RangeRequest, ReceivedWrite, type TxnRequest } from "../../api/index.ts";
 import { copyBytes } from "../../base/bytes.ts";
 
 /** Memory of an object itself, without the bytes that its fields refer to. */
@@ -21,9 +21,19 @@ export function keptMessage<Message>(message: Message): Message {
  * Copies the key and range end in place. Reads need no new object, which saves memory when many
  * wait.
  */
-export function keepRange(request: RangeRequest): void {
+export function keepRange(request: Pick<RangeRequest, "key" | "range_end">): void {
   request.key = copyBytes(request.key);
   if (request.range_end.length > 0) request.range_end = copyBytes(request.range_end);
+}
+
+/** Copies the bytes of a read-only transaction in place. */
+export function keepReadOnlyTxn({ compare, success, failure }: TxnRequest): void {
+  for (const item of compare) {
+    keepRange(item);
+    if (item.value !== undefined) item.value = copyBytes(item.value);
+  }
+  for (const { request_range } of success) keepRange(request_range!);
+  for (const { request_range } of failure) keepRange(request_range!);
 }
 
 /** Returns the approximate memory of a copy of the request. Small fields count as little. */

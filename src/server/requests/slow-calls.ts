@@ -5,12 +5,13 @@
  */
 import {
   type DeleteRangeResponseInit,
+  EncodedMessage,
   encodeRequestOp,
   METHODS,
   type MethodRow,
   messageText,
+  outlineOf,
   ProtoWriter,
-  plainMessage,
   type RangeResponseInit,
   type RequestOp,
   type SlowCall,
@@ -135,11 +136,15 @@ function readPrefix(path: string, request: object | null): string {
 
 function responseText({ path, response, responseBytes }: SlowCall): string {
   if (response === null) return "";
+  if (response instanceof EncodedMessage) {
+    const count = `range_response_count:${response.keyCount}`;
+    return `${path === RANGE ? count : `responses:<${count}>`} size:${responseBytes}`;
+  }
   if (path === RANGE) {
-    const { kvs = [] } = plainMessage(response) as RangeResponseInit;
+    const { kvs = [] } = response as RangeResponseInit;
     return `range_response_count:${kvs.length} size:${responseBytes}`;
   }
-  const { responses = [] } = plainMessage(response) as TxnResponseInit;
+  const { responses = [] } = response as TxnResponseInit;
   const counts = responses.map(
     ({ response_range }) => `range_response_count:${response_range?.kvs?.length ?? 0}`,
   );
@@ -163,7 +168,7 @@ function countsOf(call: SlowCall, request: object | null): LogFields {
     "response count": responses,
     "response size": responseBytes,
   });
-  const answer = response === null ? {} : (plainMessage(response) as object);
+  const answer = response === null ? {} : outlineOf(response);
   switch (path) {
     case RANGE:
       return counts(0, (answer as RangeResponseInit).count ?? 0);

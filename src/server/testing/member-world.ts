@@ -79,7 +79,7 @@ export class MemberWorld {
     this.member.stop(() => {
       stopped = true;
     });
-    while (!stopped && this.disk.step());
+    while (!stopped && (this.disk.step() || this.clock.runNext(this.clock.monotonicMs())));
     expect(stopped).toBe(true);
     this.clock.forgetAll();
   }

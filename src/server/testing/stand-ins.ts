@@ -31,7 +31,7 @@ export function openTestStore(database: Database): Store {
 /** Puts one key in a revision of its own. */
 export function putKey(store: Store, key: string, value = "v"): void {
   const transaction = store.beginTransaction();
-  transaction.put(utf8(key), utf8(value), 0n, false);
+  transaction.put(utf8(key), utf8(value), 0n);
   transaction.end();
 }
 

@@ -6,6 +6,7 @@
 
 import { ProtoWriter } from "../../api/index.ts";
 import type { AuthStore } from "../../auth/index.ts";
+import { budget } from "../../base/budget.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import type { Alarms, Membership } from "../../cluster/index.ts";
 import type { Database } from "../../database/index.ts";
@@ -16,6 +17,7 @@ import type { Lessor } from "../../lease/index.ts";
 import { type KeyValueHash, KeyValueHashTask, type Store } from "../../mvcc/index.ts";
 import type { MembershipChange } from "../../raft/index.ts";
 import { encodeCommand } from "../command-codec.ts";
+import { PendingResponse } from "../pending-response.ts";
 import { openReplicatedState } from "../replicated-state.ts";
 import type { LogEntry, Reply, ReplySink, StateMachine } from "../state-machine.ts";
 
@@ -68,7 +70,7 @@ export class MachineFixture {
   /** Applies an entry; throws when a replay answers otherwise than the first time. */
   apply(entry: LogEntry): void {
     const sink: ReplySink = (_requestId, _kind, reply) => {
-      const text = replyText(reply);
+      const text = replyText(reply instanceof PendingResponse ? reply.readNow(this.store) : reply);
       const before = this.replies.get(entry.index);
       if (before !== undefined && before !== text) {
         throw new Error(`entry ${entry.index} was answered ${before}, and in a replay ${text}`);
@@ -78,6 +80,8 @@ export class MachineFixture {
     const onMembership = (index: number, change: MembershipChange | null) => {
       this.changes.set(index, change);
     };
+    // The smallest budget makes the entry pause wherever it can.
+    do budget.renew(0);
     while (!this.machine.apply(entry, 0, sink, onMembership));
   }
 

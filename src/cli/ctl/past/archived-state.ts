@@ -6,7 +6,6 @@ import {
   decodeKeyValue,
   decodeRangeRequest,
   decodeRangeResponse,
-  EtcdError,
   encoded,
   encodeRangeRequest,
   encodeRangeResponse,
@@ -24,7 +23,7 @@ import {
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { DiskError, ObjectStoreError } from "../../../io/index.ts";
 import { WriteTimes } from "../../../mvcc/index.ts";
-import { executeRange } from "../../../state-machine/index.ts";
+import { errorOfRevision, pendingRange } from "../../../state-machine/index.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { openFileDatabase, openFileStore } from "../../util/database/file-store.ts";
@@ -91,9 +90,9 @@ export async function openArchivedState(
       compactRevision: store.compactRevision(),
       range(init) {
         const request = decodeRangeRequest(encoded(encodeRangeRequest, init));
-        const answer = executeRange(store, request);
-        if (answer instanceof EtcdError) throw answer;
-        answer.header = { revision: store.revision() };
+        const problem = store.revisionProblem(request.revision);
+        if (problem !== undefined) throw errorOfRevision(problem);
+        const answer = pendingRange(request, store.revision()).readNow(store);
         return decodeRangeResponse(encoded(encodeRangeResponse, answer));
       },
       changes(key) {

@@ -98,7 +98,7 @@ export class HashMember {
 
   put(key: string, value: string): void {
     const transaction = this.store.beginTransaction();
-    transaction.put(utf8(key), utf8(value), 0n, false);
+    transaction.put(utf8(key), utf8(value), 0n);
     transaction.end();
   }
 

@@ -3,6 +3,7 @@
  * receive and install snapshots as the raft loop does.
  */
 
+import { budget } from "../../../base/budget.ts";
 import { utf8Text } from "../../../base/bytes.ts";
 import { Background } from "../../../io/index.ts";
 import type { FaultDisk } from "../../../io/testing/fault-disk.ts";
@@ -93,7 +94,7 @@ export class StateFixture {
       });
     }
     const { stateMachine } = this.state;
-    while (!stateMachine.apply(entry, this.clock.monotonicMs(), NOTHING, NOTHING));
+    while (!stateMachine.apply(entry, this.clock.monotonicMs(), NOTHING, NOTHING)) budget.renew();
   }
 
   /** Runs due timers and completes syncs until nothing is left. */

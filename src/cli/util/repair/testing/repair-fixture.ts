@@ -45,7 +45,7 @@ export function makeDatabase(disk: FaultDisk, path: string, content: DatabaseCon
   for (const id of content.removed ?? []) membership.remove(id);
   for (let i = 1; i <= content.index; i++) {
     const transaction = store.beginTransaction();
-    transaction.put(utf8(`key-${i % 50}`), utf8(`value-${i}`.repeat(10)), 0n, false);
+    transaction.put(utf8(`key-${i % 50}`), utf8(`value-${i}`.repeat(10)), 0n);
     transaction.end();
   }
   database.setApplied(content.index, content.term);

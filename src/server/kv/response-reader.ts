@@ -1,0 +1,237 @@
+/**
+ * Reads the records of all KV responses: ranges, read-only transactions, and the ranges and
+ * previous values of writes that were just applied.
+ *
+ * The first step runs at once, and most responses need no other. A longer one pins the history and
+ * continues in the background, so it is the same as if it were read at once. Between its steps it
+ * is checked against the maximum response size and the memory guard.
+ */
+import {
+  type EncodedMessage,
+  EtcdError,
+  errRequestTooManyRequests,
+  errTimeout,
+  GrpcCode,
+  type RangeRequest,
+  type TxnRequest,
+  type UnaryCall,
+} from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import type { Database } from "../../database/index.ts";
+import type { Background } from "../../io/index.ts";
+import type { HistoryPin, Store } from "../../mvcc/index.ts";
+import {
+  errorOfRevision,
+  type PendingResponse,
+  pendingRange,
+  ResponseSize,
+  runReadOnly,
+} from "../../state-machine/index.ts";
+import { type LongRead, LongReads } from "../background/long-reads.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
+import type { HeaderFactory } from "../requests/header-factory.ts";
+import { encodedResponse } from "./encoded-response.ts";
+
+/** The largest message that gRPC can carry, less some room for what surrounds the records. */
+export const RESPONSE_BYTES_MAX = 2032 << 20;
+/** Maximum number of long reads that run at the same time. */
+const RUNNING_MAX = 32;
+/** Smaller responses are encoded straight into the connection's output, which costs less. */
+const ENCODED_RECORDS_MIN = 32;
+const ENCODED_BYTES_MIN = 64 * 1024;
+/** Responses below this size are served under memory pressure, too. */
+const GUARDED_BYTES_MIN = 64 * 1024;
+
+export interface ResponseReaderParts {
+  readonly store: Store;
+  readonly database: Pick<Database, "sizeBytes" | "pendingBytes">;
+  readonly background: Background;
+  readonly headers: HeaderFactory;
+  readonly memory: MemoryGuard;
+  readonly responseBytesMax: number;
+}
+
+export type KvCall = Pick<UnaryCall<never>, "context" | "aborted" | "succeed" | "fail">;
+
+type Outcome = object | EncodedMessage<object> | EtcdError;
+
+/** Returns the steps that make a response. It is called again if a snapshot replaces the store. */
+type ReadSteps = (size: ResponseSize) => Steps<Outcome>;
+
+export class ResponseReader {
+  readonly #parts: ResponseReaderParts;
+  readonly #longReads: LongReads;
+
+  constructor(parts: ResponseReaderParts) {
+    this.#parts = parts;
+    this.#longReads = new LongReads(parts.background, RUNNING_MAX);
+  }
+
+  /** Serves a range. The request must not refer to a socket's buffer. */
+  range(request: RangeRequest, call: KvCall): void {
+    this.#start(call, null, (size) => this.#rangeSteps(request, size));
+  }
+
+  /** Serves a read-only transaction. The request must not refer to a socket's buffer. */
+  txn(request: TxnRequest, call: KvCall): void {
+    this.#start(call, null, (size) => this.#txnSteps(request, size));
+  }
+
+  /** Completes the response of a write. It must be called before the next entry is applied. */
+  completeWrite(pending: PendingResponse, call: KvCall): void {
+    this.#start(call, pending, (size) => this.#complete(pending, size));
+  }
+
+  #start(call: KvCall, write: PendingResponse | null, steps: ReadSteps): void {
+    const reading = new Reading(this.#parts, call, write, steps);
+    budget.renew();
+    if (reading.step() && !this.#longReads.add(reading)) reading.reject(errRequestTooManyRequests);
+  }
+
+  *#rangeSteps(request: RangeRequest, size: ResponseSize): Steps<Outcome> {
+    const { store, headers } = this.#parts;
+    const problem = store.revisionProblem(request.revision);
+    if (problem !== undefined) return errorOfRevision(problem);
+    const pending = pendingRange(request, store.revision());
+    pending.header = headers.header(store.revision());
+    return yield* this.#complete(pending, size);
+  }
+
+  *#txnSteps(request: TxnRequest, size: ResponseSize): Steps<Outcome> {
+    const { store, headers } = this.#parts;
+    const header = headers.header(store.revision());
+    const pending = yield* runReadOnly(store, request);
+    if (pending instanceof EtcdError) return pending;
+    pending.header = header;
+    return yield* this.#complete(pending, size);
+  }
+
+  *#complete(pending: PendingResponse, size: ResponseSize): Steps<Outcome> {
+    const { store, database } = this.#parts;
+    const { reads } = pending;
+    // A response that cannot fit is rejected before it takes any memory. This costs a scan of the
+    // index, which is skipped if the whole database is small enough.
+    const bytesMax = sizeLimit(this.#parts);
+    if (reads.length * (database.sizeBytes() + database.pendingBytes()) > bytesMax) {
+      yield* pending.estimate(store, size);
+      if (size.expectedBytes > bytesMax) return tooLarge(this.#parts);
+    }
+    yield* pending.read(store, size);
+    const isSmall =
+      size.recordBytes() < ENCODED_BYTES_MIN &&
+      (reads.length !== 1 || reads[0]!.result!.records.count < ENCODED_RECORDS_MIN);
+    return isSmall || reads.length === 0 ? pending.plain() : yield* encodedResponse(pending);
+  }
+}
+
+function sizeLimit({ responseBytesMax, memory }: ResponseReaderParts): number {
+  return Math.min(responseBytesMax, memory.limitBytes);
+}
+
+function tooLarge(parts: ResponseReaderParts): EtcdError {
+  const limit = sizeLimit(parts);
+  const flag = limit === parts.responseBytesMax ? "--max-response-bytes" : "--memory-limit";
+  return new EtcdError(
+    GrpcCode.ResourceExhausted,
+    `etcdserver: response is larger than ${limit} bytes (${flag}); read the range in pages, with a limit`,
+  );
+}
+
+/** One response that is being read. */
+class Reading implements LongRead {
+  readonly #parts: ResponseReaderParts;
+  readonly #call: KvCall;
+  /** The response of a write that has been applied, or null for a read. */
+  readonly #write: PendingResponse | null;
+  readonly #newSteps: ReadSteps;
+  #size = new ResponseSize();
+  #steps: Steps<Outcome>;
+  #pin: HistoryPin | null = null;
+  /** Memory that the guard has been asked for. */
+  #guardedBytes = 0;
+
+  constructor(
+    parts: ResponseReaderParts,
+    call: KvCall,
+    write: PendingResponse | null,
+    newSteps: ReadSteps,
+  ) {
+    this.#parts = parts;
+    this.#call = call;
+    this.#write = write;
+    this.#newSteps = newSteps;
+    this.#steps = newSteps(this.#size);
+  }
+
+  get aborted(): boolean {
+    return this.#call.aborted;
+  }
+
+  begin(): void {}
+
+  step(): boolean {
+    if (this.aborted) {
+      this.abandon();
+      return false;
+    }
+    if (this.#pin?.isLost() === true && !this.#restart()) return false;
+    const { done, value } = this.#steps.next();
+    const error = value instanceof EtcdError ? value : this.#checkSize(done === true);
+    if (error !== null) this.reject(error);
+    else if (done) {
+      this.#unpin();
+      this.#call.succeed(value as never);
+    } else this.#pin ??= this.#parts.store.pinHistory();
+    return error === null && !done;
+  }
+
+  /** Ends the read because its client is gone. The audit log still learns that a write succeeded. */
+  abandon(): void {
+    this.#unpin();
+    if (this.#write !== null) this.#call.succeed(this.#write.outline as never);
+  }
+
+  /** Fails the call. The error of a write has its own text, so that no client retries the write. */
+  reject(error: EtcdError): void {
+    this.#unpin();
+    if (this.#write === null) {
+      this.#call.fail(error);
+      return;
+    }
+    const revision = this.#write.header?.revision;
+    const cause = error.message.replace(/^etcdserver: /, "");
+    const applied = `etcdserver: the request was applied at revision ${revision}`;
+    const text = `${applied}, but its response cannot be sent: ${cause}`;
+    this.#call.fail(new EtcdError(GrpcCode.OutOfRange, text));
+  }
+
+  #checkSize(isDone: boolean): EtcdError | null {
+    const size = this.#size;
+    const bytes = Math.max(size.expectedBytes, size.recordBytes());
+    if (bytes > sizeLimit(this.#parts)) return tooLarge(this.#parts);
+    const heldBytes = isDone ? 0 : size.heldBytes();
+    if (heldBytes < GUARDED_BYTES_MIN || heldBytes <= this.#guardedBytes) return null;
+    const grownBytes = heldBytes - this.#guardedBytes;
+    this.#guardedBytes = heldBytes;
+    return this.#parts.memory.refuseAnswer(this.#call, grownBytes);
+  }
+
+  /** Starts again on the state of a received snapshot. Returns false if the call has failed. */
+  #restart(): boolean {
+    this.#unpin();
+    if (this.#write?.isCompacted(this.#parts.store) === true) {
+      // As for every write that a snapshot overtakes, the client cannot learn the result.
+      this.#call.fail(errTimeout);
+      return false;
+    }
+    this.#size = new ResponseSize();
+    this.#guardedBytes = 0;
+    this.#steps = this.#newSteps(this.#size);
+    return true;
+  }
+
+  #unpin(): void {
+    this.#pin?.release();
+    this.#pin = null;
+  }
+}
