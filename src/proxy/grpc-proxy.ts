@@ -17,21 +17,21 @@ import {
   type StreamCall,
   type UnaryCall,
   type WatchRequest,
-  type WatchResponseInit,
 } from "../api/index.ts";
 import { latin1Text } from "../base/bytes.ts";
 import type { CallOptions, Client, OpenStream } from "../client/index.ts";
-import type { Clock } from "../io/index.ts";
+import type { Background, Clock } from "../io/index.ts";
 import { ProxyCounters } from "./counters.ts";
 import { LeaseRenewals } from "./lease-renewals.ts";
 import { Namespace } from "./namespace.ts";
 import { ReadCache } from "./read-cache.ts";
 import { WatchHub } from "./watch-hub.ts";
-import { WatchStream } from "./watch-stream.ts";
+import { type ProxiedResponse, WatchStream } from "./watch-stream.ts";
 
 export interface ProxyOptions {
   readonly client: Client;
   readonly clock: Clock;
+  readonly background: Background;
   /** Prefix that is added to every key, or empty. */
   readonly namespace: Uint8Array;
   /** Serializable reads never go back in time, also when another member answers. */
@@ -156,7 +156,7 @@ export class GrpcProxy {
     };
   }
 
-  #watch = (requests: RequestStream<WatchRequest>, call: StreamCall<WatchResponseInit>): void => {
+  #watch = (requests: RequestStream<WatchRequest>, call: StreamCall<ProxiedResponse>): void => {
     const { shared, release } = this.#share(call.context.token);
     new WatchStream(shared.hub, this.#space, requests, call, release);
   };
@@ -194,7 +194,7 @@ export class GrpcProxy {
 
   /** `release` is to be called once, when the stream has ended. */
   #share(token: string | null): { readonly shared: Shared; readonly release: () => void } {
-    const { client, clock } = this.#options;
+    const { client, clock, background } = this.#options;
     let shared = this.#shared.get(token);
     if (shared === undefined) {
       const watch = client.watchWith(token);
@@ -206,7 +206,7 @@ export class GrpcProxy {
         watch.close();
         renewals.close();
       };
-      shared = { hub: new WatchHub(watch, this.counters), renewals, close, streams: 0 };
+      shared = { hub: new WatchHub(watch, this.counters, background), renewals, close, streams: 0 };
       this.#shared.set(token, shared);
     }
     const own = shared;

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Event, WatchCreateRequest, WatchResponse } from "../api/index.ts";
+import { runSteps } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import type { WatchClient, WatchListener } from "../client/index.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
@@ -7,6 +8,8 @@ import { testSeed } from "../io/testing/test-seed.ts";
 import type { WatchReceiver } from "./broadcast.ts";
 import { ProxyCounters } from "./counters.ts";
 import { WatchHub } from "./watch-hub.ts";
+
+const background = { run: (steps, done) => done(runSteps(steps)) };
 
 /** A cluster with one key, which changes once in each revision. Each watch gets its events late and in parts. */
 class Cluster {
@@ -44,7 +47,11 @@ test(`watches that are joined lose no event and get none twice (CAIRN_SEED=${tes
   const random = new SeededRandom(testSeed);
   for (let round = 0; round < 200; round++) {
     const cluster = new Cluster();
-    const hub = new WatchHub(cluster as Partial<WatchClient> as WatchClient, new ProxyCounters());
+    const hub = new WatchHub(
+      cluster as Partial<WatchClient> as WatchClient,
+      new ProxyCounters(),
+      background,
+    );
     const seen = new Map<WatchReceiver, { readonly from: number; readonly revisions: number[] }>();
     for (let step = 0; step < 40; step++) {
       if (random.chance(0.7)) cluster.revision++;

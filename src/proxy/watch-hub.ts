@@ -2,24 +2,41 @@
  * Watches of all clients with the same token. Each client begins with a watch of its own. It joins
  * an older one of the same range as soon as both are at the same revision, so that no event is sent
  * twice.
+ *
+ * Responses of the cluster are passed on in steps, in the order of their arrival. While any of them
+ * wait, the stream from the cluster is paused.
  */
-import type { WatchCreateRequest, WatchCreateRequestInit, WatchResponse } from "../api/index.ts";
+import type {
+  EtcdError,
+  WatchCreateRequest,
+  WatchCreateRequestInit,
+  WatchResponse,
+} from "../api/index.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { bytesToHex } from "../base/bytes.ts";
-import type { WatchClient } from "../client/index.ts";
+import type { WatchClient, WatchHandle } from "../client/index.ts";
+import type { Background } from "../io/index.ts";
 import { Broadcast, type WatchReceiver } from "./broadcast.ts";
 import type { ProxyCounters } from "./counters.ts";
 
 export class WatchHub {
+  readonly background: Pick<Background, "run">;
   readonly #client: WatchClient;
   readonly #counters: ProxyCounters;
   /** Watches by range and options. New clients join the first of a group. */
-  readonly #groups = new Map<string, Broadcast[]>();
+  readonly #groups = new Map<string, Set<Broadcast>>();
   readonly #places = new Map<WatchReceiver, Broadcast>();
   #broadcastCount = 0;
   /** Receivers that share a watch, as last counted. */
   #sharing = 0;
+  /** Work for responses that arrived while earlier ones were being passed on. */
+  #waiting: Steps<void>[] = [];
+  #isPassingOn = false;
+  /** Handle through which the stream from the cluster was paused. */
+  #paused: WatchHandle | null = null;
 
-  constructor(client: WatchClient, counters: ProxyCounters) {
+  constructor(client: WatchClient, counters: ProxyCounters, background: Pick<Background, "run">) {
+    this.background = background;
     this.#client = client;
     this.#counters = counters;
   }
@@ -37,14 +54,13 @@ export class WatchHub {
     this.#broadcastCount++;
     const name = groupOf(wanted);
     const group = this.#groups.get(name);
-    if (group === undefined) this.#groups.set(name, [broadcast]);
-    else group.push(broadcast);
+    if (group === undefined) this.#groups.set(name, new Set([broadcast]));
+    else group.add(broadcast);
     broadcast.handle = this.#client.watch(wanted, {
-      onResponse: (response) => this.#tell(name, broadcast, response),
+      onResponse: (response) => this.#enqueue(broadcast, this.#tell(name, broadcast, response)),
       onEnd: (error) => {
-        const receivers = [...broadcast.receivers.keys()];
-        this.#close(name, broadcast);
-        for (const each of receivers) each.onEnd(error);
+        // The hub's own cancellation ends a watch, too, but then nobody is left to be told.
+        if (broadcast.receivers.size > 0) this.#enqueue(broadcast, this.#end(broadcast, error));
       },
     });
   }
@@ -63,15 +79,59 @@ export class WatchHub {
     this.#client.requestProgress();
   }
 
-  #tell(name: string, broadcast: Broadcast, response: WatchResponse): void {
+  #enqueue({ handle }: Broadcast, steps: Steps<void>): void {
+    this.#waiting.push(steps);
+    if (!this.#isPassingOn) {
+      this.#isPassingOn = true;
+      this.background.run(this.#passOn(), () => this.#resume());
+    }
+    if (!this.#isPassingOn || this.#paused !== null) return;
+    this.#paused = handle;
+    handle?.pause();
+  }
+
+  *#passOn(): Steps<void> {
+    while (this.#waiting.length > 0) {
+      const waiting = this.#waiting;
+      this.#waiting = [];
+      for (const steps of waiting) {
+        yield* steps;
+        budget.spend(1);
+        if (budget.isSpent()) yield;
+      }
+    }
+  }
+
+  #resume(): void {
+    const paused = this.#paused;
+    this.#isPassingOn = false;
+    this.#paused = null;
+    paused?.resume();
+  }
+
+  *#tell(name: string, broadcast: Broadcast, response: WatchResponse): Steps<void> {
     this.#counters.eventsCoalescing.increment(
       response.events.length * Math.max(0, broadcast.receivers.size - 1),
     );
-    broadcast.tell(response);
-    const main = this.#groups.get(name)?.[0];
-    if (response.canceled || main === undefined || broadcast.receivers.size === 0) return;
-    if (main !== broadcast) this.#join(name, main, broadcast);
-    else for (const other of this.#groups.get(name)!.slice(1)) this.#join(name, main, other);
+    yield* broadcast.tell(response);
+    const group = this.#groups.get(name);
+    if (response.canceled || group === undefined || broadcast.receivers.size === 0) return;
+    const [main] = group;
+    for (const other of main === broadcast ? group : [broadcast]) {
+      if (!group.has(main!)) return;
+      if (other !== main) this.#join(name, main!, other);
+      budget.spend(1);
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  *#end(broadcast: Broadcast, error: EtcdError | null): Steps<void> {
+    for (const receiver of broadcast.receivers.keys()) {
+      this.remove(receiver);
+      receiver.onEnd(error);
+      budget.spend(1);
+      if (budget.isSpent()) yield;
+    }
   }
 
   #join(name: string, main: Broadcast, other: Broadcast): void {
@@ -89,14 +149,10 @@ export class WatchHub {
   }
 
   #close(name: string, broadcast: Broadcast): void {
-    const group = this.#groups.get(name) ?? [];
-    const rest = group.filter((each) => each !== broadcast);
-    if (rest.length === group.length) return;
+    const group = this.#groups.get(name);
+    if (group === undefined || !group.delete(broadcast)) return;
     this.#broadcastCount--;
-    for (const receiver of broadcast.receivers.keys()) this.#places.delete(receiver);
-    broadcast.receivers.clear();
-    if (rest.length === 0) this.#groups.delete(name);
-    else this.#groups.set(name, rest);
+    if (group.size === 0) this.#groups.delete(name);
     broadcast.handle?.cancel();
   }
 }

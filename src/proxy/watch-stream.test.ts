@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import type { WatchCreateRequestInit, WatchResponse } from "../api/index.ts";
+import { budget, STEP_UNITS } from "../base/budget.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import type { WatchClient, WatchListener } from "../client/index.ts";
 import { FakeWatchCall } from "../server/watch/testing/watch-fixture.ts";
@@ -15,14 +16,40 @@ const REFUSAL = { watch_id: -1, created: true, canceled: true, cancel_reason: DE
 /** A client of the proxy, and the cluster behind it, whose answers the test gives. */
 function open(namespace = "") {
   const asked: { request: WatchCreateRequestInit; listener: WatchListener }[] = [];
+  const upstream = { isPaused: false, watches: 0 };
+  const tasks = [];
+  /** Runs one step of the oldest task. Returns false if there is none. */
+  const step = () => {
+    const task = tasks.shift();
+    if (task === undefined) return false;
+    budget.renew();
+    if (task.steps.next().done) task.done();
+    else tasks.push(task);
+    return true;
+  };
+  const background = {
+    run: (steps, done) => {
+      tasks.unshift({ steps, done });
+      step();
+    },
+  };
   const cluster = {
     watch: (request: WatchCreateRequestInit, listener: WatchListener) => {
       asked.push({ request, listener });
-      return { cancel: () => {}, pause: () => {}, resume: () => {} };
+      upstream.watches++;
+      return {
+        cancel: () => upstream.watches--,
+        pause: () => (upstream.isPaused = true),
+        resume: () => (upstream.isPaused = false),
+      };
     },
     requestProgress: () => {},
   };
-  const hub = new WatchHub(cluster as Partial<WatchClient> as WatchClient, new ProxyCounters());
+  const hub = new WatchHub(
+    cluster as Partial<WatchClient> as WatchClient,
+    new ProxyCounters(),
+    background,
+  );
   const call = new FakeWatchCall();
   new WatchStream(hub, new Namespace(utf8(namespace)), call, call, () => {});
   const answer = (index: number, response: Partial<WatchResponse>): void => {
@@ -30,7 +57,7 @@ function open(namespace = "") {
     listener.onResponse({ header: HEADER, events: [], ...response } as WatchResponse);
     if (response.canceled) listener.onEnd(null);
   };
-  return { asked, call, answer };
+  return { asked, call, answer, step, upstream };
 }
 
 const idsOf = (call: FakeWatchCall): unknown[] =>
@@ -81,4 +108,40 @@ test("a watch from the empty key on stays within the namespace", () => {
   call.request({ create_request: { range_end: new Uint8Array([0]) } });
   const { key, range_end } = asked[0]!.request;
   expect([utf8Text(key!), utf8Text(range_end!)]).toEqual(["ns/\0", "ns0"]);
+});
+
+const putAt = (revision) => ({ events: [{ kv: { key: utf8("ns/a"), mod_revision: revision } }] });
+
+test("a shared watch is passed on in steps, while the stream from the cluster is paused", () => {
+  const { call, answer, step, upstream } = open("ns/");
+  for (let i = 0; i < 1000; i++) {
+    call.request({ create_request: { key: utf8("a") } });
+    answer(i, { created: true });
+  }
+  expect([call.take().length, upstream.watches]).toEqual([1000, 1]);
+  answer(0, putAt(6));
+  answer(0, putAt(7));
+  expect(call.responses.length).toBeLessThan(STEP_UNITS);
+  expect(upstream.isPaused).toBeTrue();
+  while (step());
+  const seen = call.take().map(({ events: [{ kv }] }) => `${utf8Text(kv.key)}@${kv.mod_revision}`);
+  expect(seen).toEqual([...Array(1000).fill("a@6"), ...Array(1000).fill("a@7")]);
+  expect(upstream.isPaused).toBeFalse();
+  call.hangUp();
+  expect(upstream.watches).toBe(1);
+  while (step());
+  expect(upstream.watches).toBe(0);
+});
+
+test("a client that does not read leaves the watch, and continues after its last event", () => {
+  const { asked, call, answer, upstream } = open("ns/");
+  call.request({ create_request: { key: utf8("a") } });
+  answer(0, { created: true });
+  call.highWaterBytes = 1;
+  call.queuedBytes = 1 << 30;
+  answer(0, putAt(6));
+  answer(0, putAt(7));
+  expect([call.take().length, upstream.watches]).toEqual([2, 0]);
+  call.drainAll();
+  expect(asked.map(({ request }) => request.start_revision)).toEqual([0, 7]);
 });

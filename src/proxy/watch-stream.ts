@@ -2,15 +2,20 @@
  * Watches of one client on one stream. If the client reads too slowly, its watches leave those of
  * the cluster, and begin again at the client's revision once it has read the rest.
  */
-import type {
-  EtcdError,
-  RequestStream,
-  StreamCall,
-  WatchCreateRequest,
-  WatchRequest,
-  WatchResponse,
-  WatchResponseInit,
+import {
+  EncodedMessage,
+  type EtcdError,
+  type Event,
+  encoded,
+  encodeWatchResponse,
+  type RequestStream,
+  type StreamCall,
+  type WatchCreateRequest,
+  type WatchRequest,
+  type WatchResponse,
+  type WatchResponseInit,
 } from "../api/index.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import type { WatchReceiver } from "./broadcast.ts";
 import type { Namespace } from "./namespace.ts";
 import type { WatchHub } from "./watch-hub.ts";
@@ -23,11 +28,18 @@ const NO_WATCH_ID = -1;
 const SMALLEST_KEY = new Uint8Array([0]);
 const DUPLICATE = "mvcc: duplicate watch ID provided on the WatchStream";
 const TOO_MANY = "etcdserver: too many requests";
+/** Units of the budget for starting or cancelling a watch at the cluster. */
+const UPSTREAM_UNITS = 10;
+
+export type ProxiedResponse = WatchResponseInit | EncodedMessage<WatchResponseInit>;
+
+/** Encoded events of each response, which all clients that receive it share. */
+const encodedEvents = new WeakMap<readonly Event[], Uint8Array>();
 
 export class WatchStream {
   readonly #hub: WatchHub;
   readonly #space: Namespace;
-  readonly #call: StreamCall<WatchResponseInit>;
+  readonly #call: StreamCall<ProxiedResponse>;
   readonly #watchers = new Map<number, ProxyWatcher>();
   /** Whose progress is still to come, before the client hears of it; null when nobody asked. */
   #awaited: Set<ProxyWatcher> | null = null;
@@ -35,7 +47,10 @@ export class WatchStream {
   #nextId = 0;
   /** The newest that the cluster sent; clients expect one in each answer. */
   #header: WatchResponseInit["header"] = {};
+  /** Watchers that have no watch at the cluster, because the client did not read. */
+  readonly #detached = new Set<ProxyWatcher>();
   #isHeld = false;
+  #isAttaching = false;
   #isClosed = false;
   readonly #onClosed: () => void;
 
@@ -43,7 +58,7 @@ export class WatchStream {
     hub: WatchHub,
     space: Namespace,
     requests: RequestStream<WatchRequest>,
-    call: StreamCall<WatchResponseInit>,
+    call: StreamCall<ProxiedResponse>,
     onClosed: () => void,
   ) {
     this.#hub = hub;
@@ -60,20 +75,50 @@ export class WatchStream {
   #close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const watcher of this.#watchers.values()) this.#hub.remove(watcher);
-    this.#watchers.clear();
-    this.#onClosed();
+    this.#hub.background.run(this.#removeAll(), this.#onClosed);
+  }
+
+  *#removeAll(): Steps<void> {
+    for (const watcher of this.#watchers.values()) {
+      this.#hub.remove(watcher);
+      budget.spend(UPSTREAM_UNITS);
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  /**
+   * Returns whether the client can take a response. If not, the watcher leaves the cluster's watch
+   * until the client has read the rest.
+   */
+  admits(watcher: ProxyWatcher): boolean {
+    if (!this.#isHeld) return true;
+    this.#hub.remove(watcher);
+    this.#detached.add(watcher);
+    budget.spend(UPSTREAM_UNITS);
+    return false;
   }
 
   send(watcher: ProxyWatcher, response: WatchResponse): void {
     if (this.#isClosed) return;
-    const { events } = response;
-    const own = this.#space.isEmpty ? events : events.map((event) => this.#space.event(event));
     this.#header = response.header ?? this.#header;
     const watch_id = response.created && response.canceled ? NO_WATCH_ID : watcher.id;
-    this.#call.send({ ...response, watch_id, events: own });
+    const head = { ...response, watch_id, events: [] };
+    this.#call.send(response.events.length === 0 ? head : this.#withEvents(head, response.events));
     if (response.canceled) this.#drop(watcher);
-    if (this.#call.queuedBytes > QUEUED_BYTES_MAX) this.#hold();
+    if (this.#call.queuedBytes > QUEUED_BYTES_MAX) this.#isHeld = true;
+  }
+
+  #withEvents(head: WatchResponseInit, events: Event[]): ProxiedResponse {
+    const ownEvents = (): Event[] =>
+      this.#space.isEmpty ? events : events.map((event) => this.#space.event(event));
+    let bytes = encodedEvents.get(events);
+    if (bytes === undefined) {
+      bytes = encoded(encodeWatchResponse, { events: ownEvents() });
+      encodedEvents.set(events, bytes);
+      budget.spend(events.length);
+    }
+    const plain = (): WatchResponseInit => ({ ...head, events: ownEvents() });
+    return new EncodedMessage([encoded(encodeWatchResponse, head), bytes], plain);
   }
 
   noteProgress(watcher: ProxyWatcher, response: WatchResponse): void {
@@ -96,6 +141,7 @@ export class WatchStream {
     else if (cancel_request !== undefined) this.#cancel(cancel_request.watch_id);
     else if (progress_request !== undefined && this.#watchers.size > 0) {
       this.#awaited = new Set(this.#watchers.values());
+      budget.spend(this.#watchers.size / 8);
       this.#progress = null;
       this.#hub.requestProgress();
     }
@@ -114,7 +160,9 @@ export class WatchStream {
     const key = request.key.length === 0 ? SMALLEST_KEY : request.key;
     const watcher = new ProxyWatcher(this, id, this.#space.range({ ...request, key }));
     this.#watchers.set(id, watcher);
-    if (!this.#isHeld) this.#hub.add(watcher.request(), watcher);
+    budget.spend(UPSTREAM_UNITS);
+    if (this.#isHeld) this.#detached.add(watcher);
+    else this.#hub.add(watcher.request(), watcher);
   }
 
   #cancel(id: number): void {
@@ -130,6 +178,7 @@ export class WatchStream {
 
   #drop(watcher: ProxyWatcher): void {
     this.#watchers.delete(watcher.id);
+    this.#detached.delete(watcher);
     if (this.#awaited?.delete(watcher) === true) this.#answerProgress();
   }
 
@@ -141,16 +190,23 @@ export class WatchStream {
     this.#progress = null;
   }
 
-  #hold(): void {
-    if (this.#isHeld) return;
-    this.#isHeld = true;
-    for (const watcher of this.#watchers.values()) this.#hub.remove(watcher);
+  #release(): void {
+    this.#isHeld = false;
+    if (this.#isAttaching || this.#detached.size === 0) return;
+    this.#isAttaching = true;
+    this.#hub.background.run(this.#attach(), () => {
+      this.#isAttaching = false;
+    });
   }
 
-  #release(): void {
-    if (!this.#isHeld) return;
-    this.#isHeld = false;
-    for (const watcher of this.#watchers.values()) this.#hub.add(watcher.request(), watcher);
+  *#attach(): Steps<void> {
+    for (const watcher of this.#detached) {
+      if (this.#isHeld || this.#isClosed) return;
+      this.#detached.delete(watcher);
+      this.#hub.add(watcher.request(), watcher);
+      budget.spend(UPSTREAM_UNITS);
+      if (budget.isSpent()) yield;
+    }
   }
 }
 
@@ -175,6 +231,7 @@ class ProxyWatcher implements WatchReceiver {
   }
 
   onResponse(response: WatchResponse): void {
+    if (!this.#stream.admits(this)) return;
     const revision = response.header?.revision ?? 0;
     if (response.created) {
       if (this.#next === 0) this.#next = revision + 1;

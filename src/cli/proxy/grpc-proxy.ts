@@ -47,9 +47,11 @@ export async function runGrpcProxy(context: ProxyContext, flags: FlagSet): Promi
   }
   const client = openClient(context, flags, endpoints);
   const registration = new Registration(context, flags, client);
+  const background = new Background(clock);
   const proxy = new GrpcProxy({
     client,
     clock,
+    background,
     namespace: utf8(flags.text("namespace")),
     isOrdered: flags.flag("experimental-serializable-ordering"),
     members: () => registration.members(),
@@ -64,7 +66,7 @@ export async function runGrpcProxy(context: ProxyContext, flags: FlagSet): Promi
     inflate: inflateGzip,
   });
   const fetch = proxyPages({ client, counters: proxy.counters, endpoints });
-  const listeners = makeListeners(context, flags, { grpc, fetch });
+  const listeners = makeListeners(context, flags, { grpc, fetch, background });
   const stopped = interrupted(context);
   for (const [i, listener] of listeners.entries()) {
     await listener.start().catch((error) => {
@@ -118,14 +120,14 @@ function refuseNamed(certificate: string | undefined, path: string): void {
 function makeListeners(
   context: ProxyContext,
   flags: FlagSet,
-  { grpc, fetch }: Required<Pick<ListenerOptions, "grpc" | "fetch">>,
+  { grpc, fetch, background }: Required<Pick<ListenerOptions, "grpc" | "fetch" | "background">>,
 ): Listener[] {
   const { clock, log: logger } = context;
   const address = flags.text("listen-addr");
   const tls = serverTls(context, flags, address);
   const common = {
     clock,
-    background: new Background(clock),
+    background,
     logger,
     fetch,
     ...(tls === null ? {} : { tls }),

@@ -3,6 +3,7 @@ import {
   type CallContext,
   decodeWatchRequest,
   decodeWatchResponse,
+  EncodedMessage,
   type EtcdError,
   encodeWatchRequest,
   encodeWatchResponse,
@@ -97,6 +98,7 @@ export class FakeWatchCall implements StreamCall<WatchResponseInit>, RequestStre
 
   send(response: WatchResponseInit): boolean {
     const writer = new ProtoWriter();
+    if (response instanceof EncodedMessage) return this.sendEncoded(concatBytes(response.pieces));
     encodeWatchResponse(writer, response);
     return this.sendEncoded(writer.finish());
   }
