@@ -103,6 +103,7 @@ export class Recorder implements StreamConsumer {
 export interface TestPeerOptions {
   limits?: Partial<Http2Limits>;
   keepalive?: Partial<KeepaliveOptions>;
+  pool?: OutputPool;
   /** Sends preface and SETTINGS and drops the server's first frames; true unless said otherwise. */
   handshake?: boolean;
 }
@@ -121,7 +122,7 @@ export class TestPeer implements ConnectionHost, RequestHandler {
     this.connection = new Http2Connection(this, this, {
       limits: { ...DEFAULT_HTTP2_LIMITS, ...options.limits },
       keepalive: { ...DEFAULT_KEEPALIVE, ...options.keepalive },
-      pool: new OutputPool(),
+      pool: options.pool ?? new OutputPool(),
       nowMs: this.nowMs,
     });
     if (options.handshake === false) return;

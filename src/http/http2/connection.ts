@@ -6,6 +6,7 @@
  * decoded in their order, because the table depends on them; nothing is read after a connection error.
  */
 import { ProtoWriter } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import {
   DEFAULT_WINDOW_BYTES,
   ErrorCode,
@@ -62,6 +63,8 @@ const GRACEFUL_PING = Buffer.from("cairndrn", "latin1");
 const KEEPALIVE_PING = Buffer.from("cairnkpa", "latin1");
 /** Streams that one call of `abort` or `abortMore` ends. */
 const STREAMS_PER_ABORT = 100;
+/** Units of the budget for the write to a socket that follows when a connection has output. */
+const WRITE_UNITS = 10;
 /** Shortest DATA frame that allows the peer another WINDOW_UPDATE before the end of a message. */
 const EARNING_FRAME_BYTES_MIN = 1024;
 
@@ -189,11 +192,16 @@ export class Http2Connection implements ReceiveAccount, SettingsTarget {
   /** Prepares `out` for writing, and calls the host. Must be called before every write. */
   beginWrite(): ProtoWriter {
     this.pool.equip(this.out);
-    if (!this.#receiving && !this.#outputAnnounced) {
-      this.#outputAnnounced = true;
-      this.#host.onOutput();
-    }
+    this.#announceOutput();
     return this.out;
+  }
+
+  #announceOutput(): void {
+    if (this.#receiving || this.#outputAnnounced) return;
+    this.#outputAnnounced = true;
+    // The write comes at the end of the turn, so it is charged to the work that causes it.
+    budget.spend(WRITE_UNITS);
+    this.#host.onOutput();
   }
 
   /** Refuses new streams, and ends the connection once the running ones are answered. */
@@ -336,10 +344,7 @@ export class Http2Connection implements ReceiveAccount, SettingsTarget {
     this.queuedBytes += bytes;
     this.answers.add(bytes);
     this.#line.join(stream);
-    if (!this.#receiving && !this.#outputAnnounced) {
-      this.#outputAnnounced = true;
-      this.#host.onOutput();
-    }
+    this.#announceOutput();
   }
 
   noteDequeued(stream: Http2Stream, bytes: number): void {

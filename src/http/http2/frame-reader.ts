@@ -2,6 +2,7 @@
  * Cuts received bytes into frames. A frame within one chunk is not copied. Others are copied into a
  * buffer of their own, so that consumers may keep views of it. At most one frame is in memory.
  */
+import { budget } from "../../base/budget.ts";
 import {
   CLIENT_PREFACE,
   FRAME_HEADER_BYTES,
@@ -26,6 +27,8 @@ export interface FrameSink {
 }
 
 const ORDINARY_FRAME_BYTES = 2048;
+/** Units of the budget that handling a frame normally stays below. */
+const ORDINARY_FRAME_UNITS = 50;
 const PREFACE_BYTES = Buffer.from(CLIENT_PREFACE, "latin1");
 
 export class FrameReader {
@@ -45,19 +48,21 @@ export class FrameReader {
   }
 
   /**
-   * Reads the chunk from `from` on, but only about `framesMax` frames of normal size. It stops
-   * where the next request begins, so that a request is seen as a whole. Returns where to continue.
+   * Reads the chunk from `from` on, but only about `framesMax` frames of normal size and cost.
+   * It stops where the next request begins, so that a request is seen as a whole. Returns where to
+   * continue.
    */
   push(chunk: Buffer, from: number, framesMax: number): number {
     const length = chunk.length;
     const bytesMax = framesMax * ORDINARY_FRAME_BYTES;
+    const endUnits = budget.total + framesMax * ORDINARY_FRAME_UNITS;
     let at = from;
     if (!this.#stopped && this.#prefaceCount < PREFACE_BYTES.length) at = this.#matchPreface(chunk);
     if (!this.#stopped && this.#headerCount > 0) at = this.#resume(chunk, at);
     for (let frames = 0; !this.#stopped && length - at >= FRAME_HEADER_BYTES; frames++) {
       const type = chunk[at + 3]!;
       if (frames >= framesMax && type === FrameType.Headers) return at;
-      if (at - from >= bytesMax) return at;
+      if (at - from >= bytesMax || budget.total >= endUnits) return at;
       const payloadBytes = (chunk[at]! << 16) | (chunk[at + 1]! << 8) | chunk[at + 2]!;
       if (payloadBytes > this.#maxFrameBytes) {
         this.#refuse(payloadBytes);

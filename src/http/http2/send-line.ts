@@ -63,9 +63,12 @@ export class SendLine {
    * unread, or the output is full.
    */
   pump(connection: Http2Connection): void {
+    // A connection that cannot send must not take a buffer, which it would keep while it waits.
+    if (!connection.hasMore) return;
     const highWaterBytes = connection.limits.outputHighWaterBytes;
     const marks = isShared(connection) ? this.marks : null;
-    connection.pool.equipForLong(connection.out, Math.min(connection.queuedBytes, highWaterBytes));
+    const expectedBytes = Math.min(connection.queuedBytes, connection.sendWindow, highWaterBytes);
+    connection.pool.equipForLong(connection.out, expectedBytes);
     for (
       let turns = 0;
       turns < FRAMES_PER_PUMP &&

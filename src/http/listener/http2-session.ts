@@ -4,6 +4,7 @@
  * streams' queues.
  */
 import type { Socket } from "node:net";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import {
   type Background,
   type Clock,
@@ -47,6 +48,8 @@ export interface SessionServices {
 
 /** Most writes in a row before other connections are served. */
 const WRITES_PER_FLUSH = 4;
+/** Size up to which queued responses are written even in a turn that has no room left. */
+const SHORT_QUEUE_BYTES = 64 * 1024;
 /** Frames to read before the clock is checked. */
 const FRAMES_PER_LOOK = 8;
 /** Time for reading before the answers are written. */
@@ -136,7 +139,7 @@ export class Http2Session implements ConnectionHost, RequestHandler {
       position = connection.receive(chunk, nowMs, position, FRAMES_PER_LOOK);
       if (position === chunk.length) break;
       nowMs = this.#services.clock.monotonicMs();
-    } while (nowMs < startMs + STEP_MS);
+    } while (nowMs < startMs + STEP_MS && !budget.isSpent());
     this.#chunkPosition = position;
     if (this.#unitTimer === null && connection.isWithinUnit) this.#watchUnit();
     this.flush();
@@ -171,14 +174,28 @@ export class Http2Session implements ConnectionHost, RequestHandler {
     });
   }
 
+  /** Writes the output. Queued responses wait for a later turn if this one has no room left. */
   flush(): void {
+    const { background } = this.#services;
+    const mustWait = this.#connection.queuedBytes > SHORT_QUEUE_BYTES && !background.mayStart();
+    if (mustWait || this.#write()) background.add(this.#flushLater);
+  }
+
+  readonly #flushLater = (): boolean => this.#write();
+
+  /** Returns whether more can be written at once. */
+  #write(): boolean {
     const connection = this.#connection;
     const socket = this.#socket;
-    if (this.#blocked || socket.destroyed) return;
+    if (this.#blocked || socket.destroyed) return false;
     const { out } = connection;
-    for (let writes = 0; writes < WRITES_PER_FLUSH; writes++) {
+    const endUnits = budget.total + STEP_UNITS;
+    for (let writes = 0; writes < WRITES_PER_FLUSH && budget.total < endUnits; writes++) {
       connection.prepareOutput();
-      if (out.position === 0) break;
+      if (out.position === 0) {
+        this.#services.pool.release(out);
+        break;
+      }
       const accepted = socket.write(this.#services.pool.written(out), this.#onWritten);
       if (socket.writableLength === 0) {
         // The system has all bytes, so the buffer is free again.
@@ -193,11 +210,12 @@ export class Http2Session implements ConnectionHost, RequestHandler {
         this.#blocked = true;
         this.#blockedBytes = socket.writableLength;
         connection.answers.add(this.#blockedBytes);
-        return;
+        return false;
       }
     }
-    if (connection.hasMore) this.#services.clock.soon(() => this.flush());
-    else if (this.#closing && out.position === 0) socket.end();
+    if (connection.hasMore) return true;
+    if (this.#closing && out.position === 0) socket.end();
+    return false;
   }
 
   onOutput(): void {
