@@ -87,6 +87,7 @@ export class ResponsiveClock implements Clock {
       if (leftMs <= ROUNDING_MS) {
         release();
         fire();
+        this.#stopIfUnused();
         return;
       }
       const waitMs = this.#state === "running" ? leftMs : Math.max(leftMs, STOPPED_WAIT_MS);
@@ -100,6 +101,7 @@ export class ResponsiveClock implements Clock {
       cancel: () => {
         release();
         timer.cancel();
+        this.#stopIfUnused();
       },
       unref: () => {
         isUnref = true;
@@ -115,7 +117,7 @@ export class ResponsiveClock implements Clock {
   /** Sets the probe for the shortest pending timer, or ends the probing if there is none. */
   #startProbe(): void {
     this.#probe?.cancel();
-    const level = this.#pending.findIndex((count) => count > 0);
+    const level = this.#pending.findIndex(isPositive);
     if (level < 0) {
       this.#probe = null;
       this.#probeLevel = LEVELS;
@@ -127,6 +129,10 @@ export class ResponsiveClock implements Clock {
     this.#probeDueMs = this.#base.monotonicMs() + intervalMs;
     this.#probe = this.#base.setTimer(intervalMs, this.#onProbe);
     this.#probe.unref?.();
+  }
+
+  #stopIfUnused(): void {
+    if (this.#state === "running" && !this.#pending.some(isPositive)) this.#startProbe();
   }
 
   readonly #onProbe = (): void => {
@@ -148,6 +154,10 @@ export class ResponsiveClock implements Clock {
     this.#startProbe();
     this.#state = this.#probe !== null && this.#isStalled() ? "stalled" : "running";
   }
+}
+
+function isPositive(count: number): boolean {
+  return count > 0;
 }
 
 function levelOf(delayMs: number): number {

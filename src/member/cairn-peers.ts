@@ -6,12 +6,13 @@ import { ETCD_VERSION } from "../base/version.ts";
 import { BunClock, BunRandom } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { PEER_LIMITS, PEER_PATH, SocketPeerTransport } from "../peer/index.ts";
-import { StartProblem } from "../server/index.ts";
+import { logShare, StartProblem } from "../server/index.ts";
 import type { CertificateReload } from "../tls/index.ts";
 import { meetingOf, meetOthers, removeBeginning } from "./cluster/first-meeting.ts";
 import { runningCluster } from "./cluster/prepare-cluster.ts";
 import { FOLLOWS_ETCD, hasMark, removeMark } from "./follow-mark.ts";
 import { liftFence } from "./lift-fence.ts";
+import { memoryLimitOf } from "./memory-limit.ts";
 import { peerFetch } from "./peer-page.ts";
 import type { FindPeers } from "./peer-side.ts";
 import { readGates } from "./settings/feature-gates.ts";
@@ -68,6 +69,12 @@ function peerTransport(
   // The largest accepted request must also fit into a frame between members.
   const frameBytesMax = Math.max(PEER_LIMITS.frameBytesMax, 2 * config["max-request-bytes"]);
   const silentChecksMax = Math.max(1, Math.ceil(config["raft-read-timeout"] / checkIntervalMs));
+  // An invalid limit is reported with the other options of the member.
+  const limit = memoryLimitOf(config);
+  const logBytes = logShare(typeof limit === "number" ? limit : Number.POSITIVE_INFINITY);
+  // The queue has room for raft's window and the request that fills it.
+  const queueBytes = logBytes / 2 + 2 * config["max-request-bytes"];
+  const bulkBytesMax = Math.min(PEER_LIMITS.bulkBytesMax, queueBytes);
   const peerUrls = config["initial-advertise-peer-urls"];
   const gates = readGates(config["feature-gates"]);
   const setsAddress = typeof gates !== "string" && gates.get("SetMemberLocalAddr") === true;
@@ -84,6 +91,6 @@ function peerTransport(
     },
     peerTls,
     localAddress: setsAddress ? localAddressOf(peerUrls, log) : undefined,
-    limits: { silentChecksMax, frameBytesMax },
+    limits: { silentChecksMax, frameBytesMax, bulkBytesMax },
   });
 }

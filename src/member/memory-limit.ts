@@ -25,7 +25,7 @@ export function memoryOf(config: Config): MemoryOptions | ConfigProblem {
 }
 
 /** Returns the limit in bytes, Infinity if there is none. */
-function memoryLimitOf(config: Config): number | ConfigProblem {
+export function memoryLimitOf(config: Config): number | ConfigProblem {
   const given = config["memory-limit"];
   if (given === 0) return systemLimit();
   if (given >= LIMIT_BYTES_MIN) return given;

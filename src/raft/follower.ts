@@ -51,9 +51,13 @@ export function tickFollower(core: RaftCore): void {
   campaignIfAllowed(core, core.options.preVote ? "pre-election" : "election");
 }
 
-/** Sends the reads of this turn to the leader as one question. Called before a Ready. */
+/**
+ * Sends the reads of this turn to the leader as one question, and requests dropped entries. Called
+ * before a Ready.
+ */
 export function flushFollower(core: RaftCore): void {
   if (core.leader === 0n) return;
+  if (!core.isFull) requestDroppedEntries(core);
   const id = core.forwardedReads.send(core.ticks);
   if (id !== 0) core.send({ kind: "read-index", from: core.id, to: core.leader, term: 0, id });
 }
@@ -67,8 +71,13 @@ function handleAppend(core: RaftCore, message: Append): void {
     core.hold({ kind: "append-accepted", ...header, index: log.commit });
     return;
   }
-  const { previousIndex, previousTerm, entries } = message;
+  const { previousIndex, previousTerm } = message;
+  const isDropped = core.isFull && !isNeededForCommit(core, message);
   if (!log.matches(previousIndex, previousTerm)) {
+    // The append follows dropped entries. Without a response the leader stops once its window is
+    // full, while a rejection would make it send the same entries again and again.
+    if (isDropped && core.droppedAppend?.term === core.term && previousIndex > log.lastIndex)
+      return;
     const hint = log.lastAtOrBelowTerm(Math.min(previousIndex, log.lastIndex), previousTerm);
     core.send({
       kind: "append-rejected",
@@ -79,6 +88,11 @@ function handleAppend(core: RaftCore, message: Append): void {
     });
     return;
   }
+  let { entries } = message;
+  if (isDropped && previousIndex + entries.length > log.lastIndex) {
+    core.droppedAppend = { term: core.term, lastIndex: previousIndex + entries.length };
+    entries = entries.slice(0, log.lastIndex - previousIndex);
+  }
   const rewrittenFrom = log.appendAfterMatch(entries);
   if (rewrittenFrom > 0) core.persisting.truncate(rewrittenFrom);
   const last = previousIndex + entries.length;
@@ -86,6 +100,32 @@ function handleAppend(core: RaftCore, message: Append): void {
   // 3.1, rule 5).
   log.commitTo(Math.min(message.commit, last));
   core.hold({ kind: "append-accepted", ...header, index: last });
+}
+
+/**
+ * Returns whether a full follower must accept an append. A leader only commits with an entry of its
+ * own term (thesis 3.6.2). Until the follower has one, its uncommitted entries might never be
+ * applied, and it would stay full.
+ */
+function isNeededForCommit({ log, term }: RaftCore, { commit, previousIndex }: Append): boolean {
+  return log.lastTerm < term && (commit <= previousIndex || previousIndex < log.lastIndex);
+}
+
+/** Rejects a dropped append once there is room, so that the leader sends its entries again. */
+function requestDroppedEntries(core: RaftCore): void {
+  const { droppedAppend, log } = core;
+  if (droppedAppend === null) return;
+  core.droppedAppend = null;
+  if (droppedAppend.term !== core.term || droppedAppend.lastIndex <= log.lastIndex) return;
+  core.send({
+    kind: "append-rejected",
+    from: core.id,
+    to: core.leader,
+    term: core.term,
+    index: droppedAppend.lastIndex,
+    hintIndex: log.lastIndex,
+    hintTerm: log.lastTerm,
+  });
 }
 
 /**

@@ -53,7 +53,7 @@ export function stepLeader(core: RaftCore, leader: Leader, message: Message): vo
       for (const proposal of message.proposals) {
         const result = proposeToLeader(core, leader, proposal.kind, proposal.data);
         if (typeof result === "number") awaitCommit(core, message.from, result);
-        else if (result === "transferring") core.strand(proposal);
+        else if (result === "transferring" || core.isFull) core.strand(proposal);
       }
       return;
     case "read-index":
@@ -171,6 +171,7 @@ export function proposeToLeader(
   ) {
     return "too-many-uncommitted";
   }
+  if (core.isFull && kind !== ENTRY_MEMBERSHIP) return "too-many-uncommitted";
   if (kind === ENTRY_MEMBERSHIP) {
     if (leader.pendingMembershipIndex > log.applied) return "membership-change-pending";
     if (log.commit < leader.termStartIndex) return "no-commit-in-term";

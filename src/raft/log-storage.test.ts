@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { ENTRY_MEMORY_BYTES } from "../base/entry-kind.ts";
 import { NO_MEMBERS } from "./conf-change.ts";
-import { type Entry, entriesBytes } from "./entry.ts";
+import type { Entry } from "./entry.ts";
 import { MemoryLog } from "./log-storage.ts";
 
 test("MemoryLog knows what its entries take, through appends, overwriting, compaction and snapshots", () => {
@@ -34,7 +35,9 @@ test("MemoryLog knows what its entries take, through appends, overwriting, compa
           log.firstIndex() < end
             ? log.entries(log.firstIndex(), end, Number.POSITIVE_INFINITY)
             : [];
-        expect(log.bytes).toBe(entriesBytes(held));
+        expect(log.bytes).toBe(
+          held.reduce((sum, { data }) => sum + data.length + ENTRY_MEMORY_BYTES, 0),
+        );
         let sum = 0;
         for (let index = log.firstIndex(); index < end; index++) sum += log.bytesOf(index);
         expect(sum).toBe(log.bytes);

@@ -8,8 +8,9 @@
  * entries that `snapshot()` covers may be dropped. All calls return at once.
  */
 import { assert } from "../base/assert.ts";
+import { ENTRY_MEMORY_BYTES } from "../base/entry-kind.ts";
 import { NO_MEMBERS } from "./conf-change.ts";
-import { copyOfEntries, type Entry, entriesBytes, fittingCount } from "./entry.ts";
+import { copyOfEntries, ENTRY_MEMBERSHIP, type Entry, fittingCount } from "./entry.ts";
 import type { SnapshotMetadata } from "./message.ts";
 
 export interface LogStorage {
@@ -30,6 +31,8 @@ export interface LogStorage {
    * asks again.
    */
   snapshot(): SnapshotMetadata | null;
+  /** Returns an index after which the log has no membership change. */
+  membershipThrough(): number;
 }
 
 export const NO_SNAPSHOT: SnapshotMetadata = { index: 0, term: 0, configuration: NO_MEMBERS };
@@ -40,17 +43,37 @@ export class MemoryLog implements LogStorage {
   #previousTerm = 0;
   #entries: Entry[] = [];
   #snapshot: SnapshotMetadata = NO_SNAPSHOT;
-  #bytes = 0;
+  /** Running total of the sizes: before the first entry, and after each one. */
+  #totals: number[] = [0];
+  #membershipThrough = 0;
 
-  /** Total size of the entries. */
+  /** Memory that the entries take. */
   get bytes(): number {
-    return this.#bytes;
+    return this.bytesAfter(0);
   }
 
-  /** Returns the size of an entry, or 0 if it is not there. */
+  /** Returns the memory that the entries after `index` take. */
+  bytesAfter(index: number): number {
+    const count = this.#entries.length;
+    const at = Math.min(count, Math.max(0, index - this.#previousIndex));
+    return this.#totals[count]! - this.#totals[at]!;
+  }
+
+  /** Returns the memory that an entry takes, or 0 if it is not there. */
   bytesOf(index: number): number {
-    const entry = this.#entries[index - this.#previousIndex - 1];
-    return entry === undefined ? 0 : entriesBytes([entry]);
+    return this.bytesAfter(index - 1) - this.bytesAfter(index);
+  }
+
+  membershipThrough(): number {
+    return this.#membershipThrough;
+  }
+
+  /** Lets an empty log begin after this entry. */
+  beginAfter(index: number, term: number): void {
+    this.#entries = [];
+    this.#totals = [0];
+    this.#previousIndex = index;
+    this.#previousTerm = term;
   }
 
   firstIndex(): number {
@@ -90,11 +113,17 @@ export class MemoryLog implements LogStorage {
       assert(false, `entry ${entries[0]!.index} does not join a log of ${held}`);
     }
     if (at < this.#entries.length) {
-      this.#bytes -= entriesBytes(this.#entries.slice(at));
       this.#entries.length = at;
+      this.#totals.length = at + 1;
     }
-    this.#bytes += entriesBytes(entries);
-    for (let i = 0; i < entries.length; i++) this.#entries.push(entries[i]!);
+    let total = this.#totals[at]!;
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i]!;
+      total += entry.data.length + ENTRY_MEMORY_BYTES;
+      this.#entries.push(entry);
+      this.#totals.push(total);
+      if (entry.kind === ENTRY_MEMBERSHIP) this.#membershipThrough = entry.index;
+    }
   }
 
   /** Allows followers to be sent the state at this index. */
@@ -104,10 +133,7 @@ export class MemoryLog implements LogStorage {
 
   /** Replaces the whole log by a received snapshot. */
   installSnapshot(metadata: SnapshotMetadata): void {
-    this.#entries = [];
-    this.#bytes = 0;
-    this.#previousIndex = metadata.index;
-    this.#previousTerm = metadata.term;
+    this.beginAfter(metadata.index, metadata.term);
     this.#snapshot = metadata;
   }
 
@@ -117,7 +143,7 @@ export class MemoryLog implements LogStorage {
     if (index <= this.#previousIndex) return;
     this.#previousTerm = this.termAt(index);
     this.#entries = this.#entries.slice(index - this.#previousIndex);
-    this.#bytes = entriesBytes(this.#entries);
+    this.#totals = this.#totals.slice(index - this.#previousIndex);
     this.#previousIndex = index;
   }
 }

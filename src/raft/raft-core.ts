@@ -45,13 +45,17 @@ export class RaftCore {
   leaderHeardTick = 0;
   /** True while all other voters keep the promise that the leader's lease relies on. */
   isLeaseAllowed = true;
+  /** True while the caller has no memory for further entries. */
+  isFull = false;
+  /** Latest append whose entries were dropped because this member was full, or null. */
+  droppedAppend: { readonly term: number; readonly lastIndex: number } | null = null;
   /** Messages that may leave at once. */
   outgoing: Message[] = [];
   /** Messages that wait until the next Ready is durable. */
   held: Message[] = [];
   reads: ReadState[] = [];
   abortedReads: ReadContext[] = [];
-  /** Commands of other members that arrived while there was no leader, or while it handed over. */
+  /** Commands of other members that arrived while there was no leader, it handed over or was full. */
   stranded: Proposal[] = [];
 
   constructor(options: RaftOptions) {

@@ -53,7 +53,7 @@ export class RaftLog {
     this.#applying = applied;
     this.#persisted = this.#lastIndex;
     this.#durableCommit = this.#commit;
-    this.#membershipThrough = this.#lastIndex;
+    this.#membershipThrough = Math.min(this.#lastIndex, storage.membershipThrough());
     this.unstable = new UnstableLog(this.#lastIndex + 1);
     assert(
       applied >= storage.firstIndex() - 1 && this.#commit <= this.#lastIndex,
@@ -279,8 +279,9 @@ export class RaftLog {
    */
   hasUnappliedMembershipChange(): boolean {
     let at = Math.max(this.#applied + 1, this.firstIndex());
-    while (at <= this.#commit) {
-      const page = this.#slice(at, this.#commit + 1, SCAN_BYTES);
+    const last = Math.min(this.#commit, this.#membershipThrough);
+    while (at <= last) {
+      const page = this.#slice(at, last + 1, SCAN_BYTES);
       if (page.some((entry) => entry.kind === ENTRY_MEMBERSHIP)) return true;
       at += page.length;
     }

@@ -319,6 +319,14 @@ export class RaftMember {
     return isLeaseValid(core, role) ? core.log.commit : -1;
   }
 
+  /**
+   * Tells whether the caller has no memory for further entries. A full follower drops the entries
+   * of appends, and a full leader rejects commands.
+   */
+  setFull(isFull: boolean): void {
+    this.#core.isFull = isFull;
+  }
+
   /** Tells whether all other voters keep the promise that a lease relies on. */
   allowLease(isAllowed: boolean): void {
     this.#core.isLeaseAllowed = isAllowed;

@@ -4,7 +4,7 @@ export { Member } from "./member/member.ts";
 export type { MemberEdge } from "./member/member-edge.ts";
 export type { MemberOptions } from "./member/member-options.ts";
 export { replaySettingsOf } from "./member/state-feed.ts";
-export { pageCacheShare } from "./memory/memory-shares.ts";
+export { logShare, pageCacheShare } from "./memory/memory-shares.ts";
 export { AUDITED_METHODS } from "./methods/method-rules.ts";
 export { ReceivedSnapshots } from "./snapshots/received-snapshots.ts";
 export { configurationOf, storedMembersOf } from "./snapshots/snapshot-metadata.ts";

@@ -14,6 +14,7 @@ export {
 export type {
   SnapshotMark,
   TornTail,
+  UnloadedEntries,
   WalBeginning,
   WalMetadata,
   WalObserver,

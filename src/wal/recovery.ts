@@ -13,7 +13,7 @@ import { PREPARED_FILE, parseSegmentName, type SegmentName, UNUSED_FILE } from "
 import { readFirstHeader, readSegment } from "./segment-reader.ts";
 import { findHardState, skipBatches } from "./skip-batches.ts";
 import { stepBack } from "./step-back.ts";
-import type { SnapshotMark, TornTail, WalRecovery } from "./types.ts";
+import type { LoadingLimit, SnapshotMark, TornTail, WalRecovery } from "./types.ts";
 import { WalDamage } from "./wal-damage.ts";
 
 export interface RecoveredLog {
@@ -35,13 +35,15 @@ export function recoverLog(
   directory: string,
   appliedIndex: number,
   fromIndex: number = appliedIndex,
+  loading?: LoadingLimit,
 ): RecoveredLog {
-  if (fromIndex === appliedIndex) return recoverFrom(disk, directory, appliedIndex, fromIndex);
+  if (fromIndex === appliedIndex)
+    return recoverFrom(disk, directory, appliedIndex, fromIndex, loading);
   try {
-    return recoverFrom(disk, directory, appliedIndex, fromIndex);
+    return recoverFrom(disk, directory, appliedIndex, fromIndex, loading);
   } catch (error) {
     if (!(error instanceof WalDamage)) throw error;
-    return recoverFrom(disk, directory, appliedIndex, appliedIndex);
+    return recoverFrom(disk, directory, appliedIndex, appliedIndex, loading);
   }
 }
 
@@ -50,6 +52,7 @@ function recoverFrom(
   directory: string,
   appliedIndex: number,
   fromIndex: number,
+  loading: LoadingLimit | undefined,
 ): RecoveredLog {
   assert(Number.isSafeInteger(appliedIndex) && appliedIndex >= 0, "applied index");
   assert(
@@ -58,7 +61,7 @@ function recoverFrom(
   );
   const segments = listSegments(disk, directory);
   const needed = selectSegments(directory, segments, appliedIndex);
-  const replay = new Replay(fromIndex, appliedIndex);
+  const replay = new Replay(fromIndex, appliedIndex, "all", loading);
   const chain = startState();
   const end = readSegments(disk, directory, needed, replay, chain, "quick");
   const newest = needed[needed.length - 1]!;
@@ -69,10 +72,10 @@ function recoverFrom(
   // Nothing on disk was changed before this point, where the log is known to be good.
   dropPrepared(disk, directory);
   const tornTail = end.kind === "torn" ? wipe(disk, path, end) : null;
-  const { metadata, hardState, entries, previous, snapshotMarks } = replay;
+  const { metadata, hardState, entries, previous, unloaded, snapshotMarks } = replay;
   const cleanlyClosed = end.kind === "end" && end.closed;
   if (!cleanlyClosed) makeLogDurable(disk, directory);
-  const kept = { metadata, hardState, previous, entries, snapshotMarks };
+  const kept = { metadata, hardState, previous, unloaded, entries, snapshotMarks };
   const recovered: WalRecovery = { ...kept, tornTail, cleanlyClosed };
   return { recovered, segments, chain, currentBytes: replay.segmentBytes };
 }

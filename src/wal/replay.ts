@@ -4,7 +4,7 @@
  */
 import { assert } from "../base/assert.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
-import { ENTRY_MEMBERSHIP } from "../base/entry-kind.ts";
+import { ENTRY_MEMBERSHIP, ENTRY_MEMORY_BYTES } from "../base/entry-kind.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import type { Entry, HardState } from "../raft/index.ts";
 import {
@@ -21,7 +21,13 @@ import {
   KIND_SEGMENT_START,
   KIND_SNAPSHOT_MARK,
 } from "./format.ts";
-import { EMPTY_HARD_STATE, type SnapshotMark, type WalMetadata } from "./types.ts";
+import {
+  EMPTY_HARD_STATE,
+  type LoadingLimit,
+  type SnapshotMark,
+  type UnloadedEntries,
+  type WalMetadata,
+} from "./types.ts";
 
 /**
  * Entries to keep: all with their data, all without data, or only membership changes. So a log of
@@ -36,7 +42,9 @@ export class Replay {
   readonly appliedIndex: number;
   metadata: WalMetadata | null = null;
   hardState: HardState = EMPTY_HARD_STATE;
-  /** Entries after `previous`, without a gap. */
+  /** Committed entries after `previous` that did not fit into memory. */
+  unloaded: UnloadedEntries | null = null;
+  /** Entries after `previous` and the unloaded ones, without a gap. */
   readonly entries: Entry[] = [];
   readonly snapshotMarks: SnapshotMark[] = [];
   lastIndex = 0;
@@ -49,13 +57,18 @@ export class Replay {
   #previousTerm: number;
   #started = false;
   readonly #keptData: KeptData;
+  readonly #loading: LoadingLimit | undefined;
+  /** Memory of the loaded entries, including replaced ones. */
+  #loadedBytes = 0;
   readonly #payload: EntryPayload = { kind: 0, dataStart: 0 };
 
   constructor(
     fromSnapshotIndex: number,
     appliedIndex: number = fromSnapshotIndex,
     keptData: KeptData = "all",
+    loading?: LoadingLimit,
   ) {
+    this.#loading = loading;
     this.#keptData = keptData;
     this.fromSnapshotIndex = fromSnapshotIndex;
     this.appliedIndex = appliedIndex;
@@ -128,7 +141,9 @@ export class Replay {
     }
     this.lastIndex = index;
     this.lastTerm = term;
-    const position = index - this.#previousIndex - 1;
+    const unloadedIndex = this.unloaded?.termEnds.at(-1)?.index ?? 0;
+    if (index <= unloadedIndex) return `entry ${index} replaces a committed entry`;
+    const position = index - Math.max(this.#previousIndex, unloadedIndex) - 1;
     if (position < 0) {
       this.entries.length = 0;
       this.#previousTerm = position === -1 ? term : -1;
@@ -144,13 +159,35 @@ export class Replay {
       return null;
     }
     if (position > this.entries.length) {
-      return `entries ${this.#previousIndex + 1 + this.entries.length} to ${index - 1} are missing`;
+      return `entries ${index - position + this.entries.length} to ${index - 1} are missing`;
     }
     this.entries.length = position;
     const hasData = this.#keptData === "all";
     const data = hasData ? bytes.subarray(dataStart, record.payloadEnd) : EMPTY_BYTES;
     this.entries.push({ term, index, kind, data });
+    this.#loadedBytes += data.length + ENTRY_MEMORY_BYTES;
     return null;
+  }
+
+  /** Drops the committed entries from memory, and keeps only their terms. */
+  #unload({ inspect }: LoadingLimit): void {
+    const first = this.entries[0]?.index ?? 0;
+    const dropped = this.entries.splice(0, this.hardState.commit - first + 1);
+    for (const entry of dropped) {
+      const { index, term } = entry;
+      this.#loadedBytes -= entry.data.length + ENTRY_MEMORY_BYTES;
+      if (index <= this.appliedIndex) {
+        this.#previousIndex = index;
+        this.#previousTerm = term;
+        continue;
+      }
+      inspect(entry);
+      this.unloaded ??= { termEnds: [], membershipThrough: 0 };
+      const { termEnds } = this.unloaded;
+      if (termEnds.at(-1)?.term === term) termEnds.pop();
+      termEnds.push({ index, term });
+      if (entry.kind === ENTRY_MEMBERSHIP) this.unloaded.membershipThrough = index;
+    }
   }
 
   #hardState(bytes: Uint8Array, record: RecordView): string | null {
@@ -158,6 +195,8 @@ export class Replay {
     const vote = payload?.[0];
     if (typeof vote !== "bigint") return "a hard state does not decode";
     this.hardState = { term: record.term, vote, commit: record.index };
+    const loading = this.#loading;
+    if (loading !== undefined && this.#loadedBytes > loading.bytesMax) this.#unload(loading);
     return null;
   }
 
@@ -173,6 +212,7 @@ export class Replay {
     if (!isReceived)
       return index <= this.lastIndex ? null : `mark ${index} beyond ${this.lastIndex}`;
     this.entries.length = 0;
+    this.unloaded = null;
     this.lastIndex = index;
     this.lastTerm = term;
     if (index >= this.#previousIndex) {

@@ -29,6 +29,23 @@ export interface WalOptions {
   /** Needed for durations and the mark of a quiet log. */
   readonly clock?: Clock;
   readonly observer?: WalObserver;
+  /** Limits the entries that opening the log loads. Without it all are loaded. */
+  readonly loading?: LoadingLimit;
+}
+
+export interface LoadingLimit {
+  /** Maximum memory for entries. Uncommitted entries are always loaded. */
+  readonly bytesMax: number;
+  /** Called for each unapplied entry that is left on disk. */
+  readonly inspect: (entry: Entry) => void;
+}
+
+/** Describes consecutive committed entries, which `LogReader` can read. */
+export interface UnloadedEntries {
+  /** Last entry of each term, in order. */
+  readonly termEnds: SnapshotMark[];
+  /** Index of the last membership change among them, or 0. */
+  membershipThrough: number;
 }
 
 /** Receives durations in seconds, for metrics. They need a clock. */
@@ -65,7 +82,9 @@ export interface WalRecovery {
   readonly hardState: HardState;
   /** Entry before the first one. Its term is -1 if unknown. */
   readonly previous: SnapshotMark;
-  /** Entries after `previous`, without a gap. */
+  /** Committed entries after `previous` that were left on disk because of `WalOptions.loading`. */
+  readonly unloaded: UnloadedEntries | null;
+  /** Entries after `previous` and the unloaded ones, without a gap. */
   readonly entries: Entry[];
   readonly tornTail: TornTail | null;
   /** Marks found in the segments that were read, oldest first. */

@@ -139,7 +139,13 @@ export class WriteAheadLog {
     appliedIndex: number,
     fromIndex: number = appliedIndex,
   ): { log: WriteAheadLog; recovered: WalRecovery } {
-    const found = recoverLog(options.disk, options.directory, appliedIndex, fromIndex);
+    const found = recoverLog(
+      options.disk,
+      options.directory,
+      appliedIndex,
+      fromIndex,
+      options.loading,
+    );
     const { recovered, segments, chain, currentBytes } = found;
     const { metadata, hardState } = recovered;
     const log = new WriteAheadLog(options, { metadata, hardState, segments, chain, currentBytes });

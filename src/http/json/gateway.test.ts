@@ -140,7 +140,8 @@ test("a body has five minutes to arrive, however it dribbles", async () => {
   });
   const dribbling = post("/v3/kv/put", endless);
   const announced = post("/v3/kv/put", new ReadableStream(), { "content-length": "10" });
-  await until(() => clock.pendingCount === 2);
+  // Each body has a timer, and the responsive clock has its probe.
+  await until(() => clock.pendingCount === 3);
   clock.advance(5 * 60_000);
   const late = [504, '{"code":4, "message":"context deadline exceeded"}'] as const;
   expect([await dribbling, await announced] as unknown).toEqual([late, late]);

@@ -45,11 +45,14 @@ export class RandomCluster {
   readonly #pace: number;
   /** Commit notices wait for the next tick. */
   readonly #tells: boolean;
+  /** Number of unapplied entries at which a member is full. */
+  readonly #backlogMax: number;
 
   constructor(seed: number) {
     const random = new SeededRandom(seed);
     this.#random = random;
     this.#tells = seed % 2 === 0;
+    this.#backlogMax = seed % 3 === 0 ? 4 : Number.POSITIVE_INFINITY;
     this.#loss = random.pick([0, 0.02, 0.2]);
     this.#duplication = random.pick([0, 0.05, 0.2]);
     this.#delay = random.pick([0, 0.01, 0.1]);
@@ -113,6 +116,10 @@ export class RandomCluster {
       return;
     }
     this.#tickIfDue(member);
+    if (this.#backlogMax !== Number.POSITIVE_INFINITY) {
+      const { lastIndex, applied } = member.raft.status();
+      member.raft.setFull(lastIndex - applied >= this.#backlogMax);
+    }
     const dice = random.below(100);
     if (dice < 40) this.#deliver(1 + random.below(6));
     else if (dice < 75) this.#turn(member);

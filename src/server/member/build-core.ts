@@ -17,6 +17,7 @@ import { DiskWatch } from "../replication/disk-watch.ts";
 import { EntryApplier } from "../replication/entry-applier.ts";
 import { LeaderWatch } from "../replication/leader-watch.ts";
 import { LeaseTrust } from "../replication/lease-trust.ts";
+import { LogBacklog } from "../replication/log-backlog.ts";
 import type { LogReader } from "../replication/log-readers.ts";
 import { RaftLoop } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
@@ -229,6 +230,11 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     wal,
     transport,
     reads,
+    backlog: new LogBacklog({
+      node,
+      memoryLimitBytes: () => memory.limitBytes,
+      commit: (done) => committer.commit(done),
+    }),
     tickIntervalMs: options.heartbeatIntervalMs,
     leaseTrust,
     proposalTimeoutMs: timeoutMs,

@@ -14,6 +14,7 @@ import {
 import { openTokens } from "../access/open-tokens.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
 import { logAlarmChange } from "../maintenance/log-alarm-change.ts";
+import { logLimits } from "../replication/log-limits.ts";
 import { RaftNode } from "../replication/raft-node.ts";
 import { newSecondMarks } from "../requests/second-marks.ts";
 import { type Bootstrapped, bootstrap } from "../start/bootstrap.ts";
@@ -37,6 +38,7 @@ export function openState(options: MemberOptions): MemberState {
   const instruments = new MemberInstruments();
   const storage = bootstrap({
     ...options,
+    loadedBytesMax: logLimits(options.memoryLimitBytes).windowBytes,
     walObserver: {
       written: (seconds) => instruments.walWriteSeconds.observe(seconds),
       synced: (seconds) => instruments.walFsyncSeconds.observe(seconds),
@@ -86,9 +88,12 @@ export function openState(options: MemberOptions): MemberState {
 }
 
 function openNode(options: MemberOptions, storage: Bootstrapped): RaftNode {
-  const { random, preVote, readMode, clockDriftMax, clock, logger } = options;
+  const { random, preVote, readMode, clockDriftMax, clock, logger, disk, walDirectory } = options;
+  const { windowBytes } = logLimits(options.memoryLimitBytes);
   return new RaftNode({
     storage,
+    disk,
+    walDirectory,
     clock,
     logger,
     settings: {
@@ -97,6 +102,8 @@ function openNode(options: MemberOptions, storage: Bootstrapped): RaftNode {
       readMode,
       clockDriftMax,
       commitsWait: true,
+      inflightBytesMax: windowBytes,
+      applyingBytesMax: windowBytes,
       electionTimeoutTicks: electionTimeoutTicks(options),
       commandBefore: newSecondMarks(clock, storage.memberId),
       random: (below) => Math.floor((random.uint32() / 2 ** 32) * below),

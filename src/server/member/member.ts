@@ -11,6 +11,7 @@ import { promoteItself } from "../membership/promote-itself.ts";
 import { publish } from "../membership/publish.ts";
 import { advanceFirstElection } from "../replication/election-advance.ts";
 import { handOver } from "../replication/hand-over.ts";
+import { logLimits } from "../replication/log-limits.ts";
 import { neededAfter } from "../replication/log-readers.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import { StartProblem } from "../start/start-problem.ts";
@@ -313,7 +314,9 @@ export class Member {
       neededAfter(logReaders.filter((reader) => (reader.isPatient ?? false) === isPatient)),
     );
     const kept = node.raft.isAlone() ? 0 : this.options.catchupEntries;
-    node.compact({ index, term }, others!, Math.max(kept, node.appliedIndex() - patient!));
+    const entriesKept = Math.max(kept, node.appliedIndex() - patient!);
+    const limits = { ...logLimits(this.parts.memory.limitBytes), entriesKept };
+    node.compact({ index, term }, others!, limits);
   }
 
   #afterApply(): void {

@@ -31,6 +31,7 @@ const WIDEST: MemoryShares = {
 
 /** Divisor of the limit for each share. */
 const PART = 8;
+const LOG_BYTES_MAX = 512 * MIB;
 const PAGE_CACHE_PART = 16;
 const WATCH_QUEUE_PART = 1024;
 const MEMORY_LOG_PART = 64;
@@ -46,6 +47,14 @@ export function pageCacheShare(limitBytes: number): number {
 /** Returns the share of the write-ahead log of a member that keeps its files in memory. */
 export function memoryLogShare(limitBytes: number): number {
   return Math.min(MEMORY_LOG_BYTES_MAX, Math.floor(limitBytes / MEMORY_LOG_PART));
+}
+
+/**
+ * Returns the share of a memory limit for log entries in memory (`replication/log-limits.ts`). It
+ * does not shrink under pressure, because requests that free memory must pass through the log.
+ */
+export function logShare(limitBytes: number): number {
+  return Math.min(LOG_BYTES_MAX, Math.floor(limitBytes / PART));
 }
 
 /** Returns the shares of a limit. Under memory pressure, each is divided further by `divisor`. */

@@ -7,7 +7,6 @@
 import type { Clock } from "../../io/index.ts";
 
 const COUNT_MAX = 5000;
-const BYTES_MAX = 64 << 20;
 
 interface HeldProposal {
   readonly kind: number;
@@ -18,10 +17,12 @@ interface HeldProposal {
 export class HeldProposals {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
+  readonly #bytesMax: () => number;
   #held: HeldProposal[] = [];
   #bytes = 0;
 
-  constructor(clock: Clock, timeoutMs: number) {
+  constructor(clock: Clock, timeoutMs: number, bytesMax: () => number) {
+    this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
   }
@@ -32,8 +33,8 @@ export class HeldProposals {
 
   /** Holds a proposal. Returns false if there is no room. */
   add(kind: number, data: Uint8Array): boolean {
-    if (this.#held.length >= COUNT_MAX) this.#dropOverdue();
-    if (this.#held.length >= COUNT_MAX || this.#bytes + data.length > BYTES_MAX) return false;
+    if (this.#isFull() && this.#held[0]!.untilMs <= this.#clock.monotonicMs()) this.#dropOverdue();
+    if (this.#isFull()) return false;
     this.#held.push({ kind, data, untilMs: this.#clock.monotonicMs() + this.#timeoutMs });
     this.#bytes += data.length;
     return true;
@@ -58,6 +59,10 @@ export class HeldProposals {
   clear(): void {
     this.#held = [];
     this.#bytes = 0;
+  }
+
+  #isFull(): boolean {
+    return this.#held.length >= COUNT_MAX || this.#bytes > this.#bytesMax();
   }
 
   #dropOverdue(): void {

@@ -171,13 +171,11 @@ test("RaftLoop gathers what is proposed in one turn into one batch, applied only
   const { wal, loop, applied, turn } = leading();
   for (let i = 0; i < 5; i++) expect(loop.propose(ENTRY_COMMAND, DATA)).toBeNull();
   expect(wal.batches).toEqual([]);
-  expect(loop.pendingBytes()).toBe(50);
   turn();
   expect(wal.batches).toEqual([[2, 3, 4, 5, 6]]);
   expect(applied).toEqual([1]);
   wal.sync();
   expect(applied).toEqual([1, 2, 3, 4, 5, 6]);
-  expect(loop.pendingBytes()).toBe(0);
 });
 
 test("RaftLoop: what arrives while a sync is in flight shares the next one, in order", () => {

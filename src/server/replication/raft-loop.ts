@@ -20,6 +20,7 @@ import { ApplyQueue } from "./apply-queue.ts";
 import { GatheredProposals } from "./gathered-proposals.ts";
 import { HeldProposals } from "./held-proposals.ts";
 import type { LeaseTrust } from "./lease-trust.ts";
+import type { LogBacklog } from "./log-backlog.ts";
 import type { RaftNode } from "./raft-node.ts";
 import type { Reads } from "./reads.ts";
 import { Ticker } from "./ticker.ts";
@@ -33,6 +34,7 @@ export interface RaftLoopOptions {
   readonly wal: WriteAheadLog;
   readonly transport: PeerTransport;
   readonly reads: Reads;
+  readonly backlog: LogBacklog;
   readonly tickIntervalMs: number;
   /** Null unless reads use the leader's lease. */
   readonly leaseTrust: LeaseTrust | null;
@@ -87,7 +89,11 @@ export class RaftLoop {
       onPaused: options.onPaused,
       onApplied: (index) => this.#applied(index),
     });
-    this.#held = new HeldProposals(clock, options.proposalTimeoutMs);
+    this.#held = new HeldProposals(
+      clock,
+      options.proposalTimeoutMs,
+      () => options.backlog.limits.heldBytes,
+    );
     this.#gathered = new GatheredProposals(clock, (proposals) => this.#proposeAll(proposals));
     this.#ticker = new Ticker({
       clock,
@@ -113,17 +119,18 @@ export class RaftLoop {
     this.wake();
   }
 
-  /**
-   * Returns the size of the entries on their way into the state machine. New proposals are refused
-   * when it is large.
-   */
-  pendingBytes(): number {
-    return this.#options.node.raft.uncommittedBytes + this.#gathered.bytes + this.#queue.bytes;
+  /** Returns whether so many entries are on their way that new proposals must be rejected. */
+  isOverloaded(): boolean {
+    const { node, backlog } = this.#options;
+    const unappliedBytes = node.storage.bytesAfter(node.appliedIndex());
+    const bytes = Math.max(unappliedBytes, node.raft.uncommittedBytes) + this.#gathered.bytes;
+    return backlog.isFull || bytes > backlog.limits.pendingBytes;
   }
 
   /** Resumes applying after `applyLimit` has grown. */
   applyMore(): void {
     this.#options.clock.soon(() => this.#queue.run());
+    if (this.#options.backlog.isFull) this.wake();
   }
 
   get installing(): number {
@@ -253,11 +260,12 @@ export class RaftLoop {
     const { node, reads } = this.#options;
     this.catchUp();
     this.#ticker.wake();
+    this.#options.backlog.update();
     // These are commands forwarded by other members that raft could not take. Their clients are
     // still waiting, so the next leader gets them. They are copied, because they are views of a
     // socket's buffer.
     for (const { kind, data } of node.raft.takeStranded()) this.#held.add(kind, data.slice());
-    if (this.#held.count > 0) {
+    if (this.#held.count > 0 && !(this.#options.backlog.isFull && node.isLeader())) {
       // Leadership listeners run first, because their proposals must precede the held ones.
       node.noteChanges();
       this.#proposeHeld();
@@ -269,9 +277,18 @@ export class RaftLoop {
       this.#handle(ready);
       if (this.#stopped) break;
     }
+    if (!this.#stopped) this.#noteBacklog();
     this.#inTurn = false;
     if (node.isLeader()) this.#tellCommitsSoon();
     node.noteChanges();
+  }
+
+  /** Accounts for the entries of this turn before raft sees further messages. */
+  #noteBacklog(): void {
+    const { backlog } = this.#options;
+    const wasFull = backlog.isFull;
+    backlog.update();
+    if (wasFull && !backlog.isFull) this.wake();
   }
 
   /**

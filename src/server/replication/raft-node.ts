@@ -5,11 +5,12 @@
 
 import { hexId } from "../../cluster/index.ts";
 import type { Database } from "../../database/index.ts";
-import type { Clock, Logger } from "../../io/index.ts";
-import { MemoryLog, RaftMember, type RaftOptions } from "../../raft/index.ts";
+import type { Clock, Disk, Logger } from "../../io/index.ts";
+import { RaftMember, type RaftOptions } from "../../raft/index.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
-import { compactTo, LOG_RETENTION } from "./log-retention.ts";
+import { compactTo, type LogRetentionLimits } from "./log-retention.ts";
 import type { Leadership, NodeView } from "./node-view.ts";
+import { StoredLog } from "./stored-log.ts";
 
 export interface RaftNodeOptions {
   readonly storage: Bootstrapped;
@@ -19,12 +20,14 @@ export interface RaftNodeOptions {
   >;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly disk: Disk;
+  readonly walDirectory: string;
 }
 
 export class RaftNode implements NodeView {
   readonly memberId: bigint;
   readonly raft: RaftMember;
-  readonly storage = new MemoryLog();
+  readonly storage: StoredLog;
   leaderChanges = 0;
   /** Time when this member last learned of a new leader; -Infinity if it never did. */
   leaderSinceMs = Number.NEGATIVE_INFINITY;
@@ -36,15 +39,14 @@ export class RaftNode implements NodeView {
   readonly #database: Database;
   #told: Leadership = { term: 0, leader: 0n, isLeading: false };
 
-  constructor({ storage, settings, clock, logger }: RaftNodeOptions) {
-    const { memberId, hardState, configuration, previous, entries, database } = storage;
+  constructor({ storage, settings, clock, logger, disk, walDirectory }: RaftNodeOptions) {
+    const { memberId, hardState, configuration, database } = storage;
     this.memberId = memberId;
     this.#clock = clock;
     this.#logger = logger;
     this.#database = database;
     const appliedIndex = database.appliedIndex();
-    if (previous.index > 0) this.storage.installSnapshot({ ...previous, configuration });
-    this.storage.append(entries);
+    this.storage = new StoredLog(storage, disk, walDirectory);
     // The database serves as a snapshot for followers. It may be ahead of the first entries in
     // memory.
     this.storage.saveSnapshot({
@@ -108,6 +110,11 @@ export class RaftNode implements NodeView {
     return index >= 0 && this.appliedIndex() >= index;
   }
 
+  /** Returns the memory of the entries that the database does not hold durably yet. */
+  backlogBytes(): number {
+    return this.storage.bytesAfter(this.storage.snapshot()?.index ?? 0);
+  }
+
   /**
    * Drops entries from memory that the database holds durably and nobody will soon need. Readers of
    * the log need the entries after `neededAfter`.
@@ -115,7 +122,7 @@ export class RaftNode implements NodeView {
   compact(
     durable: { readonly index: number; readonly term: number },
     neededAfter: number,
-    entriesKept: number,
+    limits: LogRetentionLimits,
   ): void {
     const { raft, storage } = this;
     storage.saveSnapshot({ ...durable, configuration: raft.configuration });
@@ -130,7 +137,7 @@ export class RaftNode implements NodeView {
       bytes: storage.bytes,
       bytesOf: (index: number) => storage.bytesOf(index),
     };
-    storage.compact(compactTo(log, { ...LOG_RETENTION, entriesKept }));
+    storage.compact(compactTo(log, limits));
   }
 
   /**

@@ -34,8 +34,6 @@ import { type ApplyingSinceMs, TracedWaiter } from "./traced-waiter.ts";
 const COMMIT_APPLY_GAP_MAX = 5000;
 /** Higher limit for revocations of leases, because they relieve the member. */
 const REVOCATION_GAP_MAX = 2 * COMMIT_APPLY_GAP_MAX;
-/** Most bytes of proposals in flight, so that a flood of large requests cannot fill the memory. */
-const PENDING_BYTES_MAX = 256 << 20;
 
 export interface ProposerParts {
   readonly node: NodeView;
@@ -158,7 +156,7 @@ export class Proposer {
     const isPreferred = prefersRevocations && kind === CommandKind.leaseRevoke;
     const gapMax = isPreferred ? REVOCATION_GAP_MAX : COMMIT_APPLY_GAP_MAX;
     if (gap > gapMax) return errRequestTooManyRequests;
-    if (loop.pendingBytes() > PENDING_BYTES_MAX) return errRequestTooManyRequests;
+    if (loop.isOverloaded()) return errRequestTooManyRequests;
     return null;
   }
 

@@ -7,7 +7,13 @@ import type { Database } from "../../database/index.ts";
 import type { Clock, Disk, DiskError, Logger } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
 import type { Configuration, Entry, HardState } from "../../raft/index.ts";
-import type { SnapshotMark, WalObserver, WalOptions, WriteAheadLog } from "../../wal/index.ts";
+import type {
+  SnapshotMark,
+  UnloadedEntries,
+  WalObserver,
+  WalOptions,
+  WriteAheadLog,
+} from "../../wal/index.ts";
 import type { FirstStartSettings } from "./first-start.ts";
 
 export interface BootstrapOptions extends FirstStartSettings {
@@ -22,6 +28,8 @@ export interface BootstrapOptions extends FirstStartSettings {
   /** Restarts with this member's data as a cluster of one. */
   readonly forceNewCluster?: boolean;
   readonly pageCacheBytes: number;
+  /** Maximum memory for the committed entries that a start loads. Without it all are loaded. */
+  readonly loadedBytesMax?: number;
   /**
    * Called when a write or sync of log or database failed. The process must end before it
    * acknowledges anything.
@@ -40,6 +48,8 @@ export interface Bootstrapped extends Pick<MemberPaths, "snapshotDirectory" | "d
    * The entry before the first one in `entries`. Index and term are 0 at the beginning of the log.
    */
   readonly previous: SnapshotMark;
+  /** Committed entries between `previous` and `entries` that did not fit into memory. */
+  readonly unloaded: UnloadedEntries | null;
   /**
    * Entries of the log after `previous`, without a gap. They may begin at or below the applied
    * index.

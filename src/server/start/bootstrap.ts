@@ -93,6 +93,7 @@ function start(
     isNew: true,
     hardState: beginning.hardState,
     previous: { index: 0, term: 0 },
+    unloaded: null,
     entries: beginning.entries,
     configuration: NO_MEMBERS,
     snapshotIndex: 0,

@@ -7,7 +7,7 @@
 import type { MemberPaths } from "../../base/member-paths.ts";
 import { hexId, Membership } from "../../cluster/index.ts";
 import type { Database } from "../../database/index.ts";
-import type { Configuration } from "../../raft/index.ts";
+import type { Configuration, Entry } from "../../raft/index.ts";
 import { type WalRecovery, WriteAheadLog } from "../../wal/index.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import { correctByLog } from "./agreed-members.ts";
@@ -27,7 +27,9 @@ export function restart(
 ): Bootstrapped {
   const { logger, disk, walDirectory } = options;
   const appliedIndex = database.appliedIndex();
-  const opened = openLog(options, database);
+  const { forceNewCluster: isForced, loadedBytesMax = Number.POSITIVE_INFINITY } = options;
+  // Forcing a new cluster needs all membership changes that are not applied yet.
+  const opened = openLog(options, database, isForced ? Number.POSITIVE_INFINITY : loadedBytesMax);
   refuseNewerEntries(opened.recovered.entries, appliedIndex);
   const { metadata } = opened.recovered;
   const { memberId, clusterId } = metadata;
@@ -66,6 +68,7 @@ export function restart(
     isNew: false,
     hardState: recovered.hardState,
     previous: recovered.previous,
+    unloaded: recovered.unloaded,
     entries: recovered.entries,
     remotes: remotesOf(options, configuration),
   };
@@ -76,11 +79,15 @@ interface OpenedLog {
   readonly recovered: WalRecovery;
 }
 
-function openLog(options: BootstrapOptions, database: Database): OpenedLog {
+function openLog(options: BootstrapOptions, database: Database, bytesMax: number): OpenedLog {
   const appliedIndex = database.appliedIndex();
   const isAlone = new Membership(database).members().length < 2;
   const from = isAlone ? appliedIndex : Math.max(0, appliedIndex - LOOK_BACK_ENTRIES);
-  const opened = WriteAheadLog.open(walOptions(options), appliedIndex, from);
+  const loading = {
+    bytesMax,
+    inspect: (entry: Entry) => refuseNewerEntries([entry], appliedIndex),
+  };
+  const opened = WriteAheadLog.open({ ...walOptions(options), loading }, appliedIndex, from);
   const { log, recovered } = opened;
   log.onFailure = options.onDiskFailure;
   if (recovered.tornTail !== null) {
@@ -123,7 +130,7 @@ function forced(options: BootstrapOptions, database: Database, opened: OpenedLog
     initialPeerUrls: options.initialPeerUrls,
     logger: options.logger,
   });
-  return openLog(options, database);
+  return openLog(options, database, options.loadedBytesMax ?? Number.POSITIVE_INFINITY);
 }
 
 /** Returns the members in the join record, or removes the record once the state lists members. */

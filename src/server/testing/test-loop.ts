@@ -4,6 +4,7 @@
 import { errTimeout } from "../../api/index.ts";
 import { Background } from "../../io/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
+import { LogBacklog } from "../replication/log-backlog.ts";
 import { RaftLoop, type RaftLoopOptions } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
 
@@ -22,6 +23,11 @@ export function newTestLoop(parts: Parts): { readonly loop: RaftLoop; readonly r
   const loop = new RaftLoop({
     background: new Background(clock),
     reads,
+    backlog: new LogBacklog({
+      node,
+      memoryLimitBytes: () => Number.POSITIVE_INFINITY,
+      commit() {},
+    }),
     wal: { append: () => {}, flush: (done: () => void) => done() } as unknown as WriteAheadLog,
     tickIntervalMs: 100,
     leaseTrust,

@@ -1,6 +1,6 @@
 /** A raft node of a given cluster without a disk, for tests of the parts around it. */
 
-import { silentLogger } from "../../io/index.ts";
+import { MemoryDisk, silentLogger } from "../../io/index.ts";
 import type { SimClock } from "../../io/testing/sim-clock.ts";
 import { type Configuration, type Entry, RAFT_DEFAULTS } from "../../raft/index.ts";
 import { RaftNode, type RaftNodeOptions } from "../replication/raft-node.ts";
@@ -22,6 +22,7 @@ export function newTestNode(
     memberId: SELF,
     hardState: { term: 1, vote: 0n, commit: 0 },
     previous: { index: 0, term: 0 },
+    unloaded: null,
     entries,
     configuration,
     // Without a state machine, the index reported to raft counts as applied.
@@ -33,6 +34,8 @@ export function newTestNode(
     settings: { ...RAFT_DEFAULTS, random: () => 0, ...settings },
     clock,
     logger: silentLogger,
+    disk: new MemoryDisk(),
+    walDirectory: "/wal",
   });
   return node;
 }

@@ -1,0 +1,64 @@
+// The entries that a member holds in memory stay within the log's share of the memory limit.
+import { expect, test } from "bun:test";
+import { decodeTxnRequest, encoded, encodePutRequest, encodeTxnRequest } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { ENTRY_COMMAND } from "../../raft/index.ts";
+import { CommandKind, encodeCommand } from "../../state-machine/index.ts";
+import { WriteAheadLog } from "../../wal/index.ts";
+import { Member } from "../member/member.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
+import { logLimits } from "./log-limits.ts";
+
+const memoryLimitBytes = 96 << 20;
+const memory = { residentBytes: () => 0, collect() {} };
+const { backlogBytes } = logLimits(memoryLimitBytes);
+const VALUE = "v".repeat(250_000);
+
+test("entries that write nothing do not pile up in memory", () => {
+  const world = new MemberWorld({ memoryLimitBytes, memory }).start();
+  const request = encoded(encodeTxnRequest, {
+    compare: [{ key: utf8("missing"), target: 0, result: 0, version: 7 }],
+    success: [{ request_put: { key: utf8("key"), value: utf8(VALUE) } }],
+  });
+  for (let i = 0; i < 60; i++) {
+    const call = newTestCall();
+    world.member.services.kv.txn(decodeTxnRequest(request), call);
+    world.run();
+    expect(call.error).toBeNull();
+    expect(world.member.node.storage.bytes).toBeLessThan(backlogBytes);
+  }
+  world.stop();
+});
+
+test("a start with a long unapplied log holds only a part of it in memory", () => {
+  const world = new MemberWorld({ memoryLimitBytes, memory }).start();
+  const { lastIndex, term, vote } = world.member.node.raft.status();
+  const { disk, walDirectory } = world.options();
+  world.stop();
+  const { log } = WriteAheadLog.open({ disk, directory: walDirectory }, lastIndex);
+  for (let i = 1; i <= 100; i++) {
+    const put = encoded(encodePutRequest, { key: utf8(`key${i}`), value: utf8(VALUE) });
+    const data = encodeCommand(CommandKind.put, 0, 0, "", 0, put);
+    const entry = {
+      term: term + Math.floor(i / 30),
+      index: lastIndex + i,
+      kind: ENTRY_COMMAND,
+      data,
+    };
+    log.append([entry], { term: entry.term, vote, commit: entry.index - 1 });
+    log.flush(() => {});
+    world.run();
+  }
+  log.close();
+  world.member = new Member(world.options());
+  const { node } = world.member;
+  expect(node.storage.bytes).toBeLessThan(backlogBytes / 2);
+  const terms = [0, 29, 30, 60, 100].map((i) => node.storage.termAt(lastIndex + i) - term);
+  expect(terms).toEqual([0, 0, 1, 2, 3]);
+  world.member.start(() => {});
+  world.run(2000);
+  for (let i = 1; i <= 100; i++) expect(world.get(`key${i}`)?.length).toBe(VALUE.length);
+  expect(world.member.state.store.revision()).toBe(101);
+  world.stop();
+});
