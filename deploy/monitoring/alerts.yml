@@ -78,6 +78,14 @@ groups:
           summary: A disk finishes no sync any more.
           description: 'Cluster {{ $labels.job }}: the disk of {{ $labels.instance }} stood still for longer than an election takes. Look at the kernel log of that machine.'
 
+      - alert: CairnDatabaseCorrupt
+        expr: cairn_database_corrupt{job=~".*(etcd|cairn).*"} == 1 or increase(cairn_database_repairs_total{job=~".*(etcd|cairn).*"}[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A member has found corruption in its database file.
+          description: 'Cluster {{ $labels.job }}: check the disk and the memory of {{ $labels.instance }}. A member with peers repairs itself; a single member must be restored from a snapshot.'
+
       - alert: CairnMemoryFull
         expr: cairn_memory_full{job=~".*(etcd|cairn).*"} == 1
         for: 1m

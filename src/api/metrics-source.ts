@@ -30,6 +30,10 @@ export interface MemberSample {
   readonly diskStallsTotal: number;
   /** Age of the oldest unfinished sync of the log. */
   readonly diskStalledSeconds: number;
+  /** Description of corruption in the database file, or null. */
+  readonly corruption: string | null;
+  readonly databaseRepairsTotal: number;
+  readonly scrub: ScrubStatistics;
   /** Infinity without a quota. */
   readonly quotaBytes: number;
   /** Memory limit of the process; Infinity without one. */
@@ -214,4 +218,14 @@ export class MemberInstruments {
   /** Label: Reason, the text of the error. */
   readonly learnerPromotionFailures = new Labelled(() => new Counter());
   readonly leaseTtlSeconds = new Histogram(exponentialBuckets(1, 2, 24));
+}
+
+/** Progress of the background scrub of the database file. */
+export interface ScrubStatistics {
+  readonly verifiedPages: number;
+  /** Number of pages that had no checksum and were rewritten. */
+  readonly rewrittenPages: number;
+  readonly passes: number;
+  /** Unix time at which the latest pass finished; 0 before the first. */
+  readonly finishedSeconds: number;
 }

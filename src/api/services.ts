@@ -22,6 +22,8 @@ export interface HealthService {
   hasLeader(): boolean;
   activeAlarms(): readonly ActiveAlarm[];
   isLearner(): boolean;
+  /** Returns the description of corruption in this member's database file, or null. */
+  corruption(): string | null;
   /** Returns the age of the log's unfinished sync if that is too long, or 0. */
   stalledDiskMs(): number;
   /** Returns whether the member rejects all writes because it has reached its memory limit. */

@@ -22,6 +22,7 @@ const REPORT: MemberReport = {
   compactRevision: 2e6 - 100,
   keys: 50,
   isMemoryFull: false,
+  corruption: null,
   stalledSeconds: 0,
   syncSeconds: 0.004,
   roundTripSeconds: 0.001,
@@ -206,6 +207,13 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       "the memory limit is reached",
       report({ isMemoryFull: true }),
       [["memory", /m3 has reached its memory limit/, /compaction.*--memory-limit/]],
+    ],
+    [
+      "a corrupt page",
+      report({
+        corruption: "etcdserver: corrupt database file: db: page 7: why; this member waits",
+      }),
+      [["corruption", /^m3 has a corrupt database file: db: page 7: why\.$/, /snapshot restore/]],
     ],
     [
       "a slow disk",

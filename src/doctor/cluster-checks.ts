@@ -238,6 +238,17 @@ const memory = each("memory", "Is there memory for more writes?", ({ isMemoryFul
   return { severity: "fault", what, remedy };
 });
 
+const corruption = each("corruption", "Is every database file intact?", (report, name) => {
+  if (report.corruption === null) return null;
+  const cause = report.corruption.replace(/^etcdserver: /, "");
+  const at = cause.indexOf("; this member");
+  const what = `${name} has a ${at < 0 ? cause : cause.slice(0, at)}.`;
+  const remedy =
+    "Check its disk; its log names the affected keys. A member with peers repairs itself. " +
+    "Otherwise run: cairn util snapshot restore FILE, or with an archive: cairn util restore";
+  return { severity: "fault", what, remedy };
+});
+
 const disk = each("disk", "Is the disk of the log fast enough?", (report, name) => {
   const { stalledSeconds, syncSeconds } = report;
   if (stalledSeconds > 1) {
@@ -378,6 +389,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   lag,
   learners,
   alarms,
+  corruption,
   space,
   quotas,
   history,

@@ -37,6 +37,8 @@ export interface MemberReport {
   readonly keys: number;
   /** Whether it rejects all writes because it has reached its memory limit. */
   readonly isMemoryFull: boolean;
+  /** Description of corruption in its database file, with the way back; null if there is none. */
+  readonly corruption: string | null;
   /** Since when the disk of the log has finished no sync. */
   readonly stalledSeconds: number;
   /** Time that 99 of 100 syncs of the log take at most; 0 before SYNCS_MIN of them. */

@@ -35,6 +35,9 @@ export class Background {
   /** Called after each slice. */
   readonly #onSlice: () => void;
 
+  /** Gets the error of a task. If it returns true, the task is dropped and the others continue. */
+  onError: (error: unknown) => boolean = () => false;
+
   constructor(clock: Clock, onSlice: () => void = () => {}) {
     this.#clock = clock;
     this.#onSlice = onSlice;
@@ -88,7 +91,7 @@ export class Background {
     const endMs = startMs + REQUESTS_MS - this.#takenMs;
     const endUnits = budget.total + TURN_UNITS;
     let nowMs = startMs;
-    for (budget.renew(); task(nowMs); budget.renew()) {
+    for (budget.renew(); this.#step(task, nowMs); budget.renew()) {
       nowMs = this.#clock.monotonicMs();
       if (nowMs < endMs && budget.total < endUnits) continue;
       this.#takenMs += nowMs - startMs;
@@ -107,6 +110,15 @@ export class Background {
     this.#stopped = true;
     this.#tasks.clear();
     this.#requests.clear();
+  }
+
+  #step(task: RequestTask, nowMs: number): boolean {
+    try {
+      return task(nowMs);
+    } catch (error) {
+      if (this.onError(error)) return false;
+      throw error;
+    }
   }
 
   #addTo<Task>(tasks: Set<Task>, task: Task): void {
@@ -142,7 +154,7 @@ export class Background {
     for (const task of tasks) {
       tasks.delete(task);
       budget.renew();
-      if (task(nowMs) && !this.#stopped) tasks.add(task);
+      if (this.#step(task, nowMs) && !this.#stopped) tasks.add(task);
       nowMs = this.#clock.monotonicMs();
       if (nowMs >= endMs || budget.total >= endUnits) break;
     }

@@ -38,6 +38,7 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
       transport.identify(member.memberId, member.clusterId, () =>
         member.state.membership.neededRelease.get(),
       ),
+    identify: (memberId, clusterId) => transport.identify(memberId, clusterId),
     meet: async (member) => {
       // A new cluster is in term 1 until its first election.
       if (member.state.node.term() !== 1 || config["force-new-cluster"]) return;

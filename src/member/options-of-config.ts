@@ -89,6 +89,7 @@ export function memberOptions(
     prefersRevocations: gates.get("PriorityRequest") === true,
     downgradeCheckMs: config["downgrade-check-time"],
     corruptionChecks: corruptionChecksOf(config, gates),
+    scrubIntervalMs: config["scrub-interval"],
     auth: authOf(config, tokens, log),
     audit,
     archive: archiveOf(config),

@@ -21,6 +21,11 @@ export interface PeerSide {
    */
   opened(member: MemberEdge, retire: () => Promise<void>): void;
   /**
+   * Called instead of `opened` if the database is corrupt, so that the transport can fetch another.
+   * Absent if the peers cannot send theirs.
+   */
+  identify?(memberId: bigint, clusterId: bigint): void;
+  /**
    * Called when the peer URLs are being served. Throws StartProblem if the member may not take
    * part.
    */

@@ -17,8 +17,8 @@ const STOP_GRACE_MS = 2000;
  */
 const REMOVED_GRACE_ELECTIONS = 4;
 const REMOVED_GRACE_MS_MIN = 1000;
-/** Time for the last answers of a removed member, including the answer to its removal. */
-const REMOVED_CALLS_MS = 200;
+/** Time for the last answers of a corrupt or removed member, including the answer to its removal. */
+const LAST_CALLS_MS = 200;
 
 /**
  * Process, worker or test that a member runs in. The member itself touches neither signals nor the
@@ -76,6 +76,9 @@ export class RunningMember {
   archive: RunningArchive | null = null;
   #removal: ReturnType<typeof setTimeout> | undefined;
   #isRemoved = false;
+  /** Whether anything but a repair has stopped the member. */
+  isStopRequested = false;
+  #clientsClosed: Promise<unknown> | null = null;
   #stopped: Promise<void> | null = null;
 
   constructor(config: Config, host: MemberHost, parts: RunningParts) {
@@ -109,9 +112,10 @@ export class RunningMember {
     const error = "the member has been permanently removed from the cluster";
     log.warn("server error", { error });
     log.warn("data-dir used by this member must be removed");
-    const { client, metrics } = this.#listeners;
-    this.#listeners = { ...this.#listeners, client: [], metrics: [] };
-    for (const listener of [...client, ...metrics]) void listener.stop(REMOVED_CALLS_MS);
+    this.closeClients();
+    const { metrics } = this.#listeners;
+    this.#listeners = { ...this.#listeners, metrics: [] };
+    for (const listener of metrics) void listener.stop(LAST_CALLS_MS);
     const graceMs = REMOVED_GRACE_ELECTIONS * this.#config["election-timeout"];
     this.#removal = setTimeout(
       () => void this.stop().then(() => this.#host.stopped()),
@@ -119,8 +123,26 @@ export class RunningMember {
     );
   }
 
+  /** Disconnects all clients and accepts no new ones, so that they turn to other members. */
+  closeClients(): void {
+    const { client } = this.#listeners;
+    this.#listeners = { ...this.#listeners, client: [] };
+    this.#clientsClosed ??= Promise.all(client.map((listener) => listener.stop(LAST_CALLS_MS)));
+  }
+
+  /** Returns true if an uncaught error is corruption that the member has taken care of. */
+  contain(error: unknown): boolean {
+    return this.#parts.member.edge.containCorruption(error);
+  }
+
   /** Stops once; later calls wait for the first one. */
   stop(graceMs = STOP_GRACE_MS): Promise<void> {
+    this.isStopRequested = true;
+    return this.retire(graceMs);
+  }
+
+  /** Stops the member so that this process can start it again. */
+  retire(graceMs = LAST_CALLS_MS): Promise<void> {
     clearTimeout(this.#removal);
     this.#stopped ??= this.#stop(graceMs);
     return this.#stopped;
@@ -141,6 +163,7 @@ export class RunningMember {
     await new Promise<void>((done) => member.handOver(done));
     const { client, metrics, peer } = this.#listeners;
     await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs)));
+    await this.#clientsClosed;
     await this.archive?.stop();
     await new Promise<void>((done) => member.stop(done));
     await Promise.all([...peer.map((listener) => listener.stop(0)), tracing?.stop()]);

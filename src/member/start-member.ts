@@ -4,6 +4,7 @@
  */
 import { byteSizeText } from "../base/byte-size.ts";
 import { memberPaths } from "../base/member-paths.ts";
+import { isCorruption } from "../database/index.ts";
 import type { Listener } from "../http/index.ts";
 import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
@@ -16,6 +17,7 @@ import {
   takeOverEtcd,
   waitForDatabase,
 } from "../server/index.ts";
+import type { OpenedArchive } from "./archive-member.ts";
 import { membersOfCairn } from "./cairn-peers.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
@@ -29,6 +31,7 @@ import type { FindPeers, PeerSide } from "./peer-side.ts";
 import { warnOfPlatform } from "./platform-warning.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./prepare-tls.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
+import { NO_REPAIRS, type RepairHistory, SelfRepair, type SelfRepairParts } from "./self-repair.ts";
 import { checkBinds } from "./settings/bind-check.ts";
 import { ConfigProblem } from "./settings/config-problem.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -69,6 +72,7 @@ export async function startWithPeers(
   given: Config,
   host: MemberHost,
   findPeers: FindPeers,
+  history: RepairHistory = NO_REPAIRS,
 ): Promise<RunningMember> {
   const { log } = host;
   const connectionsMax = clientConnectionsMax();
@@ -90,10 +94,42 @@ export async function startWithPeers(
   warnOfPlatform(process.platform, log);
   waitForDatabase(options, memberPaths(options.dataDirectory, options.walDirectory).databasePath);
   await takeOverEtcd(options);
+  const restart: SelfRepairParts["restart"] = (nextHost, repairs) =>
+    startWithPeers({ ...given, "force-new-cluster": false }, nextHost, findPeers, repairs);
+  // A member in memory would lose its log with the restart.
+  const canRepair = peers.identify !== undefined && !config["in-memory"];
+  const repair = canRepair
+    ? new SelfRepair({ config, options, host, peers, history, restart })
+    : null;
   const archiving = config.archive === "" ? null : await import("./archive-member.ts");
-  const opened = await archiving?.openArchive(config, options);
-  const found = { ...options, ...opened?.earlier };
-  const running = openMember(prepared, host, peers, found, connectionsMax);
+  let opened: OpenedArchive | undefined;
+  let running: RunningMember;
+  try {
+    opened = await archiving?.openArchive(config, options);
+    const found = {
+      ...options,
+      ...opened?.earlier,
+      onCorruption: repair?.onCorruption,
+      repairCount: history.count,
+    };
+    running = openMember(prepared, host, peers, found, connectionsMax);
+  } catch (error) {
+    if (repair === null || !isCorruption(error)) throw error;
+    return repair.repairStopped(error);
+  }
+  const serving = serve(config, host, peers, running, opened);
+  return repair === null ? serving : repair.watch(running, serving);
+}
+
+/** Starts an opened member, and resolves when it serves clients. */
+async function serve(
+  config: Config,
+  host: MemberHost,
+  peers: PeerSide,
+  running: RunningMember,
+  opened: OpenedArchive | undefined,
+): Promise<RunningMember> {
+  const { log } = host;
   const { member, listeners } = running;
   // Listen for peers first, because a member needs them to become ready. Serve probes as well, or
   // a supervisor would restart the waiting member again and again.
@@ -109,7 +145,7 @@ export async function startWithPeers(
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));
   const idleMs = config["idle-exit"];
-  if (idleMs > 0) stopWhenIdle(running, idleMs, options.clock, log, host.stopped);
+  if (idleMs > 0) stopWhenIdle(running, idleMs, member.options.clock, log, host.stopped);
   announce(config, client, log);
   return running;
 }

@@ -1,4 +1,6 @@
 export type { TokenSettings } from "./access/open-tokens.ts";
+export { corruptionFields } from "./corruption/corruption-fields.ts";
+export { fetchDatabase } from "./corruption/fetch-database.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";
 export { Member } from "./member/member.ts";
 export type { MemberEdge } from "./member/member-edge.ts";
@@ -14,6 +16,8 @@ export { continueLog } from "./start/continue-cluster.ts";
 export type { EtcdMember, RemoteCluster } from "./start/existing-cluster.ts";
 export { alreadyBootstrapped } from "./start/existing-cluster.ts";
 export { newClusterLog } from "./start/first-start.ts";
+export type { FetchedState } from "./start/install-database.ts";
+export { fetchedPath, installDatabase, placeOf, replaceLog } from "./start/install-database.ts";
 export { writeJoinRecord } from "./start/join-record.ts";
 export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.ts";
 export { waitForDatabase } from "./start/open-database.ts";

@@ -1,10 +1,11 @@
-// Members that compare their data: a byte inside a stored value changes on one of three, which no file format sees. It
+// Members that compare their data: a byte inside a stored value changes on one of three, with a valid checksum. It
 // does not start with the initial check; without it the leader finds it, and the alarm stops writes until it is
 // repaired.
 
 import { afterEach, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { editUnnoticed } from "../../src/bbolt/testing/edit-pages.ts";
 import { cairnCommand } from "../cairn-command.ts";
 import { checkSameState } from "../cluster/cluster-checks.ts";
 import type { ClusterMember } from "../cluster/cluster-member.ts";
@@ -41,9 +42,11 @@ function changeValue(member: ClusterMember, value: string): void {
   const path = join(member.dataDirectory, "member", "snap", "db");
   const bytes = readFileSync(path);
   let found = 0;
-  for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1), found++) {
-    bytes[at]! ^= 1;
-  }
+  editUnnoticed(bytes, () => {
+    for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1), found++) {
+      bytes[at]! ^= 1;
+    }
+  });
   expect(found).toBeGreaterThan(0);
   writeFileSync(path, bytes);
 }

@@ -52,7 +52,7 @@ export function removeChecksums(content: Uint8Array): void {
   const runs = storedRuns(content);
   for (const { page, bytes } of runs) {
     const tableEnd = 16 + 16 * page.count;
-    bytes.copyWithin(tableEnd, tableEnd + CHECKSUM_BYTES).fill(0, -CHECKSUM_BYTES);
+    bytes.copyWithin(tableEnd, tableEnd + CHECKSUM_BYTES).fill(0, bytes.length - CHECKSUM_BYTES);
     const view = new DataView(bytes.buffer, bytes.byteOffset);
     for (let at = page.isLeaf ? 20 : 16; at < tableEnd; at += 16) {
       view.setUint32(at, view.getUint32(at, true) - CHECKSUM_BYTES, true);

@@ -22,8 +22,14 @@ const AFTER_LOSS =
   "it can come back as a new member: `cairn ctl member replace` with its id, then start it with an empty data " +
   "directory and --initial-cluster-state=existing (docs/operating.md, Replace a member)";
 
-/** Installs the handlers and returns the function that ends the process. */
-export function dieOfFaults(log: RootLogger): (error: unknown) => never {
+/**
+ * Installs the handlers and returns the function that ends the process. An uncaught error does not
+ * end it if `isContained` returns true.
+ */
+export function dieOfFaults(
+  log: RootLogger,
+  isContained: (error: unknown) => boolean = () => false,
+): (error: unknown) => never {
   const die = (error: unknown): never => {
     if (error instanceof DiskError) {
       log.fatal("the disk failed; ending before anything unsafe is acknowledged", {
@@ -62,7 +68,9 @@ export function dieOfFaults(log: RootLogger): (error: unknown) => never {
   };
   for (const event of ["uncaughtException", "unhandledRejection"] as const) {
     process.removeAllListeners(event);
-    process.on(event, die);
+    process.on(event, (error: unknown) => {
+      if (!isContained(error)) die(error);
+    });
   }
   return die;
 }

@@ -40,12 +40,16 @@ export async function runMember(
   findPeers?: FindPeers,
 ): Promise<number> {
   hostLookups.limit(lookupsAtOnceMax());
+  let running: RunningMember | null = null;
   const host: MemberHost = {
     log,
     commandLine: [process.argv0, ...shownArguments(process.argv.slice(2))],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
-    opened: (member) => stopOnSignals(member, log),
-    fail: dieOfFaults(log),
+    opened: (member) => {
+      running = member;
+      stopOnSignals(member, log);
+    },
+    fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     program: ownProgram(),
     stopped: () => process.exit(EXIT_OK),

@@ -58,7 +58,7 @@ async function run(args: readonly string[]): Promise<void> {
       opened: (member) => {
         running = member;
       },
-      fail: dieOfFaults(log),
+      fail: dieOfFaults(log, (error) => running?.contain(error) === true),
       program: [workerData],
       stopped: () => process.exit(EXIT_OK),
     });

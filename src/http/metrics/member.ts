@@ -84,6 +84,42 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => s.diskStalledSeconds,
   ],
   [
+    "cairn_database_corrupt",
+    "gauge",
+    "1 while this member knows of corruption in its database file.",
+    (s) => Number(s.corruption !== null),
+  ],
+  [
+    "cairn_database_repairs_total",
+    "counter",
+    "Times that this process replaced its corrupt database by that of a peer.",
+    (s) => s.databaseRepairsTotal,
+  ],
+  [
+    "cairn_scrub_verified_pages_total",
+    "counter",
+    "Pages of the database file whose checksums the scrub has verified.",
+    (s) => s.scrub.verifiedPages,
+  ],
+  [
+    "cairn_scrub_rewritten_pages_total",
+    "counter",
+    "Pages that had no checksum, and that the scrub has rewritten with one.",
+    (s) => s.scrub.rewrittenPages,
+  ],
+  [
+    "cairn_scrub_passes_total",
+    "counter",
+    "Finished passes of the scrub over the database file.",
+    (s) => s.scrub.passes,
+  ],
+  [
+    "cairn_scrub_last_pass_timestamp_seconds",
+    "gauge",
+    "Unix time at which the latest pass of the scrub finished.",
+    (s) => s.scrub.finishedSeconds,
+  ],
+  [
     "etcd_server_quota_backend_bytes",
     "gauge",
     "Bytes the database may have in use.",

@@ -61,7 +61,7 @@ export function healthPart(options: HealthOptions): Part {
 function corruption(health: HealthService): string | null {
   return health.activeAlarms().some(({ name }) => name === "CORRUPT")
     ? "alarm activated: CORRUPT"
-    : null;
+    : health.corruption();
 }
 
 /**
@@ -85,6 +85,8 @@ async function healthPage(options: HealthOptions, query: URLSearchParams): Promi
 async function healthReason(options: HealthOptions, query: URLSearchParams): Promise<string> {
   const { health, logger } = options;
   const excluded = query.getAll("exclude");
+  const corrupt = excluded.includes("CORRUPT") ? null : health.corruption();
+  if (corrupt !== null) return `CORRUPT: ${corrupt}`;
   for (const { name, text } of health.activeAlarms()) {
     if (excluded.includes(name)) continue;
     logger.warn("serving /health false due to an alarm", { alarm: text });

@@ -45,6 +45,7 @@ export class FakeServices {
   alarms: string[] = [];
   leader = true;
   learner = false;
+  corruption: string | null = null;
   stalledDiskMs = 0;
   memoryFull = false;
   readError: string | null = null;
@@ -74,6 +75,7 @@ export class FakeServices {
         hasLeader: () => this.leader,
         activeAlarms: () => this.alarms.map((name) => ({ name, text: `memberID:7 alarm:${name}` })),
         isLearner: () => this.learner,
+        corruption: () => this.corruption,
         stalledDiskMs: () => this.stalledDiskMs,
         isMemoryFull: () => this.memoryFull,
         probeRead: (serializable: boolean, done: (error: string | null) => void) =>

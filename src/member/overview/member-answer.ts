@@ -44,6 +44,7 @@ const FORM = z.object({
     compactRevision: z.number(),
     keys: z.number(),
     isMemoryFull: z._default(z.boolean(), false),
+    corruption: z._default(z.nullable(z.string()), null),
     stalledSeconds: z.number(),
     syncSeconds: z.number(),
     roundTripSeconds: z.number(),

@@ -47,6 +47,7 @@ export function ownAnswer(
       compactRevision: sample.compactRevision,
       keys: sample.keys,
       isMemoryFull: sample.isMemoryFull,
+      corruption: sample.corruption,
       stalledSeconds: sample.diskStalledSeconds,
       syncSeconds:
         walFsyncSeconds.count < SYNCS_MIN

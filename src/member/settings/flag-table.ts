@@ -195,6 +195,12 @@ const features = [
     "Time between comparisons of all data of the members; 0 for never.",
   ),
   row(
+    "scrub-interval",
+    "duration",
+    "1h0m0s",
+    "Time between background verifications of the whole database file; 0 for never.",
+  ),
+  row(
     "compact-hash-check-time",
     "duration",
     "1m0s",

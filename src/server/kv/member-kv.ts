@@ -70,6 +70,8 @@ export interface KvServiceParts {
   readonly memory: MemoryGuard;
   readonly compactor: Compactor;
   readonly reader: ResponseReader;
+  /** Returns the response for a read that has thrown an error, or rethrows it. */
+  readonly errorOf?: (error: unknown) => EtcdError;
   readonly counters: ApplyCounters;
   readonly access: Access;
   readonly leases: LeaseKeys;
@@ -113,7 +115,15 @@ export class MemberKv implements KvService {
   /** Serves a read in a later turn, because this one has done enough work. */
   #defer(request: RangeRequest | TxnRequest, call: UnaryCall<never>, serve: () => void): void {
     call.keepRequest?.(request);
-    if (!this.#deferred.add(serve)) call.fail(errRequestTooManyRequests);
+    const guarded = (): void => {
+      try {
+        serve();
+      } catch (error) {
+        if (this.#parts.errorOf === undefined) throw error;
+        call.fail(this.#parts.errorOf(error));
+      }
+    };
+    if (!this.#deferred.add(guarded)) call.fail(errRequestTooManyRequests);
   }
 
   #readRange(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {

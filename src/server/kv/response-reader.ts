@@ -43,6 +43,8 @@ const ENCODED_BYTES_MIN = 64 * 1024;
 const GUARDED_BYTES_MIN = 64 * 1024;
 
 export interface ResponseReaderParts {
+  /** Returns the response for a read that has thrown an error, or rethrows it. */
+  readonly errorOf?: (error: unknown) => EtcdError;
   readonly store: Store;
   readonly database: Pick<Database, "sizeBytes" | "pendingBytes">;
   readonly background: Background;
@@ -175,7 +177,7 @@ class Reading implements LongRead {
       return false;
     }
     if (this.#pin?.isLost() === true && !this.#restart()) return false;
-    const { done, value } = this.#steps.next();
+    const { done, value } = this.#next();
     const error = value instanceof EtcdError ? value : this.#checkSize(done === true);
     if (error !== null) this.reject(error);
     else if (done) {
@@ -183,6 +185,15 @@ class Reading implements LongRead {
       this.#call.succeed(value as never);
     } else this.#pin ??= this.#parts.store.pinHistory();
     return error === null && !done;
+  }
+
+  #next(): IteratorResult<void, Outcome> {
+    try {
+      return this.#steps.next();
+    } catch (error) {
+      if (this.#parts.errorOf === undefined) throw error;
+      return { done: true, value: this.#parts.errorOf(error) };
+    }
   }
 
   /** Ends the read because its client is gone. The audit log still learns that a write succeeded. */

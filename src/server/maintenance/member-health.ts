@@ -5,12 +5,14 @@ import type { Alarms, Membership } from "../../cluster/index.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
+import type { CorruptionState } from "../requests/call-gate.ts";
 
 export interface HealthParts {
   readonly node: NodeView;
   readonly alarms: Alarms;
   readonly membership: Membership;
   readonly reads: Reads;
+  readonly corruption: Pick<CorruptionState, "rejection">;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
   readonly memory: Pick<MemoryGuard, "isFull">;
@@ -36,6 +38,10 @@ export class MemberHealth implements HealthService {
 
   isLearner(): boolean {
     return this.#parts.membership.member(this.#parts.memberId)?.isLearner ?? false;
+  }
+
+  corruption(): string | null {
+    return this.#parts.corruption.rejection?.message ?? null;
   }
 
   stalledDiskMs(): number {

@@ -40,6 +40,7 @@ import { CommandKind, errorOfRevision, type StateMachine } from "../../state-mac
 import { type LongRead, LongReads } from "../background/long-reads.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
+import type { CorruptionState } from "../requests/call-gate.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { Defragmenter } from "./defragmenter.ts";
@@ -56,6 +57,7 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
+  readonly corruption: Pick<CorruptionState, "rejection">;
   readonly defragmenter: Defragmenter;
   readonly memberId: bigint;
   /** Returns the expiry dates of certificates and the like. */
@@ -108,6 +110,8 @@ export class MemberMaintenance implements MaintenanceService {
     const { node, store, database, stateMachine, alarms, headers, quota } = this.#parts;
     const errors = node.leader() === 0n ? ["etcdserver: no leader"] : [];
     for (const alarm of alarms.list()) errors.push(alarmText(alarm.memberId, alarm.type));
+    const { rejection } = this.#parts.corruption;
+    if (rejection !== null) errors.push(rejection.message);
     call.succeed({
       header: headers.header(store.revision()),
       version: ETCD_VERSION,

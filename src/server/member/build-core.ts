@@ -9,6 +9,7 @@ import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { Access } from "../access/access.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
+import { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";
@@ -98,6 +99,14 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   memory.onShares(({ recordCacheBytes }) => store.limitRecordCache(recordCacheBytes));
   const background = new Background(clock, () => memory.note());
   parts.add(background);
+  const corruption = new CorruptionGuard({
+    database,
+    clock,
+    logger,
+    hasPeers: () => membership.members().some(({ id }) => id !== memberId),
+    isApplying: () => appliedIndex() < node.commit(),
+  });
+  background.onError = (error) => corruption.contain(error);
   const committer: DatabaseCommitter = new DatabaseCommitter(database, clock, instruments, {
     intervalMs: options.batchIntervalMs,
     writesMax: options.batchWritesMax,
@@ -136,7 +145,9 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     (sinceMs) => neverProposed(sinceMs, node.leaderlessSinceMs) ?? timeoutErrorSince(sinceMs),
   );
   parts.add({ stop: () => queue.failAll(errStopped) });
+  corruption.onCorruption((error) => queue.failAll(error));
   const reads = new Reads({
+    errorOf: (error) => corruption.errorOf(error),
     node,
     clock,
     timeoutMs,
@@ -239,7 +250,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     leaseTrust,
     proposalTimeoutMs: timeoutMs,
     apply: applier.apply,
-    applyLimit: () => (committer.hasRoom() ? applyGate.limit() : 0),
+    applyLimit: () => (committer.hasRoom() && corruption.cause === null ? applyGate.limit() : 0),
     onTick: () => {
       diskWatch.note(loop.diskStalledMs());
       leaderWatch.note();
@@ -286,6 +297,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     headers,
     memory,
     background,
+    corruption,
     committer,
     peerRequests,
     access,

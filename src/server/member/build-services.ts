@@ -114,7 +114,9 @@ export function buildServices(
   });
   parts.add(prefixQuotas);
   const memberQuotas = new MemberPrefixQuotas({ guard: prefixQuotas, reads, proposer, headers });
+  const errorOf = (error: unknown) => core.corruption.errorOf(error);
   const reader = new ResponseReader({
+    errorOf,
     store,
     database,
     background,
@@ -123,6 +125,7 @@ export function buildServices(
     responseBytesMax: Math.min(options.responseBytesMax || RESPONSE_BYTES_MAX, RESPONSE_BYTES_MAX),
   });
   const kv = new MemberKv({
+    errorOf,
     store,
     background,
     reader,
@@ -234,6 +237,7 @@ export function buildServices(
     wake,
   };
   const maintenance = new MemberMaintenance({
+    corruption: core.corruption,
     defragmenter: upkeep.defragmenter,
     moveLeadership: (target, done) => transferTo(handOver, target, done),
     reads,
@@ -272,6 +276,7 @@ export function buildServices(
     store,
   });
   const health = new MemberHealth({
+    corruption: core.corruption,
     node,
     alarms,
     membership,
@@ -317,6 +322,7 @@ export function buildServices(
   };
   const isLearner = () => raft.configuration.learners.includes(memberId);
   const gate = new CallGate({
+    corruption: core.corruption,
     node,
     clock,
     electionTimeoutMs,
@@ -328,6 +334,7 @@ export function buildServices(
     followsEtcd,
   });
   parts.add(gate);
+  core.corruption.onCorruption((error) => gate.failLongCalls(error));
   const auditLog =
     options.audit === null
       ? null

@@ -6,6 +6,8 @@
 import { ETCD_VERSION } from "../../base/version.ts";
 import { CorruptionChecker } from "../corruption/corruption-checker.ts";
 import { MemberHashes } from "../corruption/member-hashes.ts";
+import { RepairSource } from "../corruption/repair-source.ts";
+import { Scrubber } from "../corruption/scrubber.ts";
 import { LeaseExpiry } from "../lease/lease-expiry.ts";
 import { AutoCompactor } from "../maintenance/auto-compactor.ts";
 import { Checkpointer } from "../maintenance/checkpointer.ts";
@@ -122,6 +124,23 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     options.corruptionChecks,
   );
   parts.add(corruptionChecker);
+  const intervalMs = options.scrubIntervalMs ?? 0;
+  const scrubber = new Scrubber({ database, committer, background, clock, logger, intervalMs });
+  parts.add(scrubber);
+  parts.add(
+    new RepairSource({
+      database,
+      committer,
+      corruption: core.corruption,
+      membership,
+      alarms,
+      memberId,
+      peerRequests,
+      background,
+      clock,
+      logger,
+    }),
+  );
   parts.add(new VersionLog(membership, logger));
   parts.add(
     new DowngradeMonitor({
@@ -147,5 +166,6 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     leaseExpiry,
     hashes,
     corruptionChecker,
+    scrubber,
   };
 }

@@ -59,6 +59,8 @@ export interface MemberEdge {
   disarm(type: number): Promise<void>;
   /** Returns true when all received entries are on disk and the committed ones in the database. */
   isSettled(): boolean;
+  /** Returns true if the error is corruption of the database that the member has taken care of. */
+  containCorruption(error: unknown): boolean;
   /** Ends the checkpoints of the key index, for a successor that takes the index from memory. */
   endCheckpoints(): void;
 }
@@ -98,6 +100,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts): MemberEdge {
       database.pendingWrites() === 0 &&
       !database.isCommitting() &&
       loop.diskStalledMs() === 0,
+    containCorruption: (error) => parts.corruption.contain(error),
     endCheckpoints: () => checkpointer.end(),
   };
 }

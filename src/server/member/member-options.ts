@@ -3,6 +3,7 @@
  * limits.
  */
 import type { ExpiryInit, MemberSample } from "../../api/index.ts";
+import type { Corruption } from "../../database/index.ts";
 import type { PasswordHasher, ProcessMemory, Random } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { ReplicatedState } from "../../state-machine/index.ts";
@@ -102,6 +103,15 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly downgradeCheckMs?: number;
   /** Schedule of the comparisons of data between members. */
   readonly corruptionChecks: CorruptionChecks;
+  /** Time between two scrubs of the database file; 0 or absent for none. */
+  readonly scrubIntervalMs?: number;
+  /**
+   * Called once if the database file is found to be corrupt, after the member has stopped using it.
+   * Without this option, corruption is thrown and ends the process.
+   */
+  readonly onCorruption?: ((cause: Corruption) => void) | undefined;
+  /** Number of times that this process has repaired the member, for metrics. */
+  readonly repairCount?: number;
   readonly auth: AuthOptions;
   /** Absent without an archive. */
   readonly archive?: ArchiveAddress | undefined;

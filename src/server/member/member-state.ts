@@ -2,7 +2,7 @@
  * Opens the replicated state of a member from disk, that is, everything that log entries change.
  */
 import { MemberInstruments } from "../../api/index.ts";
-import { CheckpointFile, type Database } from "../../database/index.ts";
+import { CheckpointFile, type Database, isCorruption } from "../../database/index.ts";
 import { attempt } from "../../io/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
@@ -48,6 +48,23 @@ export function openState(options: MemberOptions): MemberState {
       },
     },
   });
+  try {
+    return loadState(options, storage, instruments);
+  } catch (error) {
+    // The process may continue with a repair, which needs the files.
+    if (isCorruption(error)) {
+      storage.wal.close();
+      storage.database.abandon(error, () => {});
+    }
+    throw error;
+  }
+}
+
+function loadState(
+  options: MemberOptions,
+  storage: Bootstrapped,
+  instruments: MemberInstruments,
+): MemberState {
   const { database } = storage;
   const { clock, random, logger, disk, walDirectory } = options;
   // The index in one of etcd's tokens is that of the entry before the one that brings it.

@@ -3,6 +3,7 @@
  * of the server uses only `edge`.
  */
 import type { Services } from "../../api/index.ts";
+import type { Timer } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
 import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
 import { setClusterVersion } from "../membership/cluster-version.ts";
@@ -30,6 +31,7 @@ export class Member {
    */
   #takesPart = false;
   #stopped = false;
+  #leadershipTimer: Timer | null = null;
   /** The downgrade target for which the cluster's version was set. */
   #downgradeTarget = "";
 
@@ -90,6 +92,7 @@ export class Member {
   start(ready: () => void, refused: (problem: StartProblem) => void = throwIt): void {
     const { options, parts } = this;
     const { storage } = parts.state;
+    this.#guardAgainstCorruption();
     // The first start writes the members as committed entries into the log, so they must be durable
     // before they are used.
     storage.wal.flush(() => {
@@ -116,6 +119,37 @@ export class Member {
         else refused(new StartProblem(problem));
       });
     });
+  }
+
+  #guardAgainstCorruption(): void {
+    const { onCorruption } = this.options;
+    if (onCorruption === undefined) return;
+    const { corruption, scrubber, checkpointer, snapshotReceiver, stateReplacement } = this.parts;
+    corruption.activate((cause) => {
+      if (this.#stopped) return;
+      scrubber.stop();
+      checkpointer.end();
+      snapshotReceiver.stop();
+      stateReplacement.stop();
+      this.#avoidLeading();
+      onCorruption(cause);
+    });
+  }
+
+  /**
+   * Hands leadership over whenever this member has it. It may still win an election, because its log
+   * may have entries that the other members of the quorum need.
+   */
+  #avoidLeading(): void {
+    const { clock, electionTimeoutMs } = this.options;
+    const again = (): void => {
+      if (this.#stopped) return;
+      this.#leadershipTimer = clock.setTimer(electionTimeoutMs / 10, () => this.#avoidLeading());
+    };
+    const { voters } = this.node.raft.configuration;
+    if (voters.length === 1 && voters[0] === this.memberId) return;
+    if (this.node.isLeader()) this.handOver(again);
+    else again();
   }
 
   #takePart(ready: () => void): void {
@@ -200,9 +234,25 @@ export class Member {
     const { parts } = this;
     const { database, wal } = parts.state.storage;
     this.#stopped = true;
+    this.#leadershipTimer?.cancel();
     parts.list.stop();
-    parts.state.stateMachine.finishEntry();
-    database.commit(() => {
+    let isClosing = false;
+    const abandon = (): void => {
+      if (isClosing) return;
+      isClosing = true;
+      this.flushAuditLog();
+      parts.checkpointer.end();
+      wal.close();
+      database.abandon(parts.corruption.cause!, done);
+    };
+    // A corrupt database is never committed, and the last commit may be what finds the corruption.
+    parts.corruption.onCorruption(abandon);
+    if (parts.corruption.cause !== null) {
+      abandon();
+      return;
+    }
+    const close = (): void => {
+      isClosing = true;
       this.flushAuditLog();
       parts.checkpointer.stop();
       parts.logTrimmer.saveLast(() => {
@@ -210,7 +260,13 @@ export class Member {
         database.close();
         done();
       });
-    });
+    };
+    try {
+      parts.state.stateMachine.finishEntry();
+      database.commit(close);
+    } catch (error) {
+      if (!parts.corruption.contain(error)) throw error;
+    }
   }
 
   #watchLeadership(): void {

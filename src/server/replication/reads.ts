@@ -41,6 +41,8 @@ export interface ReadsOptions {
   readonly catchUp: (() => void) | null;
   /** Returns the error for a read that began at `sinceMs` and has timed out. */
   readonly timeoutError: (sinceMs: number) => EtcdError;
+  /** Returns the response for a read that has thrown an error, or rethrows it. */
+  readonly errorOf?: (error: unknown) => EtcdError;
 }
 
 export class Reads {
@@ -174,7 +176,15 @@ export class Reads {
   #finish({ waiters }: Batch, problem: EtcdError | null): void {
     this.#waitingCount -= waiters.length;
     if (problem !== null) this.failedCount += waiters.length;
-    for (const waiter of waiters) waiter(problem);
+    const { errorOf } = this.#options;
+    for (const waiter of waiters) {
+      try {
+        waiter(problem);
+      } catch (error) {
+        if (errorOf === undefined) throw error;
+        waiter(errorOf(error));
+      }
+    }
   }
 
   /** Fails reads that have timed out, and repeats questions without an answer. */

@@ -29,7 +29,15 @@ function open(access = OPEN_ACCESS) {
   const node = new FakeNode();
   const clientRequests = new Labelled(() => new Counter());
   const role = { isLearner: false };
+  const corruption = {
+    rejection: null,
+    servesReads: false,
+    errorOf: (error: unknown) => {
+      throw error;
+    },
+  };
   const gate = new CallGate({
+    corruption,
     clock,
     node,
     electionTimeoutMs: 1000,

@@ -12,6 +12,7 @@ import {
   errNoLeader,
   errNotSupportedForLearner,
   type MethodHandler,
+  type MethodName,
   type MethodRow,
   type RequestStream,
   type StreamCall,
@@ -30,6 +31,7 @@ import {
   WITHIN,
 } from "../methods/method-rules.ts";
 import type { NodeView } from "../replication/node-view.ts";
+import { GuardedCall } from "./guarded-call.ts";
 import { GuardedStream } from "./guarded-stream.ts";
 import { keptMessage, messageBytes } from "./kept-message.ts";
 
@@ -46,7 +48,29 @@ export interface CallGateParts {
   readonly electionTimeoutMs: number;
   /** Counts calls by type and by the API version that the client reports. */
   readonly clientRequests: Labelled<Counter>;
+  readonly corruption: CorruptionState;
 }
+
+/** Tells the gate whether the member's database file is corrupt. */
+export interface CorruptionState {
+  /** Error for rejected calls; null while no corruption is known. */
+  readonly rejection: EtcdError | null;
+  readonly servesReads: boolean;
+  /** Returns the response for a call that has thrown an error, or rethrows it. */
+  errorOf(error: unknown): EtcdError;
+}
+
+/** Methods that a member with a corrupt database serves always, and those that it may serve. */
+const DIAGNOSTIC_METHODS: ReadonlySet<MethodName> = new Set(["Status", "MemberList"]);
+const READ_METHODS: ReadonlySet<MethodName> = new Set(["Range", "RangeStream", "KeyHistory"]);
+/** Unary methods that wait for background work, which corruption ends without a response. */
+const BACKGROUND_METHODS: ReadonlySet<MethodName> = new Set([
+  "Compact",
+  "Defragment",
+  "Hash",
+  "HashKV",
+  "KeyHistory",
+]);
 
 /**
  * Election timeouts without a leader until a stream is ended. Calls fail at once, but reopening a
@@ -70,6 +94,8 @@ export class CallGate {
   readonly #parts: CallGateParts;
   /** Streams whose clients want them to end without a leader. */
   readonly #streams = new Set<GuardedStream>();
+  /** All streams, and the running calls of BACKGROUND_METHODS. */
+  readonly #longCalls = new Set<GuardedStream | GuardedCall>();
   /** One counter for each client version, so that counting a call costs one look-up. */
   readonly #unaryCounters = new Map<string, Counter>();
   readonly #streamCounters = new Map<string, Counter>();
@@ -87,13 +113,22 @@ export class CallGate {
     const { need } = rule;
     const type = serverStream ? "stream" : "unary";
     const counters = serverStream ? this.#streamCounters : this.#unaryCounters;
-    const serve = (requests: object, call: Call): void => {
-      const refused = this.#refuse(call.context, rule, requests);
-      if (refused !== null) call.fail(refused);
-      else if (serverStream) {
-        const guarded = this.#guarded(call as StreamCall<never>, need as StreamNeed);
-        handler(requests as never, guarded as never);
-      } else handler(requests as never, call as never);
+    const { corruption } = this.#parts;
+    const isBackground = BACKGROUND_METHODS.has(name);
+    const serve = (requests: object, given: Call): void => {
+      const refused = this.#refuse(given.context, rule, requests) ?? this.#refuseCorrupt(name);
+      if (refused !== null) {
+        given.fail(refused);
+        return;
+      }
+      let call = given;
+      if (serverStream) call = this.#guarded(given as StreamCall<never>, need as StreamNeed);
+      else if (isBackground) call = this.#guardedCall(given as UnaryCall<never>);
+      try {
+        handler(requests as never, call as never);
+      } catch (error) {
+        call.fail(corruption.errorOf(error));
+      }
     };
     return (requests: object, call: Call) => {
       this.#count(type, counters, call.context);
@@ -110,6 +145,11 @@ export class CallGate {
     return this.#refuse(context, { need: "nothing" }, {});
   }
 
+  /** Ends all streams, and the calls that wait for background work. */
+  failLongCalls(error: EtcdError): void {
+    for (const call of [...this.#longCalls]) call.refuse(error);
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
@@ -122,6 +162,12 @@ export class CallGate {
     if (context.requireLeader && node.leader() === 0n) return errNoLeader;
     if (need === WITHIN || !access.isOn()) return null;
     return need === ANYBODY ? access.refuseToken(context, false) : access.refuse(context, need);
+  }
+
+  #refuseCorrupt(name: MethodName): EtcdError | null {
+    const { rejection, servesReads } = this.#parts.corruption;
+    if (rejection === null || DIAGNOSTIC_METHODS.has(name)) return null;
+    return servesReads && READ_METHODS.has(name) ? null : rejection;
   }
 
   #count(type: string, counters: Map<string, Counter>, { clientApiVersion }: CallContext): void {
@@ -170,12 +216,22 @@ export class CallGate {
   #guarded<Response>(call: StreamCall<Response>, need: StreamNeed): StreamCall<Response> {
     const { access } = this.#parts;
     const standing = need === WITHIN ? null : access.standing(call.context, need);
-    if (!call.context.requireLeader) {
-      return standing === null ? call : new GuardedStream(call, () => {}, standing);
-    }
-    const stream = new GuardedStream(call, () => this.#streams.delete(stream), standing);
-    this.#streams.add(stream);
+    if (call.aborted) return call;
+    const onOver = (): void => {
+      this.#streams.delete(stream);
+      this.#longCalls.delete(stream);
+    };
+    const stream: GuardedStream = new GuardedStream(call, onOver, standing);
+    this.#longCalls.add(stream);
+    if (call.context.requireLeader) this.#streams.add(stream);
     return stream;
+  }
+
+  #guardedCall(call: UnaryCall<never>): UnaryCall<never> {
+    if (call.aborted) return call;
+    const guarded: GuardedCall = new GuardedCall(call, () => this.#longCalls.delete(guarded));
+    this.#longCalls.add(guarded);
+    return guarded;
   }
 
   #watchLeader(leader: bigint): void {

@@ -8,8 +8,8 @@
  * report. A failure is reported after a pause, because raft then asks again at once.
  */
 import { once } from "../../base/once.ts";
-import type { Database, DatabaseSnapshot } from "../../database/index.ts";
-import type { Clock, Timer } from "../../io/index.ts";
+import { type Database, type DatabaseSnapshot, isCorruption } from "../../database/index.ts";
+import { type Clock, DiskError, type Timer } from "../../io/index.ts";
 import type { PeerTransport, SnapshotMessage, SnapshotSource } from "../../peer/index.ts";
 import { snapshotMetadataOf } from "./snapshot-metadata.ts";
 
@@ -137,7 +137,12 @@ class Source implements SnapshotSource {
   }
 
   read(offset: number, buffer: Uint8Array): number {
-    return this.#snapshot.readAt(offset, buffer);
+    try {
+      return this.#snapshot.readAt(offset, buffer);
+    } catch (error) {
+      // The transport ends a transfer whose source fails with a DiskError.
+      throw isCorruption(error) ? new DiskError("read", error.path, "", error.reason) : error;
+    }
   }
 
   close(): void {

@@ -50,9 +50,13 @@ export function adoptReceivedSnapshot(options: AdoptionOptions): number {
 function adopt(options: AdoptionOptions, files: ReceivedSnapshots): number {
   const { disk, logger, databasePath, walDirectory } = options;
   const mark = newestSnapshotMark(disk, walDirectory);
-  if (mark === null || appliedIndexOf(disk, databasePath) >= mark.index) return 0;
+  if (mark === null) return 0;
+  const own = appliedIndexOf(disk, databasePath);
+  if (typeof own === "number" && own >= mark.index) return 0;
   const path = files.pathOf(mark.index);
   if (!disk.exists(path)) {
+    // Opening the database reports what is wrong with it.
+    if (typeof own === "string") return 0;
     throw new StartProblem(
       `failed to find database snapshot file (snap: snapshot file doesn't exist): the write-ahead log goes on from a ` +
         `received snapshot at index ${mark.index}, but neither the database nor ${path} is that far; restore this ` +
@@ -60,6 +64,7 @@ function adopt(options: AdoptionOptions, files: ReceivedSnapshots): number {
     );
   }
   const received = appliedIndexOf(disk, path);
+  if (typeof received === "string") throw new StartProblem(received);
   if (received !== mark.index) {
     throw new StartProblem(
       `the received snapshot ${path} holds the state at index ${received}: another file was put in its place`,
@@ -73,9 +78,10 @@ function adopt(options: AdoptionOptions, files: ReceivedSnapshots): number {
   return mark.index;
 }
 
-function appliedIndexOf(disk: Disk, path: string): number {
+/** Returns a text if the file cannot be read. */
+function appliedIndexOf(disk: Disk, path: string): number | string {
   const image = DatabaseImage.open(disk, path);
-  if (typeof image === "string") throw new StartProblem(image);
+  if (typeof image === "string") return image;
   try {
     return image.appliedIndex;
   } finally {

@@ -88,6 +88,7 @@ export function reportOf(
     compactRevision: number("etcd_debugging_mvcc_compact_revision"),
     keys: number("etcd_debugging_mvcc_keys_total"),
     isMemoryFull: number("cairn_memory_full") === 1,
+    corruption: status.errors.find((text) => text.includes("corrupt database file")) ?? null,
     stalledSeconds: number("cairn_disk_stalled_seconds"),
     syncSeconds: number(`${SYNCS}_count`) < SYNCS_MIN ? 0 : (metrics.quantile(SYNCS, 0.99) ?? 0),
     roundTripSeconds: metrics.quantile("etcd_network_peer_round_trip_time_seconds", 0.5) ?? 0,

@@ -19,7 +19,12 @@ process_open_fds 20
 `;
 
 test("a member is known by its status and its metrics", () => {
-  const status = { leader: 1n, raftAppliedIndex: 7, dbSizeInUse: 5 } as StatusResponse;
+  const status = {
+    leader: 1n,
+    raftAppliedIndex: 7,
+    dbSizeInUse: 5,
+    errors: [] as string[],
+  } as StatusResponse;
   const report = reportOf(status, new MetricsPage(PAGE), { "unsafe-no-fsync": true });
   expect(report).toMatchObject({
     appliedIndex: 7,

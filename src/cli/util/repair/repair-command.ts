@@ -17,8 +17,8 @@ With --from-peers, --endpoints must list the client endpoints of all other membe
 Damaged files are kept as *.damaged-TIME. If the command is interrupted, run it again with the same arguments.
 In doubtful cases nothing is changed and the reason is printed. A single member has no peers: restore a snapshot.
 
-A changed byte inside a stored value cannot be found in the file. Other members detect it (alarm CORRUPT,
-etcdctl endpoint hashkv); --replace=database then replaces the database although it looks intact.
+A page that etcd or cairn before 0.3.0 wrote has no checksum. Other members detect a changed byte in it (alarm
+CORRUPT, etcdctl endpoint hashkv); --replace=database then replaces the database although it looks intact.
 After the repair, disarm the alarm: etcdctl alarm disarm.
 
 Exit status: 0 if nothing is damaged or everything was repaired, otherwise 1.`;

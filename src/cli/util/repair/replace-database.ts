@@ -1,11 +1,6 @@
 /**
  * Replaces a damaged database by the database of another member. The log is intact, so no promise
- * of this member is lost. The next step depends on the entry at which the fetched state ends:
- *
- *   in the log, same term     the file becomes the database; the log continues from there
- *   after the end of the log  the log records the file as a snapshot received from another member; then the file
- *                             becomes the database (server/start/adopt-snapshot.ts)
- *   before the log begins     refused, because entries in between are missing
+ * of this member is lost. server/start/install-database.ts decides how the two fit together.
  *
  * An interrupted run can be repeated: the member does not start until the new file is in place, and
  * the damaged file is kept beside it.
@@ -13,8 +8,7 @@
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { hexId } from "../../../cluster/index.ts";
 import { type Clock, type Disk, DiskError } from "../../../io/index.ts";
-import { ReceivedSnapshots } from "../../../server/index.ts";
-import { type WalReport, WriteAheadLog } from "../../../wal/index.ts";
+import { fetchedPath, placeOf, ReceivedSnapshots, replaceLog } from "../../../server/index.ts";
 import { checkDatabase, type WholeDatabase } from "./check-database.ts";
 import { adoptable, type Inspection } from "./inspect.ts";
 import type { RepairPeers } from "./peers.ts";
@@ -30,9 +24,6 @@ export interface RepairParts {
   /** Segment size of the log; only tests change it. */
   readonly walSegmentBytes?: number;
 }
-
-/** Position of a fetched state relative to the log, or the reason why the two do not fit. */
-type Place = "in-log" | "ahead" | { readonly refusal: string };
 
 /**
  * Replaces the database. Requires an inspection that found the log intact. Throws RepairProblem,
@@ -50,7 +41,7 @@ export async function replaceDatabase(parts: RepairParts, inspection: Inspection
     return;
   }
   const statuses = trustworthy(await survey(peers, report.metadata));
-  const part = `${paths.snapshotDirectory}/repair.snap.db.part`;
+  const part = fetchedPath(paths);
   const refusals: string[] = [];
   for (const { endpoint, memberId } of statuses) {
     const fetched = await fetch(parts, endpoint, part);
@@ -64,8 +55,11 @@ export async function replaceDatabase(parts: RepairParts, inspection: Inspection
     );
     const place = placeOf(fetched, report);
     if (place === "in-log") takeName(parts, part);
-    else if (place === "ahead") await replaceLog(parts, fetched, report, part);
-    else {
+    else if (place === "ahead") {
+      const path = await replaceLog(disk, paths, fetched, report, part);
+      say(`the log ends before that: it continues from entry ${fetched.index} now`);
+      takeName(parts, path);
+    } else {
       refusals.push(`${endpoint}: ${place.refusal}`);
       disk.remove(part);
       continue;
@@ -102,66 +96,6 @@ async function fetch(
   if (state.kind === "whole") return state;
   disk.remove(part);
   return state.kind === "damaged" ? state.problem : "nothing arrived";
-}
-
-export function placeOf(state: WholeDatabase, report: WalReport): Place {
-  const { memberId } = report.metadata!;
-  if (state.removed.includes(memberId)) {
-    return { refusal: `member ${hexId(memberId)} was removed from the cluster` };
-  }
-  if (!state.members.some(({ id }) => id === memberId)) {
-    return { refusal: `it does not know member ${hexId(memberId)} (yet)` };
-  }
-  const { index, term } = state;
-  if (index < report.previous.index) {
-    return { refusal: `it ends at entry ${index}, the log begins after ${report.previous.index}` };
-  }
-  // The snapshot ends after the log, so log entries that it lacks were never committed.
-  if (index > report.lastIndex) return "ahead";
-  const own = report.termOf(index);
-  if (own === term) return "in-log";
-  // This entry of the log was never committed; the leader would overwrite it.
-  if (own >= 0 && own < term && index > report.hardState.commit) return "ahead";
-  return {
-    refusal: `entry ${index} is of term ${term} there and of term ${own} in the log: other histories`,
-  };
-}
-
-/**
- * Restarts the log from the snapshot. Term and vote are kept unless the snapshot has a newer term.
- */
-async function replaceLog(
-  parts: RepairParts,
-  { index, term }: WholeDatabase,
-  report: WalReport,
-  part: string,
-): Promise<void> {
-  const { disk, paths, say } = parts;
-  const files = new ReceivedSnapshots(disk, paths.snapshotDirectory);
-  const path = files.pathOf(index);
-  disk.rename(part, path);
-  disk.syncDirectory(files.directory);
-  const { previous } = report;
-  const options = { disk, directory: paths.walDirectory };
-  const { log, recovered } = WriteAheadLog.open(options, previous.index, previous.index);
-  try {
-    const own = recovered.hardState;
-    const isNewTerm = own.term < term;
-    log.replaceBySnapshot(index, term);
-    log.append([], {
-      term: isNewTerm ? term : own.term,
-      vote: isNewTerm ? 0n : own.vote,
-      commit: index,
-    });
-    await new Promise<void>((resolve, reject) => {
-      log.onFailure = reject;
-      log.flush(resolve);
-    });
-  } finally {
-    log.close();
-  }
-  say(`the log ends before that: it continues from entry ${index} now`);
-  takeName(parts, path);
 }
 
 /** Renames the damaged file and puts the new one in its place. */

@@ -1,0 +1,235 @@
+/**
+ * Repairs a member whose database file is corrupt, without an operator and without ending the
+ * process. The member fetches the database of a peer, puts it in the place of its own, and starts
+ * again. Its log, term and vote are kept, so raft sees only a restart.
+ *
+ * A running member takes part in raft while it fetches, but serves no clients. A member that finds
+ * the corruption while it opens its files only connects to its peers.
+ */
+import { type MemberPaths, memberPaths } from "../base/member-paths.ts";
+import { type Member as ClusterMember, parseInitialCluster } from "../cluster/index.ts";
+import { type Corruption, DatabaseImage, isCorruption } from "../database/index.ts";
+import { type DiskFile, pause } from "../io/index.ts";
+import {
+  corruptionFields,
+  type FetchedState,
+  fetchDatabase,
+  fetchedPath,
+  installDatabase,
+  type MemberOptions,
+  RemovedMember,
+  storedMembersOf,
+} from "../server/index.ts";
+import { verifyLog, type WalReport } from "../wal/index.ts";
+import { remoteClusterOf } from "./cluster/remote-cluster.ts";
+import type { PeerSide } from "./peer-side.ts";
+import type { MemberHost, RunningMember } from "./running-member.ts";
+import type { Config } from "./settings/flag-table.ts";
+
+/** Corruption within this time after a repair delays the next one, up to BACKOFF_MS_MAX. */
+const RELAPSE_MS = 600_000;
+const BACKOFF_MS_MIN = 1000;
+const BACKOFF_MS_MAX = 60_000;
+/** Attempts to learn the members from a peer, one each second, if the database cannot name them. */
+const MEMBER_LIST_ATTEMPTS = 60;
+
+/** Repairs that this process has made until now. */
+export interface RepairHistory {
+  readonly count: number;
+  /** Delay before the next repair if it follows soon. */
+  readonly backoffMs: number;
+}
+
+export const NO_REPAIRS: RepairHistory = { count: 0, backoffMs: 0 };
+
+export interface SelfRepairParts {
+  readonly config: Config;
+  readonly options: MemberOptions;
+  readonly host: MemberHost;
+  readonly peers: PeerSide;
+  readonly history: RepairHistory;
+  /** Starts the member again. */
+  readonly restart: (host: MemberHost, history: RepairHistory) => Promise<RunningMember>;
+}
+
+export class SelfRepair {
+  readonly #parts: SelfRepairParts;
+  readonly #paths: MemberPaths;
+  readonly #startMs: number;
+  readonly #found = Promise.withResolvers<Corruption>();
+  #locked: DiskFile | null = null;
+
+  constructor(parts: SelfRepairParts) {
+    const { dataDirectory, walDirectory, clock } = parts.options;
+    this.#parts = parts;
+    this.#paths = memberPaths(dataDirectory, walDirectory);
+    this.#startMs = clock.monotonicMs();
+  }
+
+  /** Called by the member when it has found corruption. */
+  readonly onCorruption = (cause: Corruption): void => this.#found.resolve(cause);
+
+  /**
+   * Watches over a member from its start on. Resolves like `serving`, or with the repaired member if
+   * corruption comes first. Rejects if the member has no peers then.
+   */
+  async watch(running: RunningMember, serving: Promise<unknown>): Promise<RunningMember> {
+    const early = await Promise.race([serving.then(() => null), this.#found.promise]);
+    if (early !== null) {
+      if (peersOf(running).length === 0) throw early;
+      return this.#repairRunning(running, early);
+    }
+    this.#found.promise
+      .then((cause) => (peersOf(running).length > 0 ? this.#repairRunning(running, cause) : null))
+      .catch(this.#parts.host.fail);
+    return running;
+  }
+
+  /** Repairs a member that could not be opened. Throws `cause` if no peer can help. */
+  async repairStopped(cause: Corruption): Promise<RunningMember> {
+    const { options, peers, host } = this.#parts;
+    const { transport, logger } = options;
+    logger.error("found corruption in the database file", corruptionFields(cause));
+    if (this.#parts.config["force-new-cluster"]) throw cause;
+    this.#lock(cause);
+    try {
+      const log = this.#wholeLog(cause);
+      const { memberId, clusterId } = log.metadata!;
+      const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
+      const others = members.filter(({ id }) => id !== memberId);
+      if (others.length === 0) throw cause;
+      let isRemoved = false;
+      peers.identify!(memberId, clusterId);
+      transport.setPeers(others);
+      transport.start({
+        receive: () => {},
+        unreachable: () => {},
+        beginSnapshot: () => null,
+        request: () => {},
+        removed: () => {
+          isRemoved = true;
+        },
+      });
+      const ids = others.map(({ id }) => id);
+      const fetched = await this.#fetch(ids, log.previous.index, () => isRemoved);
+      transport.stop();
+      if (fetched === null) throw new RemovedMember(memberId);
+      await this.#install(fetched, log);
+    } finally {
+      this.#unlock();
+    }
+    return this.#restart(host);
+  }
+
+  /** Never resolves if the member is stopped in the meantime, like a start that is interrupted. */
+  async #repairRunning(running: RunningMember, cause: Corruption): Promise<RunningMember> {
+    const { host } = this.#parts;
+    const never = Promise.withResolvers<RunningMember>().promise;
+    running.closeClients();
+    const indexMin = running.member.node.appliedIndex();
+    const fetched = await this.#fetch(peersOf(running), indexMin, () => running.isStopRequested);
+    if (fetched === null) return never;
+    await running.retire();
+    if (running.isStopRequested) return never;
+    this.#lock(cause);
+    try {
+      await this.#install(fetched, this.#wholeLog(cause));
+    } finally {
+      this.#unlock();
+    }
+    if (running.isStopRequested) return never;
+    // The sockets of a supervisor are closed now. It passes them on again with the next process.
+    if ((host.sockets ?? []).length > 0) host.stopped();
+    return this.#restart({
+      ...host,
+      opened: (next) => {
+        if (running.isStopRequested) void next.stop();
+        else host.opened(next);
+      },
+    });
+  }
+
+  async #fetch(
+    peers: readonly bigint[],
+    indexMin: number,
+    isCancelled: () => boolean,
+  ): Promise<FetchedState | null> {
+    const { disk, clock, logger, transport } = this.#parts.options;
+    const delayMs = this.#delayMs();
+    logger.warn("repairing the database from a peer", { delay: `${delayMs}ms` });
+    await pause(clock, delayMs);
+    const path = fetchedPath(this.#paths);
+    return fetchDatabase({ disk, clock, logger, transport, peers, path, indexMin, isCancelled });
+  }
+
+  /** If the copy does not fit the log, nothing changes, and the next start tries again. */
+  async #install(fetched: FetchedState, log: WalReport): Promise<void> {
+    const { disk, logger } = this.#parts.options;
+    const refusal = await installDatabase(disk, this.#paths, fetched, log, () => this.#unlock());
+    if (refusal === null) logger.info("replaced the corrupt database; restarting the member");
+    else logger.warn("the fetched database does not fit the log", { error: refusal });
+  }
+
+  #restart(host: MemberHost): Promise<RunningMember> {
+    const backoffMs = Math.min(Math.max(2 * this.#delayMs(), BACKOFF_MS_MIN), BACKOFF_MS_MAX);
+    return this.#parts.restart(host, { count: this.#parts.history.count + 1, backoffMs });
+  }
+
+  #delayMs(): number {
+    const { options, history } = this.#parts;
+    return options.clock.monotonicMs() - this.#startMs < RELAPSE_MS ? history.backoffMs : 0;
+  }
+
+  /** Takes the lock of the data directory. Throws `cause` if another process has it. */
+  #lock(cause: Corruption): void {
+    this.#locked = this.#parts.options.disk.open(this.#paths.databasePath);
+    if (this.#locked.tryLock()) return;
+    this.#unlock();
+    throw cause;
+  }
+
+  #unlock(): void {
+    this.#locked?.close();
+    this.#locked = null;
+  }
+
+  /** Throws `cause` unless the log is intact, because only then are this member's promises kept. */
+  #wholeLog(cause: Corruption): WalReport {
+    const { disk, walDirectory } = this.#parts.options;
+    if (!disk.exists(walDirectory)) throw cause;
+    const report = verifyLog(disk, walDirectory);
+    if (report.verdict === "damaged" || report.metadata === null) throw cause;
+    return report;
+  }
+
+  /** Returns the members in the database, or null if their pages are corrupt. */
+  #storedMembers(): readonly ClusterMember[] | null {
+    const image = DatabaseImage.open(this.#parts.options.disk, this.#paths.databasePath);
+    if (typeof image === "string") return null;
+    try {
+      return storedMembersOf(image).members;
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      return null;
+    } finally {
+      image.close();
+    }
+  }
+
+  /** Requests the list of members from the other members in --initial-cluster. */
+  async #remoteMembers(clusterId: bigint): Promise<readonly ClusterMember[]> {
+    const { config, host, options } = this.#parts;
+    const hasOthers = parseInitialCluster(config["initial-cluster"]).size > 1;
+    for (let attempt = 0; hasOthers && attempt < MEMBER_LIST_ATTEMPTS; attempt++) {
+      const remote = await remoteClusterOf(config, host.log);
+      if (remote !== undefined) return remote.clusterId === clusterId ? remote.members : [];
+      await pause(options.clock, 1000);
+    }
+    return [];
+  }
+}
+
+function peersOf({ member }: RunningMember): bigint[] {
+  const ids = member.state.membership.members().map(({ id }) => id);
+  return ids.filter((id) => id !== member.memberId);
+}

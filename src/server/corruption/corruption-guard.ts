@@ -1,0 +1,104 @@
+/**
+ * Contains corruption of this member's database file. The error may have interrupted any change of
+ * the state in memory, so from the first one on the member applies no entry and commits nothing. Its
+ * log is not affected: it keeps voting and acknowledging entries, so that the cluster keeps its
+ * quorum, but it gives leadership away.
+ *
+ * A member with peers rejects all requests for data until its database is replaced. A member without
+ * peers rejects writes, and serves the reads that touch no corrupt page.
+ */
+import { EtcdError, GrpcCode } from "../../api/index.ts";
+import { type Corruption, type Database, isCorruption } from "../../database/index.ts";
+import type { Clock, Logger } from "../../io/index.ts";
+import { corruptionFields } from "./corruption-fields.ts";
+
+const REPAIRING = "this member is fetching a new copy from its peers";
+const RESTORE =
+  "this member has no peers and rejects writes: check the disk, then restore a snapshot " +
+  "(cairn util snapshot restore) or the archive (cairn util restore)";
+
+/**
+ * Errors that a guard has seen. Work of a stopped member may still throw one after the process has
+ * started the next member, which must not take it for its own.
+ */
+const reported = new WeakSet<Corruption>();
+
+export interface CorruptionGuardParts {
+  readonly database: Pick<Database, "freeze" | "watchDamage">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly hasPeers: () => boolean;
+  /** Returns whether a committed entry may be half applied. */
+  readonly isApplying: () => boolean;
+}
+
+export class CorruptionGuard {
+  /** First corruption that was found, or null. */
+  cause: Corruption | null = null;
+  /** Error for rejected requests; null while no corruption is known. */
+  rejection: EtcdError | null = null;
+  /** Whether reads are still served although there is a rejection. */
+  servesReads = false;
+  readonly #parts: CorruptionGuardParts;
+  readonly #listeners: ((error: EtcdError) => void)[] = [];
+  #onFirst: ((cause: Corruption) => void) | null = null;
+
+  constructor(parts: CorruptionGuardParts) {
+    this.#parts = parts;
+  }
+
+  /** Starts to contain corruption. Without this call, it is thrown like any other error. */
+  activate(onFirst: (cause: Corruption) => void): void {
+    this.#onFirst = onFirst;
+    // This also reports errors that the code above the database catches.
+    this.#parts.database.watchDamage((damage) => this.contain(damage));
+  }
+
+  /** Adds a listener that fails waiting calls. It is called in the turn after each corruption. */
+  onCorruption(listener: (error: EtcdError) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Returns true if the error is corruption that this guard has taken care of. */
+  contain(error: unknown): boolean {
+    const onFirst = this.#onFirst;
+    if (onFirst === null || !isCorruption(error)) return false;
+    if (reported.has(error)) return true;
+    reported.add(error);
+    const isFirst = this.cause === null;
+    if (isFirst) this.#freeze(error);
+    // The caller may be in the middle of anything, so all other work waits for the next turn.
+    this.#parts.clock.soon(() => {
+      for (const listener of this.#listeners) listener(this.rejection!);
+      if (isFirst) onFirst(error);
+    });
+    return true;
+  }
+
+  /** Returns the response for a call that has thrown `error`. Anything but corruption is rethrown. */
+  errorOf(error: unknown): EtcdError {
+    if (!this.contain(error)) throw error;
+    return this.#describe(error as Corruption);
+  }
+
+  #freeze(cause: Corruption): void {
+    const { database, logger, hasPeers, isApplying } = this.#parts;
+    database.freeze();
+    this.cause = cause;
+    this.rejection = this.#describe(cause);
+    this.servesReads = !hasPeers() && !isApplying();
+    const fields = { ...corruptionFields(cause), "what-to-do": hasPeers() ? REPAIRING : RESTORE };
+    logger.error("found corruption in the database file", fields);
+  }
+
+  /** The text names no keys, because every client can read it. */
+  #describe(cause: Corruption): EtcdError {
+    const { path, page, reason } = corruptionFields(cause);
+    const place = page === undefined ? path : `${path}: page ${page}`;
+    const text = `etcdserver: corrupt database file: ${place}: ${reason}`;
+    // Clients retry reads on another member after the code Unavailable.
+    return this.#parts.hasPeers()
+      ? new EtcdError(GrpcCode.Unavailable, `${text}; ${REPAIRING}`)
+      : new EtcdError(GrpcCode.DataLoss, `${text}; ${RESTORE}`);
+  }
+}

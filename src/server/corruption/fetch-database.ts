@@ -1,0 +1,156 @@
+/** Fetches the database of a peer into a file beside the corrupt one, and checks all of it. */
+import { budget } from "../../base/budget.ts";
+import { utf8Text } from "../../base/bytes.ts";
+import { hexId } from "../../cluster/index.ts";
+import { DatabaseImage } from "../../database/index.ts";
+import { attempt, type Clock, type Disk, DiskError, type Logger, pause } from "../../io/index.ts";
+import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
+import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
+import { storedMembersOf } from "../snapshots/snapshot-metadata.ts";
+import type { FetchedState } from "../start/install-database.ts";
+import {
+  CHUNK_BYTES,
+  decodeNumbers,
+  encodeNumbers,
+  OPEN_REQUEST,
+  READ_REQUEST,
+} from "./repair-messages.ts";
+
+const REQUEST_TIMEOUT_MS = 15_000;
+const RETRY_MS = 500;
+/** Maximum number of chunks that are requested before the first of them arrives. */
+const WINDOW_CHUNKS = 4;
+/** Chunks between two syncs, so that the last sync is short and does not delay those of the log. */
+const SYNC_EVERY_CHUNKS = 64;
+
+export interface FetchParts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly transport: Pick<PeerTransport, "request">;
+  readonly peers: readonly bigint[];
+  /** Path of the new file. */
+  readonly path: string;
+  /** Lowest applied index that the copy may have. */
+  readonly indexMin: number;
+  readonly isCancelled: () => boolean;
+}
+
+/** Tries one peer after the other until a copy is durable. Returns null if it is cancelled. */
+export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | null> {
+  const { disk, clock, logger, path, isCancelled } = parts;
+  const reasons = new Map<bigint, string>();
+  while (!isCancelled()) {
+    for (const peer of parts.peers) {
+      const result = (await download(parts, peer)) ?? (await check(parts));
+      if (isCancelled()) return null;
+      const fields = { "remote-peer-id": hexId(peer) };
+      if (typeof result !== "string") {
+        logger.info("fetched the database of a peer", { ...fields, "applied-index": result.index });
+        return result;
+      }
+      attempt(() => {
+        if (disk.exists(path)) disk.remove(path);
+      });
+      if (reasons.get(peer) === result) continue;
+      reasons.set(peer, result);
+      logger.warn("failed to fetch the database of a peer; retrying", { ...fields, error: result });
+    }
+    await pause(clock, RETRY_MS);
+  }
+  return null;
+}
+
+/** Returns null once the file is durable, or the reason for the failure. */
+async function download(parts: FetchParts, peer: bigint): Promise<string | null> {
+  const opened = await request(parts, peer, OPEN_REQUEST, encodeNumbers(parts.indexMin));
+  if (typeof opened === "string") return opened;
+  const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
+  if (id === undefined || sizeBytes === undefined) return "its response is malformed";
+  try {
+    return await copyChunks(parts, sizeBytes, (offset) =>
+      request(parts, peer, READ_REQUEST, encodeNumbers(id, offset)),
+    );
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return error.message;
+  }
+}
+
+async function copyChunks(
+  { disk, path, isCancelled }: FetchParts,
+  sizeBytes: number,
+  read: (offset: number) => Promise<Uint8Array | string>,
+): Promise<string | null> {
+  const file = disk.open(path, { create: true });
+  try {
+    file.truncate(0);
+    file.preallocate(sizeBytes);
+    const count = Math.ceil(sizeBytes / CHUNK_BYTES);
+    const requested: Promise<Uint8Array | string>[] = [];
+    for (let done = 0; done < count; done++) {
+      while (requested.length < Math.min(WINDOW_CHUNKS, count - done)) {
+        requested.push(read((done + requested.length) * CHUNK_BYTES));
+      }
+      const chunk = await requested.shift()!;
+      if (typeof chunk === "string") return chunk;
+      if (isCancelled()) return "the member stops";
+      const offset = done * CHUNK_BYTES;
+      if (chunk.length !== Math.min(CHUNK_BYTES, sizeBytes - offset))
+        return "a chunk is incomplete";
+      file.writeAt(chunk, 0, chunk.length, offset);
+      if (done + 1 < count && (done + 1) % SYNC_EVERY_CHUNKS !== 0) continue;
+      const failure = await new Promise<DiskError | null>((resolve) => file.sync(resolve));
+      if (failure !== null) throw failure;
+    }
+    return null;
+  } finally {
+    file.close();
+  }
+}
+
+/** Returns the body of the response, or the reason why there is none. */
+function request(
+  { transport }: FetchParts,
+  peer: bigint,
+  name: string,
+  body: Uint8Array,
+): Promise<Uint8Array | string> {
+  return new Promise((resolve) =>
+    transport.request(peer, name, body, REQUEST_TIMEOUT_MS, (answer) => resolve(bodyOf(answer))),
+  );
+}
+
+function bodyOf(answer: PeerAnswer | null): Uint8Array | string {
+  if (answer === null) return "it does not respond";
+  if (answer.status === STATUS_UNKNOWN_REQUEST) {
+    return "it runs a version before 0.3.0: stop this member and run `cairn util repair --from-peers`";
+  }
+  // The body may be a view of a socket's buffer.
+  return answer.status === 0 ? new Uint8Array(answer.body) : utf8Text(answer.body);
+}
+
+/** Returns the state in the file, or what is wrong with it. */
+async function check({
+  disk,
+  clock,
+  path,
+  isCancelled,
+}: FetchParts): Promise<FetchedState | string> {
+  const image = DatabaseImage.open(disk, path);
+  if (typeof image === "string") return image;
+  try {
+    for (budget.renew(); !image.checkStep(); budget.renew()) {
+      await new Promise<void>((resolve) => clock.soon(resolve));
+      if (isCancelled()) return "the member stops";
+    }
+    if (image.problems.length > 0) return `${path}: ${image.problems[0]}`;
+    const { members, removedIds } = storedMembersOf(image);
+    return { index: image.appliedIndex, term: image.appliedTerm, members, removed: removedIds };
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return error.message;
+  } finally {
+    image.close();
+  }
+}
