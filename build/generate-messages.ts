@@ -279,7 +279,7 @@ function fieldRow(field: Field): string {
   else if (resolved instanceof protobuf.Enum) type = `enum:${typeName(resolved)}`;
   else if (isBigint(field)) type = `big:${field.type}`;
   const group = field.partOf ? `, oneof: "${field.partOf.name}"` : "";
-  return `    { name: "${field.name}", type: "${type}", repeated: ${field.repeated}${group} },`;
+  return `    { name: "${field.name}", number: ${field.id}, type: "${type}", repeated: ${field.repeated}${group} },`;
 }
 
 export function emitTables({ messages, enums }: Definitions): string {
@@ -292,7 +292,7 @@ export function emitTables({ messages, enums }: Definitions): string {
   });
   return [
     "/** One field of a message. `type` is a protobuf scalar, `big:<scalar>`, `enum:<name>` or `message:<name>`. */",
-    "export interface FieldRow { name: string; type: string; repeated: boolean; oneof?: string }",
+    "export interface FieldRow { name: string; number: number; type: string; repeated: boolean; oneof?: string }",
     `export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {\n${rows.join("\n")}\n};`,
     `export const ENUM_VALUES: Record<string, Record<string, number>> = {\n${enumRows.join("\n")}\n};`,
     "",

@@ -1,3 +1,5 @@
+import { ProtoWriter } from "./protobuf/writer.ts";
+
 /**
  * Answer that its service encoded itself, in pieces of memory that other answers may share. It is
  * passed to `succeed` or `send` instead of the message. `plain` returns the message.
@@ -36,4 +38,15 @@ export function plainMessage<Message>(message: Message | EncodedMessage<Message>
 /** Returns the message, or only its outline if it is encoded. */
 export function outlineOf(message: unknown): object {
   return message instanceof EncodedMessage ? message.outline : (message as object);
+}
+
+/** Returns the encoded form of a message, which is encoded now unless its service has done so. */
+export function encodedPieces(
+  encode: (writer: ProtoWriter, message: never) => void,
+  message: unknown,
+): readonly Uint8Array[] {
+  if (message instanceof EncodedMessage) return message.pieces;
+  const writer = new ProtoWriter();
+  encode(writer, message as never);
+  return [writer.bytes.subarray(0, writer.position)];
 }

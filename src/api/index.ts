@@ -1,6 +1,6 @@
 export { ALARM_NAMES, alarmText } from "./alarm-names.ts";
 export * from "./calls.ts";
-export { EncodedMessage, outlineOf, plainMessage } from "./encoded-message.ts";
+export { EncodedMessage, encodedPieces, outlineOf, plainMessage } from "./encoded-message.ts";
 export { errorOfMessage } from "./error-lookup.ts";
 export * from "./errors.ts";
 export type { EtcdApi } from "./generated/calls.ts";
@@ -17,9 +17,12 @@ export type { MethodHandler, MethodName, MethodRow } from "./method.ts";
 export * from "./metrics-source.ts";
 export { ObservedCall } from "./observed-call.ts";
 export { forwardPut, PlainPut, ReceivedPut, receivePut } from "./plain-put.ts";
+export { PieceReader } from "./protobuf/piece-reader.ts";
 export { ProtoError, ProtoReader } from "./protobuf/reader.ts";
+export { countFields, decodeInSteps, FIELD_UNITS } from "./protobuf/stepwise-decode.ts";
 export { encoded, ProtoWriter } from "./protobuf/writer.ts";
 export { ReceivedWrite } from "./received-write.ts";
+export { OPEN_POLICY, RequestMeter, type RequestPolicy } from "./request-meter.ts";
 export type * from "./services.ts";
 export type { SlowCall, SlowCallObserver } from "./slow-calls.ts";
 export type {

@@ -141,27 +141,30 @@ export class MetricsRegistry {
 
   /** Returns the page, with families in the order of their names. */
   render(): string {
-    let page = "";
+    return [...this.texts()].join("");
+  }
+
+  /** Yields the page in pieces, one for each sample, so that the caller can pause between them. */
+  *texts(): Generator<string, void> {
     for (const name of [...this.#families.keys()].sort()) {
-      page += renderFamily(this.#families.get(name)!);
+      yield* renderFamily(this.#families.get(name)!);
     }
-    return page;
   }
 }
 
-function renderFamily(family: Family): string {
-  let lines = "";
+function* renderFamily(family: Family): Generator<string, void> {
+  const help = family.help.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
+  let heading = `# HELP ${family.name} ${help}\n# TYPE ${family.name} ${family.kind}\n`;
   for (const { labels, value } of family.collect()) {
     assert(labels.length === family.labelNames.length, `labels of ${family.name}`);
     const pairs = family.labelNames.map((name, i) => `${name}="${escapeLabel(labels[i]!)}"`);
-    lines +=
+    const lines =
       typeof value === "number"
         ? line(family.name, pairs, value)
         : renderHistogram(family.name, pairs, value);
+    yield heading + lines;
+    heading = "";
   }
-  if (lines === "") return "";
-  const help = family.help.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
-  return `# HELP ${family.name} ${help}\n# TYPE ${family.name} ${family.kind}\n${lines}`;
 }
 
 function renderHistogram(name: string, pairs: readonly string[], histogram: Histogram): string {

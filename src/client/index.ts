@@ -24,6 +24,7 @@ export {
   watchOnce,
 } from "./line.ts";
 export { MemberCaller } from "./member-caller.ts";
+export type { EncodedResponse } from "./member-messages.ts";
 export { MessageQueue } from "./message-queue.ts";
 export type {
   AttemptFailure,

@@ -2,7 +2,7 @@
  * Reads the direct children of a prefix, as a folder has them, from any cluster. A child with a million keys costs as
  * much as one with a single key where members count a range without reading it.
  */
-import type { KeyValue } from "../api/index.ts";
+import type { KeyValue, RangeRequestInit, RangeResponse } from "../api/index.ts";
 import {
   compareBytes,
   concatBytes,
@@ -10,7 +10,6 @@ import {
   isOpenEnd,
   prefixRangeEnd,
 } from "../base/bytes.ts";
-import type { CallsOf } from "./calls.ts";
 import type { CallOptions } from "./options.ts";
 
 export interface KeyChild {
@@ -36,6 +35,13 @@ export interface ChildrenRequest {
   readonly serializable: boolean;
 }
 
+interface KeyReader {
+  range(
+    request: RangeRequestInit,
+    options?: CallOptions,
+  ): Promise<Pick<RangeResponse, "kvs" | "count" | "more">>;
+}
+
 const SLASH = 0x2f;
 const NUL = new Uint8Array([0]);
 const NOTHING = { kvs: [], count: 0, more: false };
@@ -44,7 +50,7 @@ const KEYS_MAX = 500;
 
 /** Yields the children in the order of their keys. */
 export async function* childrenOf(
-  kv: Pick<CallsOf<"kv">, "range">,
+  kv: KeyReader,
   { prefix, after = EMPTY_BYTES, within, revision, serializable }: ChildrenRequest,
   options?: CallOptions,
 ): AsyncGenerator<KeyChild, void, void> {

@@ -1,14 +1,14 @@
 /** Makes calls to a member in the same process, through its services. */
-import type { CallContext, MethodRow, Services, UnaryCall } from "../api/index.ts";
-import type { Clock } from "../io/index.ts";
 import {
-  type Caller,
-  decodeAnswer,
-  methodOf,
-  type OpenStream,
-  type StreamListener,
-} from "./caller.ts";
-import { encodedAnswer, wholeRequest } from "./member-messages.ts";
+  type CallContext,
+  encodedPieces,
+  type MethodRow,
+  type Services,
+  type UnaryCall,
+} from "../api/index.ts";
+import type { Clock } from "../io/index.ts";
+import { type Caller, methodOf, type OpenStream, type StreamListener } from "./caller.ts";
+import { type ResponseForm, responseIn, wholeRequest } from "./member-messages.ts";
 import { MemberRequests, MemberStream } from "./member-stream.ts";
 import { OpenCalls } from "./open-calls.ts";
 import type { CallOptions } from "./options.ts";
@@ -30,12 +30,19 @@ export class MemberCaller implements Caller {
   readonly #services: Services;
   readonly #context: CallContext;
   readonly #calls: OpenCalls;
+  readonly #form: ResponseForm;
 
   /** `context` is that of a client for whom the calls are made, whose user then needs the permissions. */
-  constructor(services: Services, clock: Clock, context: CallContext = OWN_CONTEXT) {
+  constructor(
+    services: Services,
+    clock: Clock,
+    context: CallContext = OWN_CONTEXT,
+    form: ResponseForm = "decoded",
+  ) {
     this.#services = services;
     this.clock = clock;
     this.#context = context;
+    this.#form = form;
     this.#calls = new OpenCalls(clock);
   }
 
@@ -54,7 +61,9 @@ export class MemberCaller implements Caller {
           return !open.isOpen;
         },
         succeed: (answer) => {
-          if (open.end()) resolve(decodeAnswer(method, encodedAnswer(method, answer)));
+          if (!open.end()) return;
+          const pieces = encodedPieces(method.encodeResponse, answer);
+          resolve(responseIn(this.#form, method, { pieces, restBytes: 0 }) as Response);
         },
         fail: (error) => {
           if (open.end()) reject(error);
@@ -75,7 +84,14 @@ export class MemberCaller implements Caller {
     const method = methodOf(path);
     const requests = new MemberRequests();
     const open = this.#calls.begin(options, (error) => stream.abort(error));
-    const stream = new MemberStream(method, this.#contextOf(options), listener, this.clock, open);
+    const stream = new MemberStream(
+      method,
+      this.#contextOf(options),
+      listener,
+      this.clock,
+      open,
+      this.#form,
+    );
     const handle = this.#handler(method);
     if (method.clientStream) handle(requests, stream);
     else requests.onMessage((request) => handle(request, stream));

@@ -2,20 +2,27 @@
  * Messages between a client and a member in the same process. They are encoded and decoded on the way: neither side
  * sees later changes of the other, and all fields are set.
  */
-import { EncodedMessage, type MethodRow, ProtoWriter } from "../api/index.ts";
+import { encoded, type MethodRow } from "../api/index.ts";
 import { concatBytes } from "../base/bytes.ts";
+import { decodeAnswer } from "./caller.ts";
+
+/** Encoded response, or a part of one after which `restBytes` follow (see `StreamCall.sendPart`). */
+export interface EncodedResponse {
+  readonly pieces: readonly Uint8Array[];
+  readonly restBytes: number;
+}
+
+/** Form in which a caller gets responses: as messages, or each as an EncodedResponse. */
+export type ResponseForm = "decoded" | "encoded";
 
 export function wholeRequest(method: MethodRow, request: unknown): unknown {
-  return method.decodeRequest(encoded(method.encodeRequest, request));
+  return method.decodeRequest(encoded(method.encodeRequest, request as never));
 }
 
-export function encodedAnswer(method: MethodRow, answer: unknown): Uint8Array {
-  if (answer instanceof EncodedMessage) return concatBytes(answer.pieces);
-  return encoded(method.encodeResponse, answer);
-}
-
-function encoded(encode: MethodRow["encodeRequest"], message: unknown): Uint8Array {
-  const writer = new ProtoWriter();
-  encode(writer, message as never);
-  return writer.bytes.subarray(0, writer.position);
+export function responseIn(
+  form: ResponseForm,
+  method: MethodRow,
+  response: EncodedResponse,
+): unknown {
+  return form === "encoded" ? response : decodeAnswer(method, concatBytes(response.pieces));
 }

@@ -2,10 +2,17 @@
  * Answers of a streaming call to a member in the same process. The service may send within a turn of its own, so
  * messages are delivered in a later one, where the listener can make and end calls.
  */
-import type { CallContext, EtcdError, MethodRow, RequestStream, StreamCall } from "../api/index.ts";
+import {
+  type CallContext,
+  type EtcdError,
+  encodedPieces,
+  type MethodRow,
+  type RequestStream,
+  type StreamCall,
+} from "../api/index.ts";
 import type { Clock } from "../io/index.ts";
-import { decodeAnswer, type StreamListener } from "./caller.ts";
-import { encodedAnswer } from "./member-messages.ts";
+import type { StreamListener } from "./caller.ts";
+import { type EncodedResponse, type ResponseForm, responseIn } from "./member-messages.ts";
 import type { OpenCall } from "./open-calls.ts";
 
 /** Queued answers above this size make the service wait. */
@@ -14,11 +21,13 @@ const QUEUED_BYTES_MAX = 64 * 1024;
 export class MemberStream implements StreamCall<unknown> {
   readonly context: CallContext;
   queuedBytes = 0;
+  readonly sendPart: StreamCall<unknown>["sendPart"];
   readonly #method: MethodRow;
   readonly #listener: StreamListener;
   readonly #clock: Clock;
   readonly #open: OpenCall;
-  #queue: Uint8Array[] = [];
+  readonly #form: ResponseForm;
+  #queue: EncodedResponse[] = [];
   #isPaused = false;
   #isFull = false;
   #isDelivering = false;
@@ -33,12 +42,15 @@ export class MemberStream implements StreamCall<unknown> {
     listener: StreamListener,
     clock: Clock,
     open: OpenCall,
+    form: ResponseForm,
   ) {
     this.#method = method;
     this.context = context;
     this.#listener = listener;
     this.#clock = clock;
     this.#open = open;
+    this.#form = form;
+    this.sendPart = form === "encoded" ? this.#sendPieces.bind(this) : undefined;
   }
 
   get aborted(): boolean {
@@ -46,13 +58,17 @@ export class MemberStream implements StreamCall<unknown> {
   }
 
   send(response: unknown): boolean {
-    return this.sendEncoded(encodedAnswer(this.#method, response));
+    return this.#sendPieces(encodedPieces(this.#method.encodeResponse, response));
   }
 
   sendEncoded(bytes: Uint8Array): boolean {
+    return this.#sendPieces([bytes]);
+  }
+
+  #sendPieces(pieces: readonly Uint8Array[], restBytes = 0): boolean {
     if (this.aborted || this.#outcome !== undefined) return true;
-    this.#queue.push(bytes);
-    this.queuedBytes += bytes.length;
+    this.#queue.push({ pieces, restBytes });
+    for (const piece of pieces) this.queuedBytes += piece.length;
     this.#isFull = this.queuedBytes > QUEUED_BYTES_MAX;
     this.#deliverSoon();
     return !this.#isFull;
@@ -113,8 +129,8 @@ export class MemberStream implements StreamCall<unknown> {
         this.#queue = [...messages.slice(at), ...this.#queue];
         return;
       }
-      this.queuedBytes -= messages[at]!.length;
-      this.#listener.onMessage(decodeAnswer(this.#method, messages[at]!) as never);
+      for (const piece of messages[at]!.pieces) this.queuedBytes -= piece.length;
+      this.#listener.onMessage(responseIn(this.#form, this.#method, messages[at]!) as never);
     }
     if (this.#outcome !== undefined) {
       if (this.#open.end()) this.#listener.onClose(this.#outcome);

@@ -3,7 +3,10 @@
  * made from Kubernetes' sources (build/generate-kubernetes.ts).
  */
 import { ProtoReader } from "../api/index.ts";
+import { parseJson, setMember } from "../api/json/index.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { EMPTY_BYTES, utf8Text } from "../base/bytes.ts";
+import type { ItemCounter } from "./decode-limits.ts";
 import { FIELDS } from "./generated/fields.ts";
 
 export type JsonObject = { [name: string]: unknown };
@@ -42,17 +45,20 @@ const SPECIAL: Readonly<Record<string, (values: Values) => unknown>> = {
   "util.intstr.IntOrString": (values) =>
     numberOf(values, 1) === 0 ? numberOf(values, 2) : (values.get(3) ?? ""),
   "certificates.v1.ExtraValue": (values) => values.get(1) ?? [],
-  "meta.v1.FieldsV1": rawJson,
-  "runtime.RawExtension": rawJson,
-  "apiextensions.v1.JSON": rawJson,
   "apiextensions.v1.JSONSchemaPropsOrArray": (values) => values.get(2) ?? values.get(1) ?? null,
   "apiextensions.v1.JSONSchemaPropsOrBool": (values) => values.get(2) ?? values.get(1) ?? false,
   "apiextensions.v1.JSONSchemaPropsOrStringArray": (values) =>
     values.get(2) ?? values.get(1) ?? null,
 };
 
+/** Kinds whose first field holds JSON. */
+const RAW_JSON: ReadonlySet<string> = new Set([
+  "meta.v1.FieldsV1",
+  "runtime.RawExtension",
+  "apiextensions.v1.JSON",
+]);
+
 const shapes = new Map<string, ReadonlyMap<number, Field>>();
-const reader = new ProtoReader();
 
 export function isKubernetesObject(value: Uint8Array): boolean {
   return MAGIC.every((byte, i) => value[i] === byte);
@@ -65,23 +71,23 @@ export interface Decoded {
   readonly object: JsonObject | null;
 }
 
-/** Throws ProtoError for damaged bytes, SyntaxError for damaged JSON in them. */
-export function decodeObject(value: Uint8Array): Decoded {
-  reader.reset(value, MAGIC.length);
-  const envelope = readValues("runtime.Unknown", value.length);
+/** Throws ProtoError for corrupt bytes, JsonTextError for corrupt JSON in them, or ComplexValueError. */
+export function* decodeObject(value: Uint8Array, counter: ItemCounter): Steps<Decoded> {
+  const outer = new ObjectReader(value, MAGIC.length, counter);
+  const envelope = yield* outer.values("runtime.Unknown", value.length, 1);
   const { apiVersion = "", kind = "" } = (envelope.get(1) ?? {}) as TypeMeta;
   const message = messageOf(apiVersion, kind);
   if (FIELDS[message] === undefined) return { apiVersion, kind, object: null };
   const raw = (envelope.get(2) ?? EMPTY_BYTES) as Uint8Array;
-  reader.reset(raw, 0);
-  const object = { apiVersion, kind, ...(readMessage(message, raw.length) as JsonObject) };
-  return { apiVersion, kind, object };
+  const fields = yield* new ObjectReader(raw, 0, counter).message(message, raw.length, 1);
+  return { apiVersion, kind, object: { apiVersion, kind, ...(fields as JsonObject) } };
 }
 
 /** Name of the message for a kind: Deployment of apps/v1 is apps.v1.Deployment. */
 function messageOf(apiVersion: string, kind: string): string {
-  const [version, group = "core"] = apiVersion.split("/").reverse() as [string, string?];
-  const folder = group === "internal.apiserver.k8s.io" ? "apiserverinternal" : group.split(".")[0];
+  const [version, group = "core"] = apiVersion.split("/", 2).reverse() as [string, string?];
+  const folder =
+    group === "internal.apiserver.k8s.io" ? "apiserverinternal" : group.split(".", 1)[0];
   return `${folder}.${version}.${kind}`;
 }
 
@@ -108,69 +114,113 @@ function shapeOf(message: string): ReadonlyMap<number, Field> {
   return shape;
 }
 
-function readMessage(message: string, end: number): unknown {
-  return resultOf(message, readValues(message, end));
-}
+class ObjectReader {
+  readonly #reader = new ProtoReader();
+  readonly #counter: ItemCounter;
 
-function resultOf(message: string, values: Values): unknown {
-  const special = SPECIAL[message.replace(".v1beta1.", ".v1.")];
-  return special === undefined ? objectOf(message, values) : special(values);
-}
-
-function objectOf(message: string, values: Values): JsonObject {
-  const object: JsonObject = {};
-  for (const [number, { name, mark, form, type }] of shapeOf(message)) {
-    const value = values.get(number);
-    if (mark === "^") Object.assign(object, value ?? resultOf(type, NO_VALUES));
-    else if (value === undefined && mark !== "!") continue;
-    // A time that is not set is written all the same.
-    else if (value === null && mark === ".") continue;
-    else if (form !== "one") object[name] = value ?? null;
-    else if (type.length > 1) object[name] = value ?? resultOf(type, NO_VALUES);
-    else if (mark !== "." || value !== EMPTY[type]) object[name] = value ?? EMPTY[type];
+  constructor(bytes: Uint8Array, start: number, counter: ItemCounter) {
+    this.#reader.reset(bytes, start);
+    this.#counter = counter;
   }
-  return object;
-}
 
-function readValues(message: string, end: number): Values {
-  const shape = shapeOf(message);
-  const values = new Map<number, unknown>();
-  while (reader.position < end) {
-    const tag = reader.tag(end);
-    const number = tag >>> 3;
-    const field = shape.get(number);
-    if (field === undefined) {
-      reader.skip(tag, end);
-      continue;
+  *message(message: string, end: number, depth: number): Steps<unknown> {
+    const values = yield* this.values(message, end, depth);
+    const raw = values.get(1) as Uint8Array | undefined;
+    if (!RAW_JSON.has(stableName(message)) || raw === undefined || raw.length === 0) {
+      return this.#resultOf(message, values, depth);
     }
-    if (field.form === "map") {
-      const map = (values.get(number) ?? {}) as JsonObject;
-      const [key, value] = readEntry(field.type, reader.lengthEnd(end));
-      map[key] = value;
-      values.set(number, map);
-      continue;
+    return yield* parseJson(utf8Text(raw), (_, inner) => this.#counter.add(depth + inner));
+  }
+
+  *values(message: string, end: number, depth: number): Steps<Values> {
+    const reader = this.#reader;
+    const shape = shapeOf(message);
+    const values = new Map<number, unknown>();
+    while (reader.position < end) {
+      const tag = yield* this.#tag(end, depth);
+      const number = tag >>> 3;
+      const field = shape.get(number);
+      if (field === undefined) {
+        reader.skip(tag, end);
+        continue;
+      }
+      if (field.form === "map") {
+        const map = (values.get(number) ?? {}) as JsonObject;
+        const [key, value] = yield* this.#entry(field.type, reader.lengthEnd(end), depth);
+        setMember(map, key, value);
+        values.set(number, map);
+        continue;
+      }
+      const value = yield* this.#one(field.type, end, depth);
+      if (field.form === "one") values.set(number, value);
+      else if (values.has(number)) (values.get(number) as unknown[]).push(value);
+      else values.set(number, [value]);
     }
-    const value = readOne(field.type, end);
-    if (field.form === "one") values.set(number, value);
-    else if (values.has(number)) (values.get(number) as unknown[]).push(value);
-    else values.set(number, [value]);
+    return values;
   }
-  return values;
+
+  /** Reads the tag of a field, which counts as an item. */
+  *#tag(end: number, depth: number): Steps<number> {
+    this.#counter.add(depth);
+    if (budget.isSpent()) yield;
+    return this.#reader.tag(end);
+  }
+
+  *#entry(type: string, end: number, depth: number): Steps<[key: string, value: unknown]> {
+    const reader = this.#reader;
+    let key = "";
+    let value: unknown;
+    while (reader.position < end) {
+      const tag = yield* this.#tag(end, depth);
+      if (tag >>> 3 === 1) key = reader.text(end);
+      else if (tag >>> 3 === 2) value = yield* this.#one(type, end, depth);
+      else reader.skip(tag, end);
+    }
+    return [key, value ?? EMPTY[type] ?? this.#resultOf(type, NO_VALUES, depth)];
+  }
+
+  *#one(type: string, end: number, depth: number): Steps<unknown> {
+    const reader = this.#reader;
+    if (type.length > 1) return yield* this.message(type, reader.lengthEnd(end), depth + 1);
+    const { position } = reader;
+    const value = readScalar(reader, type, end);
+    budget.spend((reader.position - position) / 256);
+    return value;
+  }
+
+  #resultOf(message: string, values: Values, depth: number): unknown {
+    const name = stableName(message);
+    if (RAW_JSON.has(name)) return null;
+    return SPECIAL[name] === undefined
+      ? this.#objectOf(message, values, depth)
+      : SPECIAL[name](values);
+  }
+
+  #objectOf(message: string, values: Values, depth: number): JsonObject {
+    const object: JsonObject = {};
+    const shape = shapeOf(message);
+    budget.spend(1 + shape.size / 8);
+    for (const [number, { name, mark, form, type }] of shape) {
+      const value = values.get(number);
+      // An empty message of two bytes may have many fields that are always shown.
+      if (value === undefined && mark === "!") this.#counter.add(depth);
+      if (mark === "^") Object.assign(object, value ?? this.#resultOf(type, NO_VALUES, depth));
+      else if (value === undefined && mark !== "!") continue;
+      // A time that is not set is written all the same.
+      else if (value === null && mark === ".") continue;
+      else if (form !== "one") object[name] = value ?? null;
+      else if (type.length > 1) object[name] = value ?? this.#resultOf(type, NO_VALUES, depth + 1);
+      else if (mark !== "." || value !== EMPTY[type]) object[name] = value ?? EMPTY[type];
+    }
+    return object;
+  }
 }
 
-function readEntry(type: string, end: number): [key: string, value: unknown] {
-  let key = "";
-  let value: unknown;
-  while (reader.position < end) {
-    const tag = reader.tag(end);
-    if (tag >>> 3 === 1) key = reader.text(end);
-    else if (tag >>> 3 === 2) value = readOne(type, end);
-    else reader.skip(tag, end);
-  }
-  return [key, value ?? EMPTY[type] ?? resultOf(type, NO_VALUES)];
+function stableName(message: string): string {
+  return message.replace(".v1beta1.", ".v1.");
 }
 
-function readOne(type: string, end: number): unknown {
+function readScalar(reader: ProtoReader, type: string, end: number): unknown {
   switch (type) {
     case "s":
       return reader.text(end);
@@ -182,14 +232,9 @@ function readOne(type: string, end: number): unknown {
       return new Float64Array(BigUint64Array.of(reader.fixed64(end)).buffer)[0];
     case "y":
       return reader.byteString(end).toBase64();
-    case "r":
+    default:
       return reader.byteString(end);
   }
-  const stop = reader.lengthEnd(end);
-  reader.enter();
-  const value = readMessage(type, stop);
-  reader.leave();
-  return value;
 }
 
 function numberOf(values: Values, field: number): number {
@@ -200,10 +245,7 @@ function numberOf(values: Values, field: number): number {
 function timeText(values: Values, fraction: string): string | null {
   const seconds = values.get(1) as number | undefined;
   if (seconds === undefined) return null;
-  return `${new Date(seconds * 1000).toISOString().slice(0, -".000Z".length)}${fraction}Z`;
-}
-
-function rawJson(values: Values): unknown {
-  const raw = values.get(1) as Uint8Array | undefined;
-  return raw === undefined || raw.length === 0 ? null : JSON.parse(utf8Text(raw));
+  const date = new Date(seconds * 1000);
+  if (Number.isNaN(date.getTime())) return `${seconds} seconds after 1970`;
+  return `${date.toISOString().slice(0, -".000Z".length)}${fraction}Z`;
 }

@@ -1,5 +1,8 @@
 import { expect, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { goYaml } from "./go-yaml.ts";
+
+const yamlOf = (value: unknown): string => runSteps(goYaml(value, Number.POSITIVE_INFINITY));
 
 // Printed by kubectl 1.34.
 const TEXTS: readonly (readonly [text: string, yaml: string])[] = [
@@ -21,12 +24,12 @@ const TEXTS: readonly (readonly [text: string, yaml: string])[] = [
 ];
 
 test.each(TEXTS)("%j is written like Go's library does", (text, yaml) => {
-  expect(goYaml({ k: text })).toBe(`k: ${yaml}\n`);
+  expect(yamlOf({ k: text })).toBe(`k: ${yaml}\n`);
 });
 
 test("keys are in the order of people, and lists as deep as their key", () => {
   const value = { k10: [[1, 2], {}, []], k9: { a: [{ x: 1, z: [true] }] }, "k.1": null };
-  expect(goYaml(value)).toBe(
+  expect(yamlOf(value)).toBe(
     "k.1: null\nk9:\n  a:\n  - x: 1\n    z:\n    - true\nk10:\n- - 1\n  - 2\n- {}\n- []\n",
   );
 });

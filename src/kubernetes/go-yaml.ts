@@ -2,7 +2,11 @@
  * Writes JSON values as YAML in the form of the Go library that kubectl uses: sorted keys, lists as deep as
  * their key, texts folded after 80 columns and in the quotes that the library chooses.
  */
+import { budget, type Steps } from "../base/budget.ts";
+
 const WIDTH = 80;
+/** Number of characters of a long text that are handled at once. */
+const PART_LENGTH = 4096;
 /** Longer keys stand behind a question mark. */
 const SIMPLE_KEY_BYTES_MAX = 128;
 
@@ -19,9 +23,10 @@ const OTHER_BASE = /^[-+]?0(?:[xX][0-9a-fA-F]+|[oO][0-7]+|[bB][01]+)$/;
 const BASE_60 = /^[-+]?[0-9]+(?::[0-5]?[0-9])+(?:\.[0-9]*)?$/;
 const DATE =
   /^[0-9]{4}-[0-9]{1,2}-[0-9]{1,2}(?:[Tt ][0-9]{1,2}:[0-9]{1,2}:[0-9]{1,2}(?:\.[0-9]+)?(?:Z|[-+][0-9]{2}:[0-9]{2})?)?$/;
-/** Texts that begin or continue like another token. */
-const OTHER_TOKEN = /^[#,[\]{}&*!|>'"%@`]|^[-?:](?: |$)|^(?:---|\.\.\.)|:(?: |$)| #|^ | $/m;
+/** Texts that begin like another token. */
+const OTHER_START = /^[#,[\]{}&*!|>'"%@` ]|^[-?](?: |$)|^(?:---|\.\.\.)/;
 const UNPRINTABLE = /[^\n\x20-\x7e\u00a0-\u2027\u202a-\ud7ff\ue000-\ufefe\uff00-\ufffd]/u;
+const LETTER = /\p{L}/u;
 const ESCAPES: Readonly<Record<string, string>> = {
   "\0": "\\0",
   "\x07": "\\a",
@@ -40,11 +45,14 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /** Begins no more entries once the text is longer than `lengthMax`. */
-export function goYaml(value: unknown, lengthMax = Number.POSITIVE_INFINITY): string {
+export function* goYaml(value: unknown, lengthMax: number): Steps<string> {
   const writer = new YamlWriter(lengthMax);
-  writer.value(value, 0, false);
+  yield* writer.value(value, 0, "top");
   return `${writer.out}\n`;
 }
+
+/** What a value follows on its line. */
+type Place = "top" | "key" | "dash";
 
 class YamlWriter {
   out = "";
@@ -55,106 +63,161 @@ class YamlWriter {
     this.#lengthMax = lengthMax;
   }
 
+  get #isFull(): boolean {
+    return this.out.length > this.#lengthMax;
+  }
+
   /** `indent` is that of the block that the value stands in. */
-  value(value: unknown, indent: number, isInKey: boolean): void {
-    if (Array.isArray(value) && value.length > 0) this.#list(value, indent, isInKey);
-    else if (typeof value === "object" && value !== null && Object.keys(value).length > 0) {
-      if (!Array.isArray(value)) this.#map(value, isInKey ? indent + 2 : indent, isInKey);
+  *value(value: unknown, indent: number, place: Place): Steps<void> {
+    if (budget.isSpent()) yield;
+    const isInKey = place === "key";
+    const isMap = typeof value === "object" && value !== null && !Array.isArray(value);
+    const keys = isMap ? Object.keys(value) : [];
+    if (Array.isArray(value) && value.length > 0) {
+      yield* this.#list(value, place === "dash" ? indent + 2 : indent, isInKey);
+    } else if (keys.length > 0) {
+      const map = value as Record<string, unknown>;
+      yield* this.#map(map, keys, place === "top" ? indent : indent + 2, isInKey);
     } else if (typeof value === "string") {
       if (isInKey) this.#write(" ");
-      this.#text(value, indent + 2, true);
+      yield* this.#text(value, indent + 2, true);
     } else {
       const text = typeof value === "bigint" ? String(value) : JSON.stringify(value);
       this.#write((isInKey ? " " : "") + text);
     }
   }
 
-  #list(items: readonly unknown[], indent: number, isInKey: boolean): void {
-    for (const [i, item] of items.entries()) {
-      if (this.out.length > this.#lengthMax) return;
+  *#list(items: readonly unknown[], indent: number, isInKey: boolean): Steps<void> {
+    for (let i = 0; i < items.length && !this.#isFull; i++) {
       if (i > 0 || isInKey) this.#line(indent);
       this.#write("- ");
-      const isBlock = typeof item === "object" && item !== null && Object.keys(item).length > 0;
-      this.value(item, isBlock ? indent + 2 : indent, false);
+      yield* this.value(items[i], indent, "dash");
     }
   }
 
-  #map(map: object, indent: number, isInKey: boolean): void {
-    const entries = Object.entries(map).sort(([a], [b]) => compareKeys(a, b));
-    for (const [i, [key, value]] of entries.entries()) {
-      if (this.out.length > this.#lengthMax) return;
+  *#map(
+    map: Record<string, unknown>,
+    keys: string[],
+    indent: number,
+    isInKey: boolean,
+  ): Steps<void> {
+    const sorted = yield* sortedKeys(keys);
+    for (let i = 0; i < sorted.length && !this.#isFull; i++) {
+      const key = sorted[i]!;
       if (i > 0 || isInKey) this.#line(indent);
       if (Buffer.byteLength(key) <= SIMPLE_KEY_BYTES_MAX && !key.includes("\n")) {
-        this.#text(key, indent + 2, false);
+        yield* this.#text(key, indent + 2, false);
       } else {
         this.#write("? ");
-        this.#text(key, indent + 2, true);
+        yield* this.#text(key, indent + 2, true);
         this.#line(indent);
       }
       this.#write(":");
-      this.value(value, indent, true);
+      yield* this.value(map[key], indent, "key");
     }
   }
 
-  #text(text: string, indent: number, mayFold: boolean): void {
-    const isUnprintable = UNPRINTABLE.test(text) || / \n/.test(text);
-    const part = text.slice(0, this.#lengthMax);
+  *#text(text: string, indent: number, mayFold: boolean): Steps<void> {
+    const isUnprintable = (yield* hasUnprintable(text)) || text.includes(" \n");
     if (text.includes("\n")) {
-      if (isUnprintable || / $/.test(text) || !mayFold) this.#quoted(part, indent, mayFold);
-      else this.#literal(part, indent);
-    } else if (isUnprintable || isOtherValue(text)) this.#quoted(part, indent, mayFold);
-    else if (!OTHER_TOKEN.test(text)) this.#words(part, indent, mayFold);
-    else {
-      this.#write("'");
-      this.#words(part.replaceAll("'", "''"), indent, mayFold);
-      this.#write("'");
-    }
+      const isQuoted = isUnprintable || text.endsWith(" ") || !mayFold;
+      yield* isQuoted ? this.#quoted(text, indent, mayFold) : this.#literal(text, indent);
+    } else if (isUnprintable || isOtherValue(text.slice(0, PART_LENGTH))) {
+      yield* this.#quoted(text, indent, mayFold);
+    } else yield* this.#words(text, indent, mayFold, isOtherToken(text) ? "'" : "");
   }
 
   /** Breaks the line at single spaces. */
-  #words(text: string, indent: number, mayFold: boolean): void {
-    for (const part of text.split(/(?<=[^ ])( )(?=[^ ])/)) {
-      if (part === " " && mayFold && this.#column > WIDTH) this.#line(indent);
-      else this.#write(part);
+  *#words(text: string, indent: number, mayFold: boolean, quote: "'" | ""): Steps<void> {
+    this.#write(quote);
+    for (let at = 0; at < text.length && !this.#isFull; ) {
+      if (budget.isSpent()) yield;
+      if (text[at] === " ") {
+        const isSingle = (text[at - 1] ?? " ") !== " " && (text[at + 1] ?? " ") !== " ";
+        if (isSingle && mayFold && this.#column > WIDTH) this.#line(indent);
+        else this.#write(" ");
+        at++;
+        continue;
+      }
+      const part = text.slice(at, at + PART_LENGTH);
+      const space = part.indexOf(" ");
+      const word = space < 0 ? part : part.slice(0, space);
+      this.#write(quote === "" ? word : word.replaceAll("'", "''"));
+      at += word.length;
     }
+    this.#write(quote);
   }
 
-  #quoted(text: string, indent: number, mayFold: boolean): void {
-    const characters = [...text];
-    let isAfterSpace = false;
+  *#quoted(text: string, indent: number, mayFold: boolean): Steps<void> {
     this.#write('"');
-    for (const [i, character] of characters.entries()) {
-      const isInside = i > 0 && i < characters.length - 1;
-      const isSpace = character === " ";
-      if (isSpace && mayFold && !isAfterSpace && this.#column > WIDTH && isInside) {
+    // Characters are collected, because appending each to the output takes far more memory.
+    let run: string[] = [];
+    const flush = (): void => {
+      this.#write(run.join(""));
+      run = [];
+    };
+    let at = 0;
+    for (const character of text) {
+      const isInside = at > 0 && at < text.length - 1;
+      const isBreak = character === " " && mayFold && isInside && text[at - 1] !== " ";
+      if (isBreak || run.length === 256) flush();
+      if (isBreak && this.#column > WIDTH) {
         this.#line(indent);
-        if (characters[i + 1] === " ") this.#write("\\");
-      } else this.#write(escaped(character));
-      isAfterSpace = isSpace;
+        if (text[at + 1] === " ") this.#write("\\");
+      } else run.push(escaped(character));
+      at += character.length;
+      budget.spend(0.125);
+      if (budget.isSpent()) yield;
+      if (this.#isFull) break;
     }
+    flush();
     this.#write('"');
   }
 
-  #literal(text: string, indent: number): void {
+  *#literal(text: string, indent: number): Steps<void> {
     const hint = /^[ \n]/.test(text) ? "2" : "";
-    const chomping = !text.endsWith("\n") ? "-" : /^\n$|\n\n$/.test(text) ? "+" : "";
+    const chomping = !text.endsWith("\n") ? "-" : text === "\n" || text.endsWith("\n\n") ? "+" : "";
     this.#write(`|${hint}${chomping}`);
-    const lines = (text.endsWith("\n") ? text.slice(0, -1) : text).split("\n");
-    for (const line of lines) {
-      this.out += "\n";
-      if (line !== "") this.out += " ".repeat(indent) + line;
+    for (let at = 0; at < text.length && !this.#isFull; ) {
+      const found = text.indexOf("\n", at);
+      const end = found < 0 ? text.length : found;
+      this.#append(end === at ? "\n" : `\n${" ".repeat(indent)}${text.slice(at, end)}`);
+      at = end + 1;
+      if (budget.isSpent()) yield;
     }
   }
 
   #line(indent: number): void {
-    this.out += `\n${" ".repeat(indent)}`;
+    this.#append(`\n${" ".repeat(indent)}`);
     this.#column = indent;
   }
 
   #write(text: string): void {
-    this.out += text;
-    this.#column += [...text].length;
+    this.#append(text);
+    // Characters beyond 16 bits are escaped, so each unit of the text is one column.
+    this.#column += text.length;
   }
+
+  #append(text: string): void {
+    this.out += text;
+    budget.spend(0.25 + text.length / 64);
+  }
+}
+
+function* hasUnprintable(text: string): Steps<boolean> {
+  for (let at = 0; at < text.length; at += PART_LENGTH) {
+    const part = text.slice(at, at + PART_LENGTH);
+    if (UNPRINTABLE.test(part)) return true;
+    budget.spend(1 + part.length / 64);
+    if (budget.isSpent()) yield;
+  }
+  return false;
+}
+
+/** Returns whether a text of one line begins or continues like another token. */
+function isOtherToken(text: string): boolean {
+  const hasOtherEnd = text.endsWith(":") || text.endsWith(" ");
+  return OTHER_START.test(text.slice(0, 3)) || hasOtherEnd || /: | #/.test(text);
 }
 
 function isOtherValue(text: string): boolean {
@@ -173,22 +236,49 @@ function escaped(character: string): string {
   return hex.length <= 4 ? `\\u${hex.padStart(4, "0")}` : `\\U${hex.padStart(8, "0")}`;
 }
 
+/** Sorts keys by merging, which can pause where `Array.prototype.sort` cannot. */
+function* sortedKeys(keys: string[]): Steps<string[]> {
+  let from = keys;
+  for (let width = 1; width < keys.length; width *= 2) {
+    const to: string[] = [];
+    for (let start = 0; start < from.length; start += 2 * width) {
+      const middle = Math.min(start + width, from.length);
+      const end = Math.min(middle + width, from.length);
+      for (let left = start, right = middle; to.length < end; ) {
+        const isLeft =
+          right === end || (left < middle && compareKeys(from[left]!, from[right]!) <= 0);
+        to.push(from[isLeft ? left++ : right++]!);
+        if (budget.isSpent()) yield;
+      }
+    }
+    from = to;
+  }
+  return from;
+}
+
 /** Compares keys like people do: other characters before letters, and k9 before k10. */
 function compareKeys(a: string, b: string): number {
-  const [left, right] = [[...a], [...b]];
   let at = 0;
-  while (at < left.length && left[at] === right[at]) at++;
-  const [one, other] = [left[at], right[at]];
-  if (one === undefined || other === undefined) return left.length - right.length;
-  const [isLetter, isOtherLetter] = [one, other].map((character) => /\p{L}/u.test(character));
-  if (isLetter !== isOtherLetter) return isLetter ? 1 : -1;
+  while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  budget.spend(0.5 + at / 256);
+  if (at === a.length || at === b.length) return a.length - b.length;
+  if (at > 0 && a.codePointAt(at - 1)! > 0xffff) at--;
+  const one = String.fromCodePoint(a.codePointAt(at)!);
+  const other = String.fromCodePoint(b.codePointAt(at)!);
+  const isLetter = LETTER.test(one);
+  if (isLetter !== LETTER.test(other)) return isLetter ? 1 : -1;
   if (!isLetter) {
-    while (at > 0 && /\d/.test(left[at - 1]!)) at--;
-    const [number, otherNumber] = [left, right].map(
-      (text) => /^\d*/.exec(text.slice(at).join(""))![0],
-    );
-    const difference = Number(number) - Number(otherNumber) || number!.length - otherNumber!.length;
+    while (at > 0 && a[at - 1]! >= "0" && a[at - 1]! <= "9") at--;
+    const number = digitsAt(a, at);
+    const otherNumber = digitsAt(b, at);
+    const difference = Number(number) - Number(otherNumber) || number.length - otherNumber.length;
     if (difference !== 0) return difference;
   }
   return one < other ? -1 : 1;
+}
+
+function digitsAt(text: string, at: number): string {
+  const digits = /^\d*/.exec(text.slice(at, at + PART_LENGTH))![0];
+  budget.spend(digits.length / 64);
+  return digits;
 }

@@ -1,23 +1,30 @@
+import { budget, type Steps } from "../base/budget.ts";
+
 /** Writes a value as JSON in lines, with integers of any size. Begins no more entries once the text is too long. */
-export function jsonText(value: unknown, lengthMax: number): string {
+export function* jsonText(value: unknown, lengthMax: number): Steps<string> {
   let out = "";
-  const write = (item: unknown, indent: string): void => {
-    if (typeof item !== "object" || item === null) {
-      out += typeof item === "bigint" ? item : JSON.stringify(item);
-      return;
-    }
-    const names = Array.isArray(item) ? null : Object.keys(item);
-    const items: readonly unknown[] = Array.isArray(item) ? item : Object.values(item);
-    const [first, last] = names === null ? "[]" : "{}";
-    out += first;
-    for (let i = 0; i < items.length; i++) {
-      if (out.length > lengthMax) return;
-      out += `${i === 0 ? "" : ","}\n${indent}  `;
-      if (names !== null) out += `${JSON.stringify(names[i])}: `;
-      write(items[i], `${indent}  `);
-    }
-    if (out.length <= lengthMax) out += items.length === 0 ? last : `\n${indent}${last}`;
+  const append = (text: string): void => {
+    out += text;
+    budget.spend(0.25 + text.length / 256);
   };
-  write(value, "");
+  const quoted = (text: string): string => JSON.stringify(text.slice(0, lengthMax));
+  function* write(item: unknown, indent: string): Steps<void> {
+    if (typeof item === "string") return append(quoted(item));
+    if (typeof item === "bigint") return append(String(item));
+    if (typeof item !== "object" || item === null) return append(JSON.stringify(item));
+    const names = Array.isArray(item) ? null : Object.keys(item);
+    const count = (names ?? (item as unknown[])).length;
+    const [first, last] = names === null ? "[]" : "{}";
+    append(first!);
+    for (let i = 0; i < count; i++) {
+      if (budget.isSpent()) yield;
+      if (out.length > lengthMax) return;
+      append(`${i === 0 ? "" : ","}\n${indent}  `);
+      if (names !== null) append(`${quoted(names[i]!)}: `);
+      yield* write((item as Record<string, unknown>)[names?.[i] ?? i], `${indent}  `);
+    }
+    if (out.length <= lengthMax) append(count === 0 ? last! : `\n${indent}${last}`);
+  }
+  yield* write(value, "");
   return out;
 }

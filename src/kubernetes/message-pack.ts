@@ -1,16 +1,18 @@
 /** Reads MessagePack, the binary form of JSON that some programs store. */
+import { setMember } from "../api/json/index.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { utf8Text } from "../base/bytes.ts";
+import { ComplexValueError, type ItemCounter } from "./decode-limits.ts";
 
-const DEPTH_MAX = 100;
+/** Maximum size of a list or map that is the key of a map, and is therefore shown as JSON. */
+const COMPOUND_KEY_BYTES_MAX = 1024;
 
-/** Returns undefined unless all bytes are one map or list. */
-export function decodeMessagePack(bytes: Uint8Array): unknown {
-  const first = bytes[0] ?? 0;
-  const isCollection = (first >= 0x80 && first < 0xa0) || (first >= 0xdc && first <= 0xdf);
-  if (!isCollection) return undefined;
+/** Returns undefined unless all bytes are one map or list. Throws ComplexValueError. */
+export function* decodeMessagePack(bytes: Uint8Array, counter: ItemCounter): Steps<unknown> {
+  if (!isCollection(bytes[0] ?? 0)) return undefined;
   try {
-    const reader = new MessagePackReader(bytes);
-    const value = reader.value(0);
+    const reader = new MessagePackReader(bytes, counter);
+    const value = yield* reader.value(1, false);
     return reader.at === bytes.length ? value : undefined;
   } catch (error) {
     if (error instanceof RangeError) return undefined;
@@ -18,23 +20,35 @@ export function decodeMessagePack(bytes: Uint8Array): unknown {
   }
 }
 
+function isCollection(code: number): boolean {
+  return (code >= 0x80 && code < 0xa0) || (code >= 0xdc && code <= 0xdf);
+}
+
 class MessagePackReader {
   at = 0;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
+  readonly #counter: ItemCounter;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, counter: ItemCounter) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#counter = counter;
   }
 
   /** Throws RangeError for bytes that are no MessagePack. */
-  value(depth: number): unknown {
-    if (depth > DEPTH_MAX) throw new RangeError("too deep");
+  *value(depth: number, isInKey: boolean): Steps<unknown> {
+    if (budget.isSpent()) yield;
     const code = this.#unsigned(1);
+    if (!isCollection(code)) return this.#scalar(code);
+    const count = code < 0xa0 ? code & 0x0f : this.#unsigned(2 << (code & 1));
+    if (count > this.#bytes.length - this.at) throw new RangeError("the bytes end early");
+    const isMap = code < 0x90 || code >= 0xde;
+    return yield* isMap ? this.#map(count, depth, isInKey) : this.#list(count, depth, isInKey);
+  }
+
+  #scalar(code: number): unknown {
     if (code < 0x80) return code;
-    if (code < 0x90) return this.#map(code & 0x0f, depth);
-    if (code < 0xa0) return this.#list(code & 0x0f, depth);
     if (code < 0xc0) return utf8Text(this.#take(code & 0x1f));
     if (code >= 0xe0) return code - 256;
     if (code >= 0xcc && code <= 0xcf) return this.#unsigned(1 << (code - 0xcc));
@@ -51,12 +65,6 @@ class MessagePackReader {
         return this.#view.getFloat32(this.#skip(4));
       case 0xcb:
         return this.#view.getFloat64(this.#skip(8));
-      case 0xdc:
-      case 0xdd:
-        return this.#list(this.#unsigned(2 << (code - 0xdc)), depth);
-      case 0xde:
-      case 0xdf:
-        return this.#map(this.#unsigned(2 << (code - 0xde)), depth);
       case 0xc4:
       case 0xc5:
       case 0xc6:
@@ -74,19 +82,35 @@ class MessagePackReader {
     }
   }
 
-  #list(count: number, depth: number): unknown[] {
+  *#list(count: number, depth: number, isInKey: boolean): Steps<unknown[]> {
     const items: unknown[] = [];
-    for (let i = 0; i < count; i++) items.push(this.value(depth + 1));
+    for (let i = 0; i < count; i++) {
+      this.#counter.add(depth);
+      items.push(yield* this.value(depth + 1, isInKey));
+    }
     return items;
   }
 
-  #map(count: number, depth: number): object {
-    const entries: [string, unknown][] = [];
+  *#map(count: number, depth: number, isInKey: boolean): Steps<object> {
+    const map: Record<string, unknown> = {};
     for (let i = 0; i < count; i++) {
-      const key = this.value(depth + 1);
-      entries.push([typeof key === "string" ? key : JSON.stringify(key), this.value(depth + 1)]);
+      this.#counter.add(depth);
+      const key = yield* this.#key(depth + 1, isInKey);
+      setMember(map, key, yield* this.value(depth + 1, isInKey));
     }
-    return Object.fromEntries(entries);
+    return map;
+  }
+
+  *#key(depth: number, isInKey: boolean): Steps<string> {
+    const start = this.at;
+    const isCompound = isCollection(this.#bytes[start] ?? 0);
+    // Each level of keys within keys would quote the inner ones again, and double their length.
+    if (isCompound && isInKey) throw new ComplexValueError("keys nested within keys");
+    const key = yield* this.value(depth, true);
+    if (isCompound && this.at - start > COMPOUND_KEY_BYTES_MAX) {
+      throw new ComplexValueError(`a key of more than ${COMPOUND_KEY_BYTES_MAX} bytes`);
+    }
+    return typeof key === "string" ? key : JSON.stringify(key);
   }
 
   #extension(length: number): object {
@@ -110,6 +134,7 @@ class MessagePackReader {
 
   #take(length: number): Uint8Array {
     const at = this.#skip(length);
+    budget.spend(length / 256);
     return this.#bytes.subarray(at, at + length);
   }
 

@@ -1,12 +1,13 @@
 import { expect, test } from "bun:test";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
+import { runSteps } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { runs, testSeed } from "../io/testing/test-seed.ts";
 import { jsonText } from "./json-text.ts";
 import { shownValue } from "./shown-value.ts";
 
-const shown = (value: Uint8Array) => shownValue({ value, mod_revision: 7 }, 1000)!;
+const shown = (value: Uint8Array) => runSteps(shownValue({ value, mod_revision: 7 }, 1000))!;
 
 test("a large value is written as far as somebody reads it", () => {
   const list = Array.from({ length: 9999 }, () => "word");
@@ -30,7 +31,9 @@ test("a small value may not unpack to any size", () => {
 
 test("JSON in lines is that of other programs", () => {
   const property = fc.property(fc.jsonValue(), (value) => {
-    expect(jsonText(value, Number.POSITIVE_INFINITY)).toBe(JSON.stringify(value, null, 2));
+    expect(runSteps(jsonText(value, Number.POSITIVE_INFINITY))).toBe(
+      JSON.stringify(value, null, 2),
+    );
   });
   fc.assert(property, { seed: testSeed, numRuns: runs(200) });
 });

@@ -1,7 +1,9 @@
 /** A stored value in one of the forms that it can take, with those who manage the fields of an object. */
+import type { Steps } from "../base/budget.ts";
+import { MEMBER_LIMITS } from "./decode-limits.ts";
 import type { JsonObject } from "./decode-object.ts";
 import { jsonText } from "./json-text.ts";
-import { formsOf, type StoredValue, yamlOf } from "./readable-value.ts";
+import { readForms, type StoredValue, yamlOf } from "./readable-value.ts";
 
 /** Forms of a value, the most useful first. */
 const VALUE_TYPES = ["kubernetes", "json", "text", "hex"] as const;
@@ -27,19 +29,16 @@ export interface ShownValue {
   readonly managers: readonly Manager[];
 }
 
-/**
- * Largest unpacked value. A member shows values between other requests, and a few kilobytes may unpack to hundreds of
- * megabytes.
- */
-const UNPACKED_BYTES_MAX = 2_000_000;
+/** Maximum number of managers that are shown. Real objects have a handful. */
+const MANAGERS_MAX = 1000;
 
 /** Returns null for a form that the value cannot take. Text of about `lengthMax` is enough for the caller. */
-export function shownValue(
+export function* shownValue(
   record: StoredValue,
   lengthMax: number,
   wanted?: ValueType,
-): ShownValue | null {
-  const { object, data, text, bytes } = formsOf(record.value, UNPACKED_BYTES_MAX);
+): Steps<ShownValue | null> {
+  const { object, data, text, bytes } = yield* readForms(record.value, MEMBER_LIMITS);
   const has = {
     kubernetes: object !== null,
     json: data !== undefined,
@@ -49,25 +48,24 @@ export function shownValue(
   const types = VALUE_TYPES.filter((type) => has[type]);
   const type = wanted ?? types[0]!;
   if (!has[type]) return null;
-  const shown = {
-    kubernetes: () => yamlOf(object!, record.mod_revision, false, lengthMax),
-    json: () => jsonText(data, lengthMax),
-    text: () => text!,
-    hex: () => bytes.subarray(0, lengthMax).toHex(),
-  };
+  let shown: string;
+  if (type === "kubernetes") shown = yield* yamlOf(object!, record.mod_revision, false, lengthMax);
+  else if (type === "json") shown = yield* jsonText(data, lengthMax);
+  else if (type === "text") shown = text!.slice(0, lengthMax + 1);
+  else shown = bytes.subarray(0, lengthMax / 2 + 1).toHex();
   const managers = managersOf(object?.metadata.managedFields);
-  return { type, types, text: shown[type](), managers };
+  return { type, types, text: shown, managers };
 }
 
 /** Returns the name of the program that wrote an object of Kubernetes last, or "". */
-export function writerOf({ value }: StoredValue): string {
-  const { object } = formsOf(value, UNPACKED_BYTES_MAX);
+export function* writerOf({ value }: StoredValue): Steps<string> {
+  const { object } = yield* readForms(value, MEMBER_LIMITS);
   return managersOf(object?.metadata.managedFields)[0]?.name ?? "";
 }
 
 function managersOf(managedFields: unknown): Manager[] {
   if (!Array.isArray(managedFields)) return [];
-  const managers = managedFields.map((fields: JsonObject | null) => {
+  const managers = managedFields.slice(-MANAGERS_MAX).map((fields: JsonObject | null) => {
     const { manager, operation, time, subresource } = fields ?? {};
     return {
       name: textOr(manager, ""),

@@ -59,6 +59,8 @@ export function makeEdges(parts: EdgeParts): Edges {
     clock,
     methods: [...bindMethods(services), ...health.methods()],
     inflate: inflateGzip,
+    background: member.background,
+    policy: member.policy,
     messageBytesMax,
     tracer,
     slowCalls,

@@ -25,7 +25,7 @@ export interface MemberMetrics {
   readonly ended: EndedConnections;
   /** null without --metrics extensive. */
   readonly durations: CallDurations | null;
-  renderer(calls: GrpcCallCounts): () => string;
+  renderer(calls: GrpcCallCounts): () => Iterable<string, void>;
 }
 
 export function memberMetrics(

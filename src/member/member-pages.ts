@@ -23,7 +23,7 @@ export interface PageParts extends EdgeParts {
   readonly messageBytesMax: () => number;
   readonly callCounters: CallCounters;
   readonly healthCounters: HealthCounters;
-  readonly renderMetrics: () => string;
+  readonly renderMetrics: () => Iterable<string, void>;
   readonly cluster: ClusterReader;
 }
 
@@ -47,7 +47,7 @@ export function memberPages(parts: PageParts): MemberPages {
     requestTimeoutMs: member.requestTimeoutMs,
     counters: parts.healthCounters,
   });
-  const probes = [access, health, metricsPart(parts.renderMetrics)];
+  const probes = [access, health, metricsPart(parts.renderMetrics, background)];
   const pages = [
     ...probes,
     versionPart(services.health),
@@ -56,12 +56,14 @@ export function memberPages(parts: PageParts): MemberPages {
   ];
   const tracer = parts.tracing?.tracer ?? null;
   const counters = parts.callCounters;
-  const calls = { services, clock, messageBytesMax };
+  const calls = { services, clock, messageBytesMax, policy: member.policy };
   if (config["enable-grpc-gateway"]) {
     // Before the checks for etcd's paths: it has its own.
     const ownNames = namesOf(config);
     const archive = new ArchiveReader(parts);
     const view: MemberView = {
+      isSettled: () => member.state.store.isSettled(),
+      whenSettled: (callback) => member.state.store.whenSettled(callback),
       bytesOfRange: (key, end) => member.state.store.survey().estimateBytes(key, end),
       prepareCounts: (...asked) => member.state.store.survey().prepareCounts(...asked),
       findKeys: (...asked) => member.state.store.survey().find(...asked),

@@ -1,4 +1,5 @@
 /** Answers questions about many keys from the index, without reading records. */
+import { budget } from "../base/budget.ts";
 import { equalBytes, prefixRangeEnd } from "../base/bytes.ts";
 import { MemorySearch } from "./key-index/index.ts";
 import type { StoreCore } from "./store-core.ts";
@@ -6,9 +7,11 @@ import type { StoreCore } from "./store-core.ts";
 /** Number of keys from which the size of a range is estimated. */
 const SAMPLED_KEYS = 100;
 
-/** Keys that a search looks at, and finds, in one go. */
-const SEARCHED_KEYS = 10_000;
-const FOUND_KEYS = 1000;
+/** Budget units for finding a sampled key by its rank, and for searching one short key. */
+const SAMPLE_UNITS = 0.5;
+const SEARCH_UNITS = 1 / 16;
+/** Bytes of a key that are searched for one unit, if the wanted bytes nearly match everywhere. */
+const SEARCHED_BYTES_PER_UNIT = 256;
 
 export interface FoundKeys {
   readonly keys: readonly Uint8Array[];
@@ -39,12 +42,18 @@ export class KeySurvey {
     return { bytes, keys: count };
   }
 
-  /** Bytes of the living keys of [key, rangeEnd) and their values, estimated where there are many. */
+  /**
+   * Bytes of the living keys of [key, rangeEnd) and their values, estimated where there are many.
+   * The store must be settled.
+   */
   estimateBytes(key: Uint8Array, rangeEnd: Uint8Array): number {
     const { index, totals } = this.#core;
     const total = totals.get(key);
     const isKnown = total?.isCounted() === true && equalBytes(prefixRangeEnd(key), rangeEnd);
-    return isKnown ? total.bytes : index.estimateBytes(key, rangeEnd, SAMPLED_KEYS);
+    if (isKnown) return total.bytes;
+    const samples = Math.min(SAMPLED_KEYS, index.countLive(key, rangeEnd));
+    budget.spend(4 + samples * SAMPLE_UNITS);
+    return index.estimateBytes(key, rangeEnd, SAMPLED_KEYS);
   }
 
   /**
@@ -57,29 +66,32 @@ export class KeySurvey {
   }
 
   /**
-   * Finds keys that contain some bytes and existed at a revision, in any order. Looks at the next
-   * `keysMax` entries in the order of memory, which is many times faster than in key order. With
-   * `before`, only smaller keys count.
+   * Finds keys that contain some bytes and existed at a revision, in any order. Looks at entries
+   * until the budget is spent, in the order of memory, which is many times faster than key order.
+   * With `before`, only smaller keys count.
    */
   find(
     wanted: Uint8Array,
     revision: number,
     before: Uint8Array | null = null,
     firstId = 1,
-    keysMax = SEARCHED_KEYS,
   ): FoundKeys {
     const { index } = this.#core;
-    const endId = Math.min(index.idLimit(), firstId + keysMax);
+    const endId = index.idLimit();
     const search = new MemorySearch(wanted);
     const keys: Uint8Array[] = [];
     let id = firstId;
-    for (; id < endId && keys.length < FOUND_KEYS; id++) {
-      if (!index.isHeld(id) || (before !== null && index.compareKey(id, before) >= 0)) continue;
+    for (; id < endId && (id === firstId || !budget.isSpent()); id++) {
+      budget.spend(SEARCH_UNITS);
+      if (!index.isHeld(id)) continue;
+      budget.spend(index.keyLength(id) / SEARCHED_BYTES_PER_UNIT);
+      if (before !== null && index.compareKey(id, before) >= 0) continue;
       if (index.keyContains(id, search) && index.locateLive(id, revision)) {
         keys.push(index.copyKey(id));
+        budget.spend(1);
       }
     }
     // A store that was replaced meanwhile may have fewer keys.
-    return { keys, nextId: id >= index.idLimit() ? 0 : id };
+    return { keys, nextId: id >= endId ? 0 : id };
   }
 }

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { Store } from "./store.ts";
@@ -18,13 +19,16 @@ test("a sample reads few records of deleted keys, however many prefixes they hav
   const read = database.getRevision.bind(database);
   database.getRevision = (...revision) => {
     reads++;
+    // This is what a read from a disk with 3 ms of latency costs.
+    budget.spend(3000);
     return read(...revision);
   };
   const sample = store.beginSpaceSample();
   for (let isOver = false; !isOver; ) {
     const before = reads;
-    isOver = sample.step(500);
-    expect(reads - before).toBeLessThanOrEqual(2);
+    budget.renew();
+    isOver = sample.step();
+    expect(reads - before).toBeLessThanOrEqual(1);
   }
   expect(reads).toBe(200);
   const prefixes = sample.result();

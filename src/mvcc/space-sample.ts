@@ -2,6 +2,7 @@
  * Estimates which prefixes take the space of a store, from some thousand keys that are spread evenly over all of them.
  * The index knows the sizes of living keys; for some of the deleted ones, an old record is read. Work is done in steps.
  */
+import { budget } from "../base/budget.ts";
 import { latin1Text } from "../base/bytes.ts";
 import { groupLength } from "../base/key-prefix.ts";
 import type { StoreCore } from "./store-core.ts";
@@ -21,8 +22,10 @@ const RECORD_BYTES = 50;
 /** Records that are read of deleted keys, of one prefix and in all. The others count as their average. */
 const RECORDS_PER_PREFIX_MAX = 20;
 const RECORDS_MAX = 200;
-/** Records in one step. Each may have to come from a slow disk. */
-const RECORDS_PER_STEP_MAX = 2;
+/** Budget units for sampling one key. */
+const KEY_UNITS = 2;
+/** Maximum number of prefixes in the result. */
+const PREFIXES_MAX = 1000;
 /** The golden ratio. Its multiples modulo 1 are spread evenly, whatever their number is. */
 const GOLDEN = 0.6180339887498949;
 
@@ -46,57 +49,58 @@ export class SpaceSample {
     this.#core = core;
   }
 
-  /** Looks at up to `keysMax` more keys. Returns true when the sample is complete. */
-  step(keysMax: number): boolean {
+  /**
+   * Looks at keys until the budget is spent. Returns true when the sample is complete. The store must be settled.
+   */
+  step(): boolean {
     const core = this.#core();
     const limit = core.index.idLimit();
     const total = Math.min(KEYS_MAX, limit - 1);
-    const end = Math.min(total, this.#taken + keysMax);
-    const recordsEnd = this.#read.records + RECORDS_PER_STEP_MAX;
-    for (; this.#taken < end && this.#read.records < recordsEnd; this.#taken++) {
+    while (this.#taken < total) {
       const place =
         limit - 1 <= KEYS_MAX ? this.#taken : ((this.#taken * GOLDEN) % 1) * (limit - 1);
       const id = 1 + Math.floor(place);
       if (core.index.isHeld(id)) this.#add(core, id);
+      this.#taken++;
+      budget.spend(KEY_UNITS);
+      if (budget.isSpent()) break;
     }
     return this.#taken >= total;
   }
 
-  /** Returns the prefixes, the largest first. */
+  /** Returns the largest prefixes, in descending order. The store must be settled. */
   result(): PrefixSpace[] {
     const keysEach = this.#core().index.liveCount() / Math.max(1, this.#found);
-    return [...this.#prefixes]
-      .map(([prefix, { bytes, keys }]) => ({
-        prefix,
-        share: bytes / this.#bytes,
-        keys: Math.round(keys * keysEach),
-      }))
-      .sort((a, b) => b.share - a.share);
+    // Sorting plain numbers first keeps this step short even if every key has a prefix of its own.
+    const sizes = Float64Array.from(this.#prefixes.values(), ({ bytes }) => bytes).sort();
+    const bytesMin = sizes.at(-PREFIXES_MAX) ?? 0;
+    let tiesLeft = sizes.subarray(-PREFIXES_MAX).filter((bytes) => bytes === bytesMin).length;
+    const largest: PrefixSpace[] = [];
+    for (const [prefix, { bytes, keys }] of this.#prefixes) {
+      if (bytes < bytesMin || (bytes === bytesMin && tiesLeft-- <= 0)) continue;
+      largest.push({ prefix, share: bytes / this.#bytes, keys: Math.round(keys * keysEach) });
+    }
+    budget.spend(sizes.length / 8);
+    return largest.sort((a, b) => b.share - a.share);
   }
 
   #add(core: StoreCore, id: number): void {
     const { index } = core;
     const key = index.copyKey(id);
+    budget.spendItem(key.length);
     const prefix = latin1Text(key.subarray(0, groupLength(key)));
     const sum = this.#prefixes.get(prefix) ?? new Sum();
     this.#prefixes.set(prefix, sum);
-    let older = 0;
-    let main = 0;
-    let sub = 0;
-    index.forEachOlder(id, 0, (olderMain, olderSub) => {
-      if (older++ > 0) return;
-      main = olderMain;
-      sub = olderSub;
-    });
+    const older = index.olderCount(id);
     // Older records of a key are mostly as long as the newest.
     let bytes = key.length + index.valueBytes(id) + RECORD_BYTES;
     if (index.isLive(id)) {
       bytes *= 1 + older;
       sum.keys++;
       this.#found++;
-    } else if (older > 0) {
+    } else if (older > 0 && index.locateLive(id, index.mod(id) - 1)) {
       if (sum.records < RECORDS_PER_PREFIX_MAX && this.#read.records < RECORDS_MAX) {
-        const recordBytes = core.record(main, sub).length;
+        const recordBytes = core.record(index.foundMain, index.foundSub).length;
         for (const each of [sum, this.#read]) {
           each.records++;
           each.recordBytes += recordBytes;

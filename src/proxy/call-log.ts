@@ -4,9 +4,11 @@
  */
 import {
   type EtcdError,
+  encodedPieces,
   type MethodHandler,
   type MethodRow,
   ObservedCall,
+  PieceReader,
   plainMessage,
   type RequestStream,
   type StreamCall,
@@ -36,7 +38,7 @@ class CallLog {
 
   received(request: unknown): void {
     this.#logger.info("received payload logged as grpc.request.content field", {
-      "grpc.request.content": textOf(this.#row.requestType, request),
+      "grpc.request.content": textOf(this.#row.requestType, this.#row.encodeRequest, request),
       ...this.#fields,
     });
   }
@@ -44,20 +46,16 @@ class CallLog {
   returned(response: unknown, error: EtcdError | null = null): void {
     this.#logger.info("returned response payload logged as grpc.response.content field", {
       ...(error === null ? {} : { "grpc.response.error": error.message }),
-      "grpc.response.content": error === null ? textOf(this.#row.responseType, response) : "",
+      "grpc.response.content":
+        error === null ? textOf(this.#row.responseType, this.#row.encodeResponse, response) : "",
       ...this.#fields,
     });
   }
 }
 
-function textOf(type: string, message: unknown): string {
-  const parts = encodeJson(type, { ...(plainMessage(message) as object), ...SECRETS });
-  let text = "";
-  for (;;) {
-    const { value, done } = parts.next();
-    text += value;
-    if (done) return text;
-  }
+function textOf(type: string, encode: MethodRow["encodeRequest"], message: unknown): string {
+  const pieces = encodedPieces(encode, { ...(plainMessage(message) as object), ...SECRETS });
+  return [...encodeJson(type, new PieceReader(pieces))].join("");
 }
 
 /** Returns a handler that logs requests and answers. */

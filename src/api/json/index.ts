@@ -1,8 +1,11 @@
-export { decodeJson, decodeJsonText, type JsonDecoded } from "./json-decode.ts";
+export { decodeJson, decodeJsonText } from "./json-decode.ts";
 export {
   encodeJson,
   encodeJsonError,
   encodeJsonErrorLine,
   encodeJsonLine,
+  type Section,
 } from "./json-encode.ts";
+export { JsonTextError } from "./json-text.ts";
+export { parseJson, setMember } from "./json-value.ts";
 export { ROUTES } from "./routes.ts";

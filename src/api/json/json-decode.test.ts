@@ -1,17 +1,17 @@
 import { expect, test } from "bun:test";
 import { METHODS } from "../generated/methods.ts";
 import { ProtoWriter } from "../protobuf/writer.ts";
-import { decodeJson } from "./json-decode.ts";
+import { decodeJsonNow } from "../testing/decode-now.ts";
 
 const encoder = new TextEncoder();
 
 function errorOf(type: string, body: string | Uint8Array): string {
-  const result = decodeJson(type, typeof body === "string" ? encoder.encode(body) : body);
+  const result = decodeJsonNow(type, typeof body === "string" ? encoder.encode(body) : body);
   return result.ok ? "accepted" : result.error.replace("\u00a0", " ");
 }
 
 function messageOf(type: string, body: string): Record<string, unknown> {
-  const result = decodeJson(type, encoder.encode(body));
+  const result = decodeJsonNow(type, encoder.encode(body));
   if (!result.ok) throw new Error(result.error);
   return result.message as Record<string, unknown>;
 }
@@ -144,7 +144,7 @@ test("decodeJson bounds the depth by what the binary decoder takes", () => {
   const row = METHODS.find((method) => method.name === "Txn")!;
   let accepted = 0;
   for (let levels = 30; levels < 70; levels++) {
-    const decoded = decodeJson("TxnRequest", encoder.encode(nested(levels)));
+    const decoded = decodeJsonNow("TxnRequest", encoder.encode(nested(levels)));
     if (!decoded.ok) continue;
     const writer = new ProtoWriter();
     row.encodeRequest(writer, decoded.message as never);

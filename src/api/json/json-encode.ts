@@ -1,185 +1,172 @@
 /**
- * Encodes messages as JSON, byte for byte like etcd's gateway: names of the .proto file in its
- * order, without defaults, 64-bit integers as strings, bytes as base64, enums by name. Unary
- * answers have a space after commas, as in the reference build. Lines of streams have none, and
- * escape characters of HTML. Stored records are decoded on the way.
+ * Transcodes messages from protobuf to JSON, byte for byte like etcd's gateway: names of the .proto
+ * file, without defaults, 64-bit integers as strings, bytes as base64, enums by name. Unary
+ * responses have a space after commas, as in the reference build. Lines of streams have none, and
+ * escape characters of HTML.
+ *
+ * No objects are created for the messages, and the text is produced in short parts, so a response
+ * of any size costs little memory beyond its encoded form.
  */
-import { decodeKeyValue } from "../generated/messages.ts";
-import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../generated/tables.ts";
+import { utf8Text } from "../../base/bytes.ts";
+import { ENUM_VALUES } from "../generated/tables.ts";
+import {
+  isVarint,
+  LENGTH_DELIMITED,
+  type MessageShape,
+  type ShapeField,
+  shapeOf,
+} from "../message-shape.ts";
+import type { PieceReader } from "../protobuf/piece-reader.ts";
+import { readScalar } from "../protobuf/stepwise-decode.ts";
 
-type WriteValue = (value: unknown) => string;
-type Message = Record<string, unknown>;
-
-interface FieldWriter {
-  readonly name: string;
-  /** `"name":` */
-  readonly label: string;
-  readonly repeated: boolean;
-  /** Value that is left out; undefined for fields that are always written. */
-  readonly empty: unknown;
-  readonly isBytes: boolean;
-  readonly write: WriteValue;
+interface JsonStyle {
+  readonly comma: string;
+  readonly quote: (text: string) => string;
+  /** Text before and after the message. */
+  readonly before: string;
+  readonly after: string;
 }
 
-/** Approximate length of a part, which takes a fraction of a millisecond. */
-const PART_LENGTH = 64 * 1024;
+/** Message that has been opened in the output and is not closed yet. */
+interface OpenMessage {
+  readonly shape: MessageShape;
+  readonly end: number;
+  /** Field that was written last. The items of a list follow one another. */
+  last: ShapeField | null;
+}
 
-/** Writes one style of JSON. */
-class JsonStyle {
-  readonly #comma: string;
-  readonly #text: WriteValue;
-  readonly #messages = new Map<string, readonly FieldWriter[]>();
+/** Place of some encoded fields within their message. */
+export interface Section {
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+}
 
-  constructor(comma: string, text: WriteValue) {
-    this.#comma = comma;
-    this.#text = text;
-  }
+const WHOLE: Section = { isFirst: true, isLast: true };
 
-  write(type: string, value: unknown): string {
-    return this.#message(this.#writersOf(type), value as Message);
-  }
+/** Length from which the collected text is passed on. */
+const PART_LENGTH = 2048;
+/** Bytes that are converted to base64 at once. A multiple of three needs no padding. */
+const BASE64_BYTES = 3 * 8192;
 
-  /**
-   * Encodes a value in parts, the last of which is returned. Parts end between items of the
-   * outermost lists.
-   */
-  *parts(type: string, value: unknown): Generator<string, string> {
-    let out = "{";
-    let isFirst = true;
-    for (const field of this.#writersOf(type)) {
-      const fieldValue = (value as Message)[field.name];
-      if (isLeftOut(field, fieldValue)) continue;
-      out += isFirst ? field.label : this.#comma + field.label;
-      isFirst = false;
-      if (!field.repeated) {
-        out += field.write(fieldValue);
+const RESPONSE_STYLE: JsonStyle = { comma: ", ", quote: plainText, before: "", after: "" };
+const LINE_STYLE: JsonStyle = {
+  comma: ",",
+  quote: htmlSafeText,
+  before: '{"result":',
+  after: "}\n",
+};
+
+/** Encodes the response of a unary call in parts. */
+export function encodeJson(type: string, reader: PieceReader): Generator<string, void> {
+  return transcode(type, reader, RESPONSE_STYLE, WHOLE);
+}
+
+/** Encodes one line of a stream in parts, or the section of a line that `StreamCall.sendPart` got. */
+export function encodeJsonLine(
+  type: string,
+  reader: PieceReader,
+  section: Section = WHOLE,
+): Generator<string, void> {
+  return transcode(type, reader, LINE_STYLE, section);
+}
+
+function* transcode(
+  type: string,
+  reader: PieceReader,
+  style: JsonStyle,
+  { isFirst, isLast }: Section,
+): Generator<string, void> {
+  const outer: OpenMessage[] = [];
+  const shape = shapeOf(type);
+  // Later sections continue a list, and no message that is sent in sections has more than one.
+  const last = isFirst ? null : shape.fields.find(({ row }) => row.repeated)!;
+  let open: OpenMessage | undefined = { shape, end: reader.byteCount, last };
+  let out = isFirst ? `${style.before}{` : "";
+  while (open !== undefined) {
+    if (out.length >= PART_LENGTH) {
+      yield out;
+      out = "";
+    }
+    if (reader.position >= open.end) {
+      if (!isLast && outer.length === 0) return yield out;
+      out += open.last?.row.repeated ? "]}" : "}";
+      open = outer.pop();
+      continue;
+    }
+    const tag = reader.varint();
+    const field: ShapeField | undefined = open.shape.byTag.get(tag);
+    if (field === undefined) {
+      reader.skip(tag);
+      continue;
+    }
+    if ((tag & 7) !== LENGTH_DELIMITED) {
+      const value = readNumber(reader, field);
+      if (value === field.empty && !field.row.repeated) continue;
+      out += lead(open, field, style) + numberText(field, value);
+      continue;
+    }
+    const end = reader.lengthEnd();
+    const length = end - reader.position;
+    if (field.kind === "message") {
+      out += `${lead(open, field, style)}{`;
+      outer.push(open);
+      open = { shape: shapeOf(field.detail), end, last: null };
+    } else if (isVarint(field)) {
+      while (reader.position < end) {
+        out += lead(open, field, style) + numberText(field, readNumber(reader, field));
+      }
+    } else if (length > 0 || field.row.repeated || field.empty === undefined) {
+      out += lead(open, field, style);
+      if (field.kind === "string") {
+        out += style.quote(utf8Text(reader.take(length)));
         continue;
       }
-      const items = fieldValue as readonly unknown[];
-      out += `[${field.write(items[0])}`;
-      for (let i = 1; i < items.length; i++) {
-        if (out.length >= PART_LENGTH) {
-          yield out;
-          out = "";
-        }
-        out += this.#comma + field.write(items[i]);
+      out += '"';
+      while (end - reader.position > BASE64_BYTES) {
+        yield out + reader.take(BASE64_BYTES).toBase64();
+        out = "";
       }
-      out += "]";
+      out += `${reader.take(end - reader.position).toBase64()}"`;
     }
-    return `${out}}`;
   }
-
-  #writersOf(type: string): readonly FieldWriter[] {
-    let writers = this.#messages.get(type);
-    if (writers === undefined) {
-      writers = MESSAGE_FIELDS[type]!.map((row) => this.#fieldWriter(row));
-      this.#messages.set(type, writers);
-    }
-    return writers;
-  }
-
-  #message(writers: readonly FieldWriter[], message: Message): string {
-    let out = "{";
-    for (const field of writers) {
-      const value = message[field.name];
-      if (isLeftOut(field, value)) continue;
-      out += out.length === 1 ? field.label : this.#comma + field.label;
-      out += field.repeated ? this.#list(field, value as readonly unknown[]) : field.write(value);
-    }
-    return `${out}}`;
-  }
-
-  #list(field: FieldWriter, items: readonly unknown[]): string {
-    let out = `[${field.write(items[0])}`;
-    for (let i = 1; i < items.length; i++) out += this.#comma + field.write(items[i]);
-    return `${out}]`;
-  }
-
-  #fieldWriter(row: FieldRow): FieldWriter {
-    const hasPresence = row.oneof !== undefined || row.repeated;
-    return {
-      name: row.name,
-      label: `"${row.name}":`,
-      repeated: row.repeated,
-      empty: hasPresence ? undefined : emptyOf(row.type),
-      isBytes: row.type === "bytes" && !hasPresence,
-      write: this.#valueWriter(row.type),
-    };
-  }
-
-  #valueWriter(type: string): WriteValue {
-    switch (type) {
-      case "bytes":
-        return (value) => `"${(value as Uint8Array).toBase64()}"`;
-      case "string":
-        return this.#text;
-      case "bool":
-      case "int32":
-      case "uint32":
-        return String;
-    }
-    const [kind, detail] = type.split(":") as [string, string];
-    if (kind === "message") return this.#nestedWriter(detail);
-    if (kind === "enum") return enumWriter(detail);
-    return (value) => `"${value}"`;
-  }
-
-  #nestedWriter(type: string): WriteValue {
-    let writers: readonly FieldWriter[] | undefined;
-    return (value) => {
-      writers ??= this.#writersOf(type);
-      // Only stored records come as encoded bytes.
-      const message = value instanceof Uint8Array ? decodeKeyValue(value) : value;
-      return this.#message(writers, message as Message);
-    };
-  }
+  yield out + style.after;
 }
 
-function isLeftOut(field: FieldWriter, value: unknown): boolean {
-  if (value === undefined || value === field.empty) return true;
-  return (field.repeated || field.isBytes) && (value as { length: number }).length === 0;
+/** Returns the text before a value of the field: the end of the previous one, and the name. */
+function lead(open: OpenMessage, field: ShapeField, { comma }: JsonStyle): string {
+  const { last } = open;
+  const { name, repeated } = field.row;
+  if (last === field && repeated) return comma;
+  open.last = field;
+  const label = repeated ? `"${name}":[` : `"${name}":`;
+  if (last === null) return label;
+  return last.row.repeated ? `]${comma}${label}` : comma + label;
 }
 
-function emptyOf(type: string): unknown {
-  if (type.startsWith("message:") || type === "bytes") return undefined;
-  if (type.startsWith("big:")) return 0n;
-  if (type === "string") return "";
-  return type === "bool" ? false : 0;
+function readNumber(reader: PieceReader, field: ShapeField): unknown {
+  const number = reader.number();
+  return readScalar(number, field, number.bytes.length);
 }
 
-function enumWriter(type: string): WriteValue {
-  const names = new Map(Object.entries(ENUM_VALUES[type]!).map(([name, number]) => [number, name]));
-  return (value) => {
-    const name = names.get(value as number);
-    return name === undefined ? String(value) : `"${name}"`;
-  };
+function numberText({ kind, detail }: ShapeField, value: unknown): string {
+  if (kind === "bool" || kind === "int32" || kind === "uint32") return String(value);
+  if (kind !== "enum") return `"${value}"`;
+  const values = ENUM_VALUES[detail]!;
+  for (const name in values) {
+    if (values[name] === value) return `"${name}"`;
+  }
+  return String(value);
 }
 
-function plainText(value: unknown): string {
-  return JSON.stringify(value);
+function plainText(text: string): string {
+  return JSON.stringify(text);
 }
 
-function htmlSafeText(value: unknown): string {
-  return JSON.stringify(value).replace(
+function htmlSafeText(text: string): string {
+  return JSON.stringify(text).replace(
     /[<>&\u2028\u2029]/g,
     (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-}
-
-const answerStyle = new JsonStyle(", ", plainText);
-const lineStyle = new JsonStyle(",", htmlSafeText);
-
-/**
- * Encodes the answer of a unary call in parts, between which other requests are served. Returns the
- * last part.
- */
-export function encodeJson(type: string, message: unknown): Generator<string, string> {
-  return answerStyle.parts(type, message);
-}
-
-/** Encodes one line of a stream. */
-export function encodeJsonLine(type: string, message: unknown): string {
-  return `{"result":${lineStyle.write(type, message)}}\n`;
 }
 
 /** Encodes an error as a body. */

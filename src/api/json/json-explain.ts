@@ -1,30 +1,22 @@
-/**
- * Explains why a request is refused, like etcd's gateway: the first error in the text, with line
- * and column in characters. Reads the text a second time, because only refused requests come here.
- */
-import { camelName, type Issue } from "./json-message.ts";
-import { type JsonPlaces, JsonText } from "./json-text.ts";
+/** Explains why a request is rejected, like etcd's gateway: with line and column in characters. */
+import { budget, type Steps } from "../../base/budget.ts";
+import { camelName } from "../message-shape.ts";
+import type { Issue } from "./json-message.ts";
+import { JsonText } from "./json-text.ts";
 
-export function explainIssues(issues: readonly Issue[], text: string, start: number): string {
-  const places: JsonPlaces = new Map();
-  new JsonText(text, start, places).value();
-  /** Place of the error: where its quoted token begins. */
-  const placeOf = ({ place, path }: Issue): number => places.get(path)?.[place] ?? start;
-  const first = issues.reduce((a, b) => (placeOf(b) < placeOf(a) ? b : a));
-  return tell(first, placeOf(first), text, start);
-}
+/** Number of characters that are counted between two checks of the budget. */
+const COUNTED_LENGTH = 16 * 1024;
+/** Maximum length of a token in an error. etcd repeats megabytes of it. */
+const TOKEN_LENGTH_MAX = 4096;
 
-/** Returns `(line L:C)` of an index. */
-export function position(text: string, start: number, at: number): string {
-  const before = text.slice(start, at);
-  const line = before.split("\n").length;
-  const column = [...before.slice(before.lastIndexOf("\n") + 1)].length + 1;
-  return `(line ${line}:${column})`;
-}
-
-function tell({ kind, owner, row }: Issue, at: number, text: string, start: number): string {
-  const where = position(text, start, at);
-  const token = tokenAt(text, at);
+/** The text must be valid JSON from `start` on. */
+export function* explainIssue(
+  { kind, at, owner, row }: Issue,
+  text: string,
+  start: number,
+): Steps<string> {
+  const where = yield* position(text, start, at);
+  const token = yield* tokenAt(text, at);
   switch (kind) {
     case "duplicate":
       return `${where}: duplicate field ${token}`;
@@ -37,13 +29,33 @@ function tell({ kind, owner, row }: Issue, at: number, text: string, start: numb
   }
 }
 
+/** Returns `(line L:C)` of an index. */
+export function* position(text: string, start: number, at: number): Steps<string> {
+  let line = 1;
+  let column = 1;
+  for (let index = start; index < at; ) {
+    for (const end = Math.min(at, index + COUNTED_LENGTH); index < end; index++) {
+      const code = text.charCodeAt(index);
+      const isSecondHalf = code >= 0xdc00 && code <= 0xdfff;
+      if (code === 0x0a) {
+        line++;
+        column = 1;
+      } else if (!isSecondHalf) column++;
+    }
+    budget.spend(COUNTED_LENGTH / 256);
+    if (budget.isSpent()) yield;
+  }
+  return `(line ${line}:${column})`;
+}
+
 /** Returns the token at this place. For arrays and objects it is the opening bracket. */
-function tokenAt(text: string, at: number): string {
+function* tokenAt(text: string, at: number): Steps<string> {
   const first = text[at]!;
   if (first === "{" || first === "[") return first;
   const reader = new JsonText(text, at);
-  reader.value();
-  return text.slice(at, reader.at);
+  yield* reader.skip();
+  if (reader.at - at <= TOKEN_LENGTH_MAX) return text.slice(at, reader.at);
+  return `${text.slice(at, at + TOKEN_LENGTH_MAX).toWellFormed()}...`;
 }
 
 function wireKind(type: string): string {

@@ -1,9 +1,12 @@
 /**
- * Turns parsed JSON into a message like that of the binary decoder, with defaults for missing
- * fields. Unknown fields are ignored, and null means that a field is missing, as in etcd.
+ * Reads a message from JSON, with the same result as the binary decoder: missing fields have their
+ * defaults. Unknown fields are ignored, and null means that a field is missing, as in etcd. Reading
+ * stops at the first error.
  */
-import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../generated/tables.ts";
+import type { Steps } from "../../base/budget.ts";
+import { ENUM_VALUES, type FieldRow } from "../generated/tables.ts";
+import { type AnyMessage, emptyMessage, type ShapeField, shapeOf } from "../message-shape.ts";
+import type { RequestMeter } from "../request-meter.ts";
 import {
   base64Bytes,
   enumNumber,
@@ -12,150 +15,118 @@ import {
   integerNumber,
   integerRange,
 } from "./json-scalars.ts";
-import { type JsonPlace, type JsonValue, NumberText, RepeatedName } from "./json-text.ts";
+import { type JsonScalar, type JsonText, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "./json-text.ts";
 
-/** Error of a request, which json-explain.ts formats. */
-export interface Issue {
-  /**
-   * `value`: a scalar that does not fit its field. `token`: no object where a message belongs, or
-   * no array where a list belongs. `duplicate`: a field that comes twice. `oneof`: a second field
-   * of one oneof.
-   */
-  readonly kind: "value" | "token" | "duplicate" | "oneof";
-  readonly place: keyof JsonPlace;
+/**
+ * `value`: a scalar that does not fit its field. `token`: no object where a message belongs, or no
+ * array where a list belongs. `duplicate`: a field that comes twice. `oneof`: a second field of one
+ * oneof.
+ */
+type IssueKind = "value" | "token" | "duplicate" | "oneof";
+
+/** Error of a request that is valid JSON up to this point. json-explain.ts formats it. */
+export class Issue extends Error {
+  override name = "Issue";
+  readonly kind: IssueKind;
+  /** Start of the name or value that is wrong. */
+  readonly at: number;
   /** Message that has the field. */
   readonly owner: string;
-  /** Field with the error; undefined for the request itself. */
+  /** Field with the error; undefined for a `token`. */
   readonly row: FieldRow | undefined;
-  /** Path of the field as the request spells it, such as `/compare/0/key`. */
-  readonly path: string;
+
+  constructor(kind: IssueKind, at: number, owner: string, row?: FieldRow) {
+    super(kind);
+    this.kind = kind;
+    this.at = at;
+    this.owner = owner;
+    this.row = row;
+  }
 }
 
-interface Field {
-  readonly row: FieldRow;
-  /** Type of the message in the field; null for a scalar. */
-  readonly message: string | null;
-  /** Converts a scalar. Undefined means the default. */
-  readonly read: (value: unknown) => unknown;
-  readonly empty: unknown;
-}
+const LETTER_N = 0x6e;
 
-interface Shape {
-  readonly fields: readonly Field[];
-  /** Fields by both of their names. */
-  readonly byName: ReadonlyMap<string, Field>;
-}
-
-const shapes = new Map<string, Shape>();
-
-/** Returns the message, which is valid only if nothing was added to `issues`. */
-export function messageOf(type: string, value: JsonValue, issues: Issue[], path = ""): object {
-  const { fields, byName } = shapeOf(type);
-  const message: Record<string, unknown> = {};
-  for (const { row, empty } of fields) message[row.name] = row.repeated ? [] : empty;
-  const seen: Field[] = [];
+/** Throws an Issue, the errors of JsonText, and those of the meter. */
+export function* readMessage(json: JsonText, type: string, meter: RequestMeter): Steps<AnyMessage> {
+  if (json.peek() !== OPEN_OBJECT) throw new Issue("token", json.at, type);
+  const shape = shapeOf(type);
+  const message = emptyMessage(shape);
+  const seen: ShapeField[] = [];
   let hasOneof = false;
-  for (const name in value as object) {
-    const field = byName.get(name);
-    if (field === undefined) continue;
-    const { row } = field;
-    let item: JsonValue = (value as { readonly [name: string]: JsonValue })[name]!;
-    const at = `${path}/${name}`;
-    const fault = (kind: Issue["kind"], place: Issue["place"]) =>
-      issues.push({ kind, place, owner: type, row, path: at });
-    if (item instanceof RepeatedName) {
-      fault("duplicate", "repeatedAt");
-      item = item.first;
-    }
-    if (seen.includes(field)) {
-      fault("duplicate", "nameAt");
+  for (let hasMore = json.enter(); hasMore; hasMore = json.nextMember()) {
+    if (json.charge()) yield;
+    json.skipSpace();
+    const nameAt = json.at;
+    const field = shape.byName.get(yield* json.name());
+    if (field === undefined) {
+      yield* json.skip();
       continue;
     }
+    const { row } = field;
+    if (seen.includes(field)) throw new Issue("duplicate", nameAt, type, row);
     seen.push(field);
-    if (item === null) continue;
-    if (row.oneof !== undefined && hasOneof) fault("oneof", "nameAt");
-    hasOneof ||= row.oneof !== undefined;
-    if (!row.repeated) message[row.name] = itemOf(type, field, item, issues, at) ?? field.empty;
-    else if (!Array.isArray(item)) fault("token", "valueAt");
-    else {
-      const items = item.map((each, i) => itemOf(type, field, each, issues, `${at}/${i}`));
-      // Unknown names of an enum are ignored.
-      message[row.name] = items.filter((each) => each !== undefined);
+    if (json.peek() === LETTER_N) {
+      json.scalar();
+      continue;
     }
+    if (row.oneof !== undefined && hasOneof) throw new Issue("oneof", nameAt, type, row);
+    hasOneof ||= row.oneof !== undefined;
+    if (row.repeated) message[row.name] = yield* readList(json, type, field, meter);
+    else message[row.name] = (yield* readItem(json, type, field, meter)) ?? field.empty;
   }
   return message;
 }
 
-function itemOf(
+function* readList(
+  json: JsonText,
   owner: string,
-  { row, message, read }: Field,
-  value: JsonValue,
-  issues: Issue[],
-  path: string,
-): unknown {
-  if (message !== null) {
-    if (isObject(value)) return messageOf(message, value, issues, path);
-    issues.push({ kind: "token", place: "valueAt", owner, row, path });
-    return undefined;
+  field: ShapeField,
+  meter: RequestMeter,
+): Steps<unknown[]> {
+  if (json.peek() !== OPEN_ARRAY) throw new Issue("token", json.at, owner);
+  const items: unknown[] = [];
+  for (let hasMore = json.enter(); hasMore; hasMore = json.nextElement()) {
+    if (json.charge()) yield;
+    meter.countItem(owner, items.length);
+    const item = yield* readItem(json, owner, field, meter);
+    // Unknown names of an enum are ignored.
+    if (item !== undefined) items.push(item);
   }
-  const result = read(value);
-  if (result !== INVALID) return result;
-  issues.push({ kind: "value", place: "valueAt", owner, row, path });
-  return undefined;
+  return items;
 }
 
-export function isObject(value: JsonValue): boolean {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof NumberText)
-  );
+/** Returns undefined for the field's default. */
+function* readItem(
+  json: JsonText,
+  owner: string,
+  field: ShapeField,
+  meter: RequestMeter,
+): Steps<unknown> {
+  if (field.kind === "message") return yield* readMessage(json, field.detail, meter);
+  const code = json.peek();
+  const { at } = json;
+  let item: unknown = INVALID;
+  if (code === QUOTE) {
+    const text = yield* json.string();
+    item = field.kind === "bytes" ? yield* base64Bytes(text) : converted(field, text);
+  } else if (code !== OPEN_OBJECT && code !== OPEN_ARRAY) item = converted(field, json.scalar());
+  if (item === INVALID) throw new Issue("value", at, owner, field.row);
+  return item;
 }
 
-/** Converts a name to lower camel case: range_end becomes rangeEnd. */
-export function camelName(name: string): string {
-  return name.replace(/_([a-zA-Z0-9])/g, (_, letter: string) => letter.toUpperCase());
-}
-
-function shapeOf(type: string): Shape {
-  let shape = shapes.get(type);
-  if (shape === undefined) {
-    const fields = MESSAGE_FIELDS[type]!.map(fieldOf);
-    const byName = new Map(
-      fields.flatMap((field) => [
-        [camelName(field.row.name), field],
-        [field.row.name, field],
-      ]),
-    );
-    shape = { fields, byName };
-    shapes.set(type, shape);
-  }
-  return shape;
-}
-
-function fieldOf(row: FieldRow): Field {
-  const [kind, detail] = row.type.split(":") as [string, string];
-  const message = kind === "message" ? detail : null;
-  const { read, empty } = scalarOf(kind, detail);
-  return { row, message, read, empty: row.oneof === undefined ? empty : undefined };
-}
-
-function scalarOf(kind: string, detail: string): Pick<Field, "read" | "empty"> {
+function converted({ kind, detail }: ShapeField, value: JsonScalar | string): unknown {
   switch (kind) {
-    case "message":
-      return { read: () => INVALID, empty: undefined };
     case "bytes":
-      return { read: base64Bytes, empty: EMPTY_BYTES };
+      return INVALID;
     case "string":
-      return { read: (value) => (typeof value === "string" ? value : INVALID), empty: "" };
+      return typeof value === "string" ? value : INVALID;
     case "bool":
-      return { read: (value) => (typeof value === "boolean" ? value : INVALID), empty: false };
+      return typeof value === "boolean" ? value : INVALID;
     case "enum":
-      return { read: (value) => enumNumber(value, ENUM_VALUES[detail]!), empty: 0 };
+      return enumNumber(value, ENUM_VALUES[detail]!);
     case "big":
-      return { read: (value) => integerBig(value, integerRange(detail)), empty: 0n };
+      return integerBig(value, integerRange(detail));
     default:
-      return { read: (value) => integerNumber(value, integerRange(kind)), empty: 0 };
+      return integerNumber(value, integerRange(kind));
   }
 }

@@ -2,22 +2,31 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import fc from "fast-check";
 import protobuf from "protobufjs";
+import { runSteps } from "../../base/budget.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { METHODS } from "../generated/methods.ts";
 import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../generated/tables.ts";
-import { ProtoWriter } from "../protobuf/writer.ts";
-import { decodeJson } from "./json-decode.ts";
+import { camelName } from "../message-shape.ts";
+import { PieceReader } from "../protobuf/piece-reader.ts";
+import { decodeInSteps } from "../protobuf/stepwise-decode.ts";
+import { encoded, ProtoWriter } from "../protobuf/writer.ts";
+import { decodeJsonNow, openMeter } from "../testing/decode-now.ts";
 import { encodeJson, encodeJsonLine } from "./json-encode.ts";
-import { camelName } from "./json-message.ts";
+
+function readerOf(type: string, message: unknown): PieceReader {
+  const row = METHODS.find(({ responseType }) => responseType === type)!;
+  const bytes = encoded(row.encodeResponse, message as never);
+  // With one piece for each byte, every field crosses the end of a piece.
+  return new PieceReader(Array.from(bytes, (byte) => Uint8Array.of(byte)));
+}
 
 function jsonText(type: string, message: unknown): string {
-  let text = "";
-  const parts = encodeJson(type, message);
-  for (;;) {
-    const { value, done } = parts.next();
-    text += value;
-    if (done) return text;
-  }
+  return [...encodeJson(type, readerOf(type, message))].join("");
+}
+
+function jsonLine(type: string, message: unknown): string {
+  return [...encodeJsonLine(type, readerOf(type, message))].join("");
 }
 
 const protos = new protobuf.Root();
@@ -121,12 +130,37 @@ test("every spelling of a request decodes to the message that the binary decoder
     fc.assert(
       fc.property(arbitrary, fc.infiniteStream(fc.boolean()), (message, choices) => {
         const text = spell(row.requestType, message, () => choices.next().value as boolean);
-        const decoded = decodeJson(row.requestType, new TextEncoder().encode(text));
+        const decoded = decodeJsonNow(row.requestType, new TextEncoder().encode(text));
         const writer = new ProtoWriter();
         row.encodeRequest(writer, message as never);
         expect(decoded).toEqual({ ok: true, message: row.decodeRequest(writer.finish()) });
       }),
       { numRuns: 15 },
+    );
+  }
+});
+
+test("decoding in steps gives what the generated decoder gives, also for corrupt bytes", () => {
+  const outcome = (decode: () => unknown): unknown => {
+    try {
+      return decode();
+    } catch (error) {
+      return String(error);
+    }
+  };
+  for (const { row, arbitrary } of requests) {
+    const tail = fc.uint8Array({ maxLength: 4, max: 48 });
+    fc.assert(
+      fc.property(arbitrary, arbitrary, tail, (first, second, rest) => {
+        // Fields of the second message replace or extend those of the first.
+        const parts = [first, second].map((each) => encoded(row.encodeRequest, each as never));
+        for (const bytes of [concatBytes(parts), concatBytes([...parts, rest])]) {
+          expect(
+            outcome(() => runSteps(decodeInSteps(row.requestType, bytes, openMeter()))),
+          ).toEqual(outcome(() => row.decodeRequest(bytes)));
+        }
+      }),
+      { numRuns: 10 },
     );
   }
 });
@@ -145,7 +179,7 @@ test("answers are the JSON that protobufjs makes of the same message", () => {
           bytes: String,
         });
         expect(JSON.parse(jsonText(row.responseType, message))).toEqual(expected);
-        const line = encodeJsonLine(row.responseType, message);
+        const line = jsonLine(row.responseType, message);
         expect(JSON.parse(line)).toEqual({ result: expected });
         expect(line).not.toMatch(/[<>&\u2028]|\n./);
       }),
@@ -177,7 +211,7 @@ test("encodeJson writes the bytes of etcd's gateway", () => {
   expect(jsonText("HashKVResponse", { hash: 4294967295, compact_revision: -1 })).toBe(
     '{"hash":4294967295, "compact_revision":"-1"}',
   );
-  expect(encodeJsonLine("WatchResponse", { watch_id: 7, events: [{ type: 1, kv }] })).toBe(
+  expect(jsonLine("WatchResponse", { watch_id: 7, events: [{ type: 1, kv }] })).toBe(
     '{"result":{"watch_id":"7","events":[{"type":"DELETE","kv":{"key":"Zm9v","create_revision":"2","mod_revision":"3","version":"2","value":"YmFy"}}]}}\n',
   );
 });
@@ -201,7 +235,7 @@ test("damaged bodies are answered, never thrown at", () => {
           else if (how === 2) bytes.splice(index, 0, byte);
           else bytes = bytes.concat(bytes.slice(index, index + 20));
         }
-        const result = decodeJson(row.requestType, Uint8Array.from(bytes));
+        const result = decodeJsonNow(row.requestType, Uint8Array.from(bytes));
         if (!result.ok) expect(result.error).not.toBe("");
       },
     ),

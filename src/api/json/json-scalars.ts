@@ -3,6 +3,7 @@
  * enums from names or numbers, bytes from base64 in either alphabet. Returns INVALID for other
  * values, and never throws.
  */
+import { budget, type Steps } from "../../base/budget.ts";
 import { NumberText } from "./json-text.ts";
 
 export const INVALID: unique symbol = Symbol("invalid");
@@ -42,6 +43,8 @@ const NUMBER_PREFIX =
 /** Most digits of an exponent that matters. */
 const EXPONENT_DIGITS_MAX = 9;
 const DIGITS_MAX = 20;
+/** Maximum length of the text of an integer, which may have any number of redundant zeros. */
+const NUMBER_LENGTH_MAX = 4096;
 
 /** Returns an integer within a range, from a number or a text. Beyond 2^53 it is rounded. */
 export function integerNumber(value: unknown, range: IntegerRange): number | Invalid {
@@ -72,13 +75,20 @@ function smallInteger(value: unknown): number | null {
 
 function largeInteger(value: unknown): bigint | Invalid {
   const text = value instanceof NumberText ? value.text : value;
-  if (typeof text !== "string") return INVALID;
+  if (typeof text !== "string" || text.length > NUMBER_LENGTH_MAX) return INVALID;
   const parts = NUMBER_PREFIX.exec(text);
   // Spaces around the number are an error, although other characters after it are ignored.
   if (parts === null || text !== text.trim()) return INVALID;
   const [, sign, whole, fraction, exponent] = parts;
-  const digits = integerDigits(whole!, (fraction ?? "").replace(/0+$/, ""), exponent ?? "0");
+  const digits = integerDigits(whole!, withoutLastZeros(fraction ?? ""), exponent ?? "0");
   return digits === null ? INVALID : BigInt(`${sign}${digits}`.replace(/^-0$/, "0"));
+}
+
+/** A regular expression would take quadratic time for zeros that are not at the end. */
+function withoutLastZeros(digits: string): string {
+  let end = digits.length;
+  while (end > 0 && digits[end - 1] === "0") end--;
+  return digits.slice(0, end);
 }
 
 /** Returns the digits of whole.fraction * 10^exponent if that is an integer of reasonable size. */
@@ -98,17 +108,36 @@ function integerDigits(whole: string, fraction: string, exponentText: string): s
 }
 
 /** Decodes base64 like Go, which ignores line breaks and left-over bits. */
-export function base64Bytes(value: unknown): Uint8Array | Invalid {
-  if (typeof value !== "string") return INVALID;
+export function* base64Bytes(value: string): Steps<Uint8Array | Invalid> {
   const url = value.includes("-") || value.includes("_");
   const padded = value.length % 4 === 0;
-  const text = value.includes("\n") || value.includes("\r") ? value.replace(/[\r\n]/g, "") : value;
+  const hasBreaks = value.includes("\n") || value.includes("\r");
+  const text = hasBreaks ? yield* withoutLineBreaks(value) : value;
   const digits = padded ? unpadded(text) : text;
   if (digits === null || digits.length % 4 === 1) return INVALID;
-  if (!(url ? URL_DIGITS : STANDARD_DIGITS).test(digits)) return INVALID;
-  return new Uint8Array(Buffer.from(digits, url ? "base64url" : "base64"));
+  const bytes = new Uint8Array(Math.floor((digits.length * 3) / 4));
+  for (let at = 0; at < digits.length; at += BASE64_PART_LENGTH) {
+    const part = digits.slice(at, at + BASE64_PART_LENGTH);
+    if (!(url ? URL_DIGITS : STANDARD_DIGITS).test(part)) return INVALID;
+    bytes.set(Buffer.from(part, url ? "base64url" : "base64"), (at / 4) * 3);
+    budget.spend(part.length / 256);
+    if (budget.isSpent()) yield;
+  }
+  return bytes;
 }
 
+function* withoutLineBreaks(value: string): Steps<string> {
+  let text = "";
+  for (let at = 0; at < value.length; at += BASE64_PART_LENGTH) {
+    text += value.slice(at, at + BASE64_PART_LENGTH).replace(/[\r\n]+/g, "");
+    budget.spend(Math.min(BASE64_PART_LENGTH, value.length - at) / 32);
+    if (budget.isSpent()) yield;
+  }
+  return text;
+}
+
+/** Number of digits that are decoded at once; a multiple of four. */
+const BASE64_PART_LENGTH = 16 * 1024;
 const STANDARD_DIGITS = /^[A-Za-z0-9+/]*$/;
 const URL_DIGITS = /^[A-Za-z0-9_-]*$/;
 

@@ -1,8 +1,9 @@
 /**
- * Parses one JSON value like the two parsers of etcd's gateway, with their error texts. Keeps the
- * text of numbers that JavaScript would round, and repeated names of an object. A second run can
- * record the places of all values for an error message. Throws only JsonTextError.
+ * Reads JSON token by token, like the two parsers of etcd's gateway and with their error texts. It
+ * charges the work budget, and everything that can be long pauses. Numbers that JavaScript would
+ * round keep their text. Throws only JsonTextError and JsonStringError.
  */
+import { budget, type Steps } from "../../base/budget.ts";
 
 /**
  * Deepest nesting of arrays and objects. It allows for all messages that the binary decoder
@@ -11,6 +12,18 @@
 const DEPTH_MAX = 140;
 /** Most digits of integers that are always exact as numbers. */
 const EXACT_DIGITS_MAX = 15;
+/** Budget units for one value, and for each character that is looked at. */
+const VALUE_UNITS = 0.25;
+const CHARACTER_UNITS = 1 / 256;
+/** Number of characters of a string that are searched at once. */
+const SEARCHED_LENGTH = 32 * 1024;
+
+export const OPEN_OBJECT = 0x7b;
+export const OPEN_ARRAY = 0x5b;
+export const QUOTE = 0x22;
+const CLOSE_OBJECT = 0x7d;
+const CLOSE_ARRAY = 0x5d;
+const BACKSLASH = 0x5c;
 
 export class JsonTextError extends Error {
   override name = "JsonTextError";
@@ -34,47 +47,22 @@ export class NumberText {
   }
 }
 
-/** Value of a name that an object has more than once. */
-export class RepeatedName {
-  readonly first: JsonValue;
-  constructor(first: JsonValue) {
-    this.first = first;
-  }
-}
-
-export type JsonValue =
-  | null
-  | boolean
-  | number
-  | string
-  | NumberText
-  | RepeatedName
-  | JsonValue[]
-  | { [name: string]: JsonValue };
-
-export interface JsonPlace {
-  /** Start of the value, or of the first one if the name is repeated. */
-  readonly valueAt: number;
-  /** Start of the name. */
-  readonly nameAt: number;
-  /** Start of the name's first repetition. */
-  repeatedAt: number;
-}
-
-/** Places by path, such as `/compare/0/key`. */
-export type JsonPlaces = Map<string, JsonPlace>;
+export type JsonScalar = null | boolean | number | NumberText;
 
 export class JsonText {
   readonly text: string;
   at: number;
   #depth = 0;
-  readonly #places: JsonPlaces | null;
-  #path = "";
+  /** Position up to which characters have been charged to the budget. */
+  #chargedAt: number;
+  readonly #allowsLoneSurrogates: boolean;
 
-  constructor(text: string, at = 0, places: JsonPlaces | null = null) {
+  /** Protobuf has no strings with half of a surrogate pair, although JSON allows them. */
+  constructor(text: string, at = 0, allowsLoneSurrogates = false) {
     this.text = text;
     this.at = at;
-    this.#places = places;
+    this.#chargedAt = at;
+    this.#allowsLoneSurrogates = allowsLoneSurrogates;
   }
 
   /** Skips white space. Returns true at the end of the text. */
@@ -89,12 +77,73 @@ export class JsonText {
     return at >= text.length;
   }
 
-  value(): JsonValue {
+  /** Returns the next character that is not white space. Throws at the end of the text. */
+  peek(): number {
     if (this.skipSpace()) throw new JsonTextError("unexpected EOF");
-    const code = this.text.charCodeAt(this.at);
-    if (code === 0x22) return this.#string();
-    if (code === 0x7b) return this.#object();
-    if (code === 0x5b) return this.#array();
+    return this.text.charCodeAt(this.at);
+  }
+
+  /** Charges the budget for what was read since the last call. Returns whether to pause. */
+  charge(): boolean {
+    budget.spend(VALUE_UNITS + (this.at - this.#chargedAt) * CHARACTER_UNITS);
+    this.#chargedAt = this.at;
+    return budget.isSpent();
+  }
+
+  /** Enters the object or array that starts here. Returns whether it has an item. */
+  enter(): boolean {
+    if (++this.#depth > DEPTH_MAX) throw new JsonTextError("exceeded max depth");
+    const close = this.text.charCodeAt(this.at++) === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
+    return !this.#leaves(close);
+  }
+
+  /** Reads what follows a member of an object. Returns whether there is another one. */
+  nextMember(): boolean {
+    return this.#next(CLOSE_OBJECT, "after object key:value pair");
+  }
+
+  /** Reads what follows an element of an array. Returns whether there is another one. */
+  nextElement(): boolean {
+    return this.#next(CLOSE_ARRAY, "after array element");
+  }
+
+  /** Reads the name of a member and its colon. */
+  *name(): Steps<string> {
+    if (this.peek() !== QUOTE) throw this.#unexpected("looking for beginning of object key string");
+    const name = yield* this.string();
+    if (this.peek() !== 0x3a) throw this.#unexpected("after object key");
+    this.at++;
+    return name;
+  }
+
+  /** Reads the string that starts here. */
+  *string(): Steps<string> {
+    const { text } = this;
+    const start = this.at++;
+    let out = "";
+    for (;;) {
+      const part = text.slice(this.at, this.at + SEARCHED_LENGTH);
+      const found = part.search(SPECIAL);
+      const plain = found < 0 ? part : part.slice(0, found);
+      out += plain;
+      this.at += plain.length;
+      if (this.at >= text.length) throw new JsonTextError("unexpected EOF");
+      if (found >= 0) {
+        const code = text.charCodeAt(this.at);
+        if (code === QUOTE) break;
+        if (code !== BACKSLASH) throw this.#unexpected("in string literal");
+        out += this.#escape(start);
+        this.at++;
+      }
+      if (this.charge()) yield;
+    }
+    this.at++;
+    return out;
+  }
+
+  /** Reads a value that is no string, object or array. */
+  scalar(): JsonScalar {
+    const code = this.peek();
     if (code === 0x2d || (code >= 0x30 && code <= 0x39)) return this.#number();
     if (code === 0x74) return this.#literal("true", true);
     if (code === 0x66) return this.#literal("false", false);
@@ -102,80 +151,33 @@ export class JsonText {
     throw this.#unexpected("looking for beginning of value");
   }
 
-  #object(): JsonValue {
-    this.#enter();
-    const members: { [name: string]: JsonValue } = {};
-    const path = this.#path;
-    this.at++;
-    if (this.#peek() === 0x7d) return this.#leave(members);
-    for (;;) {
-      if (this.#peek() !== 0x22)
-        throw this.#unexpected("looking for beginning of object key string");
-      const nameAt = this.at;
-      const name = this.#string();
-      if (this.#peek() !== 0x3a) throw this.#unexpected("after object key");
-      this.at++;
-      if (this.#places !== null) this.#place(`${path}/${name}`, nameAt);
-      const value = this.value();
-      // No message has a field of this name, and an assignment to it would change the object's
-      // prototype.
-      if (name !== "__proto__") {
-        const first = Object.hasOwn(members, name) ? members[name] : undefined;
-        if (first === undefined) members[name] = value;
-        else if (!(first instanceof RepeatedName)) members[name] = new RepeatedName(first);
+  /** Checks the syntax of a value, and keeps nothing of it. */
+  *skip(): Steps<void> {
+    const code = this.peek();
+    if (code === OPEN_OBJECT) {
+      for (let hasMore = this.enter(); hasMore; hasMore = this.nextMember()) {
+        yield* this.name();
+        yield* this.skip();
       }
-      const next = this.#peek();
-      if (next === 0x7d) break;
-      if (next !== 0x2c) throw this.#unexpected("after object key:value pair");
-      this.at++;
-    }
-    this.#path = path;
-    return this.#leave(members);
+    } else if (code === OPEN_ARRAY) {
+      for (let hasMore = this.enter(); hasMore; hasMore = this.nextElement()) yield* this.skip();
+    } else if (code === QUOTE) yield* this.string();
+    else this.scalar();
+    if (this.charge()) yield;
   }
 
-  #array(): JsonValue {
-    this.#enter();
-    const items: JsonValue[] = [];
-    const path = this.#path;
+  #next(close: number, where: string): boolean {
+    if (this.#leaves(close)) return false;
+    if (this.peek() !== 0x2c) throw this.#unexpected(where);
     this.at++;
-    if (this.#peek() === 0x5d) return this.#leave(items);
-    for (;;) {
-      if (this.#places !== null) {
-        this.skipSpace();
-        this.#place(`${path}/${items.length}`, this.at);
-      }
-      items.push(this.value());
-      const next = this.#peek();
-      if (next === 0x5d) break;
-      if (next !== 0x2c) throw this.#unexpected("after array element");
-      this.at++;
-    }
-    this.#path = path;
-    return this.#leave(items);
+    return true;
   }
 
-  #place(path: string, nameAt: number): void {
-    this.skipSpace();
-    this.#path = path;
-    const place = this.#places!.get(path);
-    if (place === undefined) this.#places!.set(path, { valueAt: this.at, nameAt, repeatedAt: -1 });
-    else if (place.repeatedAt < 0) place.repeatedAt = nameAt;
-  }
-
-  #enter(): void {
-    if (++this.#depth > DEPTH_MAX) throw new JsonTextError("exceeded max depth");
-  }
-
-  #leave<T>(value: T): T {
+  #leaves(close: number): boolean {
+    if (this.peek() !== close) return false;
     this.#depth--;
     this.at++;
-    return value;
-  }
-
-  /** Returns the next character that is not white space. Throws at the end of the text. */
-  #peek(): number {
-    if (this.skipSpace()) throw new JsonTextError("unexpected EOF");
-    return this.text.charCodeAt(this.at);
+    return true;
   }
 
   #literal<T>(word: string, value: T): T {
@@ -189,7 +191,7 @@ export class JsonText {
     return value;
   }
 
-  #number(): JsonValue {
+  #number(): JsonScalar {
     const start = this.at;
     const negative = this.text.charCodeAt(start) === 0x2d;
     if (negative) this.at++;
@@ -223,38 +225,6 @@ export class JsonText {
     return this.at - start;
   }
 
-  #string(): string {
-    const start = this.at;
-    const close = this.text.indexOf('"', start + 1);
-    if (close > 0) {
-      const content = this.text.slice(start + 1, close);
-      if (!SPECIAL.test(content)) {
-        this.at = close + 1;
-        return content;
-      }
-    }
-    return this.#escapedString(start);
-  }
-
-  #escapedString(start: number): string {
-    const text = this.text;
-    let out = "";
-    let from = start + 1;
-    for (this.at = from; ; this.at++) {
-      if (this.at >= text.length) throw new JsonTextError("unexpected EOF");
-      const code = text.charCodeAt(this.at);
-      if (code === 0x22) break;
-      if (code < 0x20) throw this.#unexpected("in string literal");
-      if (code !== 0x5c) continue;
-      out += text.slice(from, this.at);
-      out += this.#escape(start);
-      from = this.at + 1;
-    }
-    out += text.slice(from, this.at);
-    this.at++;
-    return out;
-  }
-
   /** Reads an escape sequence from its backslash on. */
   #escape(stringAt: number): string {
     this.at++;
@@ -267,7 +237,8 @@ export class JsonText {
     }
     const escapeAt = this.at - 1;
     const unit = this.#hex();
-    if (unit < 0xd800 || unit > 0xdfff) return String.fromCharCode(unit);
+    const isSurrogate = unit >= 0xd800 && unit <= 0xdfff;
+    if (!isSurrogate || this.#allowsLoneSurrogates) return String.fromCharCode(unit);
     // Half of a surrogate pair is valid JSON, but no valid text.
     const next = this.text.slice(this.at + 1, this.at + 7);
     const low = /^\\u[0-9a-fA-F]{4}$/.test(next) ? Number.parseInt(next.slice(2), 16) : 0;
@@ -299,7 +270,7 @@ export class JsonText {
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON forbids them inside strings
-const SPECIAL = /[\\\u0000-\u001f]/;
+const SPECIAL = /["\\\u0000-\u001f]/;
 
 const ESCAPES: Record<string, string | undefined> = {
   '"': '"',

@@ -17,6 +17,8 @@ export interface ConnectionInfo {
 export interface RequestInfo extends ConnectionInfo {
   /** Path and query as they were sent, because a URL resolves the dots in them. */
   readonly target: string;
+  /** Counts the bytes of this connection's unread responses. */
+  readonly answers: ByteAccount;
 }
 
 export type FetchHandler = (request: Request, info: RequestInfo) => Response | Promise<Response>;

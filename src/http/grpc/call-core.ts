@@ -13,22 +13,20 @@ import {
   ProtoError,
   type SlowCallObserver,
 } from "../../api/index.ts";
+import type { Steps } from "../../base/budget.ts";
+import { copyPart } from "../../base/bytes.ts";
 import type { Http2Stream } from "../http2/index.ts";
 import type { CallPlan } from "./call-plan.ts";
 import type { GrpcCounters } from "./counters.ts";
 import type { DeadlineEntry, Deadlines } from "./deadlines.ts";
+import { admitsDecode, type DecodeOptions, DeferredRequest } from "./deferred-request.ts";
 import type { GrpcPeer } from "./grpc-peer.ts";
-import {
-  ENVELOPE_BYTES,
-  MessageAssembler,
-  type MessageOptions,
-  type MessageSink,
-} from "./message-assembler.ts";
+import { ENVELOPE_BYTES, MessageAssembler, type MessageSink } from "./message-assembler.ts";
 import type { GrpcMethod } from "./method-table.ts";
 import { GRPC_CONTENT_TYPE, statusTrailers, trailersOnly } from "./status.ts";
 
 /** Part of the server that a call needs. */
-export interface CallServer extends MessageOptions {
+export interface CallServer extends DecodeOptions {
   readonly counters: GrpcCounters;
   readonly deadlines: Deadlines;
   /** Deadlines for the arrival of requests, which do not count the pauses of this process. */
@@ -82,6 +80,8 @@ export class CallCore implements DeadlineEntry {
   #abortListener: (() => void) | null = null;
   #startedMs = 0;
   #waitingBytes = 0;
+  /** Memory of deferred requests. */
+  #deferredBytes = 0;
   #started = false;
   /** True while a message that is sent in parts is incomplete. */
   #isWithinMessage = false;
@@ -160,7 +160,7 @@ export class CallCore implements DeadlineEntry {
           length - ENVELOPE_BYTES &&
         length - ENVELOPE_BYTES <= this.#server.messageBytesMax
       ) {
-        sink.takeMessage(bytes, start + ENVELOPE_BYTES, end);
+        sink.takeMessage(bytes, start + ENVELOPE_BYTES, end, false);
         return;
       }
       const { encoding } = this.plan;
@@ -189,20 +189,77 @@ export class CallCore implements DeadlineEntry {
   }
 
   /**
-   * Returns the decoded message. If it is damaged, ends the call with `prefix` and the reason, and
-   * returns null.
+   * Returns the decoded message, or a DeferredRequest for `decodeDeferred`. If it is malformed, ends
+   * the call with `prefix` and the reason, and returns null.
    */
-  decode(bytes: Uint8Array, start: number, end: number, prefix: string): unknown {
-    const { counters } = this.#server;
-    counters.messagesReceived[this.plan.entry.index]!++;
-    counters.receivedBytes += end - start;
-    try {
-      return this.plan.entry.method.decode(bytes, start, end);
-    } catch (error) {
-      if (!(error instanceof ProtoError)) throw error;
-      this.refuse(new EtcdError(GrpcCode.Internal, `${prefix}: ${protoText(error)}`));
+  decode(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    isCompressed: boolean,
+    prefix: string,
+  ): unknown {
+    const { counters, background } = this.#server;
+    const { index, method } = this.plan.entry;
+    counters.messagesReceived[index]!++;
+    if (isCompressed || !admitsDecode(method, bytes, start, end, background)) {
+      const refusal = this.#holdDeferred(end - start);
+      if (refusal === null) return new DeferredRequest(copyPart(bytes, start, end), isCompressed);
+      this.refuse(refusal);
       return null;
     }
+    counters.receivedBytes += end - start;
+    try {
+      return method.decode(bytes, start, end);
+    } catch (error) {
+      this.#refuseUndecodable(error, prefix);
+      return null;
+    }
+  }
+
+  /**
+   * Decodes a request in steps, and calls `done` unless the call has ended by then. The memory of
+   * the request counts until `releaseDeferred` or the end of the call.
+   */
+  decodeDeferred(request: DeferredRequest, prefix: string, done: (message: unknown) => void): void {
+    this.#server.background.run(this.#decodeSteps(request, prefix), (message) => {
+      this.#server.counters.receivedBytes += request.byteCount;
+      if (!this.ended) done(message);
+    });
+  }
+
+  *#decodeSteps(request: DeferredRequest, prefix: string): Steps<unknown> {
+    const memory = { take: (bytes: number) => this.#holdDeferred(bytes) };
+    const steps = request.decode(this.plan.entry.method, this.context, this.#server, memory);
+    try {
+      while (!this.ended) {
+        const step = steps.next();
+        if (step.done) return step.value;
+        yield;
+      }
+    } catch (error) {
+      this.#refuseUndecodable(error, prefix);
+    }
+    return null;
+  }
+
+  releaseDeferred({ heldBytes }: DeferredRequest): void {
+    if (this.ended) return;
+    this.#deferredBytes -= heldBytes;
+    this.#peer.giveBack(heldBytes);
+  }
+
+  #holdDeferred(bytes: number): EtcdError | null {
+    const refusal = this.#peer.take(bytes);
+    if (refusal === null) this.#deferredBytes += bytes;
+    return refusal;
+  }
+
+  #refuseUndecodable(error: unknown, prefix: string): void {
+    if (error instanceof EtcdError) this.refuse(error);
+    else if (error instanceof ProtoError) {
+      this.refuse(new EtcdError(GrpcCode.Internal, `${prefix}: ${protoText(error)}`));
+    } else throw error;
   }
 
   /**
@@ -317,6 +374,7 @@ export class CallCore implements DeadlineEntry {
     this.ended = true;
     this.context.span?.end(code, message);
     this.countWaiting(0);
+    if (this.#deferredBytes > 0) this.#peer.giveBack(this.#deferredBytes);
     this.#unwatch();
     this.#assembler?.stop();
     if (!this.#started) return;

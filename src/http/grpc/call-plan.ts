@@ -5,6 +5,7 @@
 import { type CallContext, errInvalidClientAPIVersion } from "../../api/index.ts";
 import { bareToken } from "../bare-token.ts";
 import type { RequestHead } from "../http2/index.ts";
+import { versionLabel } from "../version-label.ts";
 import type { MethodTable, TableEntry } from "./method-table.ts";
 import { GRPC_CONTENT_TYPE, goQuoteLatin1 } from "./status.ts";
 import { parseTimeout } from "./timeout.ts";
@@ -106,7 +107,7 @@ export function planCall(head: RequestHead, table: MethodTable, peer: Peer): Cal
   const context: CallContext = {
     token: token ?? authorization,
     requireLeader,
-    clientApiVersion,
+    clientApiVersion: versionLabel(clientApiVersion),
     peerName: viaGateway ? "" : peer.name,
     viaGateway,
     peerAddress: peer.address,

@@ -2,15 +2,21 @@
  * The gRPC server. The listener passes it every stream with gRPC's content type, and it finds the
  * method and creates the call. All connections of a member share one server.
  */
-import { type CallTracer, errMemoryLimit, type SlowCallObserver } from "../../api/index.ts";
-import { type Clock, ResponsiveClock } from "../../io/index.ts";
+import {
+  type CallTracer,
+  errMemoryLimit,
+  OPEN_POLICY,
+  type RequestPolicy,
+  type SlowCallObserver,
+} from "../../api/index.ts";
+import { Background, type Clock, ResponsiveClock } from "../../io/index.ts";
 import type { ByteAccount, Http2Stream, RequestHead } from "../http2/index.ts";
 import type { CallServer } from "./call-core.ts";
 import { type CallPlan, planCall, type Refusal } from "./call-plan.ts";
 import { GrpcCounters } from "./counters.ts";
 import { Deadlines } from "./deadlines.ts";
+import type { Inflate } from "./deferred-request.ts";
 import { GrpcPeer } from "./grpc-peer.ts";
-import type { Inflate } from "./message-assembler.ts";
 import { type GrpcMethod, MethodTable } from "./method-table.ts";
 import { trailersOnly } from "./status.ts";
 import { StreamServerCall } from "./stream-call.ts";
@@ -20,6 +26,9 @@ export interface GrpcServerOptions {
   readonly clock: Clock;
   readonly methods: readonly GrpcMethod[];
   readonly inflate: Inflate;
+  /** Scheduler for decoding large requests. Without it, the server has one of its own. */
+  readonly background?: Background;
+  readonly policy?: RequestPolicy;
   /** Largest message: in etcd --max-request-bytes plus 512 KiB. It may change. */
   readonly messageBytesMax?: () => number;
   /** Most bytes of unfinished requests of one connection. */
@@ -40,6 +49,8 @@ export class GrpcServer implements CallServer {
   readonly arrivals: Deadlines;
   readonly requestTimeoutMs = REQUEST_TIMEOUT_MS;
   readonly inflate: Inflate;
+  readonly background: Background;
+  readonly policy: RequestPolicy;
   readonly onHandled: ((method: GrpcMethod, code: number, seconds: number) => void) | null;
   readonly tracer: CallTracer | null;
   readonly slowCalls: SlowCallObserver | null;
@@ -57,6 +68,8 @@ export class GrpcServer implements CallServer {
     this.#messageBytesMax = options.messageBytesMax ?? (() => DEFAULT_MESSAGE_BYTES_MAX);
     this.#partialBytesMax = options.partialBytesMax ?? DEFAULT_PARTIAL_BYTES_MAX;
     this.inflate = options.inflate;
+    this.background = options.background ?? new Background(options.clock);
+    this.policy = options.policy ?? OPEN_POLICY;
     this.onHandled = options.onHandled ?? null;
     this.tracer = options.tracer ?? null;
     this.slowCalls = options.slowCalls ?? null;

@@ -8,8 +8,8 @@ import { EtcdError, GrpcCode } from "../../api/index.ts";
 export const ENVELOPE_BYTES = 5;
 
 export interface MessageSink {
-  /** Receives one message, bytes[start, end), uncompressed. */
-  takeMessage(bytes: Uint8Array, start: number, end: number): void;
+  /** Receives one message, bytes[start, end). */
+  takeMessage(bytes: Uint8Array, start: number, end: number, isCompressed: boolean): void;
   failMessage(error: EtcdError): void;
 }
 
@@ -22,14 +22,7 @@ export interface PartialBudget {
 
 export interface MessageOptions {
   readonly messageBytesMax: number;
-  /**
-   * Decompresses gzip. Returns null if it is damaged, or "too-large" if the result would exceed
-   * `bytesMax`.
-   */
-  readonly inflate: Inflate;
 }
-
-export type Inflate = (bytes: Uint8Array, bytesMax: number) => Uint8Array | null | "too-large";
 
 const FIRST_BUFFER_BYTES = 4096;
 
@@ -146,19 +139,6 @@ export class MessageAssembler {
   }
 
   #deliver(bytes: Uint8Array, start: number, end: number): void {
-    if (this.#envelope[0] === 0) {
-      this.#sink.takeMessage(bytes, start, end);
-      return;
-    }
-    const { messageBytesMax, inflate } = this.#options;
-    const inflated = inflate(bytes.subarray(start, end), messageBytesMax);
-    if (inflated === null) {
-      this.#refuse(GrpcCode.Internal, "grpc: failed to decompress the message: unexpected EOF");
-    } else if (inflated === "too-large") {
-      const text = `grpc: received message after decompression larger than max ${messageBytesMax}`;
-      this.#refuse(GrpcCode.ResourceExhausted, text);
-    } else {
-      this.#sink.takeMessage(inflated, 0, inflated.length);
-    }
+    this.#sink.takeMessage(bytes, start, end, this.#envelope[0] !== 0);
   }
 }

@@ -22,6 +22,8 @@ interface MethodBase {
   readonly path: string;
   readonly service: string;
   readonly name: string;
+  /** Name of the request in the API's tables; absent for methods of other services. */
+  readonly requestType?: string;
   readonly decode: (bytes: Uint8Array, start: number, end: number) => unknown;
   readonly encode: (writer: ProtoWriter, message: never) => void;
 }
@@ -93,6 +95,7 @@ export function handledMethods(handlerOf: (row: MethodRow) => MethodHandler): Gr
       service: row.service,
       name: row.name,
       isRead: row.isRead,
+      requestType: row.requestType,
       decode: row.decodeRequest,
       encode: row.encodeResponse,
       handler: handlerOf(row),

@@ -1,7 +1,7 @@
 /**
  * Call with a stream of answers, and maybe a stream of requests. Requests that arrive while the
- * service has paused are decoded and wait. The client gets no credit for them, so at most one
- * window of the stream can wait.
+ * service has paused wait, and so do those behind a request that is decoded in steps. The client
+ * gets no credit for them, so at most one window of the stream can wait.
  */
 import {
   type CallContext,
@@ -11,18 +11,24 @@ import {
   type StreamCall,
 } from "../../api/index.ts";
 import { assert } from "../../base/assert.ts";
+import { budget } from "../../base/budget.ts";
+import type { Background } from "../../io/index.ts";
 import { ErrorCode, type Http2Stream, type StreamConsumer } from "../http2/index.ts";
 import { CallCore, type CallServer } from "./call-core.ts";
 import type { CallPlan } from "./call-plan.ts";
+import { DeferredRequest } from "./deferred-request.ts";
 import type { GrpcPeer } from "./grpc-peer.ts";
 import type { MessageSink } from "./message-assembler.ts";
 
 const UNMARSHAL_TEXT = "grpc: failed to unmarshal the received message";
+/** Number of requests that are delivered between two checks for room in the turn. */
+const BATCH_MESSAGES = 64;
 
 export class StreamServerCall
   implements StreamCall<unknown>, RequestStream<unknown>, StreamConsumer, MessageSink
 {
   readonly #core: CallCore;
+  readonly #background: Background;
   #messageListener: ((request: unknown) => void) | null = null;
   #endListener: (() => void) | null = null;
   #drainListener: (() => void) | null = null;
@@ -35,11 +41,14 @@ export class StreamServerCall
   #clientEnded = false;
   #endDelivered = false;
   #delivering = false;
+  /** True while delivery waits for a request to be decoded, or for a later turn. */
+  #isSuspended = false;
   #started = false;
   #chunkEnded = false;
 
   constructor(stream: Http2Stream, plan: CallPlan, server: CallServer, peer: GrpcPeer) {
     this.#core = new CallCore(stream, plan, server, peer);
+    this.#background = server.background;
   }
 
   /** Starts a bidirectional call with its headers. Others start with their request. */
@@ -132,16 +141,15 @@ export class StreamServerCall
     this.#drainListener = listener;
   }
 
-  takeMessage(bytes: Uint8Array, start: number, end: number): void {
+  takeMessage(bytes: Uint8Array, start: number, end: number, isCompressed: boolean): void {
     const core = this.#core;
+    const hasOneRequest = core.plan.entry.method.kind === "serverStream";
+    if (core.ended || this.#started || (hasOneRequest && this.#waiting.length > 0)) return;
+    const message = core.decode(bytes, start, end, isCompressed, UNMARSHAL_TEXT);
     if (core.ended) return;
-    const message = core.decode(bytes, start, end, UNMARSHAL_TEXT);
-    if (core.ended || this.#started) return;
     this.#waiting.push(message);
     const { stream } = core;
-    if (core.plan.entry.method.kind === "serverStream" && !stream.remoteClosed) {
-      stream.connection.callAtChunkEnd(this);
-    }
+    if (hasOneRequest && !stream.remoteClosed) stream.connection.callAtChunkEnd(this);
   }
 
   onChunkEnd(): void {
@@ -210,12 +218,15 @@ export class StreamServerCall
       this.#deliveredCount < this.#waiting.length &&
       !this.#paused &&
       !core.ended &&
-      this.#messageListener !== null
+      this.#messageListener !== null &&
+      this.#isNextReady()
     ) {
       const at = this.#deliveredCount++;
       const message = this.#waiting[at];
       this.#waiting[at] = null;
       this.#messageListener(message);
+      budget.spend(1);
+      if (this.#deliveredCount % BATCH_MESSAGES === 0) this.#suspendIfBusy();
     }
     // The array is not cut at the front, because that would copy the rest for each message.
     if (this.#deliveredCount === this.#waiting.length) {
@@ -232,6 +243,34 @@ export class StreamServerCall
       this.#endDelivered = true;
       this.#endListener();
     }
+  }
+
+  /** Returns whether the next request can be delivered now. If it is deferred, decoding starts. */
+  #isNextReady(): boolean {
+    if (this.#isSuspended) return false;
+    const next = this.#waiting[this.#deliveredCount];
+    if (!(next instanceof DeferredRequest)) return true;
+    this.#isSuspended = true;
+    this.#core.decodeDeferred(next, UNMARSHAL_TEXT, (message) => {
+      this.#core.releaseDeferred(next);
+      this.#waiting[this.#deliveredCount] = message;
+      this.#continue();
+    });
+    return !this.#isSuspended;
+  }
+
+  #suspendIfBusy(): void {
+    if (this.#background.mayStart()) return;
+    this.#isSuspended = true;
+    this.#background.add(() => {
+      this.#continue();
+      return false;
+    });
+  }
+
+  #continue(): void {
+    this.#isSuspended = false;
+    this.#deliver();
   }
 
   #payOwed(): void {
@@ -256,7 +295,7 @@ export class StreamServerCall
       );
       return;
     }
-    if (!this.#clientEnded && !this.#chunkEnded) return;
+    if ((!this.#clientEnded && !this.#chunkEnded) || !this.#isNextReady()) return;
     this.#started = true;
     const request = this.#waiting[0];
     this.#waiting = [];

@@ -17,9 +17,12 @@ import { assert } from "../../base/assert.ts";
 import type { Http2Stream, StreamConsumer } from "../http2/index.ts";
 import { CallCore, type CallServer } from "./call-core.ts";
 import type { CallPlan } from "./call-plan.ts";
+import { DeferredRequest } from "./deferred-request.ts";
 import type { GrpcPeer } from "./grpc-peer.ts";
 import type { MessageSink } from "./message-assembler.ts";
 import type { UnaryMethod } from "./method-table.ts";
+
+const UNMARSHAL_TEXT = "grpc: error unmarshalling request";
 
 /**
  * Returns the error for an answer without room. A write may have taken effect, so its error must
@@ -42,6 +45,9 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
   #observerNote = 0;
   #requested = false;
   #running = false;
+  #isDecoding = false;
+  /** True if the handler must run as soon as the request is decoded. */
+  #isDue = false;
   /** True if the connection will call `onChunkEnd`. */
   #isCalledAtChunkEnd = false;
 
@@ -127,13 +133,25 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
     else stream.connection.creditConnection(end - start);
   }
 
-  takeMessage(bytes: Uint8Array, start: number, end: number): void {
+  takeMessage(bytes: Uint8Array, start: number, end: number, isCompressed: boolean): void {
     const core = this.#core;
     if (core.ended || this.#requested) return;
     this.#requested = true;
     this.#requestBytes = end - start;
-    this.#request = core.decode(bytes, start, end, "grpc: error unmarshalling request");
+    const request = core.decode(bytes, start, end, isCompressed, UNMARSHAL_TEXT);
+    if (request instanceof DeferredRequest) this.#decodeDeferred(request);
+    else this.#request = request;
     if (!core.stream.remoteClosed && !core.ended) this.#callAtChunkEnd();
+  }
+
+  #decodeDeferred(deferred: DeferredRequest): void {
+    this.#isDecoding = true;
+    this.#core.decodeDeferred(deferred, UNMARSHAL_TEXT, (request) => {
+      this.#isDecoding = false;
+      this.#request = request;
+      this.#requestBytes = deferred.byteCount;
+      if (this.#isDue) this.#run();
+    });
   }
 
   #callAtChunkEnd(): void {
@@ -164,7 +182,8 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
 
   #run(): void {
     const core = this.#core;
-    if (core.ended || this.#running) return;
+    this.#isDue = true;
+    if (core.ended || this.#running || this.#isDecoding) return;
     this.#running = true;
     this.arrivedMs = core.stream.connection.nowMs;
     if (core.start()) {

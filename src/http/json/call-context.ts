@@ -6,6 +6,7 @@ import { type CallContext, EtcdError, GrpcCode } from "../../api/index.ts";
 import { bareToken } from "../bare-token.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import { UNIT_MS } from "../grpc/index.ts";
+import { versionLabel } from "../version-label.ts";
 
 export function callContext(
   headers: Headers,
@@ -29,7 +30,7 @@ export function callContext(
   return {
     token: token === null ? null : bareToken(token),
     requireLeader: headers.get("grpc-metadata-hasleader") === "true",
-    clientApiVersion: headers.get("grpc-metadata-client-api-version") ?? "unknown",
+    clientApiVersion: versionLabel(headers.get("grpc-metadata-client-api-version") ?? "unknown"),
     peerName: "",
     viaGateway: true,
     peerAddress: info.peerAddress,

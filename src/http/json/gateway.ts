@@ -6,14 +6,16 @@ import { Hono } from "hono";
 import {
   type CallContext,
   type CallTracer,
-  EncodedMessage,
   EtcdError,
   errContextDeadlineExceeded,
+  errMemoryLimit,
   GrpcCode,
   METHODS,
   type MethodHandler,
   type MethodRow,
   ProtoWriter,
+  RequestMeter,
+  type RequestPolicy,
   type RequestStream,
   type Services,
   type SlowCallObserver,
@@ -22,8 +24,10 @@ import {
 } from "../../api/index.ts";
 import { decodeJson, ROUTES } from "../../api/json/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
-import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
+import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
+import { ResponseMemory } from "../fetch/response-memory.ts";
+import { stepRunner } from "../fetch/streamed-response.ts";
 import { callContext } from "./call-context.ts";
 import { type CallCounters, MethodCounter } from "./call-counters.ts";
 import { HeldBytes } from "./held-bytes.ts";
@@ -31,12 +35,13 @@ import { errorResponse, gatewayError } from "./http-status.ts";
 import { jsonBytesMax, readBody } from "./request-body.ts";
 import { JsonRequestStream } from "./request-stream.ts";
 import { JsonStreamCall, type StreamLimits } from "./stream-call.ts";
-import { JsonUnaryCall } from "./unary-call.ts";
+import { canceledResponse, JsonUnaryCall } from "./unary-call.ts";
 
 export interface GatewayOptions {
   readonly services: Services;
   readonly clock: Clock;
   readonly background: Background;
+  readonly policy: RequestPolicy;
   /** Largest message as protobuf. Bodies may have four times that size. It may change. */
   readonly messageBytesMax: () => number;
   readonly counters: CallCounters | null;
@@ -46,7 +51,13 @@ export interface GatewayOptions {
   readonly slowCalls: SlowCallObserver | null;
 }
 
-const STREAM_LIMITS: StreamLimits = { queueBytes: 256 * 1024, queueBytesMax: 32 * 1024 * 1024 };
+const STREAM_LIMITS: StreamLimits = {
+  renderedBytes: 64 * 1024,
+  queueBytes: 256 * 1024,
+  queueBytesMax: 32 * 1024 * 1024,
+};
+/** Size of a body up to which the memory of its text is not counted. */
+const UNCOUNTED_TEXT_BYTES = 64 * 1024;
 /** Prefixes of all versions, which have the same routes. */
 const PREFIXES = ["/v3/", "/v3alpha/", "/v3beta/"];
 
@@ -81,30 +92,45 @@ class GatewayMethod {
     this.#counter = new MethodCounter(options.counters, row.path);
   }
 
-  async handle(request: Request, info: ConnectionInfo): Promise<Response> {
+  async handle(request: Request, info: RequestInfo): Promise<Response> {
     const { clock } = this.#options;
     const context = callContext(request.headers, info, () => clock.monotonicMs());
     if (context instanceof EtcdError) return errorResponse(context);
     const held = new HeldBytes(info.requests);
-    if (this.#row.clientStream) return this.#startStream(request, context, held);
+    const memory = new ResponseMemory(info.answers, request.signal);
+    if (this.#row.clientStream) return this.#startStream(request, context, held, memory);
+    try {
+      const message = await this.#readMessage(request, context, held);
+      if (message instanceof EtcdError) return errorResponse(message);
+      return this.#call(request, this.#traced(context, request.headers), message, memory);
+    } catch (error) {
+      return canceledResponse(error);
+    } finally {
+      held.set(0);
+    }
+  }
+
+  async #readMessage(
+    request: Request,
+    context: CallContext,
+    held: HeldBytes,
+  ): Promise<object | EtcdError> {
+    const { clock, background, policy } = this.#options;
+    const run = stepRunner(background, request.signal);
     const messageBytesMax = this.#options.messageBytesMax();
     const bytesMax = jsonBytesMax(messageBytesMax);
-    const body = await readBody(request, { bytesMax, isObject: true, held, clock });
-    if (body instanceof EtcdError) return errorResponse(body);
-    if (typeof body === "number") return errorResponse(this.#tooLarge(body));
-    const decoded = decodeJson(this.#row.requestType, body);
-    if (!decoded.ok) {
-      return errorResponse(new EtcdError(GrpcCode.InvalidArgument, decoded.error));
-    }
-    if (context.deadlineMs <= clock.monotonicMs()) {
-      return errorResponse(errContextDeadlineExceeded);
-    }
-    const { message } = decoded;
-    if (body.length > messageBytesMax) {
-      const bytes = this.#messageBytes(message);
-      if (bytes > messageBytesMax) return errorResponse(this.#tooLarge(bytes));
-    }
-    return this.#call(request, this.#traced(context, request.headers), message);
+    const body = await readBody(request, { bytesMax, isObject: true, held, clock, run });
+    if (body instanceof EtcdError) return body;
+    if (typeof body === "number") return this.#tooLarge(body);
+    // The text of the body takes up to two bytes for each character.
+    if (body.length > UNCOUNTED_TEXT_BYTES && !held.add(2 * body.length)) return errMemoryLimit;
+    const meter = new RequestMeter(policy, context, held.add);
+    const message = await run(decodeJson(this.#row.requestType, body, meter));
+    if (message instanceof EtcdError) return message;
+    if (context.deadlineMs <= clock.monotonicMs()) return errContextDeadlineExceeded;
+    if (body.length <= messageBytesMax) return message;
+    const bytes = this.#messageBytes(message);
+    return bytes > messageBytesMax ? this.#tooLarge(bytes) : message;
   }
 
   /** Starts the span of a call. Headers of a trace count only as metadata, as in etcd. */
@@ -116,27 +142,32 @@ class GatewayMethod {
     return { ...context, span: tracer.start(this.#row.path, parent, state) };
   }
 
-  #call(request: Request, context: CallContext, message: unknown): Response | Promise<Response> {
+  #call(
+    request: Request,
+    context: CallContext,
+    message: unknown,
+    memory: ResponseMemory,
+  ): Response | Promise<Response> {
     const handler = this.#handler;
     if (handler instanceof EtcdError) return errorResponse(handler);
     return new Promise((respond) => {
       this.#counter.start();
       this.#counter.receive();
       if (this.#row.serverStream) {
-        const call = this.#streamCall(context, respond);
+        const call = this.#streamCall(context, memory, respond);
         (handler as (request: unknown, call: StreamCall<unknown>) => void)(message, call);
         call.watch(this.#options.clock, request.signal);
         return;
       }
       const startedMs = this.#options.clock.monotonicMs();
-      const call = new JsonUnaryCall(
-        context,
-        this.#row.responseType,
-        this.#options.background,
-        this.#counter,
+      const call = new JsonUnaryCall(context, {
+        row: this.#row,
+        run: stepRunner(this.#options.background, request.signal),
+        memory,
+        counter: this.#counter,
         respond,
-        (response, error) => this.#lookAtTime(startedMs, context, message, response, error),
-      );
+        onAnswered: (...outcome) => this.#lookAtTime(startedMs, context, message, ...outcome),
+      });
       (handler as (request: unknown, call: UnaryCall<unknown>) => void)(message, call);
       call.watch(this.#options.clock, request.signal);
     });
@@ -147,6 +178,7 @@ class GatewayMethod {
     request: Request,
     context: CallContext,
     held: HeldBytes,
+    memory: ResponseMemory,
   ): Response | Promise<Response> {
     const handler = this.#handler;
     if (handler instanceof EtcdError) return errorResponse(handler);
@@ -159,10 +191,12 @@ class GatewayMethod {
         bytesMax: jsonBytesMax(this.#options.messageBytesMax()),
         held,
         counter: this.#counter,
+        run: stepRunner(this.#options.background),
+        meter: () => new RequestMeter(this.#options.policy, context, held.add),
         refuse: (error) => call.refuse(error),
       });
       const traced = this.#traced(context, request.headers);
-      const call = this.#streamCall(traced, respond, () => requests.stop());
+      const call = this.#streamCall(traced, memory, respond, () => requests.stop());
       this.#counter.start();
       (handler as (requests: RequestStream<unknown>, call: StreamCall<unknown>) => void)(
         requests,
@@ -175,10 +209,19 @@ class GatewayMethod {
 
   #streamCall(
     context: CallContext,
+    memory: ResponseMemory,
     respond: (response: Response) => void,
     onEnded: () => void = () => {},
   ): JsonStreamCall {
-    return new JsonStreamCall(context, this.#row, STREAM_LIMITS, this.#counter, respond, onEnded);
+    return new JsonStreamCall(context, {
+      row: this.#row,
+      limits: STREAM_LIMITS,
+      background: this.#options.background,
+      memory,
+      counter: this.#counter,
+      respond,
+      onEnded,
+    });
   }
 
   #lookAtTime(
@@ -186,6 +229,7 @@ class GatewayMethod {
     context: CallContext,
     request: unknown,
     response: unknown,
+    responseBytes: number,
     error: string,
   ): void {
     const { clock, slowCalls } = this.#options;
@@ -195,7 +239,6 @@ class GatewayMethod {
     slowCalls.count(path, tookMs, error === "", request as object);
     if (tookMs <= slowCalls.thresholdMs) return;
     const requestBytes = this.#messageBytes(request);
-    const responseBytes = this.#answerBytes(response);
     slowCalls.note({
       path,
       context,
@@ -206,13 +249,6 @@ class GatewayMethod {
       responseBytes,
       error,
     });
-  }
-
-  #answerBytes(response: unknown): number {
-    if (response instanceof EncodedMessage) return response.byteCount;
-    const writer = new ProtoWriter();
-    if (response !== null) this.#row.encodeResponse(writer, response as never);
-    return writer.position;
   }
 
   #messageBytes(message: unknown): number {

@@ -9,6 +9,9 @@ export class HeldBytes {
     this.#requests = requests;
   }
 
+  /** Counts more bytes. Returns false if there is no room for them. */
+  readonly add = (bytes: number): boolean => this.set(this.#bytes + bytes);
+
   /**
    * Sets the number of bytes that the request holds. Returns false if there is no room for more.
    */

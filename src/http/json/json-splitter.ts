@@ -1,9 +1,20 @@
+import { budget, type Steps } from "../../base/budget.ts";
+
+/** Number of bytes that are split in one step. */
+const PART_BYTES = 32 * 1024;
+
+/** Cuts a chunk into parts for `pushBytes`. A message of a WebSocket can have megabytes. */
+export function* splitterParts(chunk: Uint8Array): Generator<Uint8Array, void> {
+  for (let at = 0; at < chunk.length; at += PART_BYTES) yield chunk.subarray(at, at + PART_BYTES);
+}
+
 /**
  * Cuts a text that comes in parts into JSON objects, without parsing them. As in etcd, anything but
  * white space between objects ends the stream.
  */
 export class JsonSplitter {
   readonly #lengthMax: number;
+  readonly #decoder = new TextDecoder();
   /** Parts of the object that is not complete yet. */
   #parts: string[] = [];
   #length = 0;
@@ -23,6 +34,14 @@ export class JsonSplitter {
   /** Length of the incomplete object. */
   get waitingLength(): number {
     return this.#length;
+  }
+
+  /** Like `push`, for UTF-8 that may end within a character. */
+  *pushBytes(part: Uint8Array): Steps<string[]> {
+    const objects = this.push(this.#decoder.decode(part, { stream: true }));
+    budget.spend(part.length / 128 + objects.length / 8);
+    if (budget.isSpent()) yield;
+    return objects;
   }
 
   /** Adds text. Returns the objects that are complete now. */

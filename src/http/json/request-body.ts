@@ -5,8 +5,9 @@
 import { type EtcdError, errContextDeadlineExceeded, errMemoryLimit } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { type Clock, ResponsiveClock } from "../../io/index.ts";
+import type { StepRunner } from "../fetch/streamed-response.ts";
 import type { HeldBytes } from "./held-bytes.ts";
-import { JsonSplitter } from "./json-splitter.ts";
+import { JsonSplitter, splitterParts } from "./json-splitter.ts";
 
 /** Longest body in relation to the message, because of base64, names and white space. */
 const BODY_BYTES_FACTOR = 4;
@@ -24,12 +25,16 @@ export interface BodyLimits {
   readonly isObject: boolean;
   readonly held: HeldBytes;
   readonly clock: Clock;
+  readonly run: StepRunner;
 }
 
-/** Returns the body, or the number of received bytes if it is too long, or an error. */
+/**
+ * Returns the body, or the number of received bytes if it is too long, or an error. The bytes stay
+ * counted in `held` until the caller has decoded them and resets it.
+ */
 export async function readBody(
   request: Request,
-  { bytesMax, isObject, held, clock }: BodyLimits,
+  { bytesMax, isObject, held, clock, run }: BodyLimits,
 ): Promise<Uint8Array | number | EtcdError> {
   const { body } = request;
   if (body === null) return EMPTY_BYTES;
@@ -40,7 +45,7 @@ export async function readBody(
   }
   const end =
     announced === null && isObject
-      ? new ObjectEnd(bytesMax)
+      ? new ObjectEnd(bytesMax, run)
       : new AnnouncedEnd(Number(announced ?? Number.POSITIVE_INFINITY));
   const reader = body.getReader();
   let isLate = false;
@@ -52,7 +57,6 @@ export async function readBody(
     return await readChunks(reader, end, bytesMax, held, () => isLate);
   } finally {
     timer.cancel();
-    held.set(0);
   }
 }
 
@@ -76,7 +80,7 @@ async function readChunks(
       return hasRoom ? length : errMemoryLimit;
     }
     parts.push(value);
-    if (end.isReachedBy(value)) {
+    if (await end.isReachedBy(value)) {
       reader.cancel().catch(() => {});
       break;
     }
@@ -86,7 +90,7 @@ async function readChunks(
 
 /** Tells with which chunk a body is complete. */
 interface BodyEnd {
-  isReachedBy(chunk: Uint8Array): boolean;
+  isReachedBy(chunk: Uint8Array): boolean | Promise<boolean>;
 }
 
 class AnnouncedEnd implements BodyEnd {
@@ -105,14 +109,18 @@ class AnnouncedEnd implements BodyEnd {
 /** Finds the end of the object in a body, which the client may keep open, as with a WebSocket. */
 class ObjectEnd implements BodyEnd {
   readonly #splitter: JsonSplitter;
-  readonly #decoder = new TextDecoder();
+  readonly #run: StepRunner;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, run: StepRunner) {
     this.#splitter = new JsonSplitter(bytesMax);
+    this.#run = run;
   }
 
-  isReachedBy(chunk: Uint8Array): boolean {
-    const objects = this.#splitter.push(this.#decoder.decode(chunk, { stream: true }));
-    return objects.length > 0 || this.#splitter.ended;
+  async isReachedBy(chunk: Uint8Array): Promise<boolean> {
+    for (const part of splitterParts(chunk)) {
+      const objects = await this.#run(this.#splitter.pushBytes(part));
+      if (objects.length > 0 || this.#splitter.ended) return true;
+    }
+    return false;
   }
 }

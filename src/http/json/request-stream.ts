@@ -3,16 +3,29 @@
  * stay open. As in etcd, an object that is no request ends the stream without a message. While the
  * service has paused, nothing more is read.
  */
-import { type EtcdError, errMemoryLimit, type RequestStream } from "../../api/index.ts";
+import {
+  EtcdError,
+  errMemoryLimit,
+  type RequestMeter,
+  type RequestStream,
+} from "../../api/index.ts";
 import { decodeJsonText } from "../../api/json/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import type { StepRunner } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
 import type { HeldBytes } from "./held-bytes.ts";
-import { JsonSplitter } from "./json-splitter.ts";
+import { JsonSplitter, splitterParts } from "./json-splitter.ts";
+
+/** Budget units for passing one request to the service, however short it is. */
+const REQUEST_UNITS = 5;
 
 export interface RequestStreamParts {
   readonly bytesMax: number;
   readonly held: HeldBytes;
   readonly counter: MethodCounter;
+  readonly run: StepRunner;
+  /** Returns the meter for one request. */
+  readonly meter: () => RequestMeter;
   /** Ends the call. */
   readonly refuse: (error: EtcdError) => void;
 }
@@ -21,7 +34,6 @@ export class JsonRequestStream implements RequestStream<unknown> {
   readonly #requestType: string;
   readonly #parts: RequestStreamParts;
   readonly #splitter: JsonSplitter;
-  readonly #decoder = new TextDecoder();
   #messageListener: ((request: unknown) => void) | null = null;
   #endListener: (() => void) | null = null;
   #paused = false;
@@ -81,23 +93,30 @@ export class JsonRequestStream implements RequestStream<unknown> {
         refuse(errMemoryLimit);
         break;
       }
-      const text = this.#decoder.decode(chunk.value, { stream: true });
-      if (!(await this.#deliver(this.#splitter.push(text)))) break;
+      if (!(await this.#deliver(chunk.value))) break;
       held.set(this.#splitter.waitingLength);
     }
     reader.cancel().catch(() => {});
   }
 
-  /** Delivers requests. Returns false if one of them is invalid. */
-  async #deliver(texts: readonly string[]): Promise<boolean> {
-    for (const text of texts) {
-      if (this.#paused) await new Promise<void>((resolve) => (this.#resumed = resolve));
-      if (this.#stopped) return false;
-      const decoded = decodeJsonText(this.#requestType, text);
-      if (!decoded.ok) return false;
-      this.#parts.counter.receive();
-      this.#messageListener?.(decoded.message);
+  /** Delivers the requests that a chunk completes. Returns false if one of them is invalid. */
+  async #deliver(chunk: Uint8Array): Promise<boolean> {
+    const { run, counter, refuse } = this.#parts;
+    for (const part of splitterParts(chunk)) {
+      for (const text of await run(this.#splitter.pushBytes(part))) {
+        const request = await run(this.#decode(text));
+        if (this.#paused) await new Promise<void>((resolve) => (this.#resumed = resolve));
+        if (request === errMemoryLimit) refuse(errMemoryLimit);
+        if (this.#stopped || request instanceof EtcdError) return false;
+        counter.receive();
+        this.#messageListener?.(request);
+      }
     }
     return true;
+  }
+
+  #decode(text: string): Steps<object | EtcdError> {
+    budget.spend(REQUEST_UNITS);
+    return decodeJsonText(this.#requestType, text, this.#parts.meter());
   }
 }

@@ -1,95 +1,131 @@
 /**
  * Call with a stream of results through the gateway, with one line of JSON for each. The HTTP
  * status waits for the first result, so that an earlier error can set it. Unread results wait in
- * the response's queue. Above `queueBytes` the service is asked to pause, and above `queueBytesMax`
- * the call ends.
+ * their encoded form, and are transcoded as the client reads. Above `queueBytes` the service is
+ * asked to pause, and above `queueBytesMax` the call ends.
  */
 import {
   type CallContext,
   EtcdError,
+  encodedPieces,
   GrpcCode,
-  plainMessage,
+  type MethodRow,
+  PieceReader,
   type StreamCall,
 } from "../../api/index.ts";
-import { encodeJsonErrorLine, encodeJsonLine } from "../../api/json/index.ts";
+import { encodeJsonErrorLine, encodeJsonLine, type Section } from "../../api/json/index.ts";
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
-import type { Clock } from "../../io/index.ts";
+import type { Background, Clock } from "../../io/index.ts";
+import type { ResponseMemory } from "../fetch/response-memory.ts";
+import { nextPart } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
 import { CallEnd } from "./call-end.ts";
 import { httpStatus, JSON_CONTENT_TYPE } from "./http-status.ts";
 
 export interface StreamLimits {
+  /** Size of the JSON that is rendered ahead of the client. */
+  readonly renderedBytes: number;
   readonly queueBytes: number;
   readonly queueBytesMax: number;
 }
 
-export interface StreamMethod {
-  readonly responseType: string;
-  readonly decodeResponse: (bytes: Uint8Array) => unknown;
+export interface StreamCallParts {
+  readonly row: MethodRow;
+  readonly limits: StreamLimits;
+  readonly background: Background;
+  readonly memory: ResponseMemory;
+  readonly counter: MethodCounter;
+  readonly respond: (response: Response) => void;
+  /** Called once when the call has ended. */
+  readonly onEnded: () => void;
 }
+
+interface Result extends Section {
+  readonly pieces: readonly Uint8Array[];
+}
+
+/** Memory that a waiting result takes besides its bytes. */
+const RESULT_BYTES = 128;
 
 export class JsonStreamCall implements StreamCall<unknown> {
   readonly context: CallContext;
-  readonly #method: StreamMethod;
-  readonly #limits: StreamLimits;
-  readonly #counter: MethodCounter;
-  readonly #respond: (response: Response) => void;
+  /** Memory of the results that have not been transcoded completely. */
+  queuedBytes = 0;
+  readonly #parts: StreamCallParts;
   readonly #end: CallEnd;
+  #results: Result[] = [];
+  /** True if the last result was a part of a message, and more of it follows. */
+  #isWithinLine = false;
+  /** Text of the results that are being transcoded, or null. */
+  #texts: Generator<string, void> | null = null;
+  /** Text after all results, which is set when the call ends. */
+  #lastLine: string | null = null;
+  /** Null before the response has begun. */
   #controller: ReadableStreamDefaultController<Uint8Array> | null = null;
+  #isRendering = false;
+  #isClosed = false;
   #isFull = false;
   #drainListener: (() => void) | null = null;
 
-  constructor(
-    context: CallContext,
-    method: StreamMethod,
-    limits: StreamLimits,
-    counter: MethodCounter,
-    respond: (response: Response) => void,
-    /** Called once when the call has ended. */
-    onEnded: () => void,
-  ) {
+  constructor(context: CallContext, parts: StreamCallParts) {
     this.context = context;
-    this.#method = method;
-    this.#limits = limits;
-    this.#counter = counter;
-    this.#respond = respond;
-    this.#end = new CallEnd(counter, context.span, (error) => this.fail(error), onEnded);
+    this.#parts = parts;
+    this.#end = new CallEnd(
+      parts.counter,
+      context.span,
+      (error) => this.fail(error),
+      parts.onEnded,
+    );
   }
 
   get aborted(): boolean {
     return this.#end.isAborted;
   }
 
-  get queuedBytes(): number {
-    if (this.#controller === null || this.#end.isReached) return 0;
-    return this.#limits.queueBytes - (this.#controller.desiredSize ?? this.#limits.queueBytes);
+  send(response: unknown): boolean {
+    return this.sendPart(encodedPieces(this.#parts.row.encodeResponse, response), 0);
   }
 
-  send(response: unknown): boolean {
+  sendEncoded(bytes: Uint8Array): boolean {
+    return this.sendPart([bytes], 0);
+  }
+
+  sendPart(pieces: readonly Uint8Array[], restBytes: number): boolean {
+    const { limits, memory, counter } = this.#parts;
     if (this.#end.isReached) {
       assert(this.aborted, "result sent after the end of the call");
       return false;
     }
-    if (this.queuedBytes > this.#limits.queueBytesMax) {
+    if (this.queuedBytes > limits.queueBytesMax) {
       this.#end.abort(new EtcdError(GrpcCode.ResourceExhausted, "client reads too slowly"));
       return false;
     }
-    this.#counter.send();
-    this.#enqueue(encodeJsonLine(this.#method.responseType, plainMessage(response)));
-    this.#isFull = this.queuedBytes >= this.#limits.queueBytes;
+    counter.send();
+    if (this.#controller === null) {
+      this.#open(200, {
+        "Content-Type": JSON_CONTENT_TYPE,
+        "Grpc-Metadata-Content-Type": "application/grpc",
+      });
+    }
+    let bytes = 0;
+    for (const piece of pieces) bytes += piece.length;
+    memory.add(bytes);
+    this.queuedBytes += RESULT_BYTES + bytes;
+    this.#results.push({ pieces, isFirst: !this.#isWithinLine, isLast: restBytes === 0 });
+    this.#isWithinLine = restBytes > 0;
+    // The service must not be called back before this call returns.
+    this.#isFull = false;
+    this.#render();
+    this.#isFull = this.queuedBytes >= limits.queueBytes;
     return !this.#isFull;
-  }
-
-  sendEncoded(bytes: Uint8Array): boolean {
-    return this.send(this.#method.decodeResponse(bytes));
   }
 
   end(): void {
     if (!this.#end.reach(GrpcCode.OK)) return;
     // A stream without a result has no body and no type.
-    if (this.#controller === null) this.#respond(new Response(null, { status: 200 }));
-    else this.#controller.close();
+    if (this.#controller === null) this.#parts.respond(new Response(null, { status: 200 }));
+    else this.#finish("");
   }
 
   fail(error: EtcdError): void {
@@ -97,8 +133,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
     if (this.#controller === null) {
       this.#open(httpStatus(error.code), { "Content-Type": JSON_CONTENT_TYPE });
     }
-    this.#controller!.enqueue(utf8(encodeJsonErrorLine(error.code, error.message)));
-    this.#controller!.close();
+    this.#finish(encodeJsonErrorLine(error.code, error.message));
   }
 
   onDrain(listener: () => void): void {
@@ -119,14 +154,9 @@ export class JsonStreamCall implements StreamCall<unknown> {
     this.#end.watch(clock, this.context.deadlineMs, signal);
   }
 
-  #enqueue(line: string): void {
-    if (this.#controller === null) {
-      this.#open(200, {
-        "Content-Type": JSON_CONTENT_TYPE,
-        "Grpc-Metadata-Content-Type": "application/grpc",
-      });
-    }
-    this.#controller!.enqueue(utf8(line));
+  #finish(lastLine: string): void {
+    this.#lastLine = this.#isWithinLine ? `\n${lastLine}` : lastLine;
+    this.#render();
   }
 
   #open(status: number, headers: Record<string, string>): void {
@@ -135,17 +165,62 @@ export class JsonStreamCall implements StreamCall<unknown> {
         start: (controller) => {
           this.#controller = controller;
         },
-        pull: () => this.#onPull(),
-        cancel: () => this.#end.cancel(),
+        pull: () => this.#render(),
+        cancel: () => this.#onCancel(),
       },
-      new ByteLengthQueuingStrategy({ highWaterMark: this.#limits.queueBytes }),
+      new ByteLengthQueuingStrategy({ highWaterMark: this.#parts.limits.renderedBytes }),
     );
-    this.#respond(new Response(body, { status, headers }));
+    this.#parts.respond(new Response(body, { status, headers }));
   }
 
-  /** Called when the client has read something. */
-  #onPull(): void {
-    if (!this.#isFull || this.#end.isReached || this.queuedBytes >= this.#limits.queueBytes) return;
+  #onCancel(): void {
+    this.#isClosed = true;
+    this.#results = [];
+    this.#parts.memory.releaseAll();
+    this.#end.cancel();
+  }
+
+  /** Transcodes the next part if the client has room for it, and closes the body after the last. */
+  #render(): void {
+    const controller = this.#controller!;
+    if (this.#isRendering || this.#isClosed) return;
+    if (this.#texts === null && this.#results.length === 0) {
+      if (this.#lastLine === null) return;
+      // This comes first, because `enqueue` may call this method again.
+      this.#isClosed = true;
+      if (this.#lastLine !== "") controller.enqueue(utf8(this.#lastLine));
+      controller.close();
+      return;
+    }
+    if (controller.desiredSize! <= 0) return;
+    this.#isRendering = true;
+    this.#texts ??= this.#lines();
+    this.#parts.background.run(nextPart(this.#texts), ({ text, isLast }) => {
+      if (isLast) this.#texts = null;
+      if (this.#isClosed) return;
+      if (text !== "") controller.enqueue(utf8(text));
+      this.#isRendering = false;
+      this.#render();
+      this.#tellDrain();
+    });
+  }
+
+  /** Yields the text of the results that wait now. */
+  *#lines(): Generator<string, void> {
+    const { row, memory } = this.#parts;
+    const results = this.#results.reverse();
+    this.#results = [];
+    while (results.length > 0) {
+      const result = results.pop()!;
+      const reader = new PieceReader(result.pieces);
+      yield* memory.releasing(reader, encodeJsonLine(row.responseType, reader, result));
+      this.queuedBytes -= RESULT_BYTES + reader.byteCount;
+    }
+  }
+
+  #tellDrain(): void {
+    const hasRoom = this.queuedBytes < this.#parts.limits.queueBytes;
+    if (!this.#isFull || this.#end.isReached || !hasRoom) return;
     this.#isFull = false;
     this.#drainListener?.();
   }

@@ -2,14 +2,19 @@
 import {
   type CallContext,
   type EtcdError,
+  encodedPieces,
+  errContextCanceled,
+  errMemoryLimit,
+  errTimeout,
   GrpcCode,
-  plainMessage,
+  type MethodRow,
+  PieceReader,
   type UnaryCall,
 } from "../../api/index.ts";
 import { encodeJson } from "../../api/json/index.ts";
-import { utf8 } from "../../base/bytes.ts";
-import type { Background, Clock } from "../../io/index.ts";
-import { piecewiseResponse, sizedResponse } from "../fetch/sized-response.ts";
+import type { Clock } from "../../io/index.ts";
+import type { ResponseMemory } from "../fetch/response-memory.ts";
+import { type StepRunner, textResponse } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
 import { CallEnd } from "./call-end.ts";
 import { errorResponse, JSON_CONTENT_TYPE } from "./http-status.ts";
@@ -19,31 +24,25 @@ const RESULT_HEADERS = {
   "Grpc-Metadata-Content-Type": "application/grpc",
 };
 
+export interface UnaryCallParts {
+  readonly row: MethodRow;
+  readonly run: StepRunner;
+  readonly memory: ResponseMemory;
+  readonly counter: MethodCounter;
+  readonly respond: (response: Response | Promise<Response>) => void;
+  /** Called with the response and its size, or the text of the error, when the service is done. */
+  readonly onAnswered: (response: unknown, responseBytes: number, error: string) => void;
+}
+
 export class JsonUnaryCall implements UnaryCall<unknown> {
   readonly context: CallContext;
-  readonly #responseType: string;
-  readonly #background: Background;
-  readonly #counter: MethodCounter;
-  readonly #respond: (response: Response) => void;
+  readonly #parts: UnaryCallParts;
   readonly #end: CallEnd;
-  readonly #onAnswered: (response: unknown, error: string) => void;
 
-  constructor(
-    context: CallContext,
-    responseType: string,
-    background: Background,
-    counter: MethodCounter,
-    respond: (response: Response) => void,
-    /** Called with the answer or the text of the error when the service is done. */
-    onAnswered: (response: unknown, error: string) => void,
-  ) {
+  constructor(context: CallContext, parts: UnaryCallParts) {
     this.context = context;
-    this.#responseType = responseType;
-    this.#background = background;
-    this.#counter = counter;
-    this.#respond = respond;
-    this.#onAnswered = onAnswered;
-    this.#end = new CallEnd(counter, context.span, (error) => this.fail(error));
+    this.#parts = parts;
+    this.#end = new CallEnd(parts.counter, context.span, (error) => this.fail(error));
   }
 
   get aborted(): boolean {
@@ -51,27 +50,23 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
   }
 
   succeed(response: unknown): void {
-    this.#onAnswered(response, "");
-    if (!this.#end.reach(GrpcCode.OK)) return;
-    this.#counter.send();
-    const parts = encodeJson(this.#responseType, plainMessage(response));
-    const { value, done } = parts.next();
-    if (done) {
-      this.#respond(sizedResponse(value, 200, RESULT_HEADERS));
+    const { row, run, memory, counter, respond, onAnswered } = this.#parts;
+    const reader = new PieceReader(encodedPieces(row.encodeResponse, response));
+    if (!this.#end.isReached && !memory.hold(reader.byteCount)) {
+      // A write has taken effect, so its error must not deny that.
+      this.fail(row.isRead ? errMemoryLimit : errTimeout);
       return;
     }
-    const written = [utf8(value)];
-    this.#background.add(() => {
-      const part = parts.next();
-      written.push(utf8(part.value));
-      if (part.done) this.#respond(piecewiseResponse(written, 200, RESULT_HEADERS));
-      return !part.done;
-    });
+    onAnswered(response, reader.byteCount, "");
+    if (!this.#end.reach(GrpcCode.OK)) return;
+    counter.send();
+    const texts = memory.releasing(reader, encodeJson(row.responseType, reader));
+    respond(textResponse(texts, RESULT_HEADERS, run).catch(canceledResponse));
   }
 
   fail(error: EtcdError): void {
-    this.#onAnswered(null, error.message);
-    if (this.#end.reach(error.code, error.message)) this.#respond(errorResponse(error));
+    this.#parts.onAnswered(null, 0, error.message);
+    if (this.#end.reach(error.code, error.message)) this.#parts.respond(errorResponse(error));
   }
 
   onAbort(listener: () => void): void {
@@ -82,4 +77,10 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
   watch(clock: Clock, signal: AbortSignal): void {
     this.#end.watch(clock, this.context.deadlineMs, signal);
   }
+}
+
+/** Returns the response for work that stopped because its client left. Other errors are bugs. */
+export function canceledResponse(error: unknown): Response {
+  if (error !== errContextCanceled) throw error;
+  return errorResponse(errContextCanceled);
 }

@@ -43,13 +43,20 @@ export class FetchStream implements StreamConsumer {
       const response =
         request === null
           ? new Response("bad request", { status: 400 })
-          : await fetch(request, { ...info, target: head.path });
+          : await fetch(request, {
+              ...info,
+              target: head.path,
+              answers: stream.connection.answers,
+            });
       await this.#send(response, head.method === "HEAD");
     } catch (error) {
       if (stream.dead) return;
       this.#logger.error("failed to serve HTTP request", { path: head.path, error: String(error) });
       if (stream.headersSent) stream.reset(ErrorCode.InternalError);
       else stream.sendHeaders([":status", "500"], true);
+    } finally {
+      // This releases whatever the handler still holds for a body that was not sent.
+      this.#abort.abort();
     }
   }
 

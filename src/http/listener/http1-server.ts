@@ -192,7 +192,7 @@ export class Http1Server {
       if (typeof request === "string") {
         response = sizedResponse(request, 400, TEXT);
       } else if (answers.allows(0)) {
-        response = await this.#fetch(request, { ...info, target: targetOf(incoming) });
+        response = await this.#fetch(request, { ...info, target: targetOf(incoming), answers });
       } else {
         response = errorResponse(errMemoryLimit);
       }

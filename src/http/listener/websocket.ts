@@ -15,6 +15,8 @@ import { IdleTimer } from "./idle-timer.ts";
 
 /** Most bytes of messages that the gateway has not read yet. */
 const WAITING_BYTES_MAX = 64 * 1024;
+/** Length from which the beginning of a message is sent as a fragment. */
+const FRAGMENT_LENGTH = 256 * 1024;
 const GATEWAY_PATH = /^\/v3(?:alpha|beta)?\//;
 
 /**
@@ -67,6 +69,7 @@ export class WebSocketCalls {
     this.#server().handleUpgrade(incoming, socket, head, (webSocket) => {
       this.#watch(webSocket, upgraded);
       this.#serve(webSocket, upgraded).catch((error) => {
+        if (socket.destroyed) return;
         this.#services.logger.error("failed to serve a WebSocket", {
           path: incoming.url ?? "",
           error: String(error),
@@ -116,7 +119,7 @@ export class WebSocketCalls {
     const { signal } = abort;
     const body = messagesOf(webSocket);
     const request = new Request(url, { method: "POST", headers, signal, body });
-    const response = await this.#fetch(request, { ...info, target });
+    const response = await this.#fetch(request, { ...info, target, answers });
     const lines = new LineMessages(webSocket);
     const write = (piece: Uint8Array): boolean => {
       lines.push(piece);
@@ -174,6 +177,8 @@ class LineMessages {
   readonly #decoder = new TextDecoder();
   /** Beginning of an incomplete line. */
   #rest = "";
+  /** True if fragments of the incomplete line have been sent. */
+  #isFragmented = false;
 
   constructor(webSocket: WebSocket) {
     this.#webSocket = webSocket;
@@ -183,10 +188,19 @@ class LineMessages {
     const lines = this.#decoder.decode(piece, { stream: true }).split("\n");
     lines[0] = this.#rest + lines[0];
     this.#rest = lines.pop()!;
-    for (const line of lines) if (line !== "") this.#webSocket.send(line);
+    for (const line of lines) this.#endMessage(line);
+    if (this.#rest.length < FRAGMENT_LENGTH) return;
+    this.#webSocket.send(this.#rest, { fin: false });
+    this.#rest = "";
+    this.#isFragmented = true;
   }
 
   finish(): void {
-    if (this.#rest !== "") this.#webSocket.send(this.#rest);
+    this.#endMessage(this.#rest);
+  }
+
+  #endMessage(text: string): void {
+    if (text !== "" || this.#isFragmented) this.#webSocket.send(text, { fin: true });
+    this.#isFragmented = false;
   }
 }

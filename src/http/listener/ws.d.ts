@@ -7,7 +7,8 @@ declare module "ws" {
     on(event: "message", listener: (message: Buffer) => void): void;
     on(event: "close", listener: () => void): void;
     on(event: "error", listener: (error: Error) => void): void;
-    send(text: string): void;
+    /** Without `fin`, the next call continues the message. */
+    send(text: string, options: { fin: boolean }): void;
     ping(): void;
     /** Stops reading from the socket. */
     pause(): void;

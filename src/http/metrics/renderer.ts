@@ -31,7 +31,7 @@ export interface MetricsOptions {
 }
 
 /** Returns the function that renders the page. */
-export function createMetricsRenderer(options: MetricsOptions): () => string {
+export function createMetricsRenderer(options: MetricsOptions): () => Iterable<string, void> {
   const registry = new MetricsRegistry();
   const refresh = addMemberFamilies(registry, options.source);
   const refreshPeers = addPeerFamilies(registry, options.source);
@@ -78,6 +78,6 @@ export function createMetricsRenderer(options: MetricsOptions): () => string {
   return () => {
     refresh();
     refreshPeers();
-    return registry.render();
+    return registry.texts();
   };
 }

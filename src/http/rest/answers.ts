@@ -6,7 +6,6 @@ import {
   GrpcCode,
   type KeyValue,
 } from "../../api/index.ts";
-import { utf8 } from "../../base/bytes.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { httpStatus } from "../json/index.ts";
 import { jsonBytes } from "./names.ts";
@@ -72,24 +71,4 @@ export function numbersOf({ lease, ...numbers }: KeyValue) {
     version: numbers.version,
     ...(lease === 0n ? {} : { lease: lease.toString(16) }),
   };
-}
-
-/**
- * Answers with texts as they come, as fast as the client reads them. The status waits for the first one, so an early
- * error can set it.
- */
-export async function streamedAnswer(
-  texts: AsyncGenerator<string, void, void>,
-  type: string,
-): Promise<Response> {
-  let next = await texts.next();
-  const body = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      if (next.done) return controller.close();
-      controller.enqueue(utf8(next.value));
-      next = await texts.next();
-    },
-    cancel: () => void texts.return(),
-  });
-  return new Response(body, { headers: { "Content-Type": type } });
 }

@@ -3,6 +3,8 @@ import * as z from "zod/mini";
 import { type DecodedValue, VALUE_FORMS } from "../../api/answers/index.ts";
 import type { KeyValue } from "../../api/index.ts";
 import { numbersOf, Refusal } from "./answers.ts";
+import { hold } from "./member-calls.ts";
+import type { Call } from "./operation.ts";
 
 /** Text in an answer without ?whole. */
 const PART_LENGTH = 100_000;
@@ -24,15 +26,17 @@ interface DecodeQuery {
 }
 
 export async function decodedOf(
+  { query: { decode, whole }, memory, runAlone }: Call<DecodeQuery>,
   record: KeyValue,
-  { decode, whole }: DecodeQuery,
 ): Promise<DecodedValue> {
+  hold(memory, record.value.length);
   // The table of Kubernetes' fields is large, and most members never need it.
   const { shownValue } = await import("../../kubernetes/index.ts");
   const lengthMax = whole === undefined ? PART_LENGTH : WHOLE_LENGTH;
-  const shown = shownValue(record, lengthMax, decode || undefined);
+  const shown = await runAlone(shownValue(record, lengthMax, decode || undefined));
   if (shown === null) throw new Refusal(400, `the value is no ${decode}`);
   const { text, type, types, managers } = shown;
+  hold(memory, text.length);
   const isPart = text.length > lengthMax;
   return {
     ...numbersOf(record),

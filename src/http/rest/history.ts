@@ -1,17 +1,17 @@
 /** The past of keys: all changes of one, and the revision that belongs to a time. */
-import * as z from "zod/mini";
-import type { History } from "../../api/answers/index.ts";
-import type { KeyChange, KeyValue } from "../../api/index.ts";
+import type { KeyChange } from "../../api/index.ts";
 import { parsePointInTime } from "../../base/point-in-time.ts";
 import { historyProblem, revisionAtRequest } from "../../client/index.ts";
-import { jsonAnswer, Refusal } from "./answers.ts";
-import { jsonBytes, pagePath } from "./names.ts";
-import { type Call, flag, optional, revision } from "./operation.ts";
+import { Refusal } from "./answers.ts";
+import { largeJsonResponse } from "./json-texts.ts";
+import { hold } from "./member-calls.ts";
+import { pagePath } from "./names.ts";
+import { type Call, flag, optional, revision, timeText } from "./operation.ts";
 
 export const pastFields = {
   revision: optional(revision, "Read the state after this change."),
   at: optional(
-    z.string(),
+    timeText,
     "Read the state at a time: 10m or 2d ago, or 2026-12-24T10:05Z. Without a zone it is the member's.",
   ),
   history: optional(
@@ -42,22 +42,29 @@ export async function revisionOf({ query, client, signal }: PastCall): Promise<n
   return answer.revision;
 }
 
-export async function answerHistory(
-  { name: key, query, client, signal, later }: PastCall,
-  revision: number,
-): Promise<Response> {
+export async function answerHistory(call: PastCall, revision: number): Promise<Response> {
+  const { name: key, query, client, signal, memory, runAlone } = call;
   const { limit, decode, stale } = query;
   const serializable = stale !== undefined;
   const found = await client.history.keyHistory({ key, revision, limit, serializable }, { signal });
   // The table of Kubernetes' fields is large, and most members never need it.
   const decoder = decode === undefined ? null : await import("../../kubernetes/index.ts");
-  const shown = (value: KeyValue) => {
-    if (decoder === null) return { value: jsonBytes(value.value) };
-    const writer = decoder.writerOf(value);
-    return { bytes: value.value.length, ...(writer !== "" && { writer }) };
-  };
-  const entries: Change[] = [];
-  for (const change of found.changes) entries.push(await later(() => entryOfChange(change, shown)));
+  const sizeOf = ({ event }: KeyChange): number => event!.kv!.key.length + event!.kv!.value.length;
+  hold(
+    memory,
+    found.changes.reduce((sum, change) => sum + sizeOf(change), 0),
+  );
+  const entries: ReturnType<typeof entryOfChange>[] = [];
+  for (const change of found.changes) {
+    const { type, kv } = change.event!;
+    let shown = {};
+    if (type === 0 && decoder === null) shown = { value: kv!.value };
+    else if (type === 0) {
+      const writer = await runAlone(decoder!.writerOf(kv!));
+      shown = { bytes: kv!.value.length, ...(writer !== "" && { writer }) };
+    }
+    entries.push(entryOfChange(change, shown));
+  }
   const nextPage = () =>
     pagePath(key, [
       "history",
@@ -67,22 +74,17 @@ export async function answerHistory(
       `revision=${entries.at(-1)!.revision - 1}`,
     ]);
   const next = found.more ? { next: nextPage() } : {};
-  return jsonAnswer({ compacted: found.compact_revision, entries, ...next });
+  return largeJsonResponse(call, { compacted: found.compact_revision, entries, ...next });
 }
 
-type Change = History["entries"][number];
-
-function entryOfChange(
-  { event, second }: KeyChange,
-  shown: (value: KeyValue) => Partial<Change>,
-): Change {
+function entryOfChange({ event, second }: KeyChange, shown: object) {
   const { type, kv } = event!;
   const { mod_revision, version, lease } = kv!;
   return {
     revision: mod_revision,
     ...(second > 0 && { time: new Date(second * 1000).toISOString() }),
     type: type === 1 ? "delete" : "put",
-    ...(type === 0 && shown(kv!)),
+    ...shown,
     ...(lease !== 0n && { lease: lease.toString(16) }),
     version,
   };

@@ -1,10 +1,20 @@
 /** The API for people: keys, lists, watches, transactions and locks at plain URLs. */
 import { Hono } from "hono";
-import { EtcdError, errRequestTooLarge, type Services } from "../../api/index.ts";
+import {
+  type CallContext,
+  EtcdError,
+  errRequestTooLarge,
+  type RequestPolicy,
+  type Services,
+} from "../../api/index.ts";
+import type { Steps } from "../../base/budget.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
+import { ResponseMemory } from "../fetch/response-memory.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
+import { type StepRunner, stepRunner } from "../fetch/streamed-response.ts";
 import { HeldBytes, readBody } from "../json/index.ts";
 import { topCaller } from "../pages/debug-top.ts";
 import { accessOperation } from "./access.ts";
@@ -15,10 +25,11 @@ import { guardOf } from "./guard.ts";
 import { keyOperations } from "./keys.ts";
 import { leasesOperation } from "./leases.ts";
 import { lockOperations } from "./locks.ts";
+import { EncodedCalls } from "./member-calls.ts";
 import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
-import { checked, jsonOf, namedIn } from "./request-parts.ts";
+import { checked, namedIn } from "./request-parts.ts";
 import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
 import { watchOperation } from "./watch.ts";
@@ -27,12 +38,19 @@ export interface RestOptions {
   readonly services: Services;
   readonly clock: Clock;
   readonly background: Background;
+  readonly policy: RequestPolicy;
   /** The largest body. It may change. */
   readonly messageBytesMax: () => number;
   /** Names by which users call the member. */
   readonly ownNames: readonly string[];
   readonly member: MemberView;
 }
+
+/**
+ * Size of a body that is read before the caller is authenticated. Such a request reaches its
+ * service, which writes a rejection to the audit log.
+ */
+const ANONYMOUS_BYTES_MAX = 4096;
 
 export const OPERATIONS: readonly Operation[] = [
   ...keyOperations,
@@ -72,10 +90,12 @@ export function restPart(options: RestOptions): Part {
 class Rest {
   readonly #options: RestOptions;
   readonly #users: Users;
+  /** Ends when the last work that runs alone has ended. */
+  #lastAlone: Promise<unknown> = Promise.resolve();
 
   constructor(options: RestOptions) {
     this.#options = options;
-    this.#users = new Users(options.services, options.clock);
+    this.#users = new Users(options);
   }
 
   async run(
@@ -91,39 +111,55 @@ class Rest {
     }
     const { name, query: given } = namedIn(info.target, operation.path);
     const query = checked(operation.query, given);
-    const body = await this.#bodyOf(operation, request, info);
     const isOver = new AbortController();
     const signal = AbortSignal.any([request.signal, isOver.signal]);
-    const { member } = this.#options;
-    const call = { request, signal, name, query, body, member, later: this.#later };
-    const response = await this.#users.serve(request, info, (client, context) =>
-      operation.run({ ...call, client, caller: topCaller(context, info) } as never),
-    );
-    // Nobody reads the body.
-    if (request.method === "HEAD") isOver.abort();
-    return response;
+    const { member, background, policy } = this.#options;
+    const run = stepRunner(background, signal);
+    const runAlone: StepRunner = (steps) => this.#runAlone(run, steps);
+    const memory = new ResponseMemory(info.answers, signal);
+    const held = new HeldBytes(info.requests);
+    const call = { request, signal, name, query, member, policy, memory, run, runAlone };
+    let body: Uint8Array | null = operation.body === undefined ? EMPTY_BYTES : null;
+    try {
+      const response = await this.#users.serve(request, info, async (client, context) => {
+        body ??= await this.#bodyOf(request, context, held, run);
+        const encoded = new EncodedCalls(this.#options, context, memory, signal);
+        const caller = topCaller(context, info);
+        return operation.run({ ...call, body, client, encoded, caller } as never);
+      });
+      // Nobody reads the body.
+      if (request.method === "HEAD") isOver.abort();
+      return response;
+    } catch (error) {
+      memory.releaseAll();
+      throw error;
+    } finally {
+      held.set(0);
+    }
   }
 
-  readonly #later = <Result>(work: () => Result): Promise<Result> =>
-    new Promise((resolve, reject) =>
-      this.#options.background.add(() => {
-        try {
-          resolve(work());
-        } catch (error) {
-          reject(error);
-        }
-        return false;
-      }),
-    );
+  #runAlone<Result>(run: StepRunner, steps: Steps<Result>): Promise<Result> {
+    const result = this.#lastAlone.then(() => run(steps));
+    const ignore = (): void => {};
+    this.#lastAlone = result.then(ignore, ignore);
+    return result;
+  }
 
-  async #bodyOf({ body: type }: Operation, request: Request, info: RequestInfo): Promise<unknown> {
-    if (type === undefined) return undefined;
-    const limits = { bytesMax: this.#options.messageBytesMax(), clock: this.#options.clock };
-    const held = new HeldBytes(info.requests);
-    const bytes = await readBody(request, { ...limits, held, isObject: false });
+  async #bodyOf(
+    request: Request,
+    context: CallContext,
+    held: HeldBytes,
+    run: StepRunner,
+  ): Promise<Uint8Array> {
+    const { messageBytesMax, clock, policy } = this.#options;
+    const announcedBytes = Number(request.headers.get("content-length") ?? Number.NaN);
+    const isSmall = request.body === null || announcedBytes <= ANONYMOUS_BYTES_MAX;
+    const refused = isSmall ? null : policy.refuseAnonymous(context);
+    if (refused !== null) throw refused;
+    const limits = { bytesMax: messageBytesMax(), clock, held, run, isObject: false };
+    const bytes = await readBody(request, limits);
     if (bytes instanceof EtcdError) throw bytes;
     if (typeof bytes === "number") throw errRequestTooLarge;
-    if (type === "bytes") return bytes;
-    return checked(type, jsonOf(bytes));
+    return bytes;
   }
 }

@@ -11,10 +11,12 @@ import {
 import { prefixRangeEnd } from "../../base/bytes.ts";
 import type { EtcdClient } from "../../client/index.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
-import { entityTag, entryOf, jsonAnswer, Refusal } from "./answers.ts";
+import { entityTag, jsonAnswer, Refusal } from "./answers.ts";
 import { decodedOf, decodeQuery } from "./decoded.ts";
 import { answerHistory, pastFields, revisionOf } from "./history.ts";
+import { entryTexts, largeJsonResponse, RenderedJson } from "./json-texts.ts";
 import { answerList, listQuery } from "./lists.ts";
+import { hold } from "./member-calls.ts";
 import { exactText } from "./names.ts";
 import { duration, flag, leaseId, type Operation, operation, optional } from "./operation.ts";
 import { answerTree } from "./tree.ts";
@@ -52,7 +54,7 @@ const readKey = operation({
   },
   result: z.union([entry, decodedValue, treePage, history]),
   async run(call) {
-    const { name: key, query, request, signal, client } = call;
+    const { name: key, query, request, encoded, memory } = call;
     const revision = await revisionOf(call);
     const past = { ...call, query: { ...query, revision } };
     if (query.list !== undefined) return answerList(past);
@@ -60,15 +62,19 @@ const readKey = operation({
     if (key.length === 0) throw new Refusal(400, "name a key, or add ?list to see the keys");
     if (query.history !== undefined) return answerHistory(call, revision);
     const range = { key, revision, serializable: query.stale !== undefined };
-    const found = (await client.kv.range(range, { signal })).kvs[0];
+    const found = (await encoded.range(range)).kvs[0];
     if (found === undefined) throw new Refusal(404, "there is no such key (?list shows others)");
     const headers = { ETag: entityTag(found.mod_revision), Vary: "Accept" };
     if (revisionOfTag(request.headers.get("if-none-match") ?? "") === found.mod_revision) {
       return new Response(null, { status: 304, headers });
     }
-    if (query.decode !== undefined) return jsonAnswer(await decodedOf(found, query), headers);
-    const wantsJson = request.headers.get("accept")?.includes("application/json") === true;
-    if (wantsJson) return jsonAnswer(entryOf(found), headers);
+    if (query.decode !== undefined) {
+      return largeJsonResponse(call, await decodedOf(call, found), headers);
+    }
+    if (request.headers.get("accept")?.includes("application/json") === true) {
+      hold(memory, found.value.length);
+      return largeJsonResponse(call, new RenderedJson(entryTexts(found)), headers);
+    }
     const isText = exactText(found.value) !== null && !found.value.includes(0);
     const type = isText ? "text/plain; charset=utf-8" : "application/octet-stream";
     return sizedResponse(found.value, 200, { "Content-Type": type, ...headers });

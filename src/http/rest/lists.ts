@@ -1,11 +1,16 @@
 /** Lists of keys. They are read and sent in parts at one revision, so they may have any length. */
 import * as z from "zod/mini";
-import { errContextCanceled, type KeyValue } from "../../api/index.ts";
+import type { KeyValue } from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import { compareBytes, concatBytes, latin1Bytes, prefixRangeEnd } from "../../base/bytes.ts";
-import { entryOf, JSON_TYPE, numbersOf, streamedAnswer } from "./answers.ts";
-import { jsonBytes, pagePath, urlOfField, urlOfKey } from "./names.ts";
+import { streamedResponse, type Texts } from "../fetch/streamed-response.ts";
+import { JSON_TYPE, numbersOf } from "./answers.ts";
+import { entryTexts, jsonTexts, pathAfter, type RenderedJson } from "./json-texts.ts";
+import { hold } from "./member-calls.ts";
+import { pagePath, urlOfField, urlOfKey, urlTexts } from "./names.ts";
 import { type Call, flag, optional, revision } from "./operation.ts";
 import { isInSpan, preparePast, readablePart, type Span } from "./readable-part.ts";
+import { SmallestKeys } from "./smallest-keys.ts";
 
 const NUL = new Uint8Array([0]);
 /** Parts have about this size, so that none takes long. */
@@ -27,71 +32,88 @@ export const listQuery = z.strictObject({
 
 /** Names that a search finds in one go. */
 const MATCHES_MAX = 20_000;
+const MATCH_BYTES_MAX = 4 * 1024 * 1024;
 
 type ListCall = Call<
   z.output<typeof listQuery> & { readonly revision?: number; readonly stale?: string }
 >;
 
-export async function answerList(call: ListCall): Promise<Response> {
-  const { list } = call.query;
-  if (list === "json") return streamedAnswer(jsonList(call), JSON_TYPE);
-  if (list === "ndjson") return streamedAnswer(lines(call), "application/x-ndjson");
-  return streamedAnswer(names(call), "text/plain; charset=utf-8");
+export function answerList(call: ListCall): Promise<Response> {
+  const { list, keys } = call.query;
+  const respond = (type: string, keysOnly: boolean, render: (part: Part) => Texts) =>
+    streamedResponse(rendered(call, keysOnly, render), { "Content-Type": type }, call.run);
+  const keysOnly = keys !== undefined;
+  if (list === "json") return respond(JSON_TYPE, keysOnly, jsonList(call));
+  if (list === "ndjson") {
+    return respond("application/x-ndjson", keysOnly, (part) => lines(part, keysOnly));
+  }
+  return respond("text/plain; charset=utf-8", true, names);
 }
 
-async function* names(call: ListCall): AsyncGenerator<string, void, void> {
-  for await (const { kvs } of partsOf(call, true)) {
-    const text = await call.later(() => kvs.map(({ key }) => `${urlOfKey(key)}\n`).join(""));
-    if (text !== "") yield text;
+/** Yields the text of each part. The part's memory counts while the client reads it. */
+async function* rendered(
+  call: ListCall,
+  keysOnly: boolean,
+  render: (part: Part) => Texts,
+): AsyncGenerator<Texts, void, void> {
+  for await (const part of partsOf(call, keysOnly)) {
+    const bytes = part.kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    hold(call.memory, bytes);
+    yield render(part);
+    call.memory.release(bytes);
   }
 }
 
-async function* lines(call: ListCall): AsyncGenerator<string, void, void> {
-  const { textOf, isKeyOnly } = entriesOf(call);
-  for await (const { kvs } of partsOf(call, isKeyOnly)) {
-    const text = await call.later(() => kvs.map((each) => `${textOf(each)}\n`).join(""));
-    if (text !== "") yield text;
+function* names({ kvs }: Part): Generator<string, void> {
+  for (const { key } of kvs) {
+    yield* urlTexts(key, urlOfKey);
+    yield "\n";
   }
 }
 
-async function* jsonList(call: ListCall): AsyncGenerator<string, void, void> {
-  const { textOf, isKeyOnly } = entriesOf(call);
+function* lines({ kvs }: Part, keysOnly: boolean): Generator<string, void> {
+  for (const record of kvs) {
+    yield* textsOf(record, keysOnly);
+    yield "\n";
+  }
+}
+
+function jsonList(call: ListCall): (part: Part) => Texts {
+  const keysOnly = call.query.keys !== undefined;
   // The beginning comes with the first entry, because an error before that still sets the status.
   const start = '{"entries":[\n';
   let before = start;
-  for await (const { kvs, revision, count, end } of partsOf(call, isKeyOnly)) {
-    const entries = await call.later(() => kvs.map(textOf));
-    if (entries.length > 0) {
-      yield before + entries.join(",\n");
+  return function* ({ kvs, revision, count, end }) {
+    for (const record of kvs) {
+      yield before;
       before = ",\n";
+      yield* textsOf(record, keysOnly);
     }
-    if (end === null) continue;
-    const next = end === "limit" ? { next: nextPage(call, kvs.at(-1)!.key, revision) } : {};
-    const rest = JSON.stringify({ revision, count, ...next }).slice(1);
-    yield `${before === start ? start : "\n"}],${rest}\n`;
-  }
+    if (end === null) return;
+    yield `${before === start ? start : "\n"}],"revision":${revision},"count":${count}`;
+    if (end === "limit") {
+      yield ',"next":';
+      yield* nextPage(call, kvs.at(-1)!.key, revision).texts;
+    }
+    yield "}\n";
+  };
 }
 
-function entriesOf({ query }: ListCall) {
-  const isKeyOnly = query.keys !== undefined;
-  const textOf = (record: KeyValue) =>
-    JSON.stringify(
-      isKeyOnly ? { key: jsonBytes(record.key), ...numbersOf(record) } : entryOf(record),
-    );
-  return { isKeyOnly, textOf };
+function textsOf(record: KeyValue, keysOnly: boolean): Texts {
+  return keysOnly ? jsonTexts({ key: record.key, ...numbersOf(record) }) : entryTexts(record);
 }
 
-function nextPage({ name, query }: ListCall, last: Uint8Array, revision: number): string {
+function nextPage({ name, query }: ListCall, last: Uint8Array, revision: number): RenderedJson {
   const { limit, keys, contains, stale } = query;
-  return pagePath(name, [
+  const path = pagePath(name, [
     "list=json",
     keys !== undefined && "keys",
     stale !== undefined && "stale",
     contains !== undefined && `contains=${urlOfField(latin1Bytes(contains))}`,
     `limit=${limit}`,
     `revision=${revision}`,
-    `after=${urlOfField(last)}`,
   ]);
+  return pathAfter(path, last);
 }
 
 interface Part {
@@ -117,7 +139,7 @@ function partsOf(call: ListCall, keys_only: boolean): Parts {
 }
 
 async function* allOf(call: ListCall, range: Span, keys_only: boolean): Parts {
-  const { query, client, signal } = call;
+  const { query, encoded } = call;
   await preparePast(call, range);
   let { key } = range;
   let { revision = 0 } = query;
@@ -129,42 +151,46 @@ async function* allOf(call: ListCall, range: Span, keys_only: boolean): Parts {
     // Only the first part asks the other members for the newest state.
     const serializable = query.stale !== undefined || count > 0;
     const request = { ...range, key, limit, revision, keys_only, serializable };
-    const { kvs, more, ...answer } = await client.kv.range(request, { signal });
-    if (revision === 0) revision = answer.header!.revision;
+    const { kvs, more, ...answer } = await encoded.range(request);
+    if (revision === 0) revision = answer.revision;
     if (count === 0) count = answer.count;
     left -= kvs.length;
     const end = more ? (left === 0 ? "limit" : null) : "all";
     yield { kvs, revision, count, end };
     if (end !== null) return;
     key = behind(kvs.at(-1)!.key);
-    const bytes = kvs.reduce((sum, each) => sum + each.key.length + each.value.length, 0);
+    const bytes = answer.byteCount;
     if (bytes < PART_BYTES / 2) partCount = Math.min(partCount * 2, partCountMax);
-    else if (bytes > PART_BYTES) partCount = Math.ceil(partCount / 2);
+    else if (bytes > PART_BYTES) partCount = Math.ceil((partCount * PART_BYTES) / bytes / 2);
   }
 }
 
 /** Searches the names first, and reads only what was found. */
 async function* matchesOf(call: ListCall, range: Span, keys_only: boolean): Parts {
-  const { query, client, signal } = call;
+  const { query, encoded, run, memory } = call;
   const { spans, revision, count } = await readablePart(call, range);
   const part = { revision, count };
   let left = query.limit || Number.POSITIVE_INFINITY;
   let { key: start } = range;
   for (;;) {
     const wantedCount = Math.min(left, MATCHES_MAX);
-    const keys = await firstMatches(call, { spans, start, revision }, wantedCount);
-    left -= keys.length;
-    for (let at = 0; at < keys.length; at += ENTRIES_MAX) {
-      const group = keys.slice(at, at + ENTRIES_MAX);
-      const reads = group.map((key) =>
-        client.kv.range({ key, revision, keys_only, serializable: true }, { signal }),
-      );
-      const kvs = (await Promise.all(reads)).flatMap((answer) => answer.kvs);
-      const isLast = left === 0 && at + ENTRIES_MAX >= keys.length;
-      yield { ...part, kvs, end: isLast ? "limit" : null };
+    const found = await run(firstMatches(call, { spans, start, revision }, wantedCount));
+    const { keys } = found;
+    let kvs: KeyValue[] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      const page = await encoded.range({ key, revision, keys_only, serializable: true });
+      kvs.push(...page.kvs);
+      bytes += page.byteCount;
+      if (--left === 0) return yield { ...part, kvs, end: "limit" };
+      if (bytes < PART_BYTES && kvs.length < KEYS_MAX) continue;
+      yield { ...part, kvs, end: null };
+      kvs = [];
+      bytes = 0;
     }
-    if (left === 0) return;
-    if (keys.length < wantedCount) return yield { ...part, kvs: [], end: "all" };
+    yield { ...part, kvs, end: found.bound === null ? "all" : null };
+    memory.release(found.byteCount);
+    if (found.bound === null) return;
     start = behind(keys.at(-1)!);
   }
 }
@@ -176,29 +202,27 @@ interface SearchedKeys {
 }
 
 /** Returns the smallest names from `start` on that contain the text. They are found in any order. */
-async function firstMatches(
-  { query, later, member, signal }: ListCall,
+function* firstMatches(
+  { query, member, memory }: ListCall,
   { spans, start, revision }: SearchedKeys,
   countMax: number,
-): Promise<Uint8Array[]> {
+): Steps<SmallestKeys> {
   const wanted = latin1Bytes(query.contains!);
-  let first: Uint8Array[] = [];
-  let last: Uint8Array | null = null;
-  const isWanted = (key: Uint8Array) =>
-    compareBytes(key, start) >= 0 && spans.some((span) => isInSpan(key, span));
-  const search = (id: number): number => {
-    const { keys, nextId } = member.findKeys(wanted, revision, last, id);
-    first.push(...keys.filter(isWanted));
-    if (nextId === 0 || first.length >= 2 * countMax) {
-      first = first.sort(compareBytes).slice(0, countMax);
-      if (first.length === countMax) last = first.at(-1)!;
-    }
-    return nextId;
-  };
+  const first = new SmallestKeys(countMax, MATCH_BYTES_MAX);
   for (let id = 1; id !== 0; ) {
-    if (signal.aborted) throw errContextCanceled;
-    const from = id;
-    id = await later(() => search(from));
+    const { keys, nextId } = member.findKeys(wanted, revision, first.bound, id);
+    id = nextId;
+    for (const key of keys) {
+      budget.spend(spans.length / 8);
+      if (compareBytes(key, start) >= 0 && spans.some((span) => isInSpan(key, span))) {
+        const { byteCount } = first;
+        first.add(key);
+        if (first.byteCount > byteCount) hold(memory, first.byteCount - byteCount);
+        else memory.release(byteCount - first.byteCount);
+      }
+      if (budget.isSpent()) yield;
+    }
+    if (budget.isSpent()) yield;
   }
   return first;
 }

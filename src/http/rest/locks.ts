@@ -5,6 +5,8 @@ import {
   errContextDeadlineExceeded,
   errLeaseNotFound,
   errorOfMessage,
+  RangeRequestSortOrder as SortOrder,
+  RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
 import { concatBytes, rangeOfPrefix, utf8 } from "../../base/bytes.ts";
 import { type EtcdClient, keepLeaseAlive, linePrefix, renewLease } from "../../client/index.ts";
@@ -26,11 +28,12 @@ const readLock = operation({
   query: z.strictObject({}),
   answers: { 200: "`token` grows with every holder." },
   result: z.strictObject({ held: z.boolean(), token: z.optional(z.int()), waiting: z.int() }),
-  async run({ name, client }) {
-    const range = { ...rangeOfPrefix(linePrefix(name)), keys_only: true };
-    const places = (await client.kv.range(range)).kvs.map((entry) => entry.create_revision);
-    if (places.length === 0) return jsonAnswer({ held: false, waiting: 0 });
-    return jsonAnswer({ held: true, token: Math.min(...places), waiting: places.length - 1 });
+  async run({ name, client, signal }) {
+    const range = { ...rangeOfPrefix(linePrefix(name)), keys_only: true, limit: 1 };
+    const order = { sort_target: SortTarget.CREATE, sort_order: SortOrder.ASCEND };
+    const { kvs, count } = await client.kv.range({ ...range, ...order }, { signal });
+    if (count === 0) return jsonAnswer({ held: false, waiting: 0 });
+    return jsonAnswer({ held: true, token: kvs[0]!.create_revision, waiting: count - 1 });
   },
 });
 

@@ -1,10 +1,16 @@
 /** Keys and values as they stand in URLs and in JSON. Both may hold any bytes. */
 
 import type { JsonBytes } from "../../api/answers/index.ts";
+import { budget } from "../../base/budget.ts";
 import { base64Text, latin1Bytes } from "../../base/bytes.ts";
 import { urlOfKey } from "../../base/url-of-key.ts";
 
 export { urlOfKey };
+
+/** Number of bytes of a key that are encoded at once. */
+const URL_PIECE_BYTES = 2048;
+/** Budget units for the exception with which the decoder rejects bytes. */
+const REJECTION_UNITS = 5;
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -20,6 +26,15 @@ export function urlOfField(key: Uint8Array): string {
   return urlOfKey(key).replaceAll("&", "%26").replaceAll("+", "%2B");
 }
 
+/** Yields a key of any length in pieces, as `urlOfKey` or `urlOfField` encodes it. */
+export function* urlTexts(key: Uint8Array, encode: typeof urlOfKey): Generator<string, void> {
+  for (let at = 0; at < key.length; at += URL_PIECE_BYTES) {
+    const text = encode(key.subarray(at, at + URL_PIECE_BYTES));
+    budget.spend(text.length / 16);
+    yield text;
+  }
+}
+
 /** Returns the path of a page about a key. Fields that are not set are left out. */
 export function pagePath(
   key: Uint8Array,
@@ -33,9 +48,11 @@ export function pagePath(
 
 /** Returns the text of bytes, or null if they are not UTF-8. */
 export function exactText(bytes: Uint8Array): string | null {
+  budget.spendItem(bytes.length);
   try {
     return strictUtf8.decode(bytes);
   } catch {
+    budget.spend(REJECTION_UNITS);
     return null;
   }
 }

@@ -5,31 +5,46 @@ import {
   type ClusterOverview,
   textOrBytes,
 } from "../../api/answers/index.ts";
-import type { EtcdError } from "../../api/index.ts";
+import type { EtcdError, RequestPolicy } from "../../api/index.ts";
 import { base64Bytes, utf8 } from "../../base/bytes.ts";
 import { parseDurationMs } from "../../base/go-duration.ts";
 import type { EtcdClient } from "../../client/index.ts";
+import type { ResponseMemory } from "../fetch/response-memory.ts";
+import type { StepRunner } from "../fetch/streamed-response.ts";
 import type { TopCaller } from "../pages/debug-top.ts";
+import type { EncodedCalls } from "./member-calls.ts";
 
-export interface Call<Query = object, Body = unknown> {
+export interface Call<Query = object> {
   readonly request: Request;
   /** Aborted when nobody waits for the rest of the answer. */
   readonly signal: AbortSignal;
   /** Key, prefix or lock that the path names. */
   readonly name: Uint8Array;
   readonly query: Query;
-  readonly body: Body;
+  /** Empty for an operation without a body. */
+  readonly body: Uint8Array;
   /** Makes calls as the user who sent the request. */
   readonly client: EtcdClient;
+  /** Like `client`, for responses whose size depends on the stored data. */
+  readonly encoded: EncodedCalls;
+  readonly policy: RequestPolicy;
+  /** Counts the data that is kept for the response. */
+  readonly memory: ResponseMemory;
   /** User who sent the request, for questions that the client cannot ask. */
   readonly caller: TopCaller;
-  /** Does a part of long work when its turn comes. */
-  later<Result>(work: () => Result): Promise<Result>;
+  /** Runs work on the shared budget. */
+  readonly run: StepRunner;
+  /** Like `run`, for work that needs much memory. Only one request at a time does such work. */
+  readonly runAlone: StepRunner;
   readonly member: MemberView;
 }
 
 /** Knowledge of the member that etcd's API does not give. */
 export interface MemberView {
+  /** Returns false while a log entry is partly applied. `bytesOfRange` and `keysOfLease` would show half of it. */
+  isSettled(): boolean;
+  /** Calls back as soon as `isSettled` is true. */
+  whenSettled(callback: () => void): void;
   /**
    * Size of the current keys of a range with their values, estimated where there are many. The caller has found out
    * whether the user may read them.
@@ -82,26 +97,17 @@ export interface OperationText {
 
 export interface Operation extends OperationText {
   readonly query: z.ZodMiniObject;
-  /** "bytes" is taken as it is. */
+  /** Form of the body for the description. The operation parses and validates it itself. */
   readonly body?: z.ZodMiniType | "bytes";
-  run(call: Call<never, never>): Promise<Response>;
+  run(call: Call<never>): Promise<Response>;
 }
 
-type Parsed<Body> = Body extends z.ZodMiniType
-  ? z.output<Body>
-  : Body extends "bytes"
-    ? Uint8Array
-    : undefined;
-
-export function operation<
-  Query extends z.ZodMiniObject,
-  Body extends z.ZodMiniType | "bytes" | undefined,
->(
-  given: OperationText & {
-    readonly query: Query;
-    readonly body?: Body;
-    run(call: Call<z.output<Query>, Parsed<Body>>): Promise<Response>;
-  },
+export function operation<Query extends z.ZodMiniObject>(
+  given: OperationText &
+    Pick<Operation, "body"> & {
+      readonly query: Query;
+      run(call: Call<z.output<Query>>): Promise<Response>;
+    },
 ): Operation {
   return given as Operation;
 }
@@ -118,9 +124,12 @@ export const revision = z.pipe(
   z.transform(Number),
 );
 
+/** Text of a duration or a point in time. */
+export const timeText = z.string().check(z.maxLength(100, "is too long for a time"));
+
 export const duration = z
   .pipe(
-    z.string(),
+    timeText,
     z.transform((text, context) => {
       const parsed = parseDurationMs(/^[0-9]+$/.test(text) ? `${text}s` : text);
       if (!("failure" in parsed) && parsed.value > 0) return parsed.value;

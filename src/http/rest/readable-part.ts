@@ -1,5 +1,6 @@
 /** The part of a range that its reader may see: trees and searches show that much instead of refusing. */
 import { errPermissionDenied } from "../../api/index.ts";
+import type { Steps } from "../../base/budget.ts";
 import { compareBytes, isOpenEnd } from "../../base/bytes.ts";
 import type { Call } from "./operation.ts";
 
@@ -42,15 +43,18 @@ export async function readablePart(call: PartCall, asked: Span): Promise<Readabl
 
 /** Keys at an old revision are counted by looking at each, so that is done once, beside other requests. */
 export async function preparePast(
-  { query, client, signal, later, member }: PartCall,
+  { query, client, signal, run, member }: PartCall,
   { key, range_end }: Span,
 ): Promise<void> {
   const { revision = 0 } = query;
   if (revision === 0) return;
   // The newest keys are counted at once: it shows whether the user may know.
   await client.kv.range({ key, range_end, count_only: true, serializable: true }, { signal });
-  const step = member.prepareCounts(key, range_end, revision);
-  while (await later(step));
+  await run(stepsOf(member.prepareCounts(key, range_end, revision)));
+}
+
+function* stepsOf(step: () => boolean): Steps<void> {
+  while (step()) yield;
 }
 
 async function counted(call: PartCall, spans: readonly Span[]) {

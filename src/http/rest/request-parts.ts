@@ -1,8 +1,13 @@
 /** Reads the parts of a request. What is wrong with them is told in words. */
 import type * as z from "zod/mini";
+import { JsonTextError, parseJson } from "../../api/json/index.ts";
+import type { Steps } from "../../base/budget.ts";
 import { latin1Bytes, latin1Text, utf8Text } from "../../base/bytes.ts";
 import { Refusal } from "./answers.ts";
 import { bytesOfUrl } from "./names.ts";
+
+/** Maximum number of parameters of a request. No operation has half as many. */
+const PARAMETERS_MAX = 64;
 
 interface Named {
   readonly name: Uint8Array;
@@ -27,7 +32,9 @@ function queryOf(target: string): Record<string, string> {
   const start = target.indexOf("?");
   const fields: Record<string, string> = {};
   if (start < 0) return fields;
-  for (const field of target.slice(start + 1).split("&")) {
+  const given = target.slice(start + 1).split("&", PARAMETERS_MAX + 1);
+  if (given.length > PARAMETERS_MAX) throw new Refusal(400, "the request has too many parameters");
+  for (const field of given) {
     const [name, value] = field.replaceAll("+", " ").split(/=(.*)/s);
     if (name !== "") fields[name!] = latin1Text(decoded(value ?? ""));
   }
@@ -40,15 +47,22 @@ function decoded(text: string): Uint8Array {
   return bytes;
 }
 
-export function jsonOf(body: Uint8Array): unknown {
+/** Parses a body. `count` is called for each item in it, and throws if there are too many. */
+export function* jsonOf(body: Uint8Array, count: Parameters<typeof parseJson>[1]): Steps<unknown> {
   try {
-    return JSON.parse(utf8Text(body));
+    return yield* parseJson(utf8Text(body), count);
   } catch (error) {
-    throw new Refusal(400, `the body is no JSON: ${(error as Error).message}`);
+    if (!(error instanceof JsonTextError)) throw error;
+    throw new Refusal(400, `the body is no JSON: ${error.message}`);
   }
 }
 
-export function checked(type: z.ZodMiniType, given: unknown): unknown {
+/** `place` is the path of `given` within the body. */
+export function checked<Type extends z.ZodMiniType>(
+  type: Type,
+  given: unknown,
+  place: readonly (string | number)[] = [],
+): z.output<Type> {
   const result = type.safeParse(given);
   if (result.success) return result.data;
   const issue = result.error.issues[0]!;
@@ -56,5 +70,6 @@ export function checked(type: z.ZodMiniType, given: unknown): unknown {
   if (issue.code === "unrecognized_keys")
     message = `there is no parameter ${issue.keys.join(", ")}`;
   if (issue.code === "invalid_type") message = `needs a value of type ${issue.expected}`;
-  throw new Refusal(400, issue.path.length === 0 ? message : `${issue.path.join(".")}: ${message}`);
+  const path = [...place, ...issue.path];
+  throw new Refusal(400, path.length === 0 ? message : `${path.join(".")}: ${message}`);
 }

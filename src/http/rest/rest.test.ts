@@ -169,6 +169,7 @@ test("a watch goes on behind the last event that its client has seen", async () 
   expect(await read()).toBe("id: 3\n\n");
   await text("PUT /kv/d/b", {}, "3");
   world.member.api.kv.compact({ revision: 4, physical: false }, newTestCall());
+  await world.settle();
   expect(await text("GET /watch/d/?revision=2")).toStartWith("410 ");
   const { watch } = world.member.services;
   expect(watch.statistics().watchers).toBe(2);

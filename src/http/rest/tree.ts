@@ -1,15 +1,20 @@
 /** The direct children of a prefix with their number of keys, so that a large store opens like a folder. */
-import { compareBytes, latin1Bytes, rangeOfPrefix } from "../../base/bytes.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import { compareBytes, copyBytes, latin1Bytes, rangeOfPrefix } from "../../base/bytes.ts";
 import { childrenOf, type KeyChild } from "../../client/index.ts";
-import { jsonAnswer } from "./answers.ts";
-import { jsonBytes, pagePath, urlOfField } from "./names.ts";
+import { largeJsonResponse, pathAfter, type RenderedJson } from "./json-texts.ts";
+import { hold } from "./member-calls.ts";
+import { pagePath } from "./names.ts";
 import type { Call } from "./operation.ts";
 import { type ReadablePart, readablePart } from "./readable-part.ts";
+import { runSettled } from "./run-settled.ts";
 
 const LIMIT = 1000;
 const LIMIT_MAX = 10_000;
-/** Children that are looked at in one go. */
-const PART_COUNT = 10;
+/** Size of the names at which a page ends before its limit. */
+const NAME_BYTES_MAX = 4 * 1024 * 1024;
+/** Budget units for finding a child among keys that have been read. */
+const CHILD_UNITS = 3;
 
 interface TreeQuery {
   readonly limit?: number | undefined;
@@ -19,44 +24,54 @@ interface TreeQuery {
 }
 
 export async function answerTree(call: Call<TreeQuery>): Promise<Response> {
-  const { name: prefix, query, later, member } = call;
+  const { name: prefix, query, memory } = call;
   const part = await readablePart(call, rangeOfPrefix(prefix));
-  const entryOf = ({ name, rangeEnd, count, isKey }: KeyChild) => ({
-    name: jsonBytes(name),
-    count,
-    // Only the current sizes of whole children are known.
-    ...(query.revision || !part.isWhole ? {} : { bytes: member.bytesOfRange(name, rangeEnd) }),
-    isKey,
-  });
   const limit = Math.min(query.limit || LIMIT, LIMIT_MAX);
-  const entries: ReturnType<typeof entryOf>[] = [];
-  const waiting: KeyChild[] = [];
-  let next = {};
+  const children: KeyChild[] = [];
+  let nameBytes = 0;
+  let next: RenderedJson | undefined;
   for await (const child of childrenIn(call, part)) {
-    if (entries.length + waiting.length === limit) {
-      next = { next: nextPage(call, waiting.at(-1)!.name) };
+    if (children.length === limit || nameBytes > NAME_BYTES_MAX) {
+      next = nextPage(call, children.at(-1)!.name);
       break;
     }
-    waiting.push(child);
-    if (waiting.length <= PART_COUNT) continue;
-    const full = waiting.splice(0, PART_COUNT);
-    entries.push(...(await later(() => full.map(entryOf))));
+    hold(memory, 2 * child.name.length);
+    budget.spend(CHILD_UNITS);
+    nameBytes += child.name.length;
+    // The name may be a view of a much longer key.
+    children.push({ ...child, name: copyBytes(child.name) });
   }
-  entries.push(...(await later(() => waiting.map(entryOf))));
   const { revision, count, isWhole } = part;
-  return jsonAnswer({ ...(isWhole ? { revision } : {}), count, ...next, entries });
+  // Only the current sizes of whole children are known.
+  const sizes = query.revision || !isWhole ? [] : await runSettled(call, sizesOf(call, children));
+  function* entries(): Generator<object, void> {
+    for (const [i, { name, count, isKey }] of children.entries()) {
+      yield { name, count, bytes: sizes[i], isKey };
+    }
+  }
+  const page = { revision: isWhole ? revision : undefined, count, next, entries: entries() };
+  return largeJsonResponse(call, page);
+}
+
+function* sizesOf({ member }: Call, children: readonly KeyChild[]): Steps<number[]> {
+  const sizes: number[] = [];
+  for (const { name, rangeEnd } of children) {
+    sizes.push(member.bytesOfRange(name, rangeEnd));
+    if (budget.isSpent()) yield;
+  }
+  return sizes;
 }
 
 /** A child that lies in several spans comes once, with the keys of all. */
 async function* childrenIn(
-  { name: prefix, query, client, signal }: Call<TreeQuery>,
+  { name: prefix, query, encoded }: Call<TreeQuery>,
   { spans, revision }: ReadablePart,
 ): AsyncGenerator<KeyChild, void, void> {
   const after = query.after === undefined ? undefined : latin1Bytes(query.after);
   const asked = { prefix, after, revision, serializable: true };
   let last = null as KeyChild | null;
   for (const within of spans) {
-    for await (const child of childrenOf(client.kv, { ...asked, within }, { signal })) {
+    for await (const child of childrenOf(encoded, { ...asked, within })) {
       if (last !== null && compareBytes(last.name, child.name) === 0) {
         last = { ...last, count: last.count + child.count };
         continue;
@@ -69,13 +84,13 @@ async function* childrenIn(
 }
 
 /** A page shows the newest keys, unless a revision was asked for. */
-function nextPage({ name, query }: Call<TreeQuery>, last: Uint8Array): string {
+function nextPage({ name, query }: Call<TreeQuery>, last: Uint8Array): RenderedJson {
   const { limit, revision, stale } = query;
-  return pagePath(name, [
+  const path = pagePath(name, [
     "tree",
     stale !== undefined && "stale",
     limit && `limit=${limit}`,
     revision && `revision=${revision}`,
-    `after=${urlOfField(last)}`,
   ]);
+  return pathAfter(path, last);
 }

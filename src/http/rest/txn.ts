@@ -5,12 +5,33 @@ import {
   CompareCompareResult,
   CompareCompareTarget,
   type CompareInit,
+  errMemoryLimit,
+  errTimeout,
+  errTooManyOps,
+  PieceReader,
   type RequestOpInit,
-  type ResponseOp,
+  type TxnRequestInit,
 } from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import { prefixRangeEnd } from "../../base/bytes.ts";
-import { entryOf, jsonAnswer } from "./answers.ts";
+import { textResponse } from "../fetch/streamed-response.ts";
+import { JSON_TYPE, Refusal } from "./answers.ts";
+import { entryTexts } from "./json-texts.ts";
+import { HEADER_TAG, RANGE_TAGS, readKeyValue, readRevision } from "./member-calls.ts";
 import { bytes, leaseId, type Operation, operation, optional } from "./operation.ts";
+import { checked, jsonOf } from "./request-parts.ts";
+
+/** Maximum number of items in a condition or step, with those of the objects in it. */
+const STEP_ITEMS_MAX = 32;
+/** Budget units for validating a condition or step. */
+const STEP_UNITS = 10;
+
+/** Tags of TxnResponse, ResponseOp and DeleteRangeResponse. */
+const SUCCEEDED_TAG = 0x10;
+const RESPONSES_TAG = 0x1a;
+const RANGE_RESPONSE_TAG = 0x0a;
+const DELETE_RESPONSE_TAG = 0x1a;
+const DELETED_TAG = 0x10;
 
 const number = z.int().check(z.minimum(0, "must not be negative"));
 
@@ -49,19 +70,29 @@ const step = z.union(
   ],
   "must be {put, value}, {get} or {delete}, each with a key",
 );
-const steps = z._default(z.array(step), []);
+
+function bodyOf<Condition extends z.ZodMiniType, Step extends z.ZodMiniType>(
+  eachCondition: Condition,
+  eachStep: Step,
+) {
+  const steps = z._default(z.array(eachStep), []);
+  return z.strictObject({
+    if: z._default(z.array(eachCondition), []).check(z.describe("All of them must hold.")),
+    // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
+    then: steps,
+    else: steps,
+  });
+}
+
+/** Form of the body without that of its items, which are validated one at a time. */
+const outline = bodyOf(z.unknown(), z.unknown());
 
 export const txnOperation: Operation = operation({
   method: "POST",
   path: "/txn",
   summary: "Change several keys at once, if they are in the expected state",
   query: z.strictObject({}),
-  body: z.strictObject({
-    if: z._default(z.array(condition), []).check(z.describe("All of them must hold.")),
-    // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
-    then: steps,
-    else: steps,
-  }),
+  body: bodyOf(condition, step),
   answers: {
     200: "`succeeded` tells which steps were done. `results` has an item for each of them.",
   },
@@ -76,15 +107,51 @@ export const txnOperation: Operation = operation({
       }),
     ),
   }),
-  async run({ body, client }) {
-    const { succeeded, header, responses } = await client.kv.txn({
-      compare: body.if.map(compareOf),
-      success: body.then.map(requestOf),
-      failure: body.else.map(requestOf),
-    });
-    return jsonAnswer({ succeeded, revision: header!.revision, results: responses.map(resultOf) });
+  async run({ body, encoded, policy, memory, run }) {
+    const request = await run(readRequest(body, policy.txnOperationsMax()));
+    const reader = new PieceReader(await encoded.unary("Txn", request));
+    if (!memory.hold(reader.byteCount)) {
+      const steps = [...request.success!, ...request.failure!];
+      // A write has taken effect, so its error must not deny that.
+      throw steps.every((each) => each.request_range !== undefined) ? errMemoryLimit : errTimeout;
+    }
+    const texts = memory.releasing(reader, responseTexts(reader));
+    return textResponse(texts, { "Content-Type": JSON_TYPE }, run);
   },
 });
+
+/** Counts the items while it parses the body, and then validates up to the first error. */
+function* readRequest(body: Uint8Array, operationsMax: number): Steps<TxnRequestInit> {
+  let stepItems = 0;
+  const json = yield* jsonOf(body, (itemsBefore, depth) => {
+    if (depth === 2 && itemsBefore >= operationsMax) throw errTooManyOps;
+    stepItems = depth <= 2 ? 0 : stepItems + 1;
+    if (stepItems > STEP_ITEMS_MAX || (depth === 1 && itemsBefore >= STEP_ITEMS_MAX)) {
+      throw new Refusal(400, "the body has more fields than a transaction can have");
+    }
+  });
+  const given = checked(outline, json);
+  return {
+    compare: yield* eachChecked(condition, given.if, "if", compareOf),
+    success: yield* eachChecked(step, given.then, "then", requestOf),
+    failure: yield* eachChecked(step, given.else, "else", requestOf),
+  };
+}
+
+function* eachChecked<Type extends z.ZodMiniType, Item>(
+  type: Type,
+  given: readonly unknown[],
+  name: string,
+  convert: (item: z.output<Type>) => Item,
+): Steps<Item[]> {
+  const items: Item[] = [];
+  for (const each of given) {
+    items.push(convert(checked(type, each, [name, items.length])));
+    budget.spend(STEP_UNITS);
+    if (budget.isSpent()) yield;
+  }
+  return items;
+}
 
 function compareOf(given: z.output<typeof condition>): CompareInit {
   const { MOD, CREATE, VERSION, VALUE, LEASE } = CompareCompareTarget;
@@ -110,9 +177,44 @@ function requestOf(given: z.output<typeof step>): RequestOpInit {
   return { request_delete_range: { key, range_end } };
 }
 
-function resultOf({ response_range, response_delete_range }: ResponseOp): object {
-  if (response_range !== undefined) {
-    return { entries: response_range.kvs.map(entryOf), count: response_range.count };
+/** Renders a TxnResponse, whose header and outcome are encoded before its results. */
+function* responseTexts(reader: PieceReader): Generator<string, void> {
+  let revision = 0;
+  let succeeded = false;
+  let isFirst = true;
+  const start = (): string => `{"succeeded":${succeeded},"revision":${revision},"results":[`;
+  while (reader.leftBytes > 0) {
+    const tag = reader.varint();
+    if (tag === HEADER_TAG) revision = readRevision(reader);
+    else if (tag === SUCCEEDED_TAG) succeeded = reader.varint() !== 0;
+    else if (tag === RESPONSES_TAG) {
+      yield isFirst ? start() : ",";
+      isFirst = false;
+      yield* resultTexts(reader);
+    } else reader.skip(tag);
   }
-  return response_delete_range === undefined ? {} : { deleted: response_delete_range.deleted };
+  yield `${isFirst ? start() : ""}]}\n`;
+}
+
+/** Renders a ResponseOp, which has exactly one field. */
+function* resultTexts(reader: PieceReader): Generator<string, void> {
+  const end = reader.lengthEnd();
+  const kind = reader.varint();
+  reader.lengthEnd();
+  const isRange = kind === RANGE_RESPONSE_TAG;
+  const countTag = isRange ? RANGE_TAGS.count : DELETED_TAG;
+  let count = 0;
+  let before = "";
+  if (isRange) yield '{"entries":[';
+  while (reader.position < end) {
+    const tag = reader.varint();
+    if (tag === countTag) count = reader.varint();
+    else if (isRange && tag === RANGE_TAGS.kvs) {
+      yield before;
+      before = ",";
+      yield* entryTexts(readKeyValue(reader));
+    } else reader.skip(tag);
+  }
+  if (isRange) yield `],"count":${count}}`;
+  else yield kind === DELETE_RESPONSE_TAG ? `{"deleted":${count}}` : "{}";
 }

@@ -11,14 +11,13 @@ import {
   errInvalidAuthToken,
   errNoPasswordUser,
   errUserEmpty,
-  type Services,
 } from "../../api/index.ts";
 import { base64Bytes, base64Text, utf8, utf8Text } from "../../base/bytes.ts";
-import { EtcdClient, MemberCaller } from "../../client/index.ts";
-import type { Clock } from "../../io/index.ts";
+import type { EtcdClient } from "../../client/index.ts";
 import { bareToken } from "../bare-token.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import { Refusal } from "./answers.ts";
+import { type MemberCallParts, pacedClient } from "./member-calls.ts";
 
 /** Users whose tokens are kept. */
 const TOKENS_MAX = 1000;
@@ -32,14 +31,12 @@ const UNKNOWN_CALLER: readonly EtcdError[] = [
 ];
 
 export class Users {
-  readonly #services: Services;
-  readonly #clock: Clock;
+  readonly #parts: MemberCallParts;
   /** Tokens by a hash of user and password, the longest kept first. */
   readonly #tokens = new Map<string, string>();
 
-  constructor(services: Services, clock: Clock) {
-    this.#services = services;
-    this.#clock = clock;
+  constructor(parts: MemberCallParts) {
+    this.#parts = parts;
   }
 
   /** Calls `act` with a client for the request, a second time if the kept token has become too old. */
@@ -77,7 +74,7 @@ export class Users {
   }
 
   #client(context: CallContext): EtcdClient {
-    return new EtcdClient(new MemberCaller(this.#services, this.#clock, context));
+    return pacedClient(this.#parts, context);
   }
 
   /** Returns null while authentication is off. */

@@ -1,23 +1,35 @@
 /** Changes of keys as server-sent events. Browsers resume them by themselves, from the last id that they have seen. */
 import * as z from "zod/mini";
 import {
+  decodeEvent,
   type EtcdError,
   EventEventType,
   errCompacted,
   errFutureRev,
   errorOfMessage,
-  type WatchResponse,
+  PieceReader,
 } from "../../api/index.ts";
-import { rangeOfPrefix } from "../../base/bytes.ts";
+import { budget } from "../../base/budget.ts";
+import { rangeOfPrefix, utf8Text } from "../../base/bytes.ts";
+import type { EncodedResponse } from "../../client/index.ts";
 import { every } from "../../io/index.ts";
-import { entryOf, Refusal, streamedAnswer } from "./answers.ts";
-import { jsonBytes } from "./names.ts";
+import { streamedResponse, type Texts } from "../fetch/streamed-response.ts";
+import { Refusal } from "./answers.ts";
+import { entryTexts, jsonTexts } from "./json-texts.ts";
+import { HEADER_TAG, readRevision } from "./member-calls.ts";
 import { type Call, flag, type Operation, operation, optional, revision } from "./operation.ts";
 
 /** Interval of progress events. They keep proxies from closing the connection, and the last id recent. */
 const PROGRESS_MS = 15_000;
 const SLASH = 0x2f;
 const NUL = new Uint8Array([0]);
+
+/** Tags of WatchResponse. */
+const CREATED_TAG = 0x18;
+const CANCELED_TAG = 0x20;
+const COMPACT_REVISION_TAG = 0x28;
+const CANCEL_REASON_TAG = 0x32;
+const EVENTS_TAG = 0x5a;
 
 const watchQuery = z.strictObject({
   prefix: optional(
@@ -39,35 +51,56 @@ export const watchOperation: Operation = operation({
     200: "Server-sent events `put` and `delete`. Their ids are revisions, their data is JSON.",
     410: "The revision was compacted.",
   },
-  async run(call) {
-    const response = await streamedAnswer(events(call), "text/event-stream");
-    // Else nginx keeps the events until it has a page of them.
-    response.headers.set("X-Accel-Buffering", "no");
-    return response;
+  run(call) {
+    // Without the second header, nginx keeps the events until it has a page of them.
+    const headers = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
+    return streamedResponse(events(call), headers, call.run);
   },
 });
 
-async function* events(call: WatchCall): AsyncGenerator<string, void, void> {
-  const { name, query, signal, client } = call;
+async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
+  const { name, query, client, encoded, memory } = call;
   const isPrefix = query.prefix !== undefined || name.length === 0 || name.at(-1) === SLASH;
   const seen = seenRevision(call);
   if (seen !== null) await checkHistory(call, seen + 1);
   const range = isPrefix ? rangeOfPrefix(name) : { key: name };
   const start_revision = seen === null ? undefined : seen + 1;
-  // The member keeps what a slow client has not read.
-  const watch = client.watch.iterate({ ...range, start_revision, progress_notify: true }, 0);
-  const end = () => watch.cancel();
-  signal.addEventListener("abort", end);
-  if (signal.aborted) end();
-  const timer = every(client.clock, PROGRESS_MS, () => client.watch.requestProgress());
+  let response = null as EncodedResponse | null;
+  let outcome: EtcdError | null | undefined;
+  let wake = (): void => {};
+  const stream = await encoded.stream("Watch", {
+    onMessage(message: EncodedResponse) {
+      // The member keeps what a slow client has not read.
+      stream.pause();
+      response = message;
+      wake();
+    },
+    onClose(error) {
+      outcome = error;
+      wake();
+    },
+  });
+  const create_request = { ...range, start_revision, progress_notify: true };
+  stream.send({ create_request });
+  const timer = every(client.clock, PROGRESS_MS, () => stream.send({ progress_request: {} }));
+  const writer = new EventWriter(seen);
   try {
-    for await (const response of watch) {
-      if (response.canceled) throw endOf(response);
-      yield response.created ? `id: ${seen ?? response.header!.revision}\n\n` : textOf(response);
+    while (response !== null || outcome === undefined) {
+      if (response === null) {
+        await new Promise<void>((resolve) => (wake = resolve));
+        continue;
+      }
+      const reader = new PieceReader(response.pieces);
+      const texts = writer.textsOf(reader, response.restBytes > 0);
+      response = null;
+      memory.add(reader.byteCount);
+      yield memory.releasing(reader, texts);
+      stream.resume();
     }
+    if (outcome !== null && !call.signal.aborted) throw outcome;
   } finally {
     timer.cancel();
-    signal.removeEventListener("abort", end);
+    stream.cancel();
   }
 }
 
@@ -80,9 +113,9 @@ function seenRevision({ query, request }: WatchCall): number | null {
   return parsed.data;
 }
 
-function endOf({ compact_revision, cancel_reason }: WatchResponse): Refusal | EtcdError {
-  if (compact_revision > 0) return errCompacted;
-  const reason = cancel_reason.replace(/^rpc error: .* desc = /, "");
+function endOf(compactRevision: number, cancelReason: string): Refusal | EtcdError {
+  if (compactRevision > 0) return errCompacted;
+  const reason = cancelReason.replace(/^rpc error: .* desc = /, "");
   return errorOfMessage(reason) ?? new Refusal(400, reason);
 }
 
@@ -95,17 +128,50 @@ async function checkHistory({ client, name }: WatchCall, revision: number): Prom
   }
 }
 
-/** An id counts for everything before it, so only the last event of a revision has one. */
-function textOf({ header, events }: WatchResponse): string {
-  if (events.length === 0) return `id: ${header!.revision}\n\n`;
-  let text = "";
-  events.forEach(({ type, kv }, at) => {
-    const { mod_revision } = kv!;
+/** Renders responses. An id counts for everything before it, so only the last event of a revision has one. */
+class EventWriter {
+  readonly #seen: number | null;
+  /** Revision of the last event if the blank line that ends it has not been written, or 0. */
+  #openRevision = 0;
+
+  constructor(seen: number | null) {
+    this.#seen = seen;
+  }
+
+  /** Throws if the response cancels the watch. */
+  *textsOf(reader: PieceReader, isContinued: boolean): Generator<string, void> {
+    let revision = 0;
+    let isCreated = false;
+    let isCanceled = false;
+    let compactRevision = 0;
+    let cancelReason = "";
+    while (reader.leftBytes > 0) {
+      const tag = reader.varint();
+      if (tag === EVENTS_TAG) yield* this.#eventTexts(reader.take(reader.varint()));
+      else if (tag === HEADER_TAG) revision = readRevision(reader);
+      else if (tag === CREATED_TAG) isCreated = reader.varint() !== 0;
+      else if (tag === CANCELED_TAG) isCanceled = reader.varint() !== 0;
+      else if (tag === COMPACT_REVISION_TAG) compactRevision = reader.varint();
+      else if (tag === CANCEL_REASON_TAG) cancelReason = utf8Text(reader.take(reader.varint()));
+      else reader.skip(tag);
+    }
+    if (isCanceled) throw endOf(compactRevision, cancelReason);
+    if (isContinued) return;
+    if (isCreated) revision = this.#seen ?? revision;
+    yield `id: ${this.#openRevision || revision}\n\n`;
+    this.#openRevision = 0;
+  }
+
+  *#eventTexts(bytes: Uint8Array): Generator<string, void> {
+    budget.spendItem(bytes.length);
+    const { type, kv } = decodeEvent(bytes);
+    const { key, mod_revision: revision } = kv!;
+    const open = this.#openRevision;
+    if (open !== 0) yield open === revision ? "\n" : `id: ${open}\n\n`;
+    this.#openRevision = revision;
     const isDeletion = type === EventEventType.DELETE;
-    const data = isDeletion ? { key: jsonBytes(kv!.key), revision: mod_revision } : entryOf(kv!);
-    text += `event: ${isDeletion ? "delete" : "put"}\ndata: ${JSON.stringify(data)}\n`;
-    if (events[at + 1]?.kv?.mod_revision !== mod_revision) text += `id: ${mod_revision}\n`;
-    text += "\n";
-  });
-  return text;
+    yield `event: ${isDeletion ? "delete" : "put"}\ndata: `;
+    yield* isDeletion ? jsonTexts({ key, revision }) : entryTexts(kv!);
+    yield "\n";
+  }
 }

@@ -2,10 +2,12 @@
 import {
   type CallTracer,
   errPermissionDenied,
+  OPEN_POLICY,
+  type RequestPolicy,
   type Services,
   type SlowCallObserver,
 } from "../../api/index.ts";
-import { Background, type Logger, silentLogger } from "../../io/index.ts";
+import { Background, type Clock, type Logger, silentLogger } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { FetchHandler, RequestInfo } from "../fetch/fetch-handler.ts";
 import { ByteBudget } from "../http2/index.ts";
@@ -50,6 +52,7 @@ export interface TestOptions {
   readonly messageBytesMax: () => number;
   readonly renderMetrics: () => string;
   readonly readTop: ReadTop;
+  readonly policy: RequestPolicy;
 }
 
 export function testApplication(changes: Partial<TestOptions> = {}): TestApplication {
@@ -70,20 +73,24 @@ export function testApplication(changes: Partial<TestOptions> = {}): TestApplica
     messageBytesMax: () => 2 * 1024 * 1024,
     renderMetrics: () => "up 1\n",
     readTop: (_, done) => done(errPermissionDenied),
+    policy: OPEN_POLICY,
     ...changes,
   };
   const { clock, logger, healthCounters: counters } = options;
   const { health } = options.services;
+  // Long work continues by itself, without the test moving the clock.
+  const soon = (fire: () => void): void => void setImmediate(fire);
+  const background = new Background({ monotonicMs: () => clock.monotonicMs(), soon } as Clock);
   const probes = [
     accessPart(options),
     healthPart({ health, clock, logger, requestTimeoutMs: 7000, counters }),
-    metricsPart(options.renderMetrics),
+    metricsPart(() => [options.renderMetrics()], background),
   ];
   const pages = [
     versionPart(health),
     debugVarsPart(() => ({ cmdline: ["cairn"], b: 1 })),
     debugTopPart(clock, options.readTop),
-    ...(options.gateway ? [gatewayPart({ ...options, background: new Background(clock) })] : []),
+    ...(options.gateway ? [gatewayPart({ ...options, background })] : []),
   ];
   const handler = createApplication(
     options.scope === "client" ? [...probes, ...pages] : probes,
@@ -96,6 +103,7 @@ export function testApplication(changes: Partial<TestOptions> = {}): TestApplica
     isTls: false,
     httpVersion: "1.1",
     requests: new ByteBudget().open(),
+    answers: new ByteBudget().open(),
   } as const;
   const fetch: TestApplication["fetch"] = async (path, init = {}, changed = {}) => {
     const request = new Request(`http://localhost:2379${path}`, init);

@@ -96,7 +96,7 @@ export function testMetrics() {
   const probes = new ProbeCounters();
   const overdueListUses = new Counter();
   overdueListUses.increment(3);
-  const render = createMetricsRenderer({
+  const texts = createMetricsRenderer({
     source,
     instruments,
     calls,
@@ -107,5 +107,6 @@ export function testMetrics() {
     endedConnections: new EndedConnections().counts,
     tracedSpans: null,
   });
+  const render = (): string => [...texts()].join("");
   return { source, instruments, calls, durations, probes, render };
 }

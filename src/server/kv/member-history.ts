@@ -2,7 +2,7 @@
 import {
   type CallContext,
   decodeKeyValue,
-  EtcdError,
+  type EtcdError,
   errEmptyKey,
   type HistoryService,
   type KeyChangeInit,
@@ -13,8 +13,9 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import { copyBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import type { Clock } from "../../io/index.ts";
+import type { Background, Clock } from "../../io/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import { rangeNeed } from "../../state-machine/index.ts";
 import type { Access } from "../access/access.ts";
@@ -38,6 +39,7 @@ export interface MemberHistoryParts {
   readonly access: Access;
   readonly headers: HeaderFactory;
   readonly clock: Clock;
+  readonly background: Background;
   readonly archive: ArchiveAddress | undefined;
 }
 
@@ -52,29 +54,30 @@ export class MemberHistory implements HistoryService {
     const { revision, limit, serializable } = request;
     const key = copyBytes(request.key);
     const need = rangeNeed({ key, range_end: EMPTY_BYTES });
-    this.#answer(call, serializable, need, () =>
-      key.length === 0 ? errEmptyKey : this.#historyOf(key, revision, limit),
-    );
+    this.#answer(call, serializable, need, () => {
+      if (key.length === 0) call.fail(errEmptyKey);
+      else {
+        const steps = this.#historyOf(key, revision, limit);
+        this.#parts.background.run(steps, (response) => call.succeed(response));
+      }
+    });
   }
 
   revisionAt(
     { second, serializable }: RevisionAtRequest,
     call: UnaryCall<RevisionAtResponseInit>,
   ): void {
-    this.#answer(call, serializable, "login", () => this.#revisionAt(second, call.context));
+    this.#answer(call, serializable, "login", () =>
+      call.succeed(this.#revisionAt(second, call.context)),
+    );
   }
 
   /** Answers at once or, unless the call is serializable, when this member's state is as new as the call. */
-  #answer<Response>(
-    call: UnaryCall<Response>,
-    serializable: boolean,
-    need: Need,
-    read: () => Response | EtcdError,
-  ): void {
+  #answer(call: UnaryCall<never>, serializable: boolean, need: Need, serve: () => void): void {
     const answer = (failure: EtcdError | null): void => {
-      const response = failure ?? this.#refusal(call.context, need) ?? read();
-      if (response instanceof EtcdError) call.fail(response);
-      else call.succeed(response);
+      const error = failure ?? this.#refusal(call.context, need);
+      if (error !== null) call.fail(error);
+      else serve();
     };
     if (serializable) answer(null);
     else this.#parts.reads.wait(answer);
@@ -85,22 +88,34 @@ export class MemberHistory implements HistoryService {
     return access.isOn() ? access.refuse(context, need) : null;
   }
 
-  #historyOf(key: Uint8Array, revision: number, limit: number): KeyHistoryResponseInit {
+  *#historyOf(key: Uint8Array, revision: number, limit: number): Steps<KeyHistoryResponseInit> {
     const { store, times, headers } = this.#parts;
     const countMax = limit > 0 ? Math.min(limit, CHANGES_MAX) : CHANGES_MAX;
+    const latest = store.revision();
     const changes: KeyChangeInit[] = [];
     let more = false;
     let bytes = 0;
-    store.visitHistory(key, revision > 0 ? revision : store.revision(), (at, isDeletion, kv) => {
-      more = changes.length === countMax || bytes > BYTES_MAX;
-      if (more) return false;
-      bytes += kv.length;
-      const event = { type: isDeletion ? 1 : 0, kv: decodeKeyValue(kv) };
-      changes.push({ event, second: times.secondOf(at) });
-      return true;
-    });
+    /** Revision at which the next step continues; 0 if none is needed. */
+    let next = revision > 0 ? Math.min(revision, latest) : latest;
+    for (;;) {
+      const from = next;
+      next = 0;
+      store.visitHistory(key, from, (at, isDeletion, kv) => {
+        more = changes.length === countMax || bytes > BYTES_MAX;
+        if (more) return false;
+        bytes += kv.length;
+        // The record may be a view of a cached page, which a later turn can reuse.
+        const event = { type: isDeletion ? 1 : 0, kv: decodeKeyValue(copyBytes(kv)) };
+        changes.push({ event, second: times.secondOf(at) });
+        budget.spendItem(kv.length);
+        if (budget.isSpent() && at > store.compactRevision()) next = at - 1;
+        return next === 0;
+      });
+      if (next === 0) break;
+      yield;
+    }
     const compact_revision = Math.max(0, store.compactRevision());
-    return { header: headers.header(store.revision()), changes, more, compact_revision };
+    return { header: headers.header(latest), changes, more, compact_revision };
   }
 
   #revisionAt(second: number, context: CallContext): RevisionAtResponseInit {

@@ -316,6 +316,7 @@ export function buildServices(
       access,
       headers,
       clock,
+      background,
       archive: options.archive,
     }),
     health,

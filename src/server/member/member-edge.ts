@@ -9,6 +9,7 @@ import {
   encodeAlarmRequest,
   type LoadReport,
   type MemberSample,
+  type RequestPolicy,
   type Services,
 } from "../../api/index.ts";
 import { MEMBER_ITSELF } from "../../auth/index.ts";
@@ -44,6 +45,8 @@ export interface MemberEdge {
   requestBytesMax(): number;
   /** Returns the error for a call outside etcd's API that is not admitted, or null. */
   refuse(context: CallContext): EtcdError | null;
+  /** Checks that edges apply while they decode a large request. */
+  readonly policy: RequestPolicy;
   /** Tells who makes a call, and what they may do. */
   readonly access: Pick<Access, "isOn" | "userName" | "readableWithin" | "refuse">;
   readonly readTop: MemberUsage["read"];
@@ -81,6 +84,12 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts): MemberEdge {
     requestTimeoutMs: requestTimeoutMs(options),
     requestBytesMax: () => parts.limits.requestBytesMax,
     refuse: (context) => gate.refuse(context),
+    policy: {
+      txnOperationsMax: () => parts.limits.txnOperationsMax,
+      // A token that may still be on its way through the log is left to the gate, which waits.
+      refuseAnonymous: (context) =>
+        parts.access.isDecided(context) ? parts.access.refuse(context, "login") : null,
+    },
     access: parts.access,
     readTop: (caller, done) => usage.read(caller, done),
     load: () => load.report(),

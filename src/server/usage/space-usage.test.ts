@@ -9,11 +9,14 @@ test("a slow sample does not push out those of the last hour", () => {
   const usage = new SpaceUsage({
     clock,
     background: { add: (task: BackgroundTask) => tasks.push(task) } as never,
-    store: { beginSpaceSample: () => ({ step: () => true, result: () => [] }) } as never,
+    store: {
+      beginSpaceSample: () => ({ step: () => true, result: () => [] }),
+      whenSettled: (callback: () => void) => callback(),
+    } as never,
     inUseBytes: () => 1000,
   });
   const finish = () => {
-    for (const task of tasks.splice(0)) task();
+    while (tasks.length > 0) tasks.shift()!();
   };
   usage.follow();
   finish();

@@ -2,6 +2,7 @@
  * Finds the prefixes that take the most space, and how they grew in the last hour. It samples the store in the
  * background and caches the result for a while.
  */
+import { budget } from "../../base/budget.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { PrefixSpace, Store } from "../../mvcc/index.ts";
 
@@ -13,7 +14,6 @@ export interface SpaceUsageParts {
   readonly inUseBytes: () => number;
 }
 
-const KEYS_PER_STEP = 500;
 const KEPT_MS = 10_000;
 const FOLLOW_MS = 600_000;
 const FOLLOWED_MAX = 6;
@@ -80,12 +80,24 @@ export class SpaceUsage {
     this.#waiting.push(done);
     if (this.#waiting.length > 1) return;
     const sample = store.beginSpaceSample();
-    background.add(() => {
-      if (!sample.step(KEYS_PER_STEP)) return true;
+    const step = (): boolean => {
+      if (!sample.step()) return true;
       this.#prefixes = sample.result();
       this.#takenMs = clock.monotonicMs();
-      for (const waiter of this.#waiting.splice(0)) waiter(this.#prefixes);
       return false;
-    });
+    };
+    const finish = (): boolean => {
+      this.#waiting.shift()?.(this.#prefixes);
+      return this.#waiting.length > 0;
+    };
+    const task = (): boolean => {
+      // A step waits while an entry is partly applied, and then runs before the next one begins.
+      store.whenSettled(() => {
+        budget.renew();
+        background.add(step() ? task : finish);
+      });
+      return false;
+    };
+    background.add(task);
   }
 }

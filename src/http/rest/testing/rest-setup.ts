@@ -15,6 +15,7 @@ const INFO = {
   isTls: false,
   httpVersion: "1.1",
   requests: new ByteBudget().open(),
+  answers: new ByteBudget().open(),
 } as const;
 
 type Ask = (
@@ -28,12 +29,15 @@ export function setup(world: MemberWorld = new MemberWorld().start()) {
     services: world.member.api,
     clock: world.clock,
     background: world.member.edge.background,
+    policy: world.member.edge.policy,
     messageBytesMax: () => 1000,
     ownNames: ["store.example", "*"],
     member: {
+      isSettled: () => world.member.state.store.isSettled(),
+      whenSettled: (callback) => world.member.state.store.whenSettled(callback),
       bytesOfRange: (key, end) => world.member.state.store.survey().estimateBytes(key, end),
       prepareCounts: (...asked) => world.member.state.store.survey().prepareCounts(...asked),
-      findKeys: (...asked) => world.member.state.store.survey().find(...asked, 20),
+      findKeys: (...asked) => world.member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => world.member.state.lessor.get(id)?.keys ?? [],

@@ -1,0 +1,169 @@
+/**
+ * Makes the calls of one HTTP request to the member. Each call waits until a turn has room for it,
+ * so no loop of calls can hold up other requests. Responses that may be large stay encoded, and are
+ * read field by field.
+ */
+import {
+  type CallContext,
+  decodeKeyValue,
+  decodeResponseHeader,
+  errMemoryLimit,
+  type KeyValue,
+  METHODS,
+  type MethodName,
+  PieceReader,
+  type RangeRequestInit,
+  type Services,
+} from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import {
+  type Caller,
+  type CallOptions,
+  type EncodedResponse,
+  EtcdClient,
+  MemberCaller,
+  type OpenStream,
+  type StreamListener,
+} from "../../client/index.ts";
+import type { Background, Clock } from "../../io/index.ts";
+import type { ResponseMemory } from "../fetch/response-memory.ts";
+import { type StepRunner, stepRunner } from "../fetch/streamed-response.ts";
+
+/** Budget units for a call, apart from the work of its service. */
+const CALL_UNITS = 20;
+
+/** Tag of the header, which is the first field of every response. */
+export const HEADER_TAG = 0x0a;
+/** Tags of RangeResponse. */
+export const RANGE_TAGS = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
+
+const PATHS = new Map(METHODS.map(({ name, path }) => [name, path]));
+
+export interface MemberCallParts {
+  readonly services: Services;
+  readonly clock: Clock;
+  readonly background: Background;
+}
+
+class PacedCaller implements Caller {
+  readonly clock: Clock;
+  readonly #caller: Caller;
+  readonly #run: StepRunner;
+
+  constructor(caller: Caller, background: Background) {
+    this.clock = caller.clock;
+    this.#caller = caller;
+    // The runner has no signal, because some calls clean up after a client that has left.
+    this.#run = stepRunner(background);
+  }
+
+  async unary<Response>(path: string, request: unknown, options?: CallOptions): Promise<Response> {
+    return await this.#run(oneStep(() => this.#caller.unary<Response>(path, request, options)));
+  }
+
+  stream(path: string, listener: StreamListener, options?: CallOptions): Promise<OpenStream> {
+    return this.#caller.stream(path, listener, options);
+  }
+
+  close(): void {
+    this.#caller.close();
+  }
+}
+
+// biome-ignore lint/correctness/useYield: the work is a single step.
+function* oneStep<Result>(call: () => Result): Steps<Result> {
+  budget.spend(CALL_UNITS);
+  return call();
+}
+
+/** Returns a client for calls whose responses are small. */
+export function pacedClient(
+  { services, clock, background }: MemberCallParts,
+  context: CallContext,
+): EtcdClient {
+  return new EtcdClient(new PacedCaller(new MemberCaller(services, clock, context), background));
+}
+
+/** Part of a list. */
+export interface RangePage {
+  readonly revision: number;
+  readonly kvs: KeyValue[];
+  readonly more: boolean;
+  readonly count: number;
+  readonly byteCount: number;
+}
+
+/** Calls whose responses may be large. */
+export class EncodedCalls {
+  readonly #caller: Caller;
+  readonly #run: StepRunner;
+  readonly #memory: ResponseMemory;
+  readonly #signal: AbortSignal;
+
+  constructor(
+    { services, clock, background }: MemberCallParts,
+    context: CallContext,
+    memory: ResponseMemory,
+    signal: AbortSignal,
+  ) {
+    const caller = new MemberCaller(services, clock, context, "encoded");
+    this.#caller = new PacedCaller(caller, background);
+    this.#run = stepRunner(background, signal);
+    this.#memory = memory;
+    this.#signal = signal;
+  }
+
+  /** Returns the pieces of the response. */
+  async unary(name: MethodName, request: object): Promise<readonly Uint8Array[]> {
+    const options = { signal: this.#signal };
+    return (await this.#caller.unary<EncodedResponse>(PATHS.get(name)!, request, options)).pieces;
+  }
+
+  /** Opens a stream whose listener gets each response as an EncodedResponse. */
+  stream(name: MethodName, listener: StreamListener): Promise<OpenStream> {
+    return this.#caller.stream(PATHS.get(name)!, listener, { signal: this.#signal });
+  }
+
+  /** Reads a range with a small limit. Its keys and values may still have megabytes each. */
+  async range(request: RangeRequestInit): Promise<RangePage> {
+    const reader = new PieceReader(await this.unary("Range", request));
+    hold(this.#memory, reader.byteCount);
+    try {
+      return await this.#run(readRange(reader));
+    } finally {
+      this.#memory.release(reader.byteCount);
+    }
+  }
+}
+
+/** Counts memory of a response that only reads, and fails the request if there is no room. */
+export function hold(memory: ResponseMemory, bytes: number): void {
+  if (!memory.hold(bytes)) throw errMemoryLimit;
+}
+
+/** Reads a header after its tag, and returns its revision. */
+export function readRevision(reader: PieceReader): number {
+  return decodeResponseHeader(reader.take(reader.varint())).revision;
+}
+
+/** Reads a key-value pair after its tag. */
+export function readKeyValue(reader: PieceReader): KeyValue {
+  const length = reader.varint();
+  budget.spendItem(length);
+  return decodeKeyValue(reader.take(length));
+}
+
+function* readRange(reader: PieceReader): Steps<RangePage> {
+  const kvs: KeyValue[] = [];
+  const page = { revision: 0, kvs, more: false, count: 0, byteCount: reader.byteCount };
+  while (reader.leftBytes > 0) {
+    const tag = reader.varint();
+    if (tag === HEADER_TAG) page.revision = readRevision(reader);
+    else if (tag === RANGE_TAGS.kvs) kvs.push(readKeyValue(reader));
+    else if (tag === RANGE_TAGS.more) page.more = reader.varint() !== 0;
+    else if (tag === RANGE_TAGS.count) page.count = reader.varint();
+    else reader.skip(tag);
+    if (budget.isSpent()) yield;
+  }
+  return page;
+}
