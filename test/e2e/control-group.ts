@@ -12,8 +12,16 @@ interface Files {
   readonly events: string;
 }
 
+/** Returns the version 1 group of this process. New groups go below it, so that its limit still applies. */
+function ownGroup(): string {
+  const groups = existsSync("/proc/self/cgroup") ? readFileSync("/proc/self/cgroup", "utf8") : "";
+  const own = /^\d+:memory:(.*)$/m.exec(groups)?.[1] ?? "";
+  // A container sees its own group as the root.
+  return existsSync(join(ROOT, "memory", own)) ? own : "";
+}
+
 const VERSION_1: Files = {
-  top: join(ROOT, "memory"),
+  top: join(ROOT, "memory", ownGroup()),
   limit: "memory.limit_in_bytes",
   peak: "memory.max_usage_in_bytes",
   events: "memory.oom_control",

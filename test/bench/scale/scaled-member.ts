@@ -11,6 +11,7 @@ const START_MS_MAX = 600_000;
 
 export interface ScaledMember {
   readonly port: number;
+  readonly pid: number;
   /** From the start of the process until it answered a read. */
   readonly startMs: number;
   /** The processor time that all its threads took so far. */
@@ -47,6 +48,7 @@ export async function startScaled(
   };
   return {
     port: ports.client,
+    pid: child.pid,
     startMs: performance.now() - startedMs,
     cpuMs: () => cpuMs(child.pid),
     residentBytes: () => residentBytes(child.pid),
