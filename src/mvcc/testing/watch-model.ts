@@ -56,7 +56,7 @@ function readAllParts(reader: RevisionReader): { pieces: Uint8Array[]; eventCoun
   let eventCount = 0;
   for (let part = runSteps(reader.next()); part !== "end"; part = runSteps(reader.next())) {
     if (part === "compacted") fail("a compacted revision was offered");
-    pieces.push(part.bytes);
+    pieces.push(...part.pieces);
     eventCount += part.eventCount;
   }
   return { pieces, eventCount };

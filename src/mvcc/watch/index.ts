@@ -1,5 +1,5 @@
 export type { EventSelection } from "./event-selection.ts";
-export type { RevisionReader } from "./revision-reader.ts";
+export type { EventPart, RevisionReader } from "./revision-reader.ts";
 export { WatchHub, type WatchStatistics } from "./watch-hub.ts";
 export { watchedRange } from "./watched-range.ts";
 export type { Watcher, WatcherRequest, WatcherState, WatchSink } from "./watcher.ts";

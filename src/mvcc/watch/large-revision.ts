@@ -23,6 +23,8 @@ export interface Chunk {
   /** No key of the chunk is below `lowestKey` or above `highestKey`. */
   readonly lowestKey: string;
   readonly highestKey: string;
+  /** Whether the keys of the events ascend. */
+  readonly isSorted: boolean;
   /** The run of chunks with ascending keys to which this one belongs. A range deletion is one run. */
   readonly run: { end: number };
 }
@@ -90,9 +92,13 @@ export class LargeRevision {
     const events = this.#events;
     let lowest = events[0]!.key;
     let highest = lowest;
+    let isSorted = true;
     for (const { key } of events) {
-      if (compareBytes(key, highest) > 0) highest = key;
-      else if (compareBytes(key, lowest) < 0) lowest = key;
+      if (compareBytes(key, highest) >= 0) highest = key;
+      else {
+        isSorted = false;
+        if (compareBytes(key, lowest) < 0) lowest = key;
+      }
     }
     const lowestKey = latin1Text(lowest.subarray(0, BOUND_BYTES_MAX));
     let highestKey = latin1Text(highest.subarray(0, BOUND_BYTES_MAX));
@@ -106,6 +112,7 @@ export class LargeRevision {
       lastSub: events.at(-1)!.sub,
       lowestKey,
       highestKey,
+      isSorted,
       run,
     });
     this.#events = [];

@@ -3,7 +3,7 @@
  * share a bounded cache, so that many watchers of one range read and encode each chunk once.
  */
 import { budget, type Steps } from "../../base/budget.ts";
-import { concatBytes } from "../../base/bytes.ts";
+import { concatBytes, latin1Text } from "../../base/bytes.ts";
 import type { ChangeEvent, ChangeSource } from "../types.ts";
 import { EventWindow } from "./event-window.ts";
 import { CHUNK_BYTES_MAX, type Chunk, type LargeRevision } from "./large-revision.ts";
@@ -14,9 +14,15 @@ const CACHE_BYTES_MAX = 8 << 20;
 /** Approximate memory of a cached part or event, apart from its data. */
 const OVERHEAD_BYTES = 400;
 
-interface EventPart {
+/** Units of the budget for finding a row. */
+const SEEK_UNITS = 2;
+/** Number of events above which those of a part are joined, so that they are cheap to keep and to queue. */
+const SEPARATE_EVENTS_MAX = 32;
+
+export interface EventPart {
   /** Whole `events` fields of a WatchResponse. */
-  readonly bytes: Uint8Array;
+  readonly pieces: readonly Uint8Array[];
+  readonly byteCount: number;
   readonly eventCount: number;
   /** Sub at which the next part starts. */
   readonly nextSub: number;
@@ -57,11 +63,13 @@ interface PartJob {
 }
 
 export class ChunkCache {
+  /** Number of readers so far. Parts are not kept for a single one, which would only make garbage. */
+  readerCount = 0;
   /** Encoded parts of chunks that lie entirely inside the range of a watcher. */
   readonly parts = new BoundedCache<EventPart>();
   /** Such parts that are still being encoded. */
   readonly jobs = new BoundedCache<PartJob>();
-  /** Events of the other chunks, from which each watcher selects. */
+  /** Events of unsorted chunks, from which each watcher selects. Sorted ones are bisected instead. */
   readonly windows = new BoundedCache<EventWindow>();
 }
 
@@ -77,6 +85,7 @@ export class RevisionReader {
   constructor(source: ChangeSource, cache: ChunkCache, large: LargeRevision, watcher: Watcher) {
     this.#source = source;
     this.#cache = cache;
+    cache.readerCount++;
     this.#large = large;
     this.#watcher = watcher;
     this.#withPrevious = watcher.withPrevious && large.revision > source.compactRevision();
@@ -129,8 +138,8 @@ export class RevisionReader {
       }
       job.result = step.value;
       jobs.delete(name);
-      if (step.value !== null)
-        parts.add(name, step.value, step.value.bytes.length + OVERHEAD_BYTES);
+      if (step.value === null || this.#cache.readerCount === 1) break;
+      parts.add(name, step.value, step.value.byteCount + OVERHEAD_BYTES);
     }
     return job.result;
   }
@@ -140,30 +149,60 @@ export class RevisionReader {
     const { revision } = this.#large;
     const { windows } = this.#cache;
     const name = `${revision} ${chunk.firstSub} ${chunk.lastSub}`;
-    let window = windows.get(name);
+    let window = chunk.isSorted ? undefined : windows.get(name);
     if (window === undefined) {
-      const events = yield* this.#read(chunk);
+      let firstSub = chunk.isSorted ? sub : chunk.firstSub;
+      if (chunk.isSorted && chunk.lowestKey < watcher.start) {
+        firstSub = yield* this.#firstInRange(sub, chunk.lastSub);
+      }
+      const events = yield* this.#read(firstSub, chunk.lastSub, chunk.isSorted && !isCovered);
       if (events === null) return null;
       window = new EventWindow(this.#source, events, CHUNK_BYTES_MAX);
     }
     const selection = window.select(watcher, revision, sub, this.#withPrevious);
     while (selection !== null && !selection.encode()) yield;
     window.dropEncodings();
+    const fields = selection?.fields ?? [];
     const part = {
-      bytes: concatBytes(selection?.fields ?? []),
-      eventCount: selection?.eventCount ?? 0,
+      pieces: fields.length > SEPARATE_EVENTS_MAX ? [concatBytes(fields)] : fields,
+      byteCount: selection?.byteCount ?? 0,
+      eventCount: fields.length,
       nextSub: selection?.rest?.sub ?? chunk.lastSub + 1,
     };
-    if (!isCovered || part.nextSub <= chunk.lastSub) windows.add(name, window, memoryOf(window));
+    if (!chunk.isSorted && !isCovered) windows.add(name, window, memoryOf(window));
     return part;
   }
 
-  *#read({ firstSub, lastSub }: Chunk): Steps<ChangeEvent[] | null> {
+  /** Bisects ascending keys. Returns the first sub whose key is not below the watcher's range. */
+  *#firstInRange(firstSub: number, lastSub: number): Steps<number> {
+    let low = firstSub;
+    let high = lastSub + 1;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      let isBelow = false;
+      this.#source.readChanges(this.#large.revision, middle, ({ key }): boolean => {
+        isBelow = latin1Text(key) < this.#watcher.start;
+        return false;
+      });
+      if (isBelow) low = middle + 1;
+      else high = middle;
+      budget.spend(SEEK_UNITS);
+      if (budget.isSpent()) yield;
+    }
+    return low;
+  }
+
+  /** Reads events up to `lastSub`, or with `stopsAtEnd` up to the end of the watcher's range. */
+  *#read(firstSub: number, lastSub: number, stopsAtEnd: boolean): Steps<ChangeEvent[] | null> {
     const { revision } = this.#large;
+    const end = this.#watcher.end ?? `${this.#watcher.start}\0`;
     const events: ChangeEvent[] = [];
     let sub = firstSub;
     const visit = (event: ChangeEvent): boolean => {
-      const isInside = event.revision === revision && event.sub <= lastSub;
+      const isInside =
+        event.revision === revision &&
+        event.sub <= lastSub &&
+        !(stopsAtEnd && latin1Text(event.key) >= end);
       if (isInside) events.push(event);
       sub = isInside ? event.sub + 1 : lastSub + 1;
       return sub <= lastSub && !budget.isSpent();

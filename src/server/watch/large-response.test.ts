@@ -151,7 +151,7 @@ test("watchers times keys: all are told, in short steps, and each reads little",
     expect(call.take().map(({ events }) => events.length)).toEqual([count - i * 7]);
   }
   expect(new Set(keysOf(single.take())).size).toBe(count / 3);
-  expect(fixture.source.changesRead).toBeLessThan(4 * count);
+  expect(fixture.source.changesRead).toBeLessThan(3 * count + 12 * (count / 3));
 });
 
 test("every watcher receives its events of a large revision, in whatever order the keys are", () => {

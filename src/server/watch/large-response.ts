@@ -8,7 +8,7 @@
  */
 import type { EtcdError } from "../../api/index.ts";
 import type { Steps } from "../../base/budget.ts";
-import type { RevisionReader, Watcher } from "../../mvcc/watch/index.ts";
+import type { EventPart, RevisionReader, Watcher } from "../../mvcc/watch/index.ts";
 import { FragmentPacker } from "./fragment-packer.ts";
 
 /** Size up to which the events are kept while they are measured, so that they are read once. */
@@ -72,7 +72,7 @@ export class LargeResponse {
       if (part === "end") break;
       this.eventCount += part.eventCount;
       const fragments: Uint8Array[][] = [];
-      packer.add(part.bytes, fragments);
+      for (const piece of part.pieces) packer.add(piece, fragments);
       for (const fragment of fragments) {
         this.hasBegun = true;
         output.sendEvents(fragment, 0);
@@ -91,8 +91,8 @@ export class LargeResponse {
       if (part === "compacted" || this.#reader.hasLostPrevious) return "compacted";
       if (part === "end") break;
       this.eventCount += part.eventCount;
-      byteCount += part.bytes.length;
-      if (byteCount <= KEPT_BYTES_MAX) kept.push(part.bytes);
+      byteCount += part.byteCount;
+      if (byteCount <= KEPT_BYTES_MAX) kept.push(...part.pieces);
       else kept.length = 0;
       if (this.#head.length + byteCount > MESSAGE_BYTES_MAX) return "too-large";
     }
@@ -106,10 +106,10 @@ export class LargeResponse {
 
   *#stream(byteCount: number): Steps<LargeOutcome> {
     for (let restBytes = byteCount; ; yield) {
-      const bytes = yield* this.#readAgain(restBytes);
-      if (bytes === null) return "compacted";
-      restBytes -= bytes.length;
-      const pieces = this.hasBegun ? [bytes] : [this.#head, bytes];
+      const part = yield* this.#readAgain(restBytes);
+      if (part === null) return "compacted";
+      restBytes -= part.byteCount;
+      const pieces = this.hasBegun ? part.pieces : [this.#head, ...part.pieces];
       this.hasBegun = true;
       this.#output.sendEvents(pieces, restBytes);
       if (restBytes === 0) return "sent";
@@ -121,21 +121,23 @@ export class LargeResponse {
     const message = new Uint8Array(this.#head.length + byteCount);
     message.set(this.#head);
     for (let at = this.#head.length; at < message.length; ) {
-      const bytes = yield* this.#readAgain(message.length - at);
-      if (bytes === null) return "compacted";
+      const part = yield* this.#readAgain(message.length - at);
+      if (part === null) return "compacted";
       // The system provides the memory of the message only as it is filled.
-      if (this.#output.refuseMemory(bytes.length) !== null) return "too-large";
-      message.set(bytes, at);
-      at += bytes.length;
+      if (this.#output.refuseMemory(part.byteCount) !== null) return "too-large";
+      for (const piece of part.pieces) {
+        message.set(piece, at);
+        at += piece.length;
+      }
     }
     this.#output.sendEvents([message], 0);
     return "sent";
   }
 
   /** Returns the next part, or null if the events are no longer those that were measured. */
-  *#readAgain(restBytes: number): Steps<Uint8Array | null> {
+  *#readAgain(restBytes: number): Steps<EventPart | null> {
     const part = yield* this.#reader.next();
     if (typeof part === "string" || this.#reader.hasLostPrevious) return null;
-    return part.bytes.length <= restBytes ? part.bytes : null;
+    return part.byteCount <= restBytes ? part : null;
   }
 }
