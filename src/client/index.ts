@@ -20,6 +20,7 @@ export {
   linePrefix,
   type Place,
   takePlace,
+  untilDeleted,
   waitForTurn,
   watchOnce,
 } from "./line.ts";

@@ -10,6 +10,7 @@ import {
   type RangeRequestInit,
   RangeRequestSortOrder,
   RangeRequestSortTarget,
+  type RangeResponse,
   type RequestOpInit,
   type ResponseHeader,
   type TxnRequestInit,
@@ -80,11 +81,12 @@ export async function takePlace(
   return { prefix, key, lease, revision, value: own?.value ?? value, header };
 }
 
-/** Waits until no older key is in the line. Returns true if it had to wait. */
+/** Waits until no older key is in the line. Returns true if it had to wait. `scan` reads the line. */
 export async function waitForTurn(
   client: EtcdClient,
   { prefix, revision }: Place,
   options?: CallOptions,
+  scan = (request: RangeRequestInit): Promise<RangeResponse> => client.kv.range(request, options),
 ): Promise<boolean> {
   const newestOlder = {
     ...firstOf(prefix),
@@ -92,7 +94,7 @@ export async function waitForTurn(
     max_create_revision: revision - 1,
   };
   for (let hasWaited = false; ; hasWaited = true) {
-    const { header, kvs } = await client.kv.range(newestOlder, options);
+    const { header, kvs } = await scan(newestOlder);
     const older = kvs[0];
     if (older === undefined) return hasWaited;
     await untilDeleted(client, older.key, header!.revision + 1, options);

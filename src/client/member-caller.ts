@@ -6,10 +6,11 @@ import {
   type Services,
   type UnaryCall,
 } from "../api/index.ts";
+import { budget } from "../base/budget.ts";
 import type { Clock } from "../io/index.ts";
 import { type Caller, methodOf, type OpenStream, type StreamListener } from "./caller.ts";
 import { type ResponseForm, responseIn, wholeRequest } from "./member-messages.ts";
-import { MemberRequests, MemberStream } from "./member-stream.ts";
+import { CONTINUATION_UNITS, MemberRequests, MemberStream } from "./member-stream.ts";
 import { OpenCalls } from "./open-calls.ts";
 import type { CallOptions } from "./options.ts";
 
@@ -62,6 +63,7 @@ export class MemberCaller implements Caller {
         },
         succeed: (answer) => {
           if (!open.end()) return;
+          budget.spend(CONTINUATION_UNITS);
           const pieces = encodedPieces(method.encodeResponse, answer);
           resolve(responseIn(this.#form, method, { pieces, restBytes: 0 }) as Response);
         },

@@ -10,10 +10,17 @@ import {
   type RequestStream,
   type StreamCall,
 } from "../api/index.ts";
+import { budget } from "../base/budget.ts";
 import type { Clock } from "../io/index.ts";
 import type { StreamListener } from "./caller.ts";
 import { type EncodedResponse, type ResponseForm, responseIn } from "./member-messages.ts";
 import type { OpenCall } from "./open-calls.ts";
+
+/**
+ * Units of the budget for what a caller in this process does with a response. That work runs after
+ * the current step, so it is charged in advance, to the step that wakes the caller.
+ */
+export const CONTINUATION_UNITS = 50;
 
 /** Queued answers above this size make the service wait. */
 const QUEUED_BYTES_MAX = 64 * 1024;
@@ -114,6 +121,7 @@ export class MemberStream implements StreamCall<unknown> {
   #deliverSoon(): void {
     if (this.#isDelivering || this.#isPaused) return;
     this.#isDelivering = true;
+    budget.spend(CONTINUATION_UNITS);
     this.#clock.soon(() => {
       this.#isDelivering = false;
       this.#deliver();

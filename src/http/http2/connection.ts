@@ -6,7 +6,7 @@
  * decoded in their order, because the table depends on them; nothing is read after a connection error.
  */
 import { ProtoWriter } from "../../api/index.ts";
-import { budget } from "../../base/budget.ts";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import {
   DEFAULT_WINDOW_BYTES,
   ErrorCode,
@@ -61,7 +61,7 @@ export interface ConnectionOptions {
 
 const GRACEFUL_PING = Buffer.from("cairndrn", "latin1");
 const KEEPALIVE_PING = Buffer.from("cairnkpa", "latin1");
-/** Streams that one call of `abort` or `abortMore` ends. */
+/** Maximum number of streams that one call of `abort` or `abortMore` ends. */
 const STREAMS_PER_ABORT = 100;
 /** Units of the budget for the write to a socket that follows when a connection has output. */
 const WRITE_UNITS = 10;
@@ -267,11 +267,12 @@ export class Http2Connection implements ReceiveAccount, SettingsTarget {
     // The iterator is kept, because a new one would have to skip all removed streams.
     this.#aborting ??= this.streams.values();
     let count = 0;
+    const endUnits = budget.total + STEP_UNITS;
     for (const stream of this.#aborting) {
       const consumer = stream.consumer;
       this.forget(stream);
       consumer?.onReset(errorCode);
-      if (++count === STREAMS_PER_ABORT) return;
+      if (++count === STREAMS_PER_ABORT || budget.total >= endUnits) return;
     }
     this.#aborting = null;
   }

@@ -28,10 +28,10 @@ import {
   linePrefix,
   type Place,
   takePlace,
-  waitForTurn,
 } from "../../client/index.ts";
 import { observeLeaders } from "./observe-leaders.ts";
 import { leaseOr, type RecipeParts, serveRecipe } from "./serve-recipe.ts";
+import { WaitingLines } from "./waiting-lines.ts";
 
 const errMissingLeaderKey = new EtcdError(GrpcCode.Unknown, '"leader" field must be provided');
 const errNotLeader = new EtcdError(GrpcCode.Unknown, "election: not leader");
@@ -39,6 +39,7 @@ const errNoElectedLeader = new EtcdError(GrpcCode.Unknown, "election: no leader"
 
 export class MemberElections implements ElectionService {
   readonly #parts: RecipeParts;
+  readonly #lines = new WaitingLines();
 
   constructor(parts: RecipeParts) {
     this.#parts = parts;
@@ -53,7 +54,7 @@ export class MemberElections implements ElectionService {
       const leader = leaderKeyOf(name, place);
       try {
         if (!equalBytes(place.value, value)) await proclaim(client, leader, value);
-        await waitForTurn(client, place, { signal });
+        await this.#lines.waitForTurn(client, place, signal);
       } catch (error) {
         await leavePlace(client, place);
         throw error;

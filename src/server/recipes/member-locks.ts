@@ -10,13 +10,15 @@ import {
   type UnlockResponseInit,
 } from "../../api/index.ts";
 import { copyBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import { leavePlace, linePrefix, takePlace, waitForTurn } from "../../client/index.ts";
+import { leavePlace, linePrefix, takePlace } from "../../client/index.ts";
 import { leaseOr, type RecipeParts, serveRecipe } from "./serve-recipe.ts";
+import { WaitingLines } from "./waiting-lines.ts";
 
 const errSessionExpired = new EtcdError(GrpcCode.Unknown, "mutex: session is expired");
 
 export class MemberLocks implements LockService {
   readonly #parts: RecipeParts;
+  readonly #lines = new WaitingLines();
 
   constructor(parts: RecipeParts) {
     this.#parts = parts;
@@ -30,7 +32,7 @@ export class MemberLocks implements LockService {
       const { key } = place;
       let { header }: LockResponseInit = place;
       try {
-        if (await waitForTurn(client, place, { signal })) {
+        if (await this.#lines.waitForTurn(client, place, signal)) {
           // The lease may have expired while the client was waiting.
           const own = await client.kv.range({ key });
           if (own.kvs.length === 0) throw errSessionExpired;

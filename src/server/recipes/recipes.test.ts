@@ -162,3 +162,33 @@ test("what locks and elections write for their clients is in the audit log", asy
     { method: "Txn", keys: ["of another"] },
   ]);
 });
+
+test("joining a long line does not scan it, and its clients get the lock in order", async () => {
+  const world = new MemberWorld().start();
+  const { lease, lock, kv } = world.member.services;
+  const ids = Array.from({ length: 40 }, (_, i) => BigInt(i + 1));
+  for (const ID of ids) lease.leaseGrant({ TTL: 1000, ID }, newTestCall());
+  await world.settle();
+  let scans = 0;
+  const range = kv.range.bind(kv);
+  kv.range = (request, call) => {
+    if (request.range_end.length > 0) scans++;
+    range(request, call);
+  };
+  const calls = ids.map((id) => {
+    const call = leavableCall();
+    lock.lock({ name: NAME, lease: id }, call);
+    return call;
+  });
+  await world.settle();
+  expect(scans).toBe(1);
+  // Their successors must go on waiting for the holder.
+  for (const at of [1, 2, 20]) calls[at].leave();
+  await world.settle();
+  const holders = () => ids.filter((_, at) => calls[at].response !== null).map(Number);
+  expect(holders()).toEqual([1]);
+  lock.unlock({ key: utf8("line/1") }, newTestCall());
+  await world.settle();
+  expect(holders()).toEqual([1, 4]);
+  world.stop();
+});

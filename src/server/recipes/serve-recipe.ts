@@ -3,6 +3,7 @@
  * the same permissions as for direct requests.
  */
 import { type CallContext, EtcdError, GrpcCode, type Services } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import { EtcdClient, MemberCaller } from "../../client/index.ts";
 import type { Clock } from "../../io/index.ts";
 
@@ -24,6 +25,9 @@ interface ServedCall {
  */
 const LEASE_TTL_SECONDS = 60;
 
+/** Units of the budget for leaving a line, which runs after the step that aborts the call. */
+const LEAVE_UNITS = 100;
+
 /** Runs `work`, whose signal aborts when the client goes away. An error is the answer to the call. */
 export function serveRecipe(
   { services, clock }: RecipeParts,
@@ -31,7 +35,10 @@ export function serveRecipe(
   work: (client: EtcdClient, signal: AbortSignal) => Promise<void>,
 ): void {
   const left = new AbortController();
-  call.onAbort(() => left.abort());
+  call.onAbort(() => {
+    budget.spend(LEAVE_UNITS);
+    left.abort();
+  });
   const client = new EtcdClient(new MemberCaller(services, clock, call.context));
   work(client, left.signal).catch((error) => {
     if (!(error instanceof EtcdError)) throw error;
