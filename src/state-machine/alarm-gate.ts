@@ -22,10 +22,11 @@ const NOT_ON_CORRUPT_DATA: ReadonlySet<number> = new Set([
   CommandKind.leaseRevoke,
 ]);
 
-export function alarmGate(alarms: Alarms, command: Command): EtcdError | null {
+/** `txn` is the request of a transaction, if the caller has decoded it already. */
+export function alarmGate(alarms: Alarms, command: Command, txn?: TxnRequest): EtcdError | null {
   return (
     (alarms.isActive(AlarmType.CORRUPT) ? refuseOnCorruptData(command) : null) ??
-    (alarms.isActive(AlarmType.NOSPACE) ? refuseOnFullDisk(command, takesSpace) : null)
+    (alarms.isActive(AlarmType.NOSPACE) ? refuseOnFullDisk(command, takesSpace, txn) : null)
   );
 }
 
@@ -40,9 +41,10 @@ export function refuseOnCorruptData({ kind }: Command): EtcdError | null {
 export function refuseOnFullDisk(
   { kind, request }: Command,
   takesSpace: (request: TxnRequest) => boolean,
+  decoded?: TxnRequest,
 ): EtcdError | null {
   const { put, txn, leaseGrant } = CommandKind;
-  if (kind === txn) return takesSpace(decodeTxnRequest(request)) ? errNoSpace : null;
+  if (kind === txn) return takesSpace(decoded ?? decodeTxnRequest(request)) ? errNoSpace : null;
   return kind === put || kind === leaseGrant ? errNoSpace : null;
 }
 

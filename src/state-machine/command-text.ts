@@ -2,6 +2,7 @@
 import { enclosedText, METHODS, type MethodRow } from "../api/index.ts";
 import { COMMAND_NAMES } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
+import { isLargeTxnCommand } from "./large-txn.ts";
 
 const METHODS_BY_REQUEST = new Map(METHODS.map((row) => [row.requestType, row]));
 
@@ -27,7 +28,9 @@ export function commandText(data: Uint8Array): string {
   const text =
     method === undefined
       ? "{}"
-      : enclosedText(method.requestType, method.decodeRequest(request) as object);
+      : isLargeTxnCommand(command)
+        ? `<size:${request.length}>`
+        : enclosedText(method.requestType, method.decodeRequest(request) as object);
   const header = `ID:${requestId}${user}`;
   return `header:${text.startsWith("{") ? `{${header}}` : `<${header}>`} ${name}:${text}`;
 }

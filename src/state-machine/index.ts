@@ -10,6 +10,7 @@ export { commandText, methodOfCommand } from "./command-text.ts";
 export { ApplyCounters } from "./counters.ts";
 export { etcdVersionNumber, UnknownEtcdVersion } from "./etcd-judge.ts";
 export { type KeyInterval, KeyIntervals } from "./key-intervals.ts";
+export { encodeLargeTxn, isLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 export {
   applyMemberAttributes,
   applyMembership,
@@ -43,6 +44,7 @@ export {
   checkPut,
   checkRange,
   checkTxn,
+  checkTxnInSteps,
   isReadOnlyTxn,
   isSerializableTxn,
   leaseGrantCost,

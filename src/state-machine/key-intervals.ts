@@ -4,6 +4,8 @@
  * with a character for each byte.
  */
 import { ascending } from "../base/ascending.ts";
+import { budget, runSteps, type Steps } from "../base/budget.ts";
+
 export interface KeyInterval {
   readonly begin: string;
   /**
@@ -23,20 +25,25 @@ export class KeyIntervals {
   /** Adds many intervals at once, because each call takes time in proportion to the whole set. */
   add(more: readonly KeyInterval[]): void {
     const added = more.filter(({ begin, end }) => begin < end);
+    if (added.length > 0) runSteps(this.merge(added.sort((a, b) => ascending(a.begin, b.begin))));
+  }
+
+  /** Adds intervals that are not empty and are sorted by their beginning, such as those of another set. */
+  *merge(added: readonly KeyInterval[]): Steps<void> {
     if (added.length === 0) return;
-    const all = this.#sorted.concat(added).sort((a, b) => ascending(a.begin, b.begin));
+    const own = this.#sorted;
     const joined: KeyInterval[] = [];
-    let { begin, end } = all[0]!;
-    for (const next of all) {
-      if (next.begin > end) {
-        joined.push({ begin, end });
-        begin = next.begin;
-        end = next.end;
-      } else if (next.end > end) {
-        end = next.end;
-      }
+    for (let inOwn = 0, inAdded = 0; inOwn < own.length || inAdded < added.length; ) {
+      budget.spend(1 / 8);
+      if (budget.isSpent()) yield;
+      const takesOwn =
+        inAdded === added.length ||
+        (inOwn < own.length && own[inOwn]!.begin <= added[inAdded]!.begin);
+      const next = takesOwn ? own[inOwn++]! : added[inAdded++]!;
+      const last = joined.at(-1);
+      if (last === undefined || next.begin > last.end) joined.push(next);
+      else if (next.end > last.end) joined[joined.length - 1] = { ...last, end: next.end };
     }
-    joined.push({ begin, end });
     this.#sorted = joined;
   }
 

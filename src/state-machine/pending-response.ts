@@ -77,6 +77,8 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
   readonly outline: Response;
   /** The reads in the order of their operations. */
   readonly reads: readonly PendingRead[];
+  /** True if even the outline is too large to be encoded without a pause. */
+  hasManyOperations = false;
 
   constructor(outline: Response, reads: readonly PendingRead[]) {
     this.outline = outline;

@@ -18,6 +18,7 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "../api/index.ts";
+import { budget, runSteps, type Steps } from "../base/budget.ts";
 import { latin1Text } from "../base/bytes.ts";
 import { type KeyInterval, KeyIntervals } from "./key-intervals.ts";
 
@@ -52,17 +53,28 @@ export function checkDeleteRange(request: DeleteRangeRequest): EtcdError | null 
 export function checkTxn(request: TxnRequest, operationsMax: number): EtcdError | null {
   // Such a transaction has one compare and one put, whose keys are not empty.
   if (request instanceof ReceivedWrite && operationsMax > 0) return null;
-  return (
-    checkTxnShape(request, operationsMax) ??
-    overlapIn(request.success) ??
-    overlapIn(request.failure)
-  );
+  const problem = checkTxnShape(request, operationsMax);
+  if (problem !== null || !(mayOverlap(request.success) || mayOverlap(request.failure))) {
+    return problem;
+  }
+  return runSteps(checkBranches(request));
+}
+
+/** Like `checkTxn`, for a large transaction. */
+export function* checkTxnInSteps(
+  request: TxnRequest,
+  operationsMax: number,
+): Steps<EtcdError | null> {
+  return checkTxnShape(request, operationsMax) ?? (yield* checkBranches(request));
 }
 
 /** Most transactions have a single write, which overlaps nothing. */
-function overlapIn(operations: readonly RequestOp[]): EtcdError | null {
-  const isSingle = operations.length === 1 && operations[0]!.request_txn === undefined;
-  return operations.length === 0 || isSingle ? null : problemOf(checkOverlaps(operations));
+function mayOverlap(operations: readonly RequestOp[]): boolean {
+  return operations.length > 1 || operations[0]?.request_txn !== undefined;
+}
+
+function* checkBranches({ success, failure }: TxnRequest): Steps<EtcdError | null> {
+  return problemOf(yield* checkOverlaps(success)) ?? problemOf(yield* checkOverlaps(failure));
 }
 
 function checkTxnShape(request: TxnRequest, operationsMax: number): EtcdError | null {
@@ -124,7 +136,9 @@ function intervalOf({ key, range_end }: DeleteRangeRequest): KeyInterval {
  * level or by an earlier nested transaction. Only one branch of a nested transaction runs, so its
  * branches may overlap. As in etcd, a put may come before a nested delete of its key.
  */
-function checkOverlaps(operations: readonly RequestOp[]): Writes | EtcdError {
+function* checkOverlaps(operations: readonly RequestOp[]): Steps<Writes | EtcdError> {
+  budget.spend(operations.length);
+  if (budget.isSpent()) yield;
   const deletes = new KeyIntervals();
   const puts = new Set<string>();
   deletes.add(
@@ -134,7 +148,7 @@ function checkOverlaps(operations: readonly RequestOp[]): Writes | EtcdError {
   );
   for (const operation of operations) {
     if (operation.request_txn === undefined) continue;
-    const problem = mergeNested(operation.request_txn, puts, deletes);
+    const problem = yield* mergeNested(operation.request_txn, puts, deletes);
     if (problem !== null) return problem;
   }
   for (const operation of operations) {
@@ -146,22 +160,30 @@ function checkOverlaps(operations: readonly RequestOp[]): Writes | EtcdError {
   return { puts, deletes };
 }
 
-function mergeNested(txn: TxnRequest, puts: Set<string>, deletes: KeyIntervals): EtcdError | null {
-  const taken = checkOverlaps(txn.success);
+function* mergeNested(
+  txn: TxnRequest,
+  puts: Set<string>,
+  deletes: KeyIntervals,
+): Steps<EtcdError | null> {
+  const taken = yield* checkOverlaps(txn.success);
   if ("code" in taken) return taken;
-  const other = checkOverlaps(txn.failure);
+  const other = yield* checkOverlaps(txn.failure);
   if ("code" in other) return other;
   for (const key of taken.puts) {
+    budget.spend(1 / 2);
+    if (budget.isSpent()) yield;
     if (puts.has(key) || deletes.cover(key)) return errDuplicateKey;
     puts.add(key);
   }
   for (const key of other.puts) {
+    budget.spend(1 / 2);
+    if (budget.isSpent()) yield;
     if (puts.has(key) && !taken.puts.has(key)) return errDuplicateKey;
     if (deletes.cover(key)) return errDuplicateKey;
     puts.add(key);
   }
-  deletes.add(taken.deletes.intervals());
-  deletes.add(other.deletes.intervals());
+  yield* deletes.merge(taken.deletes.intervals());
+  yield* deletes.merge(other.deletes.intervals());
   return null;
 }
 

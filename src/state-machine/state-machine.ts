@@ -53,6 +53,7 @@ import { decodeCommand } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
 import { EtcdJudge } from "./etcd-judge.ts";
 import { KvWriter } from "./kv-writer.ts";
+import { decodeLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 import {
   applyMemberAttributes,
   applyMembership,
@@ -61,6 +62,7 @@ import {
 } from "./membership-change.ts";
 import { decodeMembershipEntry } from "./membership-entry.ts";
 import { deleteRangeNeed, leaseNeed, putNeed, txnNeed } from "./needs.ts";
+import { PendingResponse } from "./pending-response.ts";
 import { errorOfRevision } from "./range.ts";
 import { checkPath, choosePath, runPath } from "./txn.ts";
 
@@ -102,6 +104,8 @@ interface UnfinishedEntry {
 /** Amount of a half-applied entry that is kept in memory before it is spilled to the file. */
 const SPILL_BYTES = 1 << 20;
 const SPILL_WRITES = 16_384;
+
+const PERMISSIONS_PER_STEP = 256;
 
 const NOTHING = (): void => {};
 
@@ -229,6 +233,9 @@ export class StateMachine {
 
   /** Returns null if the command runs in steps, none of which has run yet. */
   #applyCommand(entry: LogEntry, command: Command, nowMs: number): Reply | null {
+    if (!command.isFromEtcd && isLargeTxnCommand(command)) {
+      return this.#beginSteps(entry, command, this.#largeTxnSteps(command));
+    }
     const refused = command.isFromEtcd
       ? this.#etcd.refuse(command)
       : alarmGate(this.#parts.alarms, command);
@@ -355,6 +362,28 @@ export class StateMachine {
     const request = decodeTxnRequest(command.bytes, command.requestStart);
     const refused = this.#refuse(command, () => txnNeed(request, lessor));
     return refused ?? this.#beginSteps(entry, command, this.#txnSteps(request));
+  }
+
+  *#largeTxnSteps(command: Command): Steps<Reply> {
+    const { alarms, auth, lessor } = this.#parts;
+    const request = yield* decodeLargeTxn(command);
+    const refused = alarmGate(alarms, command, request);
+    if (refused !== null) return refused;
+    if (auth.isEnabled()) {
+      const need = txnNeed(request, lessor);
+      // The user is checked even if the transaction needs no key.
+      for (let at = 0; at === 0 || at < need.length; at += PERMISSIONS_PER_STEP) {
+        yield;
+        const denied = auth.refuse(command, need.slice(at, at + PERMISSIONS_PER_STEP));
+        if (denied !== null) return denied;
+        budget.spend(PERMISSIONS_PER_STEP);
+      }
+    }
+    const reply = yield* this.#txnSteps(request);
+    if (reply instanceof EtcdError) return reply;
+    const pending = reply instanceof PendingResponse ? reply : new PendingResponse(reply, []);
+    pending.hasManyOperations = true;
+    return pending;
   }
 
   *#txnSteps(request: TxnRequest): Steps<Reply> {

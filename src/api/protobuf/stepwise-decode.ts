@@ -66,7 +66,11 @@ function countUpTo(shape: MessageShape, end: number, countMax: number): number {
 }
 
 /** Throws a ProtoError for malformed bytes, and the EtcdError of the meter. */
-export function decodeInSteps(type: string, bytes: Uint8Array, meter: RequestMeter): Steps<object> {
+export function decodeInSteps(
+  type: string,
+  bytes: Uint8Array,
+  meter: Pick<RequestMeter, "countItem">,
+): Steps<object> {
   const reader = new ProtoReader();
   reader.reset(bytes, 0);
   return readMessage(reader, shapeOf(type), bytes.length, meter);
@@ -76,7 +80,7 @@ function* readMessage(
   reader: ProtoReader,
   shape: MessageShape,
   end: number,
-  meter: RequestMeter,
+  meter: Pick<RequestMeter, "countItem">,
 ): Steps<AnyMessage> {
   const message = emptyMessage(shape);
   /** Field of the message's oneof that is set. No message has more than one oneof. */

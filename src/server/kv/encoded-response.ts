@@ -16,7 +16,7 @@ import {
   type TxnResponseInit,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import type { RecordList } from "../../mvcc/index.ts";
 import type { PendingRead, PendingResponse } from "../../state-machine/index.ts";
 
@@ -24,6 +24,9 @@ import type { PendingRead, PendingResponse } from "../../state-machine/index.ts"
 const STREAM_RANGE_RESPONSE_TAG = 0x0a;
 const TXN_RESPONSES_TAG = 0x1a;
 const OPERATION_TAGS = { kvs: 0x0a, prev_kv: 0x12, prev_kvs: 0x1a, txn: 0x22 } as const;
+
+/** Maximum size of a nested message that is copied into one piece. */
+const JOINED_BYTES_MAX = 8192;
 
 const scratch = new ProtoWriter(256);
 
@@ -95,7 +98,7 @@ class TxnEncoder {
   *addTxn({ header, succeeded, responses = [] }: TxnResponseInit): Steps<void> {
     this.#add(encoded(encodeTxnResponse, { header, succeeded }));
     for (const operation of responses) {
-      budget.spend(2);
+      budget.spend(3);
       if (budget.isSpent()) yield;
       yield* this.#addField(TXN_RESPONSES_TAG, this.#addOperation(operation));
     }
@@ -122,6 +125,9 @@ class TxnEncoder {
     const head = encoded(encodeFieldHead, [tag, this.#bytes - bytesBefore]);
     this.pieces[headAt] = head;
     this.#bytes += head.length;
+    // Tens of thousands of tiny pieces would burden the garbage collector.
+    if (this.#bytes - bytesBefore <= JOINED_BYTES_MAX)
+      this.pieces.push(concatBytes(this.pieces.splice(headAt)));
   }
 
   *#addAll(pieces: readonly Uint8Array[]): Steps<void> {

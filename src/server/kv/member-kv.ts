@@ -12,6 +12,7 @@ import {
   forwardPut,
   forwardTxn,
   type KvService,
+  ProtoWriter,
   type PutRequest,
   type PutResponseInit,
   type RangeAnswer,
@@ -25,6 +26,7 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
+import type { Steps } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import {
@@ -34,6 +36,9 @@ import {
   checkPut,
   checkRange,
   checkTxn,
+  checkTxnInSteps,
+  encodeLargeTxn,
+  isLargeTxn,
   isReadOnlyTxn,
   isSerializableTxn,
   type LeaseKeys,
@@ -208,23 +213,44 @@ export class MemberKv implements KvService {
   }
 
   txn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { proposer, prefixQuotas, rewrites, txnOperationsMax } = this.#parts;
-    const problem =
-      this.#refusesGrowth(call, txnCost(request)) ?? checkTxn(request, txnOperationsMax);
-    if (problem !== null) {
-      call.fail(problem);
-    } else if (isReadOnlyTxn(request)) {
-      this.#readTxn(request, call);
-    } else {
-      const admitted = rewrites.admitTxn(request, new WriteWaiter(this.#parts.reader, call));
-      if (admitted instanceof EtcdError) {
-        call.fail(admitted);
-        return;
-      }
-      const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, admitted) : admitted;
-      if (waiter instanceof EtcdError) admitted.fail(waiter);
-      else proposer.propose(CommandKind.txn, forwardTxn, request, call, waiter);
+    const { background, txnOperationsMax } = this.#parts;
+    const noRoom = this.#refusesGrowth(call, txnCost(request));
+    if (noRoom === null && !(request instanceof ReceivedWrite) && isLargeTxn(request)) {
+      // The edges decode so large a request from memory of its own, so it need not be copied.
+      background.run(this.#largeTxnSteps(request, call), () => {});
+      return;
     }
+    const problem = noRoom ?? checkTxn(request, txnOperationsMax);
+    if (problem !== null) call.fail(problem);
+    else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
+    else this.#proposeTxn(request, call, forwardTxn);
+  }
+
+  *#largeTxnSteps(request: TxnRequest, call: UnaryCall<TxnResponseInit>): Steps<void> {
+    const problem = yield* checkTxnInSteps(request, this.#parts.txnOperationsMax);
+    if (problem !== null) call.fail(problem);
+    else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
+    else {
+      const encoded = new ProtoWriter();
+      yield* encodeLargeTxn(encoded, request);
+      this.#proposeTxn(request, call, (writer) => writer.part(encoded.bytes, 0, encoded.position));
+    }
+  }
+
+  #proposeTxn(
+    request: TxnRequest,
+    call: UnaryCall<TxnResponseInit>,
+    encode: typeof forwardTxn,
+  ): void {
+    const { proposer, prefixQuotas, rewrites, reader } = this.#parts;
+    const admitted = rewrites.admitTxn(request, new WriteWaiter(reader, call));
+    if (admitted instanceof EtcdError) {
+      call.fail(admitted);
+      return;
+    }
+    const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, admitted) : admitted;
+    if (waiter instanceof EtcdError) admitted.fail(waiter);
+    else proposer.propose(CommandKind.txn, encode, request, call, waiter);
   }
 
   #readTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {

@@ -120,9 +120,10 @@ export class ResponseReader {
     }
     yield* pending.read(store, size);
     const isSmall =
+      !pending.hasManyOperations &&
       size.recordBytes() < ENCODED_BYTES_MIN &&
       (reads.length !== 1 || reads[0]!.result!.records.count < ENCODED_RECORDS_MIN);
-    return isSmall || reads.length === 0 ? pending.plain() : yield* encodedResponse(pending);
+    return isSmall ? pending.plain() : yield* encodedResponse(pending);
   }
 }
 

@@ -61,8 +61,12 @@ export class ApplyObserver {
   }
 }
 
-/** Returns the size of a reply without its records, which are read only after the entry. */
+/**
+ * Returns the size of a reply without its records, which are read only after the entry, or -1 if
+ * finding it would take long.
+ */
 function replyBytes(kind: number, reply: object): number {
+  if (reply instanceof PendingResponse && reply.hasManyOperations) return -1;
   const response = reply instanceof PendingResponse ? reply.outline : reply;
   const writer = new ProtoWriter();
   methodOfCommand(kind)?.encodeResponse(writer, response as never);

@@ -20,7 +20,7 @@ import {
   type TxnResponseInit,
 } from "../../api/index.ts";
 import type { Clock, LogFields, Logger } from "../../io/index.ts";
-import { decodeCommand, isReadOnlyTxn } from "../../state-machine/index.ts";
+import { decodeCommand, isLargeTxnCommand, isReadOnlyTxn } from "../../state-machine/index.ts";
 import type { ApplyObserver } from "../replication/apply-observer.ts";
 import { traceFields } from "./call-trace.ts";
 import type { RequestTimes } from "./request-times.ts";
@@ -115,11 +115,13 @@ export class SlowCalls implements SlowCallObserver {
   }
 }
 
-/** Returns the request of a kept call. Writes keep only their encoded command. */
+/** Returns the request of a kept call. Writes keep only their encoded command, which may be too large to decode here. */
 function requestOf(row: MethodRow, request: unknown): object | null {
   if (!(request instanceof Uint8Array)) return request as object | null;
   const command = decodeCommand(request);
-  return command === null ? null : (row.decodeRequest(command.request) as object);
+  return command === null || isLargeTxnCommand(command)
+    ? null
+    : (row.decodeRequest(command.request) as object);
 }
 
 /** Returns the request as text if it is about keys. Others may contain secrets. */
