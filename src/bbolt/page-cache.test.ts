@@ -64,3 +64,16 @@ test("PageCache keeps what is used and does not keep what is larger than itself"
   expect(cache.get(7)).not.toBeNull();
   expect(cache.count).toBe(10);
 });
+
+test("PageCache evicts pages when it is scaled down, and grows again afterwards", () => {
+  const cache = new PageCache(16 * cost);
+  const fill = () => {
+    for (let pageId = 2; pageId < 40; pageId++) cache.put(pageOf(pageId));
+    return cache.count;
+  };
+  fill();
+  cache.scale(1 / 4);
+  expect([cache.count, fill()]).toEqual([4, 4]);
+  cache.scale(1);
+  expect(fill()).toBe(16);
+});

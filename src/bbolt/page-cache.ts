@@ -13,7 +13,8 @@ const UNUSED = 0;
 const USED = 1;
 
 export class PageCache {
-  readonly #bytesMax: number;
+  readonly #fullBytes: number;
+  #bytesMax: number;
   #bytes = 0;
   #count = 0;
   #ids = new Int32Array(FIRST_CAPACITY).fill(EMPTY);
@@ -24,7 +25,14 @@ export class PageCache {
 
   constructor(bytesMax: number) {
     assert(bytesMax >= 0, "the page cache's bound is a size");
+    this.#fullBytes = bytesMax;
     this.#bytesMax = bytesMax;
+  }
+
+  /** Limits the cache to a fraction of its configured size. */
+  scale(part: number): void {
+    this.#bytesMax = this.#fullBytes * part;
+    while (this.#bytes > this.#bytesMax) this.#evictOne();
   }
 
   get bytes(): number {

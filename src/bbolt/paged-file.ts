@@ -66,6 +66,10 @@ export class PagedFile implements PageSource {
     return this.#cache.bytes;
   }
 
+  scaleCache(part: number): void {
+    this.#cache.scale(part);
+  }
+
   page(pageId: number): Page {
     return this.#cache.get(pageId) ?? this.#unwritten?.get(pageId) ?? this.#load(pageId);
   }

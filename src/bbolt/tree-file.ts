@@ -130,6 +130,11 @@ export class TreeFile {
     return this.#file.cachedBytes;
   }
 
+  /** Limits the page cache to a fraction of its configured size. */
+  scaleCache(part: number): void {
+    this.#file.scaleCache(part);
+  }
+
   /** Id of the last durable transaction. */
   transactionId(): number {
     return this.#durable.transactionId;

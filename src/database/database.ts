@@ -77,6 +77,7 @@ export class Database {
   #spilledRows = 0;
   #firstSpilled = Number.POSITIVE_INFINITY;
   #snapshots = 0;
+  #cachePart = 1;
   #soon: ((fire: () => void) => void) | null = null;
   #onStage: (stage: CommitStage) => void = () => {};
   readonly #onFailure: (error: DiskError) => void;
@@ -296,6 +297,12 @@ export class Database {
     this.#commitEnded();
   }
 
+  /** Limits the page cache to a fraction of its configured size, while memory is short. */
+  scalePageCache(part: number): void {
+    this.#cachePart = part;
+    this.#tree.scaleCache(part);
+  }
+
   isCommitting(): boolean {
     return this.#committing !== null;
   }
@@ -355,6 +362,7 @@ export class Database {
     this.#reader.close();
     if (this.#tree.openReaders() === 0) this.#tree.close();
     this.#tree = next.#tree;
+    this.#tree.scaleCache(this.#cachePart);
     this.#tree.watchDamage(this.#onDamage);
     this.#reader = next.#reader;
     this.#keyReader = next.#keyReader;

@@ -273,11 +273,17 @@ export class Store implements ChangeSource {
     return this.#sweeps.length > 0;
   }
 
+  /** Returns whether the next compaction must wait for a reader of the history that it would remove. */
+  isCompactionPinned(): boolean {
+    const revision = this.#sweeps[0]?.revision ?? Number.NEGATIVE_INFINITY;
+    for (const pinned of this.#pins.keys()) if (pinned < revision) return true;
+    return false;
+  }
+
   /** Works until the budget is spent or `rowsMax` rows are examined. Returns a result when that ends a compaction. */
   compactionStep(rowsMax: number = Number.POSITIVE_INFINITY): CompactionResult | undefined {
     const sweep = this.#sweeps[0];
-    if (sweep === undefined) return undefined;
-    for (const pinned of this.#pins.keys()) if (pinned < sweep.revision) return undefined;
+    if (sweep === undefined || this.isCompactionPinned()) return undefined;
     const { rows, rewrittenBytes } = sweep;
     const isOver = sweep.step(rowsMax);
     this.sweptRows += sweep.rows - rows;

@@ -13,7 +13,7 @@ import { Compactor } from "./compactor.ts";
  * Makes a store with a thousand revisions of one key, and a compactor that pauses after each
  * `batchRows` rows.
  */
-function setup(batchRows: number) {
+function setup(batchRows: number, isMemoryFull = false) {
   const clock = new SimClock();
   const database = openTestDatabase();
   const store = openTestStore(database);
@@ -32,7 +32,7 @@ function setup(batchRows: number) {
     logger: silentLogger,
     instruments,
     pace: { batchRows, restMs: 10 },
-    memory: { shares: divideMemory(Number.POSITIVE_INFINITY) },
+    memory: { shares: divideMemory(Number.POSITIVE_INFINITY), isFull: () => isMemoryFull },
   });
   return { clock, database, store, compactor };
 }
@@ -84,4 +84,30 @@ test("a batch may be as small as one row, also where all are on one page", () =>
   expect([store.isCompacting(), store.sweptRows]).toEqual([true, 9]);
   clock.advance(20);
   expect([store.isCompacting(), compactor.removedRows]).toEqual([false, 9]);
+});
+
+test("a sweep does not rest while the member rejects all writes", () => {
+  const { clock, store, compactor } = setup(250, true);
+  store.scheduleCompaction(1001);
+  compactor.wake();
+  clock.advance(5);
+  expect(compactor.removedRows).toBe(999);
+});
+
+test("a sweep waits for a reader of the history without spinning", () => {
+  const { clock, store, compactor } = setup(Number.POSITIVE_INFINITY);
+  const pin = store.pinHistory();
+  const step = store.compactionStep.bind(store);
+  let steps = 0;
+  store.compactionStep = (rowsMax) => {
+    expect(++steps).toBeLessThan(100);
+    return step(rowsMax);
+  };
+  store.scheduleCompaction(1001);
+  compactor.wake();
+  clock.advance(200);
+  expect(store.sweptRows).toBe(0);
+  pin.release();
+  clock.advance(50);
+  expect(compactor.removedRows).toBe(999);
 });

@@ -12,6 +12,9 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import { sizeFields } from "./size-fields.ts";
 
+/** Time between two checks whether the readers of the compacted history have finished. */
+const PINNED_RETRY_MS = 20;
+
 export interface CompactorParts {
   readonly store: Store;
   readonly background: Background;
@@ -23,7 +26,7 @@ export interface CompactorParts {
   readonly pace: CompactionPace;
   /** Called after each sweep. */
   readonly onFinished?: () => void;
-  readonly memory: Pick<MemoryGuard, "shares">;
+  readonly memory: Pick<MemoryGuard, "shares" | "isFull">;
 }
 
 export interface CompactionPace {
@@ -120,8 +123,14 @@ export class Compactor {
       });
       return false;
     }
+    if (store.isCompactionPinned()) {
+      clock.setTimer(PINNED_RETRY_MS, () => background.add(this.#task));
+      return false;
+    }
     if (this.#batchRowsLeft > 0) return true;
     this.#batchRowsLeft = pace.batchRows;
+    // A pause protects no puts while all of them are rejected, and only this sweep can end that.
+    if (memory.isFull()) return true;
     clock.setTimer(pace.restMs, () => background.add(this.#task));
     return false;
   }

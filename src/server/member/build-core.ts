@@ -96,7 +96,10 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     clock,
     logger,
   });
-  memory.onShares(({ recordCacheBytes }) => store.limitRecordCache(recordCacheBytes));
+  memory.onShares(({ recordCacheBytes, pageCachePart }) => {
+    store.limitRecordCache(recordCacheBytes);
+    database.scalePageCache(pageCachePart);
+  });
   const background = new Background(clock, () => memory.note());
   parts.add(background);
   const corruption = new CorruptionGuard({

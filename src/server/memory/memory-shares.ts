@@ -18,10 +18,15 @@ export interface MemoryShares {
   readonly batchBytes: number;
   /** Records that are cached in the form of a range response. */
   readonly recordCacheBytes: number;
+  /**
+   * Fraction of the page cache that may be used. Its pages were read at different times, so they keep
+   * several times their size resident in partly empty blocks of the allocator.
+   */
+  readonly pageCachePart: number;
 }
 
 /** Largest shares, used when the process has no memory limit. */
-const WIDEST: MemoryShares = {
+const WIDEST = {
   answerBytes: 512 * MIB,
   requestBytes: 512 * MIB,
   watchQueueBytes: MIB,
@@ -39,7 +44,7 @@ const MEMORY_LOG_BYTES_MAX = 32 * MIB;
 const BATCH_PART = 64;
 const RECORD_CACHE_PART = 32;
 
-/** Returns the page cache's share of a memory limit. It never changes while a member runs. */
+/** Returns the page cache's share of a memory limit. */
 export function pageCacheShare(limitBytes: number): number {
   return Math.floor(limitBytes / PAGE_CACHE_PART);
 }
@@ -59,7 +64,7 @@ export function logShare(limitBytes: number): number {
 
 /** Returns the shares of a limit. Under memory pressure, each is divided further by `divisor`. */
 export function divideMemory(limitBytes: number, divisor = 1): MemoryShares {
-  const share = (name: keyof MemoryShares, part: number): number =>
+  const share = (name: keyof typeof WIDEST, part: number): number =>
     Math.min(WIDEST[name], Math.floor(limitBytes / part)) / divisor;
   return {
     answerBytes: share("answerBytes", PART),
@@ -68,5 +73,6 @@ export function divideMemory(limitBytes: number, divisor = 1): MemoryShares {
     // Smaller batches would save little memory and cost many syncs.
     batchBytes: Math.max(MIB, share("batchBytes", BATCH_PART)),
     recordCacheBytes: share("recordCacheBytes", RECORD_CACHE_PART),
+    pageCachePart: 1 / divisor,
   };
 }

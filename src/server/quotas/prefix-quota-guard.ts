@@ -140,12 +140,14 @@ export class PrefixQuotaGuard {
 
   /**
    * Calls `done` with the use of each prefix, in the order of the prefixes, once all keys are
-   * counted.
+   * counted and no entry is half applied.
    */
   read(done: (uses: readonly PrefixUse[]) => void): void {
     this.onApplied();
-    if (!this.#parts.store.totals().isCounted) this.#waiting.push(() => done(this.uses()));
-    else done(this.uses());
+    const { store } = this.#parts;
+    const answer = (): void => store.whenSettled(() => done(this.uses()));
+    if (store.totals().isCounted) answer();
+    else this.#waiting.push(answer);
   }
 
   uses(): PrefixUse[] {
