@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { budget, STEP_UNITS } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
+import { DiskError } from "../io/index.ts";
 import { isTried } from "../io/testing/test-seed.ts";
 import { TailMove, TreeCheck, TreeDamage, TreeFile, TreeScrub } from "./index.ts";
 import { hasChecksum } from "./page-checksum.ts";
@@ -168,6 +169,19 @@ test("the scrub reads from the disk what the cache holds", () => {
     expect(contentHash(tree)).toBe(expected);
     expect(() => scrub(tree)).toThrow(`page ${page.pageId}: does not match its checksum`);
   }
+});
+
+test("a sector that cannot be read is reported as corruption of its page", () => {
+  const content = sampleFile(300);
+  const { page, at } = storedRuns(content).at(-1)!;
+  const file = new MemoryFile(content.slice());
+  const tree = TreeFile.open(file, options);
+  const readAt = file.readAt.bind(file);
+  file.readAt = (buffer, offset, length, position) => {
+    if (position === at) throw new DiskError("read", file.path, "EIO", "input/output error");
+    return readAt(buffer, offset, length, position);
+  };
+  expect(() => scrub(tree)).toThrow(`page ${page.pageId}: the disk cannot read`);
 });
 
 test("a snapshot shows its own state at any position, whatever is committed meanwhile", () => {

@@ -114,8 +114,7 @@ export class PagedFile implements PageSource {
   /** Reads bytes as they are, and zeros behind the end of the file. */
   readRaw(target: Uint8Array, offset: number, length: number, position: number): void {
     this.refuseAfterFailure();
-    budget.spendItem(length);
-    const count = this.#file.readAt(target, offset, length, position);
+    const count = this.#readAt(target, offset, length, position);
     if (count < length) target.fill(0, offset + count, offset + length);
   }
 
@@ -276,9 +275,20 @@ export class PagedFile implements PageSource {
   }
 
   #readFully(target: Uint8Array, pageId: number): void {
-    budget.spendItem(target.length);
-    const count = this.#file.readAt(target, 0, target.length, pageId * this.pageBytes);
+    const count = this.#readAt(target, 0, target.length, pageId * this.pageBytes);
     if (count < target.length) throw this.damage(pageId, "lies beyond the end of the file");
+  }
+
+  /** A sector that the disk cannot read counts as corruption, because the same repair helps. */
+  #readAt(target: Uint8Array, offset: number, length: number, position: number): number {
+    budget.spendItem(length);
+    try {
+      return this.#file.readAt(target, offset, length, position);
+    } catch (error) {
+      if (!(error instanceof DiskError) || error.code !== "EIO") throw error;
+      const reason = `the disk cannot read ${length} bytes from here: ${error.code}`;
+      throw this.damage(Math.floor(position / this.pageBytes), reason);
+    }
   }
 
   #attempt(action: () => void): DiskError | null {

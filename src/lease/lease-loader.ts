@@ -3,6 +3,7 @@
  * state.
  */
 import { decodeLease } from "../api/index.ts";
+import { budget } from "../base/budget.ts";
 import { latin1Text } from "../base/bytes.ts";
 import type { Cursor, Database } from "../database/index.ts";
 import type { Lease } from "./lease.ts";
@@ -19,14 +20,15 @@ export class LeaseLoader {
     this.#ttlSecondsMin = ttlSecondsMin;
   }
 
-  /** Reads up to `leasesMax` leases. Returns true when all are read. */
-  step(leasesMax: number): boolean {
-    for (let left = leasesMax; left > 0; left--) {
+  /** Reads leases until the budget is spent. Returns true when all are read. */
+  step(): boolean {
+    do {
       const found = this.#isStarted ? this.#cursor.next() : this.#cursor.first();
       this.#isStarted = true;
       if (!found) return true;
       this.#add(this.#cursor.value());
-    }
+      budget.spend(1);
+    } while (!budget.isSpent());
     return false;
   }
 

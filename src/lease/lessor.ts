@@ -43,7 +43,7 @@ export class Lessor {
     this.#ttlSecondsMin = options.ttlSecondsMin;
     this.#granted = options.granted ?? (() => {});
     const loader = this.loaderOf(database);
-    while (!loader.step(Number.POSITIVE_INFINITY));
+    while (!loader.step());
     this.replaceBy(loader);
   }
 

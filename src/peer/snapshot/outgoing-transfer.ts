@@ -6,6 +6,7 @@
  * A transfer ends with the verdict of the receiver, or when nothing has moved for too long. It then
  * calls `onEnd` once and closes the source once.
  */
+import { budget } from "../../base/budget.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { DiskError, type Timer } from "../../io/index.ts";
 import { Backoff } from "../connection/backoff.ts";
@@ -224,18 +225,19 @@ export class SnapshotSending implements ConnectionOwner {
     const { sizeBytes } = this.#source;
     const windowBytes = limits.snapshotWindowChunks * limits.snapshotChunkBytes;
     while (this.#mayRead() && this.#sentOffset - this.#acknowledged < windowBytes) {
+      if (this.#paceTimer !== null) return;
       const nowMs = clock.monotonicMs();
       const waitMs = this.#rate.waitMs(nowMs);
       if (waitMs > 0) {
-        this.#paceTimer ??= clock.setTimer(waitMs, () => {
-          this.#paceTimer = null;
-          this.#sendMore();
-        });
+        this.#pause(waitMs);
         return;
       }
       const length = Math.min(limits.snapshotChunkBytes, sizeBytes - this.#sentOffset);
       this.#rate.grant(length, nowMs);
+      budget.renew();
       this.#sendChunk(length);
+      // On a slow disk, reading a whole window would block the member.
+      if (budget.isSpent() && !this.#isEnded) this.#pause(0);
     }
     if (this.#connection === null || !this.#isAgreed || this.#hasSentEnd) return;
     if (this.#acknowledged < sizeBytes) return;
@@ -243,6 +245,13 @@ export class SnapshotSending implements ConnectionOwner {
     this.#movedAtMs = clock.monotonicMs();
     const chunks = Math.ceil(sizeBytes / limits.snapshotChunkBytes);
     this.#connection.offerFrame(endFrame(sizeBytes, this.#checksums[chunks]!), false);
+  }
+
+  #pause(waitMs: number): void {
+    this.#paceTimer = this.#services.options.clock.setTimer(waitMs, () => {
+      this.#paceTimer = null;
+      this.#sendMore();
+    });
   }
 
   #mayRead(): boolean {

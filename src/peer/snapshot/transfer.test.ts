@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import * as net from "node:net";
 import { until } from "../../../test/until.ts";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import type { SnapshotMessage, SnapshotSink, SnapshotSource, SnapshotTransfer } from "../index.ts";
 import { TestMember, type TestMemberOptions } from "../testing/test-members.ts";
@@ -164,6 +165,21 @@ describe("a snapshot", () => {
     expect(setup.a.transport.statistics()[0]!.counters.snapshotsSent).toBe(1);
     expect(setup.b.transport.statistics()[0]!.counters.snapshotsReceived).toBe(1);
     expect(setup.sink.suspensions).toBe(0);
+  });
+
+  test("on a slow disk is read one chunk at a time", async () => {
+    const source = new TestSource(20 * CHUNK_BYTES);
+    const read = source.read.bind(source);
+    let readsInRow = 0;
+    let readsInRowMax = 0;
+    source.read = (offset, buffer) => {
+      budget.spend(STEP_UNITS);
+      readsInRowMax = Math.max(readsInRowMax, ++readsInRow);
+      queueMicrotask(() => readsInRow--);
+      return read(offset, buffer);
+    };
+    expect(await send(await setUp(), source)).toBe(true);
+    expect(readsInRowMax).toBe(1);
   });
 
   test("goes on where it stopped when its connection breaks, again and again", async () => {

@@ -30,9 +30,6 @@ import type { SnapshotMetadata } from "../../raft/index.ts";
 import type { StateMachine } from "../../state-machine/index.ts";
 import type { ReceivedSnapshots } from "./received-snapshots.ts";
 
-/** Rows loaded in one step, which takes about half a millisecond. */
-const ROWS_PER_STEP = 500;
-
 export interface StateReplacementParts {
   readonly files: ReceivedSnapshots;
   readonly databasePath: string;
@@ -80,7 +77,7 @@ class Loading {
         if (this.rows.step()) this.#phase = "leases";
         return false;
       case "leases":
-        if (this.leases.step(ROWS_PER_STEP)) this.#phase = "keys of leases";
+        if (this.leases.step()) this.#phase = "keys of leases";
         return false;
       case "keys of leases":
         return this.rows.leaseStep((key, id) => this.leases.attach(key, id));

@@ -2,6 +2,9 @@ import { expect, test } from "bun:test";
 import { utf8 } from "../../../base/bytes.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
 import { PowerCut } from "../../../io/testing/fault-disk.ts";
+import { RecordingLogger } from "../../../io/testing/recording-logger.ts";
+import { fetchedPath, installDatabase } from "../../../server/index.ts";
+import { adoptReceivedSnapshot } from "../../../server/start/adopt-snapshot.ts";
 import { saveSnapshotFile, WriteAheadLog } from "../../../wal/index.ts";
 import { type Inspection, inspect } from "./inspect.ts";
 import { RepairProblem } from "./repair-problem.ts";
@@ -261,6 +264,36 @@ test("replaceDatabase ends well after the power went at any step", async () => {
       expect(look(fixture)).toMatchObject({ damaged: "nothing", database: { index } });
     });
     expect(steps).toBeGreaterThan(index === 47 ? 5 : 10);
+  }
+});
+
+test("a power cut at any step of an automatic repair leaves files that start or repair again", async () => {
+  for (const index of [47, 90]) {
+    const term = index === 47 ? 3 : 4;
+    const make = () => {
+      const fixture = RepairFixture.whole();
+      fixture.rotDatabase();
+      return fixture;
+    };
+    const run = async (fixture: RepairFixture) => {
+      const { disk } = fixture;
+      const logger = new RecordingLogger();
+      adoptReceivedSnapshot({ disk, logger, ...PATHS, hasLog: true });
+      const { damaged, log } = look(fixture);
+      expect(disk.exists(PATHS.databasePath)).toBe(true);
+      if (damaged === "nothing" || log.kind !== "whole") return;
+      makeDatabase(disk, fetchedPath(PATHS), { index, term });
+      const state = { index, term, members: [memberOf(SELF)], removed: [] };
+      expect(await installDatabase(disk, PATHS, state, log.report, () => {})).toBeNull();
+    };
+    const steps = await cutEverywhere(make, run, (fixture) => {
+      expect(look(fixture)).toMatchObject({
+        damaged: "nothing",
+        database: { index },
+        log: { report: { hardState: { term: 4, vote: 0xa2n } } },
+      });
+    });
+    expect(steps).toBeGreaterThan(10);
   }
 });
 

@@ -1,0 +1,72 @@
+import { expect, test } from "bun:test";
+import {
+  decodePutRequest,
+  encodePutRequest,
+  GrpcCode,
+  type HashResponseInit,
+  ProtoWriter,
+  type PutResponseInit,
+} from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import type { Corruption } from "../../database/index.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
+
+const BALANCE = "balance=1000";
+
+/** Starts a single member, and flips a bit of a value that is not in its cache. */
+function corruptMember(scrubIntervalMs = 0) {
+  const causes: Corruption[] = [];
+  const onCorruption = (cause: Corruption) => causes.push(cause);
+  const world = new MemberWorld({ scrubIntervalMs, onCorruption }).start();
+  world.put("account", BALANCE);
+  for (let n = 0; n < 30; n++) {
+    world.put(`filler-${n}`, "x".repeat(40_000));
+    world.run(200);
+  }
+  const { databasePath } = world.member.state.storage;
+  const content = Buffer.from(world.disk.contents(databasePath));
+  for (let at = content.indexOf(BALANCE); at >= 0; at = content.indexOf(BALANCE, at + 1)) {
+    world.disk.rot(databasePath, at + 8, 8);
+  }
+  return { world, causes, fileHash: () => Bun.hash(world.disk.contents(databasePath)) };
+}
+
+test("an entry that reads a corrupt page is not applied, and nothing is committed after it", () => {
+  const { world, causes, fileHash } = corruptMember();
+  const { store } = world.member.state;
+  const [revision, before] = [store.revision(), fileHash()];
+  const writer = new ProtoWriter(64);
+  encodePutRequest(writer, { key: utf8("account"), ignore_value: true });
+  const call = newTestCall<PutResponseInit>();
+  world.member.api.kv.put(decodePutRequest(writer.finish()), call);
+  world.put("later");
+  world.run(1000);
+  expect(call.error?.code).toBe(GrpcCode.DataLoss);
+  expect(causes).toHaveLength(1);
+  expect(store.revision()).toBe(revision);
+  world.stop();
+  expect(fileHash()).toBe(before);
+});
+
+test("a call that waits for background work fails with the corruption", () => {
+  const { world } = corruptMember();
+  const call = newTestCall<HashResponseInit>();
+  world.member.api.maintenance.hash({}, call);
+  world.run(1000);
+  expect(call.error?.message).toMatch(/corrupt database file: .*page \d+.*snapshot restore/);
+  expect(world.get("filler-20")).toHaveLength(40_000);
+  world.stop();
+});
+
+test("the scrub finds corruption that nobody reads, and the log names the key", () => {
+  const { world, causes } = corruptMember(60_000);
+  expect(world.member.api.health.corruption()).toBeNull();
+  for (let n = 0; n < 100; n++) world.run(1000);
+  expect(causes).toHaveLength(1);
+  expect(world.member.api.health.corruption()).toContain("does not match its checksum");
+  expect(JSON.stringify(world.logger.lines, (_, v) => (typeof v === "bigint" ? 0 : v))).toContain(
+    '"keys":["account"',
+  );
+  world.stop();
+});
