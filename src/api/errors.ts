@@ -107,6 +107,8 @@ export const errMemoryFull = new EtcdError(
     "delete keys and compact, or raise --memory-limit",
   errMemoryLimit.retryMs,
 );
+/** Beginning of the error for a response that exceeds a limit, however much memory is free. */
+export const RESPONSE_TOO_LARGE = "etcdserver: response is larger than";
 export const errRootUserNotExist = new EtcdError(9, "etcdserver: root user does not exist");
 export const errRootRoleNotExist = new EtcdError(
   9,

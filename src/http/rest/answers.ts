@@ -5,6 +5,7 @@ import {
   errRequestTooLarge,
   GrpcCode,
   type KeyValue,
+  RESPONSE_TOO_LARGE,
 } from "../../api/index.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { httpStatus } from "../json/index.ts";
@@ -50,6 +51,7 @@ export function refusalOf({ code, message, retryMs }: EtcdError): Refusal {
 function statusOf(code: number, message: string): number {
   if (message === errCompacted.message) return 410;
   if (message === errRequestTooLarge.message) return 413;
+  if (message.startsWith(RESPONSE_TOO_LARGE)) return 400;
   if (code === GrpcCode.ResourceExhausted) return 503;
   return httpStatus(code);
 }

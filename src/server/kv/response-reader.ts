@@ -13,6 +13,7 @@ import {
   errTimeout,
   GrpcCode,
   type RangeRequest,
+  RESPONSE_TOO_LARGE,
   type TxnRequest,
   type UnaryCall,
 } from "../../api/index.ts";
@@ -136,7 +137,7 @@ function tooLarge(parts: ResponseReaderParts): EtcdError {
   const flag = limit === parts.responseBytesMax ? "--max-response-bytes" : "--memory-limit";
   return new EtcdError(
     GrpcCode.ResourceExhausted,
-    `etcdserver: response is larger than ${limit} bytes (${flag}); read the range in pages, with a limit`,
+    `${RESPONSE_TOO_LARGE} ${limit} bytes (${flag}); read the range in pages, with a limit`,
   );
 }
 

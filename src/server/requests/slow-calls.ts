@@ -115,7 +115,7 @@ export class SlowCalls implements SlowCallObserver {
   }
 }
 
-/** Returns the request of a kept call. Writes keep only their encoded command, which may be too large to decode here. */
+/** Returns the request of a kept call. Writes keep only their command, which is not decoded if it is large. */
 function requestOf(row: MethodRow, request: unknown): object | null {
   if (!(request instanceof Uint8Array)) return request as object | null;
   const command = decodeCommand(request);

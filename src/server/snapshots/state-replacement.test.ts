@@ -3,6 +3,8 @@
 // (etcd#14571).
 
 import { expect, test } from "bun:test";
+import { encodeDeleteRangeRequest, encodePutRequest } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { Database, type DatabaseSnapshot, type Defragmentation } from "../../database/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
@@ -17,7 +19,8 @@ import {
 } from "../../mvcc/index.ts";
 import { PLAIN_WATCH } from "../../mvcc/testing/watch-model.ts";
 import type { EventSelection, Watcher, WatcherSet, WatchSink } from "../../mvcc/watch/index.ts";
-import type { LogEntry } from "../../state-machine/index.ts";
+import { CommandKind, type LogEntry } from "../../state-machine/index.ts";
+import { commandOf } from "../../state-machine/testing/machine-fixture.ts";
 import { RandomEntries } from "../testing/random-entries.ts";
 import { StateFixture } from "./testing/state-fixture.ts";
 
@@ -318,5 +321,43 @@ test("a snapshot that comes while the one before is told installed is installed 
   installFrom(0);
   follower.settle();
   expect(installed).toEqual(sent.map(({ message }) => message.snapshot.index));
+  expect(follower.view()).toEqual(leader.view());
+});
+
+test("a snapshot overtakes an entry that is half applied and partly spilled", () => {
+  const [leader, follower] = [newFixture(), newFixture()];
+  const entries: LogEntry[] = [];
+  const add = (kind, encode, request) => {
+    const index = (entries.at(-1)?.index ?? leader.state.stateMachine.appliedIndex()) + 1;
+    entries.push({ term: 2, index, kind: 0, data: commandOf(kind, 0, encode, request) });
+    return entries.at(-1)!;
+  };
+  const put = (i: number) => add(CommandKind.put, encodePutRequest, { key: utf8(`k${i}`) });
+  for (let i = 0; i < 20; i++) follower.apply(put(i));
+  const all = { key: EVERYTHING, range_end: EVERYTHING };
+  const deletion = add(CommandKind.deleteRange, encodeDeleteRangeRequest, all);
+  put(1);
+  for (const entry of entries) leader.apply(entry);
+  const { stateMachine, store, storage } = follower.state;
+  while (store.isSettled()) {
+    const nothing = () => {};
+    expect(withBudget(0, () => stateMachine.apply(deletion, 0, nothing, nothing))).toBe(false);
+  }
+  storage.database.spill(() => {});
+  let isCommitted = false;
+  storage.database.commit(() => {
+    isCommitted = true;
+  });
+  const pin = store.pinHistory();
+  const sent = leader.send();
+  follower.receive(sent);
+  follower.settle();
+  follower.install(sent.message.snapshot, () => {});
+  follower.settle();
+  expect([store.isSettled(), isCommitted, pin.isLost()]).toEqual([true, true, true]);
+  pin.release();
+  const next = put(2);
+  leader.apply(next);
+  follower.apply(next);
   expect(follower.view()).toEqual(leader.view());
 });
