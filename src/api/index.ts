@@ -17,6 +17,7 @@ export type { MethodHandler, MethodName, MethodRow } from "./method.ts";
 export * from "./metrics-source.ts";
 export { ObservedCall } from "./observed-call.ts";
 export { forwardPut, PlainPut, ReceivedPut, receivePut } from "./plain-put.ts";
+export { encodedSize } from "./protobuf/encoded-size.ts";
 export { PieceReader } from "./protobuf/piece-reader.ts";
 export { ProtoError, ProtoReader } from "./protobuf/reader.ts";
 export { countFields, decodeInSteps, FIELD_UNITS } from "./protobuf/stepwise-decode.ts";

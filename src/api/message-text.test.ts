@@ -30,3 +30,15 @@ test("what a transaction compares with is named, also where it is zero", () => {
     'compare:<target:CREATE key:"k" create_revision:0> success:<> failure:<>',
   );
 });
+
+test("the text of a huge transaction is cut while it is built", () => {
+  const txnOf = (operation: object) => ({
+    compare: [],
+    success: Array(100).fill(operation),
+    failure: [],
+  });
+  const leaf = txnOf({ request_range: { key: Buffer.from("key") } });
+  const text = messageText("TxnRequest", txnOf({ request_txn: txnOf({ request_txn: leaf }) }));
+  expect(text.length).toBeLessThan(100_000);
+  expect(text).toEndWith("...> failure:<>");
+});

@@ -21,22 +21,42 @@ const SPECIAL: Readonly<Record<string, (message: Message) => string>> = {
   AuthUserChangePasswordRequest: ({ name }) => `name:${name}`,
 };
 
+/** Approximate length after which further operations of a transaction are left out. */
+const LISTED_LENGTH_MAX = 64 * 1024;
+/** Length that the operations of the current message may still take. */
+let leftLength = 0;
+
 /** `type` is the name of the message in the generated tables. */
 export function messageText(type: string, message: object): string {
+  leftLength = LISTED_LENGTH_MAX;
+  return bareText(type, message);
+}
+
+/** Returns the text in etcd's brackets. */
+export function enclosedText(type: string, message: object): string {
+  return enclosed(type, messageText(type, message));
+}
+
+function bareText(type: string, message: object): string {
   const special = SPECIAL[type];
   return special === undefined
     ? fieldsOf(type, message as Message).join(" ")
     : special(message as Message);
 }
 
-/** Returns the text in etcd's brackets. */
-export function enclosedText(type: string, message: object): string {
-  const text = messageText(type, message);
+function enclosed(type: string, text: string): string {
   return SPECIAL[type] === undefined ? `{${text}}` : `<${text}>`;
 }
 
 function textsOf(messages: unknown, textOf: (message: Message) => string): string {
-  return (messages as readonly Message[]).map(textOf).join(" ");
+  const texts: string[] = [];
+  for (const message of messages as readonly Message[]) {
+    if (leftLength <= 0) return [...texts, "..."].join(" ");
+    const leftBefore = leftLength;
+    texts.push(textOf(message));
+    leftLength = leftBefore - texts.at(-1)!.length - 1;
+  }
+  return texts.join(" ");
 }
 
 function compareText(compare: Message): string {
@@ -87,7 +107,7 @@ function hexOf(id: unknown): string {
 
 function fieldText({ name, type }: FieldRow, value: unknown): string {
   const [kind, ofType] = type.split(":") as [string, string | undefined];
-  if (kind === "message") return `${name}:${enclosedText(ofType!, value as object)}`;
+  if (kind === "message") return `${name}:${enclosed(ofType!, bareText(ofType!, value as object))}`;
   if (kind === "enum") return `${name}:${enumName(ofType!, value as number)}`;
   const isText = typeof value === "string" || value instanceof Uint8Array;
   return `${name}:${isText ? quoted(Buffer.from(value as string)) : value}`;

@@ -3,7 +3,7 @@
  * operations, so an edge must reject such a request long before it has an object for each.
  */
 import type { CallContext } from "./calls.ts";
-import { type EtcdError, errMemoryLimit, errTooManyOps } from "./errors.ts";
+import { type EtcdError, errMemoryLimit, errRequestTooLarge, errTooManyOps } from "./errors.ts";
 
 /** Checks of a member that its edges apply before they decode a large request. */
 export interface RequestPolicy {
@@ -24,9 +24,8 @@ export const OPEN_POLICY: RequestPolicy = {
  * order and writes them to the audit log.
  */
 const UNCHECKED_ITEMS_MAX = 1024;
-/** Approximate memory of a decoded operation or compare, and of any other item of a list. */
+/** Approximate memory of a decoded operation or compare. */
 const OPERATION_BYTES = 400;
-const SCALAR_BYTES = 32;
 /** Memory is reserved in units of this size. */
 const RESERVED_BYTES = 64 * 1024;
 
@@ -46,21 +45,23 @@ export class RequestMeter {
   }
 
   /**
-   * Counts an item that is added to a list of `listLength` items in a message of type `owner`.
-   * Throws an EtcdError if the request must be rejected.
+   * Counts an item of a list in a message of type `owner`. `itemsBefore` is the number of items
+   * before it in that list, plus those that the enclosing lists have so far: a nested transaction
+   * may only have as many operations as its parents leave. Throws an EtcdError to reject the request.
    */
-  countItem(owner: string, listLength: number): void {
+  countItem(owner: string, itemsBefore: number): void {
     if (++this.#itemCount <= UNCHECKED_ITEMS_MAX) return;
-    const isOperation = owner === "TxnRequest";
-    if (isOperation) this.#checkOperation(listLength);
-    this.#unreservedBytes += isOperation ? OPERATION_BYTES : SCALAR_BYTES;
+    // The other lists hold the URLs of a member or the two filters of a watch.
+    if (owner !== "TxnRequest") throw errRequestTooLarge;
+    this.#checkOperation(itemsBefore);
+    this.#unreservedBytes += OPERATION_BYTES;
     if (this.#unreservedBytes < RESERVED_BYTES) return;
     if (!this.#reserve(this.#unreservedBytes)) throw errMemoryLimit;
     this.#unreservedBytes = 0;
   }
 
-  #checkOperation(listLength: number): void {
-    if (listLength >= this.#policy.txnOperationsMax()) throw errTooManyOps;
+  #checkOperation(itemsBefore: number): void {
+    if (itemsBefore >= this.#policy.txnOperationsMax()) throw errTooManyOps;
     if (this.#isCallerChecked) return;
     this.#isCallerChecked = true;
     const refused = this.#policy.refuseAnonymous(this.#context);

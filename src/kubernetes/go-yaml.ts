@@ -3,6 +3,7 @@
  * their key, texts folded after 80 columns and in the quotes that the library chooses.
  */
 import { budget, type Steps } from "../base/budget.ts";
+import { TextBuilder } from "../base/text-builder.ts";
 
 const WIDTH = 80;
 /** Number of characters of a long text that are handled at once. */
@@ -48,14 +49,14 @@ const ESCAPES: Readonly<Record<string, string>> = {
 export function* goYaml(value: unknown, lengthMax: number): Steps<string> {
   const writer = new YamlWriter(lengthMax);
   yield* writer.value(value, 0, "top");
-  return `${writer.out}\n`;
+  return `${writer.out.text()}\n`;
 }
 
 /** What a value follows on its line. */
 type Place = "top" | "key" | "dash";
 
 class YamlWriter {
-  out = "";
+  readonly out = new TextBuilder();
   #column = 0;
   readonly #lengthMax: number;
 
@@ -150,27 +151,18 @@ class YamlWriter {
 
   *#quoted(text: string, indent: number, mayFold: boolean): Steps<void> {
     this.#write('"');
-    // Characters are collected, because appending each to the output takes far more memory.
-    let run: string[] = [];
-    const flush = (): void => {
-      this.#write(run.join(""));
-      run = [];
-    };
     let at = 0;
     for (const character of text) {
       const isInside = at > 0 && at < text.length - 1;
       const isBreak = character === " " && mayFold && isInside && text[at - 1] !== " ";
-      if (isBreak || run.length === 256) flush();
       if (isBreak && this.#column > WIDTH) {
         this.#line(indent);
         if (text[at + 1] === " ") this.#write("\\");
-      } else run.push(escaped(character));
+      } else this.#write(escaped(character));
       at += character.length;
-      budget.spend(0.125);
       if (budget.isSpent()) yield;
       if (this.#isFull) break;
     }
-    flush();
     this.#write('"');
   }
 
@@ -199,7 +191,7 @@ class YamlWriter {
   }
 
   #append(text: string): void {
-    this.out += text;
+    this.out.append(text);
     budget.spend(0.25 + text.length / 64);
   }
 }

@@ -1,10 +1,11 @@
 import { budget, type Steps } from "../base/budget.ts";
+import { TextBuilder } from "../base/text-builder.ts";
 
 /** Writes a value as JSON in lines, with integers of any size. Begins no more entries once the text is too long. */
 export function* jsonText(value: unknown, lengthMax: number): Steps<string> {
-  let out = "";
+  const out = new TextBuilder();
   const append = (text: string): void => {
-    out += text;
+    out.append(text);
     budget.spend(0.25 + text.length / 256);
   };
   const quoted = (text: string): string => JSON.stringify(text.slice(0, lengthMax));
@@ -26,5 +27,5 @@ export function* jsonText(value: unknown, lengthMax: number): Steps<string> {
     if (out.length <= lengthMax) append(count === 0 ? last! : `\n${indent}${last}`);
   }
   yield* write(value, "");
-  return out;
+  return out.text();
 }

@@ -75,3 +75,8 @@ test("a value that cannot be shown says why", () => {
   expect(shown(Uint8Array.of(255, 1))).toBe("# 2 bytes in an unknown form\nff01\n");
   expect(shown(Uint8Array.of(0x1f, 0x8b, 1))).toStartWith("# gzip, 3 bytes: ");
 });
+
+test("a time beyond all dates is shown as a number", () => {
+  const far = message({ 1: message({ 1: "web", 8: message({ 1: 2 ** 50 }) }) });
+  expect(shown(stored("v1", "Service", far))).toContain(`${2 ** 50} seconds after 1970`);
+});

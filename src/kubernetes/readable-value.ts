@@ -146,17 +146,17 @@ type KubernetesObject = JsonObject & { readonly metadata: JsonObject };
 function isObject(value: unknown): value is KubernetesObject {
   const { apiVersion, kind, metadata } = Object(value) as JsonObject;
   const isNamed = typeof apiVersion === "string" && typeof kind === "string";
-  return isNamed && typeof metadata === "object" && metadata !== null;
+  return isNamed && typeof metadata === "object" && metadata !== null && !Array.isArray(metadata);
 }
 
+/** Changes the metadata of the object, because a copy of a large one would take too long. */
 export function yamlOf(
   object: KubernetesObject,
   revision: number,
   showsManagers: boolean,
   lengthMax: number,
 ): Steps<string> {
-  const { managedFields, ...metadata } = object.metadata;
-  const managers = showsManagers && managedFields !== undefined ? { managedFields } : {};
-  const served = { ...metadata, ...managers, resourceVersion: String(revision) };
-  return goYaml({ ...object, metadata: served }, lengthMax);
+  if (!showsManagers) delete object.metadata.managedFields;
+  object.metadata.resourceVersion = String(revision);
+  return goYaml(object, lengthMax);
 }

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
-import { runSteps } from "../base/budget.ts";
+import { runSteps, STEP_UNITS } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { runs, testSeed } from "../io/testing/test-seed.ts";
+import { longestStep } from "../io/testing/with-budget.ts";
 import { jsonText } from "./json-text.ts";
 import { shownValue } from "./shown-value.ts";
 
@@ -36,4 +37,47 @@ test("JSON in lines is that of other programs", () => {
     );
   });
   fc.assert(property, { seed: testSeed, numRuns: runs(200) });
+});
+
+test("MessagePack keys within keys are not quoted again and again", () => {
+  const nested = Buffer.concat([
+    Buffer.alloc(26, 0x81),
+    Buffer.from("a161", "hex"),
+    Buffer.alloc(26, 1),
+  ]);
+  expect(shown(nested)).toMatchObject({
+    types: ["text", "hex"],
+    text: "# MessagePack, 54 bytes: not decoded, because it has keys nested within keys",
+  });
+  expect(shown(Buffer.from("8192010203", "hex")).text).toBe('{\n  "[1,2]": 3\n}');
+});
+
+test("a value with too many items or levels falls back to a simpler form", () => {
+  expect(shown(gzipSync(`[${"{},".repeat(100_000)}{}]`)).types).toEqual(["text", "hex"]);
+  const deep = `{"apiVersion":"v1","kind":"A","metadata":{},"a":${"[".repeat(101)}${"]".repeat(101)}}`;
+  expect(shown(utf8(deep))).toMatchObject({ type: "text", text: deep });
+  expect(shown(Buffer.alloc(200, 0x91)).text).toEndWith("it has more than 100 levels");
+});
+
+const objectWith = (fields: string): Uint8Array =>
+  utf8(`{"apiVersion":"v1","kind":"A","metadata":{},${fields}}`);
+
+test.each([
+  ["a long list", utf8(`[${"1,".repeat(20_000)}1]`)],
+  ["MessagePack", Buffer.concat([Buffer.from("dc4e20", "hex"), Buffer.alloc(20_000, 0x80)])],
+  ["keys to sort", objectWith(Array.from({ length: 3000 }, (_, i) => `"k${-i}":1`).join(","))],
+  ["words", objectWith(`"a":"${"a ".repeat(20_000)}a"`)],
+  ["a quoted text", objectWith(`"a":"${"\\t".repeat(20_000)}"`)],
+  ["lines", objectWith(`"a":"${"a\\n".repeat(20_000)}"`)],
+])("showing %s pauses on the budget", (_, value) => {
+  const steps = shownValue({ value, mod_revision: 7 }, 4_000_000);
+  let count = 0;
+  expect(longestStep(() => ++count > 0 && steps.next().done === true)).toBeLessThan(2 * STEP_UNITS);
+  expect(count).toBeGreaterThan(10);
+});
+
+test("indentation does not multiply a text beyond the limit", () => {
+  const lines = `"a":${'{"a":'.repeat(90)}"${"a\\n".repeat(50_000)}"${"}".repeat(90)}`;
+  const steps = shownValue({ value: objectWith(lines), mod_revision: 7 }, 100_000);
+  expect(runSteps(steps)!.text.length).toBeWithin(100_001, 101_000);
 });

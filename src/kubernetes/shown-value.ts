@@ -48,12 +48,12 @@ export function* shownValue(
   const types = VALUE_TYPES.filter((type) => has[type]);
   const type = wanted ?? types[0]!;
   if (!has[type]) return null;
+  const managers = managersOf(object?.metadata.managedFields);
   let shown: string;
   if (type === "kubernetes") shown = yield* yamlOf(object!, record.mod_revision, false, lengthMax);
   else if (type === "json") shown = yield* jsonText(data, lengthMax);
   else if (type === "text") shown = text!.slice(0, lengthMax + 1);
   else shown = bytes.subarray(0, lengthMax / 2 + 1).toHex();
-  const managers = managersOf(object?.metadata.managedFields);
   return { type, types, text: shown, managers };
 }
 

@@ -1,7 +1,12 @@
 import { expect, test } from "bun:test";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
+import { longestStep } from "../../io/testing/with-budget.ts";
+import { errMemoryLimit, errRequestTooLarge, errTooManyOps, errUserEmpty } from "../errors.ts";
 import { METHODS } from "../generated/methods.ts";
 import { ProtoWriter } from "../protobuf/writer.ts";
-import { decodeJsonNow } from "../testing/decode-now.ts";
+import { OPEN_POLICY, RequestMeter, type RequestPolicy } from "../request-meter.ts";
+import { decodeJsonNow, openMeter } from "../testing/decode-now.ts";
+import { decodeJson } from "./json-decode.ts";
 
 const encoder = new TextEncoder();
 
@@ -152,4 +157,49 @@ test("decodeJson bounds the depth by what the binary decoder takes", () => {
     accepted++;
   }
   expect(accepted).toBeGreaterThan(10);
+});
+
+const listOf = (item: string, count: number): string => Array(count).fill(item).join(",");
+
+test.each([
+  ["unknown fields", `{"x":[${listOf("{}", 50_000)}]}`],
+  ["escapes", `{"key":"${"\\n".repeat(50_000)}"}`],
+  ["base64", `{"key":"${"AAAA".repeat(200_000)}"}`],
+  ["an error behind many lines", `{"x":[${listOf("1\n", 50_000)}],"key":1}`],
+])("decodeJson pauses in a body with %s", (_, body) => {
+  const steps = decodeJson("RangeRequest", encoder.encode(body), openMeter());
+  const before = budget.total;
+  expect(longestStep(() => steps.next().done === true)).toBeLessThan(3 * STEP_UNITS);
+  expect(budget.total - before).toBeGreaterThan(10 * STEP_UNITS);
+});
+
+test("an integer with a million zeros is rejected without looking at each many times", () => {
+  const error = errorOf("RangeRequest", `{"limit":0.${"0".repeat(1_000_000)}1}`);
+  expect(error).toStartWith("proto: (line 1:10): invalid value for int64 field limit: 0.000");
+  expect(error.length).toBeLessThan(5000);
+});
+
+test("large requests are rejected by their counts, their caller or their memory", () => {
+  const outcome = (type: string, body: string, given: Partial<RequestPolicy>, hasRoom = true) => {
+    const policy = { ...OPEN_POLICY, txnOperationsMax: () => 128, ...given };
+    const meter = new RequestMeter(policy, null as never, () => hasRoom);
+    const steps = decodeJson(type, encoder.encode(body), meter);
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+    }
+  };
+  const txnOf = (operation: string, count: number) => `{"success":[${listOf(operation, count)}]}`;
+  const nested = (count: number) => txnOf(`{"request_txn":${txnOf("{}", count)}}`, count);
+  // Some of these bodies end early, which shows that their rest is never looked at.
+  expect(outcome("TxnRequest", txnOf("{}", 2000).slice(0, -2), {})).toBe(errTooManyOps);
+  expect(outcome("TxnRequest", nested(65), {})).toBe(errTooManyOps);
+  expect(outcome("TxnRequest", nested(64), {})).toHaveProperty("success.length", 64);
+  const anonymous = { refuseAnonymous: () => errUserEmpty };
+  expect(outcome("TxnRequest", nested(64).slice(0, -2), anonymous)).toBe(errUserEmpty);
+  expect(outcome("TxnRequest", nested(64), {}, false)).toBe(errMemoryLimit);
+  const urls = `{"peerURLs":[${listOf('""', 2000)}]}`;
+  expect(outcome("MemberAddRequest", urls, {})).toBe(errRequestTooLarge);
+  // A small request is left to its service, which has etcd's order of errors.
+  expect(outcome("TxnRequest", txnOf("{}", 129), anonymous)).toHaveProperty("success.length", 129);
 });

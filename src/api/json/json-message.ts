@@ -46,8 +46,16 @@ export class Issue extends Error {
 
 const LETTER_N = 0x6e;
 
-/** Throws an Issue, the errors of JsonText, and those of the meter. */
-export function* readMessage(json: JsonText, type: string, meter: RequestMeter): Steps<AnyMessage> {
+/**
+ * Throws an Issue, the errors of JsonText, and those of the meter. `outerItems` is the number of items
+ * that the enclosing lists have so far.
+ */
+export function* readMessage(
+  json: JsonText,
+  type: string,
+  meter: RequestMeter,
+  outerItems = 0,
+): Steps<AnyMessage> {
   if (json.peek() !== OPEN_OBJECT) throw new Issue("token", json.at, type);
   const shape = shapeOf(type);
   const message = emptyMessage(shape);
@@ -71,8 +79,8 @@ export function* readMessage(json: JsonText, type: string, meter: RequestMeter):
     }
     if (row.oneof !== undefined && hasOneof) throw new Issue("oneof", nameAt, type, row);
     hasOneof ||= row.oneof !== undefined;
-    if (row.repeated) message[row.name] = yield* readList(json, type, field, meter);
-    else message[row.name] = (yield* readItem(json, type, field, meter)) ?? field.empty;
+    if (row.repeated) message[row.name] = yield* readList(json, type, field, meter, outerItems);
+    else message[row.name] = (yield* readItem(json, type, field, meter, outerItems)) ?? field.empty;
   }
   return message;
 }
@@ -82,13 +90,14 @@ function* readList(
   owner: string,
   field: ShapeField,
   meter: RequestMeter,
+  outerItems: number,
 ): Steps<unknown[]> {
   if (json.peek() !== OPEN_ARRAY) throw new Issue("token", json.at, owner);
   const items: unknown[] = [];
   for (let hasMore = json.enter(); hasMore; hasMore = json.nextElement()) {
     if (json.charge()) yield;
-    meter.countItem(owner, items.length);
-    const item = yield* readItem(json, owner, field, meter);
+    meter.countItem(owner, outerItems + items.length);
+    const item = yield* readItem(json, owner, field, meter, outerItems + items.length + 1);
     // Unknown names of an enum are ignored.
     if (item !== undefined) items.push(item);
   }
@@ -101,8 +110,9 @@ function* readItem(
   owner: string,
   field: ShapeField,
   meter: RequestMeter,
+  outerItems: number,
 ): Steps<unknown> {
-  if (field.kind === "message") return yield* readMessage(json, field.detail, meter);
+  if (field.kind === "message") return yield* readMessage(json, field.detail, meter, outerItems);
   const code = json.peek();
   const { at } = json;
   let item: unknown = INVALID;

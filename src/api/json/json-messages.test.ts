@@ -8,6 +8,7 @@ import { runs } from "../../io/testing/test-seed.ts";
 import { METHODS } from "../generated/methods.ts";
 import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../generated/tables.ts";
 import { camelName } from "../message-shape.ts";
+import { encodedSize } from "../protobuf/encoded-size.ts";
 import { PieceReader } from "../protobuf/piece-reader.ts";
 import { decodeInSteps } from "../protobuf/stepwise-decode.ts";
 import { encoded, ProtoWriter } from "../protobuf/writer.ts";
@@ -134,6 +135,8 @@ test("every spelling of a request decodes to the message that the binary decoder
         const writer = new ProtoWriter();
         row.encodeRequest(writer, message as never);
         expect(decoded).toEqual({ ok: true, message: row.decodeRequest(writer.finish()) });
+        const size = encodedSize(row.requestType, row.decodeRequest(writer.finish()) as object);
+        expect(runSteps(size)).toBe(writer.position);
       }),
       { numRuns: 15 },
     );

@@ -43,8 +43,8 @@ const NUMBER_PREFIX =
 /** Most digits of an exponent that matters. */
 const EXPONENT_DIGITS_MAX = 9;
 const DIGITS_MAX = 20;
-/** Maximum length of the text of an integer, which may have any number of redundant zeros. */
-const NUMBER_LENGTH_MAX = 4096;
+/** Maximum length of the text of an integer. Stripping redundant zeros takes quadratic time. */
+const NUMBER_LENGTH_MAX = 256;
 
 /** Returns an integer within a range, from a number or a text. Beyond 2^53 it is rounded. */
 export function integerNumber(value: unknown, range: IntegerRange): number | Invalid {
@@ -80,15 +80,8 @@ function largeInteger(value: unknown): bigint | Invalid {
   // Spaces around the number are an error, although other characters after it are ignored.
   if (parts === null || text !== text.trim()) return INVALID;
   const [, sign, whole, fraction, exponent] = parts;
-  const digits = integerDigits(whole!, withoutLastZeros(fraction ?? ""), exponent ?? "0");
+  const digits = integerDigits(whole!, (fraction ?? "").replace(/0+$/, ""), exponent ?? "0");
   return digits === null ? INVALID : BigInt(`${sign}${digits}`.replace(/^-0$/, "0"));
-}
-
-/** A regular expression would take quadratic time for zeros that are not at the end. */
-function withoutLastZeros(digits: string): string {
-  let end = digits.length;
-  while (end > 0 && digits[end - 1] === "0") end--;
-  return digits.slice(0, end);
 }
 
 /** Returns the digits of whole.fraction * 10^exponent if that is an integer of reasonable size. */

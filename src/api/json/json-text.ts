@@ -4,6 +4,7 @@
  * round keep their text. Throws only JsonTextError and JsonStringError.
  */
 import { budget, type Steps } from "../../base/budget.ts";
+import { TextBuilder } from "../../base/text-builder.ts";
 
 /**
  * Deepest nesting of arrays and objects. It allows for all messages that the binary decoder
@@ -120,25 +121,31 @@ export class JsonText {
   *string(): Steps<string> {
     const { text } = this;
     const start = this.at++;
-    let out = "";
+    let out: TextBuilder | null = null;
     for (;;) {
       const part = text.slice(this.at, this.at + SEARCHED_LENGTH);
       const found = part.search(SPECIAL);
       const plain = found < 0 ? part : part.slice(0, found);
-      out += plain;
       this.at += plain.length;
       if (this.at >= text.length) throw new JsonTextError("unexpected EOF");
+      const code = text.charCodeAt(this.at);
+      if (code === QUOTE && out === null) return text.slice(start + 1, this.at++);
+      out?.append(plain);
+      if (code === QUOTE) {
+        this.at++;
+        return out!.text();
+      }
       if (found >= 0) {
-        const code = text.charCodeAt(this.at);
-        if (code === QUOTE) break;
         if (code !== BACKSLASH) throw this.#unexpected("in string literal");
-        out += this.#escape(start);
+        if (out === null) {
+          out = new TextBuilder();
+          out.append(text.slice(start + 1, this.at));
+        }
+        out.append(this.#escape(start));
         this.at++;
       }
       if (this.charge()) yield;
     }
-    this.at++;
-    return out;
   }
 
   /** Reads a value that is no string, object or array. */
@@ -221,7 +228,9 @@ export class JsonText {
 
   #digits(): number {
     const start = this.at;
-    for (let digit = this.#digit(); digit >= 0 && digit <= 9; digit = this.#digit()) this.at++;
+    DIGITS.lastIndex = start;
+    DIGITS.test(this.text);
+    this.at = DIGITS.lastIndex;
     return this.at - start;
   }
 
@@ -271,6 +280,8 @@ export class JsonText {
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON forbids them inside strings
 const SPECIAL = /["\\\u0000-\u001f]/;
+
+const DIGITS = /[0-9]*/y;
 
 const ESCAPES: Record<string, string | undefined> = {
   '"': '"',

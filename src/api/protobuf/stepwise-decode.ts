@@ -73,7 +73,7 @@ export function decodeInSteps(
 ): Steps<object> {
   const reader = new ProtoReader();
   reader.reset(bytes, 0);
-  return readMessage(reader, shapeOf(type), bytes.length, meter);
+  return readMessage(reader, shapeOf(type), bytes.length, meter, 0);
 }
 
 function* readMessage(
@@ -81,6 +81,7 @@ function* readMessage(
   shape: MessageShape,
   end: number,
   meter: Pick<RequestMeter, "countItem">,
+  outerItems: number,
 ): Steps<AnyMessage> {
   const message = emptyMessage(shape);
   /** Field of the message's oneof that is set. No message has more than one oneof. */
@@ -106,13 +107,14 @@ function* readMessage(
       }
       continue;
     }
-    if (list !== null) meter.countItem(shape.type, list.length);
+    if (list !== null) meter.countItem(shape.type, outerItems + list.length);
     let value: unknown;
     if (field.kind === "message") {
       const stop = reader.lengthEnd(end);
       reader.enter();
       budget.spend(2 * FIELD_UNITS);
-      value = yield* readMessage(reader, shapeOf(field.detail), stop, meter);
+      const items = outerItems + (list === null ? 0 : list.length + 1);
+      value = yield* readMessage(reader, shapeOf(field.detail), stop, meter, items);
       reader.leave();
     } else value = readScalar(reader, field, end);
     if (oneof !== undefined) {

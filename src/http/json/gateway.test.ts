@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { until } from "../../../test/until.ts";
-import { errLeaseNotFound } from "../../api/index.ts";
+import { EncodedMessage, encoded, encodeRangeResponse, errLeaseNotFound } from "../../api/index.ts";
 import { ByteBudget } from "../http2/index.ts";
 import { testApplication } from "../testing/application.ts";
+import { FakeServices, someServices } from "../testing/services.ts";
 
 const HEADER_TEXT =
   '{"header":{"cluster_id":"10144879847569953045", "member_id":"12428976124636271536", "revision":"5", "raft_term":"2"}';
@@ -189,4 +190,28 @@ test("calls are counted with those of gRPC", async () => {
   await post("/v3/kv/range", "{}");
   expect(counters.codes).toEqual([1, 0, 1, 3]);
   expect([...counters.started, ...counters.messagesSent]).toEqual([0, 2, 0, 1]);
+});
+
+test("a large response is transcoded while the client reads, and counts until then", async () => {
+  const piece = encoded(encodeRangeResponse, { kvs: [{ value: Buffer.alloc(30_000) }] });
+  const message = new EncodedMessage(Array(100).fill(piece), () => {
+    throw new Error("the message must not be decoded");
+  });
+  const services = someServices({
+    health: new FakeServices().services.health,
+    kv: { range: (_, call) => call.succeed(message) },
+  });
+  const { fetch } = testApplication({ services });
+  const budget = new ByteBudget(4_000_000);
+  const range = (signal?: AbortSignal) =>
+    fetch("/v3/kv/range", { method: "POST", body: "{}", signal }, { answers: budget.open() });
+  const unread = await range();
+  expect(budget.bytes).toBeWithin(0.9 * message.byteCount, message.byteCount);
+  expect((await range()).status).toBe(429);
+  expect((await unread.json()).kvs).toHaveLength(100);
+  expect(budget.bytes).toBe(0);
+  const abort = new AbortController();
+  await range(abort.signal);
+  abort.abort();
+  expect(budget.bytes).toBe(0);
 });

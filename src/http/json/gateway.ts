@@ -7,13 +7,13 @@ import {
   type CallContext,
   type CallTracer,
   EtcdError,
+  encodedSize,
   errContextDeadlineExceeded,
   errMemoryLimit,
   GrpcCode,
   METHODS,
   type MethodHandler,
   type MethodRow,
-  ProtoWriter,
   RequestMeter,
   type RequestPolicy,
   type RequestStream,
@@ -23,6 +23,7 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import { decodeJson, ROUTES } from "../../api/json/index.ts";
+import type { Steps } from "../../base/budget.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
@@ -79,6 +80,12 @@ export function gatewayPart(options: GatewayOptions): Part {
   return part;
 }
 
+interface DecodedRequest {
+  readonly message: object;
+  /** Size of the message as protobuf. */
+  readonly byteCount: number;
+}
+
 class GatewayMethod {
   readonly #row: MethodRow;
   readonly #handler: MethodHandler;
@@ -100,9 +107,9 @@ class GatewayMethod {
     const memory = new ResponseMemory(info.answers, request.signal);
     if (this.#row.clientStream) return this.#startStream(request, context, held, memory);
     try {
-      const message = await this.#readMessage(request, context, held);
-      if (message instanceof EtcdError) return errorResponse(message);
-      return this.#call(request, this.#traced(context, request.headers), message, memory);
+      const decoded = await this.#readMessage(request, context, held);
+      if (decoded instanceof EtcdError) return errorResponse(decoded);
+      return this.#call(request, this.#traced(context, request.headers), decoded, memory);
     } catch (error) {
       return canceledResponse(error);
     } finally {
@@ -114,7 +121,7 @@ class GatewayMethod {
     request: Request,
     context: CallContext,
     held: HeldBytes,
-  ): Promise<object | EtcdError> {
+  ): Promise<DecodedRequest | EtcdError> {
     const { clock, background, policy } = this.#options;
     const run = stepRunner(background, request.signal);
     const messageBytesMax = this.#options.messageBytesMax();
@@ -125,12 +132,17 @@ class GatewayMethod {
     // The text of the body takes up to two bytes for each character.
     if (body.length > UNCOUNTED_TEXT_BYTES && !held.add(2 * body.length)) return errMemoryLimit;
     const meter = new RequestMeter(policy, context, held.add);
-    const message = await run(decodeJson(this.#row.requestType, body, meter));
-    if (message instanceof EtcdError) return message;
+    const decoded = await run(this.#decode(body, meter));
+    if (decoded instanceof EtcdError) return decoded;
     if (context.deadlineMs <= clock.monotonicMs()) return errContextDeadlineExceeded;
-    if (body.length <= messageBytesMax) return message;
-    const bytes = this.#messageBytes(message);
-    return bytes > messageBytesMax ? this.#tooLarge(bytes) : message;
+    return decoded.byteCount > messageBytesMax ? this.#tooLarge(decoded.byteCount) : decoded;
+  }
+
+  *#decode(body: Uint8Array, meter: RequestMeter): Steps<DecodedRequest | EtcdError> {
+    const { requestType } = this.#row;
+    const message = yield* decodeJson(requestType, body, meter);
+    if (message instanceof EtcdError) return message;
+    return { message, byteCount: yield* encodedSize(requestType, message) };
   }
 
   /** Starts the span of a call. Headers of a trace count only as metadata, as in etcd. */
@@ -145,9 +157,10 @@ class GatewayMethod {
   #call(
     request: Request,
     context: CallContext,
-    message: unknown,
+    decoded: DecodedRequest,
     memory: ResponseMemory,
   ): Response | Promise<Response> {
+    const { message } = decoded;
     const handler = this.#handler;
     if (handler instanceof EtcdError) return errorResponse(handler);
     return new Promise((respond) => {
@@ -166,7 +179,7 @@ class GatewayMethod {
         memory,
         counter: this.#counter,
         respond,
-        onAnswered: (...outcome) => this.#lookAtTime(startedMs, context, message, ...outcome),
+        onAnswered: (...outcome) => this.#lookAtTime(startedMs, context, decoded, ...outcome),
       });
       (handler as (request: unknown, call: UnaryCall<unknown>) => void)(message, call);
       call.watch(this.#options.clock, request.signal);
@@ -227,7 +240,7 @@ class GatewayMethod {
   #lookAtTime(
     startedMs: number,
     context: CallContext,
-    request: unknown,
+    { message: request, byteCount: requestBytes }: DecodedRequest,
     response: unknown,
     responseBytes: number,
     error: string,
@@ -236,9 +249,8 @@ class GatewayMethod {
     if (slowCalls === null) return;
     const tookMs = clock.monotonicMs() - startedMs;
     const { path } = this.#row;
-    slowCalls.count(path, tookMs, error === "", request as object);
+    slowCalls.count(path, tookMs, error === "", request);
     if (tookMs <= slowCalls.thresholdMs) return;
-    const requestBytes = this.#messageBytes(request);
     slowCalls.note({
       path,
       context,
@@ -249,12 +261,6 @@ class GatewayMethod {
       responseBytes,
       error,
     });
-  }
-
-  #messageBytes(message: unknown): number {
-    const writer = new ProtoWriter();
-    this.#row.encodeRequest(writer, message as never);
-    return writer.position;
   }
 
   #tooLarge(bytes: number): EtcdError {

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { until } from "../../../test/until.ts";
 import { encodeWatchResponse } from "../../api/generated/messages.ts";
-import { errNoLeader, ProtoWriter } from "../../api/index.ts";
+import { encoded, errNoLeader, ProtoWriter } from "../../api/index.ts";
 import { type TestApplication, testApplication } from "../testing/application.ts";
 import { HEADER, type HeldStream } from "../testing/services.ts";
 
@@ -168,4 +168,23 @@ test("a paused service gets no more requests until it resumes", async () => {
   held.requests!.resume();
   await until(() => held.received.length === 2);
   held.call.end();
+});
+
+test("the parts of a result become one line, and an error after a part starts a new one", async () => {
+  const app = testApplication();
+  const { response, held } = await openWatch(app);
+  const partOf = (key: string, watch_id = 0) => [
+    encoded(encodeWatchResponse, { watch_id, events: [{ kv: { key: Buffer.from(key) } }] }),
+  ];
+  held.call.sendPart!(partOf("a", 1), 14);
+  held.call.sendPart!(partOf("b"), 7);
+  held.call.sendPart!(partOf("c"), 0);
+  held.call.sendPart!(partOf("d"), 7);
+  held.call.fail(errNoLeader);
+  expect((await (await response).text()).split("\n")).toEqual([
+    '{"result":{"watch_id":"1","events":[{"kv":{"key":"YQ=="}},{"kv":{"key":"Yg=="}},{"kv":{"key":"Yw=="}}]}}',
+    '{"result":{"events":[{"kv":{"key":"ZA=="}}',
+    '{"error":{"code":14,"message":"etcdserver: no leader"}}',
+    "",
+  ]);
 });

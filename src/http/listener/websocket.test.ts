@@ -183,3 +183,14 @@ test("a message that is still on its way counts as an unfinished request", async
   await until(() => app.fake.streams[0]!.received.length === 1);
   await until(() => requests.bytes === 0);
 });
+
+test("a long result is one message, although it is sent in fragments", async () => {
+  const { app, port } = await serve();
+  const { heard } = await open(port, "/v3/watch");
+  await until(() => app.fake.streams.length === 1);
+  const value = Buffer.alloc(600_000, "v");
+  app.fake.streams[0]!.call.send({ events: [{ kv: { value } }] });
+  app.fake.streams[0]!.call.send({ watch_id: 1 });
+  await until(() => heard.length === 2);
+  expect(JSON.parse(heard[0]!).result.events[0].kv.value).toBe(value.toBase64());
+});

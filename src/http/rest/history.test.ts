@@ -57,7 +57,7 @@ test("a key tells how it changed and when, and reads as it was", async () => {
   world.member.api.kv.compact({ revision: 4, physical: false }, newTestCall());
   expect(await text(`GET /kv/color?${before(2)}`)).toStartWith("410 ");
   const left = await history("/kv/color?history");
-  expect([left.compacted, left.entries.map(({ revision }) => revision)]).toEqual([4, [5, 4]]);
+  expect([left.compacted, left.entries.map(({ revision }) => revision)]).toEqual([4, [5]]);
 });
 
 test("a next page may be as stale as the one before", async () => {

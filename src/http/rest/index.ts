@@ -82,7 +82,11 @@ export function restPart(options: RestOptions): Part {
     ["/api/page.css", "text/css; charset=utf-8", () => PAGE_STYLE],
   ];
   for (const [path, type, text] of pages) {
-    serve(path, async () => sizedResponse(await text(), 200, { "Content-Type": type }));
+    let page: string | Promise<string> | null = null;
+    serve(path, async () => {
+      page ??= text();
+      return sizedResponse(await page, 200, { "Content-Type": type });
+    });
   }
   return part;
 }

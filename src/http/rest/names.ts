@@ -12,13 +12,24 @@ const URL_PIECE_BYTES = 2048;
 /** Budget units for the exception with which the decoder rejects bytes. */
 const REJECTION_UNITS = 5;
 
+const PERCENT = 0x25;
+
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Returns the bytes of a URL's part, or null if a percent sign in it has no two digits. */
 export function bytesOfUrl(text: string): Uint8Array | null {
   if (/%(?![0-9a-f]{2})/i.test(text)) return null;
-  const byte = (_: string, digits: string) => String.fromCharCode(Number.parseInt(digits, 16));
-  return latin1Bytes(text.replace(/%([0-9a-f]{2})/gi, byte));
+  const bytes = latin1Bytes(text);
+  let length = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    const isEscape = bytes[at] === PERCENT;
+    bytes[length++] = isEscape ? hexDigit(bytes[++at]!) * 16 + hexDigit(bytes[++at]!) : bytes[at]!;
+  }
+  return bytes.subarray(0, length);
+}
+
+function hexDigit(code: number): number {
+  return code <= 0x39 ? code - 0x30 : (code | 0x20) - 0x57;
 }
 
 /** Returns a key as a value behind a question mark. */

@@ -346,3 +346,9 @@ test("the description and the page name every operation, and nothing of other ho
     expect(asset).not.toMatch(/https?:\/\/|["'(]\/\//);
   }
 });
+
+test("a large body is not read before its sender is authenticated", async () => {
+  const { ask } = setup(secured());
+  const response = await ask("POST /txn", { "content-length": "5000" }, "no JSON".padEnd(5000));
+  expect(response.status).toBe(401);
+});

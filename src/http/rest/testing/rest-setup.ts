@@ -15,7 +15,6 @@ const INFO = {
   isTls: false,
   httpVersion: "1.1",
   requests: new ByteBudget().open(),
-  answers: new ByteBudget().open(),
 } as const;
 
 type Ask = (
@@ -24,13 +23,14 @@ type Ask = (
   body?: string | Uint8Array,
 ) => Promise<Response>;
 
-export function setup(world: MemberWorld = new MemberWorld().start()) {
+export function setup(world: MemberWorld = new MemberWorld().start(), messageBytesMax = 1000) {
+  const answers = new ByteBudget();
   const part = restPart({
     services: world.member.api,
     clock: world.clock,
     background: world.member.edge.background,
     policy: world.member.edge.policy,
-    messageBytesMax: () => 1000,
+    messageBytesMax: () => messageBytesMax,
     ownNames: ["store.example", "*"],
     member: {
       isSettled: () => world.member.state.store.isSettled(),
@@ -59,7 +59,11 @@ export function setup(world: MemberWorld = new MemberWorld().start()) {
   const send = async (...[line, headers = {}, body]: Parameters<Ask>): Promise<Response> => {
     const [method, target] = line.split(" ") as [string, string];
     const given = { method, headers: { host: HOST, ...headers }, body };
-    return handler(new Request(`http://${HOST}${target}`, given), { ...INFO, target });
+    return handler(new Request(`http://${HOST}${target}`, given), {
+      ...INFO,
+      target,
+      answers: answers.open(),
+    });
   };
   /** Also checks that an answer has the described form. */
   const ask: Ask = async (...request) => {
@@ -78,5 +82,5 @@ export function setup(world: MemberWorld = new MemberWorld().start()) {
     const response = await ask(...request);
     return `${response.status} ${await done(response.text())}`;
   };
-  return { world, done, send, ask, text };
+  return { world, answers, done, send, ask, text };
 }
