@@ -67,15 +67,16 @@ test("the JSON gateway writes the message itself, a long one in turns", async ()
     const services = {
       kv: { range: (_: unknown, call: { succeed(answer: unknown): void }) => call.succeed(answer) },
     } as unknown as Services;
-    const { clock, post } = testApplication({ services });
+    const { post } = testApplication({ services });
     const reply = post("/v3/kv/range", "{}");
     let turns = 0;
     const isAnswered = () => Bun.peek.status(reply) !== "pending";
     await until(() => {
-      if (clock.runNext(clock.monotonicMs())) turns++;
+      turns++;
       return isAnswered();
     });
-    expect(turns).toBeGreaterThan(0);
+    // Work that never pauses is finished at the second look.
+    expect(turns).toBeGreaterThan(2);
     const [status, body] = await reply;
     expect(status).toBe(200);
     expect(JSON.parse(body).kvs.length).toBe(4000);

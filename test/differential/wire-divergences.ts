@@ -38,6 +38,22 @@ export const wireDivergences: readonly Divergence[] = [
     expect: expectOwnParserText,
   },
   {
+    id: "large-txn-rejected-early",
+    section: "details",
+    topic: "Transaction with more than 1,024 operations and compares in total",
+    etcd: "Decoded completely, then validated, then authorized",
+    cairn:
+      "Rejected while it is decoded if a list is too long or the caller is not authenticated. The texts are " +
+      "etcd's, but they take precedence over other errors, and the audit log has no line for the request",
+  },
+  {
+    id: "long-lists-in-requests",
+    section: "details",
+    topic: "More than 1,024 peer URLs or watch filters in a request",
+    etcd: "Accepted",
+    cairn: '"request is too large"',
+  },
+  {
     id: "v3alpha",
     section: "details",
     topic: "JSON gateway below `/v3alpha`",
