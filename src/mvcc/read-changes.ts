@@ -24,12 +24,12 @@ export function readChanges(
     const { main } = rows;
     if (!reader.read(value))
       assert(false, `the record of revision ${main}.${rows.sub} can be read`);
-    const kv = rows.tombstone
-      ? encodeDeleted(value.subarray(reader.keyStart, reader.keyEnd), main)
-      : value;
+    // The key is taken from the row, because a view of a new, small array is slow to create.
+    const key = value.subarray(reader.keyStart, reader.keyEnd);
+    const kv = rows.tombstone ? encodeDeleted(key, main) : value;
     const type = rows.tombstone ? CHANGE_DELETE : CHANGE_PUT;
     const created = !rows.tombstone && reader.version === 1;
-    if (!visit(new StoredChange(type, main, rows.sub, kv, created))) return "stopped";
+    if (!visit(new StoredChange(type, main, rows.sub, kv, created, key))) return "stopped";
   }
   return "end";
 }

@@ -386,3 +386,15 @@ test("a revision without a key, which a restore leaves, counts and is never read
   // CRC-32C of the bucket's name and the row's key, as etcd makes it.
   expect(before).toBe(crc32c(revisionKey(1000, 0, false), crc32c(utf8("key"))));
 });
+
+test("history ends at the store's revision, even if the database has rows of a later one", () => {
+  const database = openTestDatabase();
+  const store = Store.open({ database, onChanges: () => {} });
+  const transaction = store.beginTransaction();
+  transaction.put(utf8("a"), utf8("1"), 0n, false);
+  transaction.end();
+  database.appendRevision(3, 0, false, store.getRecord(utf8("a")));
+  const revisions = [];
+  expect(store.readChanges(2, 0, ({ revision }) => revisions.push(revision) > 0)).toBe("end");
+  expect(revisions).toEqual([2]);
+});

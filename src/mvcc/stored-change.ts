@@ -13,12 +13,20 @@ export class StoredChange implements ChangeEvent {
   readonly created: boolean;
   #key: Uint8Array | undefined;
 
-  constructor(type: number, revision: number, sub: number, kv: Uint8Array, created: boolean) {
+  constructor(
+    type: number,
+    revision: number,
+    sub: number,
+    kv: Uint8Array,
+    created: boolean,
+    key?: Uint8Array,
+  ) {
     this.type = type;
     this.revision = revision;
     this.sub = sub;
     this.kv = kv;
     this.created = created;
+    this.#key = key;
   }
 
   get key(): Uint8Array {

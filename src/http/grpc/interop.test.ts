@@ -4,7 +4,7 @@ import * as grpcJs from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { type Fixture, startFixture } from "../../../test/grpc-fixture.ts";
 import { until } from "../../../test/until.ts";
-import { encodeWatchResponse, ProtoWriter, type StreamCall } from "../../api/index.ts";
+import { encoded, encodeWatchResponse, ProtoWriter, type StreamCall } from "../../api/index.ts";
 
 describe("@grpc/grpc-js as the client", () => {
   const definition = grpcJs.loadPackageDefinition(
@@ -107,7 +107,7 @@ describe("@grpc/grpc-js as the client", () => {
     await until(() => ended.length > before);
   });
 
-  test("a bidirectional stream, shared messages, half-close", async () => {
+  test("a bidirectional stream, shared messages, a message in parts, half-close", async () => {
     const stream = watch.Watch!() as grpcJs.ClientDuplexStream<object, { watch_id: number }>;
     const seen: number[] = [];
     stream.on("data", (message) => seen.push(Number(message.watch_id)));
@@ -121,6 +121,14 @@ describe("@grpc/grpc-js as the client", () => {
     for (let i = 0; i < 10; i++) watchCall!.sendEncoded(shared);
     await until(() => seen.length === 13);
     expect(seen.at(-1)).toBe(77);
+    const event = encoded(encodeWatchResponse, { events: [{ kv: { key: Buffer.alloc(40_000) } }] });
+    const inParts = new Promise((resolve) => stream.once("data", resolve));
+    watchCall.sendPart([shared, event], 2 * event.length);
+    watchCall.sendPart([event], event.length);
+    watchCall.sendPart([event], 0);
+    watchCall.sendEncoded(shared);
+    expect((await inParts).events.length).toBe(3);
+    await until(() => seen.length === 15);
     const status = new Promise<grpcJs.StatusObject>((resolve) => stream.on("status", resolve));
     stream.end();
     expect((await status).code).toBe(0);

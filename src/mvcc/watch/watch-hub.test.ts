@@ -173,7 +173,7 @@ describe("incidents of etcd", () => {
 });
 
 describe("WatchHub", () => {
-  test("a parked watcher costs nothing while its stream is full", () => {
+  test("a watcher costs nothing while its stream is full", () => {
     const bench = new Bench();
     bench.watch({ key: a });
     bench.stream.drain(0);
