@@ -49,23 +49,24 @@ export class KeyRanges {
       .filter(hasKeys);
   }
 
-  /** Returns whether one key is in the set. */
-  holds(key: Uint8Array): boolean {
-    return this.covers(keyRange(key, EMPTY_BYTES));
+  /** Returns whether the start and every key of the range are in the set. */
+  covers({ start, end }: KeyRange): boolean {
+    const range = this.rangeOf(start);
+    return range !== undefined && !isLonger(end, range.end);
   }
 
-  /** Returns whether the start and every key of the range are in the set. */
-  covers(range: KeyRange): boolean {
+  /** Returns the range of the set that contains a key. */
+  rangeOf(key: Uint8Array): KeyRange | undefined {
     let low = 0;
     let high = this.#ranges.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareBytes(this.#ranges[middle]!.start, range.start) <= 0) low = middle + 1;
+      if (compareBytes(this.#ranges[middle]!.start, key) <= 0) low = middle + 1;
       else high = middle;
     }
     const candidate = this.#ranges[low - 1];
-    if (candidate === undefined || isLonger(range.end, candidate.end)) return false;
-    return candidate.end === null || compareBytes(range.start, candidate.end) < 0;
+    if (candidate === undefined) return undefined;
+    return candidate.end === null || compareBytes(key, candidate.end) < 0 ? candidate : undefined;
   }
 }
 

@@ -5,9 +5,9 @@
  *
  * While any of its timers is pending, a probe timer runs at a fraction of the shortest delay. The
  * time by which the probe is late is a pause, and is left out. A pause of any length therefore
- * counts as one probe interval at most, and only after the input that arrived during the pause has
- * been read. Because every interval does count, deadlines still pass in a process that is merely
- * busy. Without a pending timer there is no probe, so an idle process does not wake up.
+ * counts as one probe interval at most, whose last 100 ms only count after the input that arrived
+ * during the pause has been read. Because every interval does count, deadlines still pass in a process
+ * that is merely busy. Without a pending timer there is no probe, so an idle process does not wake up.
  *
  * This clock runs slower than real time. Promises to other members, such as raft's leader lease,
  * must never use it.
@@ -37,6 +37,8 @@ export class ResponsiveClock implements Clock {
   #nowMs: number;
   /** "stalled" lasts for one probe interval, and "resuming" until the waiting input is read. */
   #state: "running" | "stalled" | "resuming" = "running";
+  /** Reading at which the clock continues after "resuming". */
+  #resumeMs = 0;
   /** Number of pending timers by the level of their probe interval. */
   readonly #pending = new Int32Array(LEVELS);
   #probe: Timer | null = null;
@@ -69,12 +71,21 @@ export class ResponsiveClock implements Clock {
     return this.#nowMs;
   }
 
+  /**
+   * Returns the time from which to count a new deadline. Right after a pause it is a little ahead of
+   * `monotonicMs`, so that the deadline is never early in real time.
+   */
+  startMs(): number {
+    const nowMs = this.monotonicMs();
+    return this.#state === "resuming" ? this.#resumeMs : nowMs;
+  }
+
   wallMs(): number {
     return this.#base.wallMs();
   }
 
   setTimer(delayMs: number, fire: () => void): Timer {
-    const dueMs = this.monotonicMs() + delayMs;
+    const dueMs = this.startMs() + delayMs;
     const level = levelOf(delayMs);
     let isPending = true;
     let isUnref = false;
@@ -142,6 +153,8 @@ export class ResponsiveClock implements Clock {
 
   #resumeAfterInput(): void {
     const resumeMs = Math.max(this.#nowMs, this.#probeDueMs - this.#pausedMs);
+    this.#nowMs = Math.max(this.#nowMs, resumeMs - PROBE_MS);
+    this.#resumeMs = resumeMs;
     this.#state = "resuming";
     this.#probe?.cancel();
     // The runtime may run the first callback before it polls the sockets again, but not the second.

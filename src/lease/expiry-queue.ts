@@ -1,65 +1,38 @@
-/**
- * Binary heap of (time, lease id), the earliest first. A renewal adds a later entry, and outdated
- * ones are dropped when they come up. When more than half are outdated, the heap is built again, so
- * it has at most twice as many entries as there are leases.
- */
+/** Pairs of a time and a lease id, the earliest first. Times must not be negative. */
+import { copyRange } from "../base/bytes.ts";
+import { PackedSet } from "./packed-set.ts";
+
+/** The time as a big-endian double, which sorts by its bytes, and then the id. */
+const ENTRY_BYTES = 16;
+const ID_AT = 8;
+
+const entry = new Uint8Array(ENTRY_BYTES);
+const view = new DataView(entry.buffer);
+
 export class ExpiryQueue {
-  readonly #times: number[] = [];
-  readonly #ids: bigint[] = [];
+  readonly #entries = new PackedSet(ENTRY_BYTES);
 
-  get size(): number {
-    return this.#times.length;
+  add(timeMs: number, id: bigint): void {
+    this.#entries.add(encode(timeMs, id), ENTRY_BYTES);
   }
 
-  push(timeMs: number, id: bigint): void {
-    const times = this.#times;
-    const ids = this.#ids;
-    let at = times.length;
-    times.push(timeMs);
-    ids.push(id);
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (times[parent]! <= timeMs) break;
-      times[at] = times[parent]!;
-      ids[at] = ids[parent]!;
-      at = parent;
-    }
-    times[at] = timeMs;
-    ids[at] = id;
+  delete(timeMs: number, id: bigint): void {
+    if (this.#entries.find(encode(timeMs, id), ENTRY_BYTES)) this.#entries.remove();
   }
 
-  /** Returns the time of the earliest entry, or Infinity. */
-  nextTimeMs(): number {
-    return this.#times.length === 0 ? Infinity : this.#times[0]!;
+  /** Removes the earliest entry and returns its id. Returns null if none is due at `nowMs`. */
+  takeDue(nowMs: number): bigint | null {
+    const entries = this.#entries;
+    if (!entries.seek(entry, 0)) return null;
+    copyRange(entries.bytes, entries.start, entries.end, entry, 0);
+    if (view.getFloat64(0) > nowMs) return null;
+    entries.remove();
+    return view.getBigInt64(ID_AT);
   }
+}
 
-  /** Removes and returns the earliest entry. There must be one. */
-  pop(): bigint {
-    const times = this.#times;
-    const ids = this.#ids;
-    const first = ids[0]!;
-    const time = times.pop()!;
-    const id = ids.pop()!;
-    const length = times.length;
-    if (length > 0) {
-      let at = 0;
-      for (;;) {
-        let child = at * 2 + 1;
-        if (child >= length) break;
-        if (child + 1 < length && times[child + 1]! < times[child]!) child++;
-        if (times[child]! >= time) break;
-        times[at] = times[child]!;
-        ids[at] = ids[child]!;
-        at = child;
-      }
-      times[at] = time;
-      ids[at] = id;
-    }
-    return first;
-  }
-
-  clear(): void {
-    this.#times.length = 0;
-    this.#ids.length = 0;
-  }
+function encode(timeMs: number, id: bigint): Uint8Array {
+  view.setFloat64(0, timeMs);
+  view.setBigInt64(ID_AT, id);
+  return entry;
 }

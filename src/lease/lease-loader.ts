@@ -4,18 +4,20 @@
  */
 import { decodeLease } from "../api/index.ts";
 import { budget } from "../base/budget.ts";
-import { latin1Text } from "../base/bytes.ts";
 import type { Cursor, Database } from "../database/index.ts";
-import type { Lease } from "./lease.ts";
+import { AttachedKeys } from "./attached-keys.ts";
+import { newLease } from "./lease.ts";
+import { LeaseTable } from "./lease-table.ts";
 
 export class LeaseLoader {
-  readonly leases = new Map<bigint, Lease>();
-  readonly leaseOfKey = new Map<string, Lease>();
+  readonly leases = new LeaseTable();
+  readonly keys: AttachedKeys;
   readonly #cursor: Cursor;
   readonly #ttlSecondsMin: number;
   #isStarted = false;
 
-  constructor(database: Database, ttlSecondsMin: number) {
+  constructor(database: Database, ttlSecondsMin: number, hashSeed: number) {
+    this.keys = new AttachedKeys(hashSeed);
     this.#cursor = database.cursor("lease");
     this.#ttlSecondsMin = ttlSecondsMin;
   }
@@ -26,33 +28,15 @@ export class LeaseLoader {
       const found = this.#isStarted ? this.#cursor.next() : this.#cursor.first();
       this.#isStarted = true;
       if (!found) return true;
-      this.#add(this.#cursor.value());
-      budget.spend(1);
+      const { ID, TTL, CheckpointedTTL, RemainingTTL } = decodeLease(this.#cursor.value());
+      const ttlSeconds = Math.max(TTL, this.#ttlSecondsMin);
+      this.leases.set(newLease(ID, ttlSeconds, CheckpointedTTL || RemainingTTL));
     } while (!budget.isSpent());
     return false;
   }
 
   /** Attaches a key to its lease, if that still exists. Called after all leases were read. */
   attach(key: Uint8Array, leaseId: bigint): void {
-    const lease = this.leases.get(leaseId);
-    if (lease === undefined) return;
-    const text = latin1Text(key);
-    lease.keys.add(text);
-    this.leaseOfKey.set(text, lease);
-  }
-
-  #add(value: Uint8Array): void {
-    const stored = decodeLease(value);
-    this.leases.set(stored.ID, {
-      id: stored.ID,
-      ttlSeconds: Math.max(stored.TTL, this.#ttlSecondsMin),
-      remainingTtlSeconds: stored.CheckpointedTTL || stored.RemainingTTL,
-      expiryMs: Infinity,
-      revokeIndex: 0,
-      checkpointIndex: 0,
-      queuedMs: Infinity,
-      keys: new Set(),
-      verdicts: null,
-    });
+    if (this.leases.has(leaseId)) this.keys.attach(key, leaseId);
   }
 }

@@ -1,6 +1,4 @@
-import type { KeyVerdicts } from "./key-verdicts.ts";
-
-/** Lease. Times are monotonic milliseconds from the lessor's caller. */
+/** A copy of the state of a lease. Times are milliseconds on the leader's lease clock. */
 export interface Lease {
   readonly id: bigint;
   /** Granted time to live in seconds, to which a renewal returns. */
@@ -9,16 +7,22 @@ export interface Lease {
   remainingTtlSeconds: number;
   /** Time when it expires; Infinity on members that do not lead. */
   expiryMs: number;
-  /**
-   * Log indexes of the revocation and the last checkpoint that this member proposed while leading,
-   * or 0. They may still be applied.
-   */
-  revokeIndex: number;
-  checkpointIndex: number;
-  /** Time of its latest entry in the expiry queue. Older entries are outdated. */
+  /** Time of its entry in the expiry queue, or Infinity if it has none. */
   queuedMs: number;
-  /** Attached keys, with a character for each byte. */
-  readonly keys: Set<string>;
-  /** Users that may touch all keys of the lease; null until it is needed. */
-  verdicts: KeyVerdicts | null;
+  /** Log index of the revocation that this member proposed while leading, or 0. */
+  revokeIndex: number;
+  /** Number of the promotion to which the three fields above belong. */
+  promotion: number;
+}
+
+export function newLease(id: bigint, ttlSeconds: number, remainingTtlSeconds: number): Lease {
+  return {
+    id,
+    ttlSeconds,
+    remainingTtlSeconds,
+    expiryMs: Infinity,
+    queuedMs: Infinity,
+    revokeIndex: 0,
+    promotion: 0,
+  };
 }

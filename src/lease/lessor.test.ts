@@ -2,30 +2,36 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { decodeLease } from "../api/index.ts";
-import { budget } from "../base/budget.ts";
-import { latin1Bytes } from "../base/bytes.ts";
+import { budget, runSteps } from "../base/budget.ts";
+import { latin1Bytes, latin1Text } from "../base/bytes.ts";
 import type { Database } from "../database/index.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { runs } from "../io/testing/test-seed.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { Lessor } from "./lessor.ts";
 
-function open(database = openTestDatabase()): { lessor: Lessor; database: Database } {
-  return { lessor: new Lessor(database, { ttlSecondsMin: 2 }), database };
+function open(database: Database = openTestDatabase()) {
+  const lessor = new Lessor(database, { ttlSecondsMin: 2 });
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs, startMs: () => clock.nowMs };
+  const expiredAt = (nowMs: number): bigint[] => {
+    clock.nowMs = nowMs;
+    const ids: bigint[] = [];
+    for (let due = lessor.takeExpired(500); due !== "none-due"; due = lessor.takeExpired(500)) {
+      if (due !== "renewed") ids.push(due.id);
+    }
+    return ids;
+  };
+  return { lessor, database, clock, expiredAt };
 }
 
 test("ExpiryQueue gives its entries in order of time", () => {
   fc.assert(
-    fc.property(fc.array(fc.nat(50)), (times) => {
+    fc.property(fc.array(fc.nat(5000).map((n) => n / 8)), (times) => {
       const queue = new ExpiryQueue();
-      for (const [i, time] of times.entries()) queue.push(time, BigInt(i));
-      const out = times.map(() => {
-        const next = queue.nextTimeMs();
-        expect(times[Number(queue.pop())]).toBe(next);
-        return next;
-      });
+      for (const [i, time] of times.entries()) queue.add(time, BigInt(i));
+      const out = times.map(() => times[Number(queue.takeDue(Infinity))]);
       expect(out).toEqual([...times].sort((a, b) => a - b));
-      expect(queue.nextTimeMs()).toBe(Number.POSITIVE_INFINITY);
+      expect(queue.takeDue(Infinity)).toBeNull();
     }),
   );
 });
@@ -33,35 +39,33 @@ test("ExpiryQueue gives its entries in order of time", () => {
 describe("Lessor", () => {
   test("grant raises short times, refuses taken ids and absurd times", () => {
     const { lessor } = open();
-    lessor.promote(0, 0);
-    expect(lessor.grant(1n, 0, 0)).toMatchObject({ ttlSeconds: 2 });
-    expect(lessor.grant(1n, 5, 0)).toBe("exists");
-    expect(lessor.grant(2n, 9_000_000_001, 0)).toBe("ttl-too-large");
+    expect(lessor.grant(1n, 0)).toMatchObject({ ttlSeconds: 2 });
+    expect(lessor.grant(1n, 5)).toBe("exists");
+    expect(lessor.grant(2n, 9_000_000_001)).toBe("ttl-too-large");
   });
 
   test("takeExpired never reports early, and reports again after the retry time", () => {
-    const { lessor } = open();
-    lessor.promote(0, 0);
-    lessor.grant(7n, 10, 1000);
-    expect(lessor.takeExpired(10_999, 10, 500)).toEqual([]);
-    expect(lessor.takeExpired(11_000, 10, 500)).toEqual([7n]);
-    expect(lessor.takeExpired(11_400, 10, 500)).toEqual([]);
-    expect(lessor.takeExpired(11_500, 10, 500)).toEqual([7n]);
-    expect(lessor.renew(7n, 11_500)).toBeUndefined();
+    const { lessor, clock, expiredAt } = open();
+    lessor.promote(clock, 0);
+    clock.nowMs = 1000;
+    lessor.grant(7n, 10);
+    expect([10_999, 11_000, 11_400, 11_500].map(expiredAt)).toEqual([[], [7n], [], [7n]]);
+    expect(lessor.renew(7n)).toBeUndefined();
+    lessor.beginRevoke(7n);
+    expect(expiredAt(1e9)).toEqual([]);
   });
 
-  test("renew gives the full time again and outdates the earlier expiry", () => {
-    const { lessor } = open();
-    lessor.promote(0, 0);
-    lessor.grant(7n, 10, 0);
-    expect(lessor.renew(7n, 9_000)).toBe(10);
-    expect(lessor.takeExpired(18_999, 10, 500)).toEqual([]);
-    expect(lessor.takeExpired(19_000, 10, 500)).toEqual([7n]);
+  test("renew gives the full time again, and a lease expires once however often it was renewed", () => {
+    const { lessor, clock, expiredAt } = open();
+    lessor.promote(clock, 0);
+    lessor.grant(7n, 10);
+    for (clock.nowMs = 0; clock.nowMs <= 9000; clock.nowMs += 100) lessor.renew(7n);
+    expect([18_999, 19_000].map(expiredAt)).toEqual([[], [7n]]);
   });
 
   test("a checkpoint is stored where etcd does not count it, which would renew by it for good", () => {
     const { lessor, database } = open();
-    lessor.grant(7n, 600, 0);
+    lessor.grant(7n, 600);
     lessor.checkpoint(7n, 30);
     const rows: Uint8Array[] = [];
     database.forEach("lease", (_key, value) => rows.push(value.slice()));
@@ -72,50 +76,39 @@ describe("Lessor", () => {
   });
 
   test("promote starts every lease anew with an extension; a checkpoint shortens it", () => {
-    const { lessor } = open();
-    lessor.grant(1n, 100, 0);
-    lessor.grant(2n, 100, 0);
+    const { lessor, clock, expiredAt } = open();
+    for (const id of [1n, 2n, 3n]) lessor.grant(id, 100);
     lessor.checkpoint(2n, 30);
-    lessor.promote(5000, 1000);
-    expect(lessor.get(1n)?.expiryMs).toBe(106_000);
-    expect(lessor.get(2n)?.expiryMs).toBe(36_000);
-    expect(() => lessor.renew(2n, 6000)).toThrow("checkpointed");
-    lessor.checkpoint(2n, 0);
-    lessor.renew(2n, 6000);
-    expect(lessor.get(2n)?.expiryMs).toBe(106_000);
+    clock.nowMs = 5000;
+    lessor.promote(clock, 1000);
+    // Neither changes the time that this leader has given the lease, nor queues it twice.
+    lessor.checkpoint(1n, 10);
+    lessor.renew(3n);
+    runSteps(lessor.schedule());
+    expect([...lessor.leases()].map(({ expiryMs }) => expiryMs)).toEqual([
+      106_000, 36_000, 105_000,
+    ]);
+    expect([...lessor.idsByExpiry()].filter((id) => id !== undefined)).toEqual([2n, 3n, 1n]);
+    expect(expiredAt(106_000)).toEqual([2n, 3n, 1n]);
     lessor.demote();
-    expect(lessor.takeExpired(1e9, 10, 1)).toEqual([]);
+    expect([expiredAt(1e9), lessor.get(1n)?.expiryMs]).toEqual([[], Infinity]);
   });
 
   test("a revocation removes the lease at once and returns its keys in byte order", () => {
     const { lessor, database } = open();
-    lessor.grant(7n, 60, 0);
+    lessor.grant(7n, 60);
     const names = Array.from({ length: 3000 }, (_, i) => `\xff${(i * 7919) % 3000}`);
     for (const name of names) lessor.attach(latin1Bytes(name), 7n);
+    const startUnits = budget.total;
     const keys = lessor.beginRevoke(7n);
+    expect(budget.total - startUnits).toBeLessThan(10);
     expect([lessor.has(7n), open(database).lessor.has(7n)]).toEqual([false, false]);
-    let pauses = 0;
-    budget.renew();
-    for (const _ of keys.prepare()) {
-      pauses++;
-      budget.renew();
-    }
-    expect(pauses).toBeGreaterThan(1);
-    for (const name of names.sort()) {
-      const key = keys.next()!;
-      expect(key).toEqual(latin1Bytes(name));
+    const deleted: string[] = [];
+    for (const key of keys) {
+      deleted.push(latin1Text(key));
       lessor.detach(key);
-      expect(lessor.leaseOfKey(key)).toBe(0n);
     }
-    expect(keys.next()).toBeNull();
-  });
-
-  test("the queue stays bounded under endless renewals", () => {
-    const { lessor } = open();
-    lessor.promote(0, 0);
-    for (let id = 1n; id <= 10n; id++) lessor.grant(id, 60, 0);
-    for (let i = 0; i < 10_000; i++) lessor.renew(BigInt(1 + (i % 10)), i);
-    expect(lessor.takeExpired(1e9, 100, 1e9).length).toBe(10);
+    expect([deleted, [...lessor.keysOf(7n)]]).toEqual([names.sort(), []]);
   });
 
   test("attachments follow a model, and leases survive a reload", () => {
@@ -129,24 +122,23 @@ describe("Lessor", () => {
           const model = new Map<bigint, Set<string>>();
           for (const [step, name, lease] of steps) {
             if (step === "grant" && lease !== 0n && !model.has(lease)) {
-              lessor.grant(lease, 60, 0);
+              lessor.grant(lease, 60);
               model.set(lease, new Set());
             } else if (step === "attach" && (lease === 0n || model.has(lease))) {
               lessor.attach(latin1Bytes(name), lease);
               for (const keys of model.values()) keys.delete(name);
               model.get(lease)?.add(name);
             } else if (step === "revoke" && model.has(lease)) {
-              lessor.revoke(lease);
+              for (const key of lessor.beginRevoke(lease)) lessor.detach(key);
               model.delete(lease);
             }
             for (const [leaseId, keys] of model) {
               const sorted = [...keys].sort().map(latin1Bytes);
-              expect(lessor.sortedKeys(leaseId)).toEqual(sorted);
-              for (const bound of sorted) expect(lessor.leaseOfKey(bound)).toBe(leaseId);
+              expect([...lessor.keysOf(leaseId)]).toEqual(sorted);
             }
           }
           const { lessor: reloaded } = open(database);
-          expect(new Set(reloaded.byExpiry().map((lease) => lease.id))).toEqual(
+          expect(new Set([...reloaded.leases()].map((lease) => lease.id))).toEqual(
             new Set(model.keys()),
           );
         },

@@ -6,42 +6,65 @@
  */
 
 import { encodeLease, ProtoWriter } from "../api/index.ts";
-import { ascending } from "../base/ascending.ts";
 import { assert } from "../base/assert.ts";
-import { latin1Bytes, latin1Text } from "../base/bytes.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import type { Database } from "../database/index.ts";
+import { AttachedKeys, type KeyCover } from "./attached-keys.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { type KeyCover, KeyVerdicts } from "./key-verdicts.ts";
-import type { Lease } from "./lease.ts";
-import { RevokedKeys } from "./lease-keys.ts";
+import { type Lease, newLease } from "./lease.ts";
 import { LeaseLoader } from "./lease-loader.ts";
+import { LeaseTable } from "./lease-table.ts";
 
 export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 
 export type GrantProblem = "exists" | "ttl-too-large";
 
-const QUEUE_SLACK = 1024;
-
 export interface LessorOptions {
   /** Shortest time to live that is granted. */
   readonly ttlSecondsMin: number;
+  /** Seed for the hashes of keys, which clients must not know. */
+  readonly hashSeed?: number;
   /** Called for every granted lease, for metrics. */
   readonly granted?: (ttlSeconds: number) => void;
 }
 
+export interface LeaseClock {
+  monotonicMs(): number;
+  /** Returns the time from which a new deadline counts, which is not before `monotonicMs`. */
+  startMs(): number;
+}
+
+/** State that exists only while this member leads. */
+interface Primary {
+  readonly promotion: number;
+  readonly clock: LeaseClock;
+  /** Time from which a lease runs if it was not granted or renewed since the promotion. */
+  readonly startMs: number;
+  /**
+   * Has one entry for each lease, at or before its expiry time. A renewal does not move the entry;
+   * that is done when it comes up.
+   */
+  readonly queue: ExpiryQueue;
+}
+
 export class Lessor {
+  readonly ttlSecondsMin: number;
+  /** Called when the revocation of a lease begins. */
+  onRevoke: (id: bigint) => void = () => {};
   readonly #database: Database;
-  #leases: Map<bigint, Lease> = new Map();
-  #leaseOfKey: Map<string, Lease> = new Map();
-  readonly #queue = new ExpiryQueue();
-  readonly #ttlSecondsMin: number;
+  #leases = new LeaseTable();
+  #keys: AttachedKeys;
+  readonly #hashSeed: number;
   readonly #granted: (ttlSeconds: number) => void;
-  #primary = false;
+  #primary: Primary | null = null;
+  #promotionCount = 0;
 
   constructor(database: Database, options: LessorOptions) {
     this.#database = database;
-    this.#ttlSecondsMin = options.ttlSecondsMin;
+    this.ttlSecondsMin = options.ttlSecondsMin;
+    this.#hashSeed = options.hashSeed ?? 0;
     this.#granted = options.granted ?? (() => {});
+    this.#keys = new AttachedKeys(this.#hashSeed);
     const loader = this.loaderOf(database);
     while (!loader.step());
     this.replaceBy(loader);
@@ -52,244 +75,222 @@ export class Lessor {
    * attaches their keys.
    */
   loaderOf(database: Database): LeaseLoader {
-    return new LeaseLoader(database, this.#ttlSecondsMin);
+    return new LeaseLoader(database, this.ttlSecondsMin, this.#hashSeed);
   }
 
   /** Continues with loaded leases. No lease expires until this member leads again. */
-  replaceBy({ leases, leaseOfKey }: LeaseLoader): void {
+  replaceBy({ leases, keys }: LeaseLoader): void {
     this.#leases = leases;
-    this.#leaseOfKey = leaseOfKey;
-    this.#queue.clear();
-    this.#primary = false;
+    this.#keys = keys;
+    this.#primary = null;
+  }
+
+  /** Takes over the attached keys of a stopped lessor over the same database. */
+  attachAs(other: Lessor): void {
+    this.#keys = other.#keys;
   }
 
   isPrimary(): boolean {
-    return this.#primary;
+    return this.#primary !== null;
   }
 
   count(): number {
-    return this.#leases.size;
+    return this.#leases.count;
   }
 
-  get(id: bigint): Lease | undefined {
-    return this.#leases.get(id);
+  get(id: bigint): Readonly<Lease> | undefined {
+    return this.#withTimes(this.#leases.get(id));
   }
 
   has(id: bigint): boolean {
     return this.#leases.has(id);
   }
 
-  grant(id: bigint, ttlSeconds: number, nowMs: number): Lease | GrantProblem {
+  /** Returns all leases in the order of their ids. They may change in between. */
+  *leases(): Generator<Readonly<Lease>, void> {
+    let lease = this.#leases.after(null);
+    for (; lease !== undefined; lease = this.#leases.after(lease.id)) yield this.#withTimes(lease)!;
+  }
+
+  grant(id: bigint, ttlSeconds: number): Readonly<Lease> | GrantProblem {
     if (ttlSeconds > LEASE_TTL_SECONDS_MAX) return "ttl-too-large";
     if (this.#leases.has(id)) return "exists";
-    const lease: Lease = {
-      id,
-      ttlSeconds: Math.max(ttlSeconds, this.#ttlSecondsMin),
-      remainingTtlSeconds: 0,
-      expiryMs: Infinity,
-      revokeIndex: 0,
-      checkpointIndex: 0,
-      queuedMs: Infinity,
-      keys: new Set(),
-      verdicts: null,
-    };
-    this.#leases.set(id, lease);
+    const lease = newLease(id, Math.max(ttlSeconds, this.ttlSecondsMin), 0);
+    if (this.#primary === null) this.#leases.set(lease);
+    else this.#restart(lease, this.#primary);
     this.#persist(lease);
     this.#granted(lease.ttlSeconds);
-    if (this.#primary) this.#restart(lease, nowMs, 0);
     return lease;
   }
 
   /**
-   * Removes a lease with its attachments. The caller deletes the keys, in the order of
-   * `sortedKeys`.
+   * Removes a lease from the table and the database, and returns its keys in byte order. The caller
+   * deletes each key and calls `detach` for it, and may take many turns to do so.
    */
-  revoke(id: bigint): void {
-    const lease = this.#leases.get(id);
+  beginRevoke(id: bigint): Iterable<Uint8Array> {
+    const lease = this.get(id);
     assert(lease !== undefined, `revoking an unknown lease ${id}`);
-    for (const key of lease.keys) this.#leaseOfKey.delete(key);
+    this.#primary?.queue.delete(lease.queuedMs, id);
     this.#leases.delete(id);
     this.#database.delete("lease", leaseKey(id));
+    this.onRevoke(id);
+    return this.keysOf(id);
   }
 
-  /**
-   * Removes a lease from the table and the database, and returns its keys. The caller deletes each
-   * key and calls `detach` for it, and may take many turns to do so.
-   */
-  beginRevoke(id: bigint): RevokedKeys {
-    const lease = this.#leases.get(id);
-    assert(lease !== undefined, `revoking an unknown lease ${id}`);
-    this.#leases.delete(id);
-    this.#database.delete("lease", leaseKey(id));
-    return new RevokedKeys(lease.keys);
-  }
-
-  /** Returns the keys of a lease in the order of their bytes. */
-  sortedKeys(id: bigint): Uint8Array[] {
-    const keys = [...(this.#leases.get(id)?.keys ?? [])].sort(ascending);
-    return keys.map(latin1Bytes);
+  /** Returns copies of the keys of a lease in byte order. The keys may change in between. */
+  keysOf(id: bigint): Generator<Uint8Array, void> {
+    return this.#keys.keysOf(id);
   }
 
   /** Returns whether `cover` covers every key of a lease. True also for a lease without keys. */
   areKeysWithin(id: bigint, cover: KeyCover): boolean {
-    const lease = this.#leases.get(id);
-    if (lease === undefined || lease.keys.size === 0) return true;
-    lease.verdicts ??= new KeyVerdicts();
-    return lease.verdicts.areWithin(cover, lease.keys);
+    return this.#keys.areWithin(id, cover);
   }
 
-  /** Attaches a key to a lease and detaches it from any other; 0n only detaches it. */
+  /** Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. */
   attach(key: Uint8Array, id: bigint): void {
-    if (id === 0n && this.#leaseOfKey.size === 0) return;
-    const text = latin1Text(key);
-    const before = this.#leaseOfKey.get(text);
-    if (before !== undefined) {
-      if (before.id === id) return;
-      before.keys.delete(text);
-      this.#leaseOfKey.delete(text);
-    }
-    if (id === 0n) return;
-    const lease = this.#leases.get(id);
-    assert(lease !== undefined, `attaching a key to an unknown lease ${id}`);
-    lease.keys.add(text);
-    lease.verdicts?.noteAttached(key, text);
-    this.#leaseOfKey.set(text, lease);
-  }
-
-  /** Attaches keys as in another lessor over the same database. */
-  attachAs(other: Lessor): void {
-    for (const [key, { id }] of other.#leaseOfKey) this.attach(latin1Bytes(key), id);
+    this.#keys.attach(key, id);
   }
 
   detach(key: Uint8Array): void {
-    this.attach(key, 0n);
-  }
-
-  leaseOfKey(key: Uint8Array): bigint {
-    if (this.#leaseOfKey.size === 0) return 0n;
-    return this.#leaseOfKey.get(latin1Text(key))?.id ?? 0n;
+    this.#keys.attach(key, 0n);
   }
 
   /**
-   * Starts to expire leases, because this member leads. Every lease gets its time again, plus
-   * `extendMs` for the time without a leader.
+   * Starts to run the leases on `clock`, because this member leads. Every lease gets its time again,
+   * plus `extendMs` for the time without a leader. They expire only once `schedule` has seen them.
    */
-  promote(nowMs: number, extendMs: number): void {
-    this.#primary = true;
-    this.#queue.clear();
-    for (const lease of this.#leases.values()) {
-      // Proposals from an earlier time as leader are applied, or never will be.
-      lease.revokeIndex = 0;
-      lease.checkpointIndex = 0;
-      this.#restart(lease, nowMs, extendMs);
+  promote(clock: LeaseClock, extendMs: number): void {
+    const startMs = clock.startMs() + extendMs;
+    this.#primary = { promotion: ++this.#promotionCount, clock, startMs, queue: new ExpiryQueue() };
+  }
+
+  /** Puts the leases that existed at the promotion into the expiry queue. */
+  *schedule(): Steps<void> {
+    const primary = this.#primary;
+    if (primary === null) return;
+    for (const lease of this.leases()) {
+      if (lease.queuedMs === Infinity) this.#enqueue(lease, lease.expiryMs, primary);
+      if (budget.isSpent()) yield;
+      if (this.#primary !== primary) return;
     }
   }
 
   demote(): void {
-    this.#primary = false;
-    this.#queue.clear();
-    for (const lease of this.#leases.values()) lease.expiryMs = Infinity;
+    this.#primary = null;
+  }
+
+  /** Returns whether the time of a lease is over. On members that do not lead it never is. */
+  isExpired(lease: Readonly<Lease>): boolean {
+    return this.#primary !== null && lease.expiryMs <= this.#primary.clock.monotonicMs();
   }
 
   /**
-   * Returns whether there is a checkpoint of the lease, maybe still on its way. A new leader would
-   * grant only the rest in it, so the checkpoint must be undone through the log before the lease is
-   * renewed.
+   * Gives a lease its full time again on this leader. Returns the lease, or undefined if it is
+   * unknown or expired. A later leader grants only the rest in the lease's checkpoint, if it has one.
    */
-  isCheckpointed(lease: Lease, appliedIndex: number): boolean {
-    return lease.remainingTtlSeconds > 0 || lease.checkpointIndex > appliedIndex;
+  renew(id: bigint): Readonly<Lease> | undefined {
+    assert(this.#primary !== null, "only the leader renews leases");
+    const lease = this.#withTimes(this.#leases.get(id));
+    if (lease === undefined || this.isExpired(lease)) return undefined;
+    this.#restart(lease, this.#primary);
+    return lease;
+  }
+
+  /** Returns the seconds that are left, with a fraction, or the full time if this member does not lead. */
+  remainingSeconds(lease: Readonly<Lease>): number {
+    if (this.#primary === null) return lease.ttlSeconds;
+    return (lease.expiryMs - this.#primary.clock.monotonicMs()) / 1000;
   }
 
   /**
-   * Gives a lease its full time again. Returns the seconds, or undefined if it is unknown or
-   * expired.
+   * Returns the ids of all leases, and undefined wherever the budget is spent. On the leader the next
+   * one to expire comes first.
    */
-  renew(id: bigint, nowMs: number): number | undefined {
-    assert(this.#primary, "only the leader renews leases");
-    const lease = this.#leases.get(id);
-    if (lease === undefined || lease.expiryMs <= nowMs) return undefined;
-    assert(lease.remainingTtlSeconds === 0, `renewing the checkpointed lease ${id}`);
-    this.#restart(lease, nowMs, 0);
-    return lease.ttlSeconds;
-  }
-
-  /**
-   * Returns the whole seconds that are left, rounded down as in etcd, or the full time if this
-   * member does not lead.
-   */
-  remainingSeconds(lease: Lease, nowMs: number): number {
-    if (lease.expiryMs === Infinity) return lease.ttlSeconds;
-    return Math.trunc((lease.expiryMs - nowMs) / 1000) + 0;
-  }
-
-  /** Returns all leases, the next one to expire first. */
-  byExpiry(): Lease[] {
-    return [...this.#leases.values()].sort((a, b) =>
-      a.expiryMs === b.expiryMs ? 0 : a.expiryMs < b.expiryMs ? -1 : 1,
-    );
-  }
-
-  /**
-   * Returns at most `countMax` expired leases. They are returned again after `retryMs`, in case
-   * that the revocation is lost.
-   */
-  takeExpired(nowMs: number, countMax: number, retryMs: number): bigint[] {
-    const due: bigint[] = [];
-    while (due.length < countMax && this.#queue.nextTimeMs() <= nowMs) {
-      const timeMs = this.#queue.nextTimeMs();
-      const lease = this.#leases.get(this.#queue.pop());
-      // The lease was revoked, or renewed, so that a later entry counts.
-      if (lease === undefined || lease.queuedMs !== timeMs) continue;
-      due.push(lease.id);
-      this.#enqueue(lease, nowMs + retryMs);
+  *idsByExpiry(): Generator<bigint | undefined, void> {
+    const order = this.#primary === null ? null : new ExpiryQueue();
+    for (const { id, expiryMs } of this.leases()) {
+      if (order === null) yield id;
+      else order.add(expiryMs, id);
+      if (budget.isSpent()) yield;
     }
-    return due;
-  }
-
-  /** Returns an expired lease to the queue, because its revocation could not be proposed. */
-  expireAgain(id: bigint, timeMs: number): void {
-    const lease = this.#leases.get(id);
-    if (lease !== undefined) this.#enqueue(lease, timeMs);
+    if (order === null) return;
+    for (let id = order.takeDue(Infinity); id !== null; id = order.takeDue(Infinity)) {
+      yield id;
+      if (budget.isSpent()) yield;
+    }
   }
 
   /**
-   * Returns the leases of more than `ttlSecondsMin` with their remaining seconds, for a checkpoint.
-   * They are rounded up, so that a new leader is never early. Leases that lost no second since the
-   * last checkpoint are left out.
+   * Handles the first entry of the expiry queue, if it is due. An expired lease is returned, and is
+   * returned again after `retryMs`, in case that its revocation is lost.
    */
-  remainders(nowMs: number, ttlSecondsMin: number): [Lease, number][] {
-    const out: [Lease, number][] = [];
-    for (const lease of this.#leases.values()) {
-      const left = Math.ceil((lease.expiryMs - nowMs) / 1000);
-      if (lease.ttlSeconds > ttlSecondsMin && left > 0 && left < fullSeconds(lease)) {
-        out.push([lease, left]);
-      }
-    }
-    return out;
+  takeExpired(retryMs: number): Readonly<Lease> | "renewed" | "none-due" {
+    const primary = this.#primary;
+    if (primary === null) return "none-due";
+    const nowMs = primary.clock.monotonicMs();
+    const id = primary.queue.takeDue(nowMs);
+    if (id === null) return "none-due";
+    const lease = this.#leases.get(id)!;
+    const isExpired = lease.expiryMs <= nowMs;
+    lease.queuedMs = Infinity;
+    this.#enqueue(lease, isExpired ? nowMs + retryMs : lease.expiryMs, primary);
+    return isExpired ? lease : "renewed";
+  }
+
+  /** Makes an expired lease come up after `delayMs`, because its revocation could not be proposed. */
+  expireAgain(id: bigint, delayMs: number): void {
+    const primary = this.#primary!;
+    this.#enqueue(this.#leases.get(id)!, primary.clock.monotonicMs() + delayMs, primary);
+  }
+
+  /** Records the log index of the revocation that this leader proposed for an expired lease. */
+  noteRevocation(id: bigint, revokeIndex: number): void {
+    this.#leases.set({ ...this.#leases.get(id)!, revokeIndex });
+  }
+
+  /**
+   * Returns the seconds for a checkpoint of a lease, or 0 if it has expired or lost no second since
+   * the last one. They are rounded up, so that a new leader is never early.
+   */
+  checkpointSeconds(lease: Readonly<Lease>): number {
+    const left = Math.ceil(this.remainingSeconds(lease));
+    return left > 0 && left < fullSeconds(lease) ? left : 0;
   }
 
   checkpoint(id: bigint, remainingTtlSeconds: number): void {
-    const lease = this.#leases.get(id);
+    const lease = this.#withTimes(this.#leases.get(id));
     if (lease === undefined) return;
     lease.remainingTtlSeconds = remainingTtlSeconds;
+    this.#leases.set(lease);
     this.#persist(lease);
   }
 
-  #restart(lease: Lease, nowMs: number, extendMs: number): void {
-    lease.expiryMs = nowMs + fullSeconds(lease) * 1000 + extendMs;
-    if (this.#queue.size > 2 * this.#leases.size + QUEUE_SLACK) this.#rebuildQueue();
-    this.#enqueue(lease, lease.expiryMs);
+  /** Replaces the times in a stored lease if they belong to an earlier promotion. */
+  #withTimes(lease: Lease | undefined): Lease | undefined {
+    const primary = this.#primary;
+    if (lease === undefined || lease.promotion === primary?.promotion) return lease;
+    lease.promotion = primary?.promotion ?? 0;
+    lease.expiryMs = primary === null ? Infinity : primary.startMs + fullSeconds(lease) * 1000;
+    lease.queuedMs = Infinity;
+    // A revocation from an earlier time as leader is applied, or never will be.
+    lease.revokeIndex = 0;
+    return lease;
   }
 
-  #enqueue(lease: Lease, timeMs: number): void {
+  #restart(lease: Lease, primary: Primary): void {
+    lease.promotion = primary.promotion;
+    lease.expiryMs = primary.clock.startMs() + lease.ttlSeconds * 1000;
+    if (lease.queuedMs > lease.expiryMs) this.#enqueue(lease, lease.expiryMs, primary);
+    else this.#leases.set(lease);
+  }
+
+  /** Stores a lease with a new entry in the queue. */
+  #enqueue(lease: Lease, timeMs: number, { queue }: Primary): void {
+    if (lease.queuedMs !== Infinity) queue.delete(lease.queuedMs, lease.id);
+    queue.add(timeMs, lease.id);
     lease.queuedMs = timeMs;
-    this.#queue.push(timeMs, lease.id);
-  }
-
-  /** Builds the queue again with the latest entry of every lease. */
-  #rebuildQueue(): void {
-    this.#queue.clear();
-    for (const lease of this.#leases.values()) this.#queue.push(lease.queuedMs, lease.id);
+    this.#leases.set(lease);
   }
 
   #persist(lease: Lease): void {
@@ -305,7 +306,7 @@ export class Lessor {
 }
 
 /** Returns the time that a new leader grants: the whole time, or the rest of a checkpoint. */
-function fullSeconds({ remainingTtlSeconds, ttlSeconds }: Lease): number {
+function fullSeconds({ remainingTtlSeconds, ttlSeconds }: Readonly<Lease>): number {
   return remainingTtlSeconds > 0 ? remainingTtlSeconds : ttlSeconds;
 }
 

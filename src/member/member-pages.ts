@@ -69,7 +69,7 @@ export function memberPages(parts: PageParts): MemberPages {
       findKeys: (...asked) => member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>
         member.access.readableWithin(context, key, rangeEnd),
-      keysOfLease: (id) => member.state.lessor.get(id)?.keys ?? [],
+      keysOfLease: (id) => member.state.lessor.keysOf(id),
       readCluster: (caller) => cluster.read(caller),
       readArchive: (caller) => archive.read(caller),
     };

@@ -145,12 +145,6 @@ function handleHeartbeat(core: RaftCore, message: Heartbeat): void {
   });
 }
 
-/** Answers a heartbeat that did not come, so it confirms no read and no lease. */
-export function answerUnasked(core: RaftCore): void {
-  const header = { from: core.id, to: core.leader, term: core.term };
-  core.send({ kind: "heartbeat-response", ...header, readRound: 0, tick: 0 });
-}
-
 function handleSnapshot(core: RaftCore, message: InstallSnapshot): void {
   const header = { from: core.id, to: message.from, term: core.term };
   const index = restore(core, message) ? core.log.lastIndex : core.log.commit;

@@ -11,7 +11,7 @@ import {
 } from "./conf-change.ts";
 import { campaignIfAllowed, ownVotePersisted } from "./election.ts";
 import { ENTRY_MEMBERSHIP, type Entry } from "./entry.ts";
-import { answerUnasked, flushFollower } from "./follower.ts";
+import { flushFollower } from "./follower.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import {
   configurationChanged,
@@ -36,7 +36,7 @@ import type {
   Refusal,
   RoleName,
 } from "./ready.ts";
-import { sendCommits, sendHeartbeats } from "./replication.ts";
+import { sendCommits } from "./replication.ts";
 import { stepRole, tickRole } from "./role-rules.ts";
 import type { HardState } from "./types.ts";
 
@@ -161,14 +161,9 @@ export class RaftMember {
     return role.kind === "leader" && sendCommits(this.#core, role, since);
   }
 
-  /** Returns messages that show the others that this member is there while long work delays its turns. */
-  takeSignsOfLife(): readonly Message[] {
-    const core = this.#core;
-    if (core.role.kind === "leader") {
-      sendCommits(core, core.role, core.log.commit);
-      sendHeartbeats(core, core.role);
-    } else if (core.leader !== 0n) answerUnasked(core);
-    return core.outgoing.splice(0);
+  /** Returns entries of the log from `index` on, whether or not they are durable or committed. */
+  entriesFrom(index: number, bytesMax: number): readonly Entry[] {
+    return this.#core.log.entriesFrom(index, bytesMax);
   }
 
   /** Returns the work to do now, or null. */

@@ -121,7 +121,7 @@ export class EtcdJudge {
     if (kind === CommandKind.leaseRevoke) {
       const { ID } = decodeLeaseRevokeRequest(request);
       // If the lease has no keys, etcd requires no user.
-      if (lessor.sortedKeys(ID).length === 0 || auth.refuse(command, "root") === null) return null;
+      if (lessor.keysOf(ID).next().done || auth.refuse(command, "root") === null) return null;
       return auth.refuse(command, [leaseNeed(ID, true, lessor)]);
     }
     return isAuthChange(kind) ? auth.refuse(command, "root") : null;

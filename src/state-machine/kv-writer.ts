@@ -93,9 +93,7 @@ export class KvWriter {
 
   /** Removes a lease, and deletes its keys in the order of their bytes, as etcd does. */
   *revokeLease(id: bigint): Steps<void> {
-    const keys = this.#lessor.beginRevoke(id);
-    yield* keys.prepare();
-    for (let key = keys.next(); key !== null; key = keys.next()) {
+    for (const key of this.#lessor.beginRevoke(id)) {
       if (this.#transaction.deleteKey(key)) this.#counters.deletes++;
       this.#lessor.detach(key);
       if (budget.isSpent()) yield;

@@ -61,7 +61,6 @@ test("a large transaction is decoded in steps when it is applied, and not for th
   const apply = () =>
     machine.apply(
       { term: 1, index: 1, kind: 0, data },
-      0,
       () => {},
       () => {},
     );

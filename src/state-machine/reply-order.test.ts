@@ -18,7 +18,7 @@ test("a commit from within a reply stores the applied index of that reply's entr
   const sink = () => {
     seen.push(database.appliedIndex(), database.appliedTerm(), machine.appliedIndex());
   };
-  machine.apply({ term: 3, index: 1, kind: 0, data }, 0, sink, () => {});
+  machine.apply({ term: 3, index: 1, kind: 0, data }, sink, () => {});
   expect(seen).toEqual([1, 3, 1]);
   database.commitNow();
 });

@@ -61,7 +61,7 @@ function applyInSteps({ machine, database }: MachineFixture, data, between: () =
   for (let isDone = false; !isDone; seen.steps++) {
     const before = budget.total;
     budget.renew();
-    isDone = machine.apply({ term: 1, index: 2, kind: 0, data }, 0, NOTHING, NOTHING);
+    isDone = machine.apply({ term: 1, index: 2, kind: 0, data }, NOTHING, NOTHING);
     seen.unitsMax = Math.max(seen.unitsMax, budget.total - before);
     seen.pendingBytesMax = Math.max(seen.pendingBytesMax, database.pendingBytes());
     if (machine.needsSpill()) {

@@ -145,7 +145,7 @@ test("StateMachine answers alike whoever proposed (etcd#18667)", () => {
       const quiet = new MachineFixture(new FaultDisk());
       for (const entry of entriesOf(makers)) {
         const nobody = () => {};
-        while (!quiet.machine.apply(entry, 5, nobody, nobody));
+        while (!quiet.machine.apply(entry, nobody, nobody));
       }
       quiet.settle();
       expect(quiet.state()).toEqual(withWaiters.state);

@@ -130,19 +130,13 @@ export class StateMachine {
   }
 
   /**
-   * Applies the next committed entry. `nowMs` is the monotonic time at which new leases begin. The
-   * sink gets the reply if somebody may wait for it; that of a membership change has kind 0 and
-   * comes after `onMembership`.
+   * Applies the next committed entry. The sink gets the reply if somebody may wait for it; that of a
+   * membership change has kind 0 and comes after `onMembership`.
    *
    * Returns false if the budget was spent before the entry was finished. The caller then renews the
    * budget, spills the database if `needsSpill` says so, and repeats the call with the same entry.
    */
-  apply(
-    entry: LogEntry,
-    nowMs: number,
-    sink: ReplySink,
-    onMembership: MembershipListener,
-  ): boolean {
+  apply(entry: LogEntry, sink: ReplySink, onMembership: MembershipListener): boolean {
     const appliedIndex = this.#parts.database.appliedIndex();
     if (entry.index <= appliedIndex) return true;
     // The texts of asserts are made only if they fail, because this runs for every entry.
@@ -163,7 +157,7 @@ export class StateMachine {
       const command = decodeCommand(entry.data);
       if (command === null) assert(false, `log entry ${entry.index} holds no command`);
       this.#parts.membership.neededRelease.note(command.kind);
-      const reply = this.#applyCommand(entry, command, nowMs);
+      const reply = this.#applyCommand(entry, command);
       if (reply === null) return this.#resume(sink);
       this.#finish(entry, command, reply, sink);
     }
@@ -172,7 +166,7 @@ export class StateMachine {
 
   /** Applies an entry without a pause and drops its reply, for replays outside of a member. */
   applyNow(entry: LogEntry): void {
-    for (budget.renew(); !this.apply(entry, 0, NOTHING, NOTHING); budget.renew()) {
+    for (budget.renew(); !this.apply(entry, NOTHING, NOTHING); budget.renew()) {
       if (this.needsSpill()) this.#parts.database.spillNow();
     }
   }
@@ -232,7 +226,7 @@ export class StateMachine {
   }
 
   /** Returns null if the command runs in steps, none of which has run yet. */
-  #applyCommand(entry: LogEntry, command: Command, nowMs: number): Reply | null {
+  #applyCommand(entry: LogEntry, command: Command): Reply | null {
     if (!command.isFromEtcd && isLargeTxnCommand(command)) {
       return this.#beginSteps(entry, command, this.#largeTxnSteps(command));
     }
@@ -250,7 +244,7 @@ export class StateMachine {
       case CommandKind.compaction:
         return this.#compact(command);
       case CommandKind.leaseGrant:
-        return this.#leaseGrant(command, nowMs);
+        return this.#leaseGrant(command);
       case CommandKind.leaseRevoke:
         return this.#leaseRevoke(entry, command);
       case CommandKind.leaseCheckpoint:
@@ -406,12 +400,12 @@ export class StateMachine {
     return { header: { revision: store.revision() } };
   }
 
-  #leaseGrant(command: Command, nowMs: number): LeaseGrantResponseInit | EtcdError {
+  #leaseGrant(command: Command): LeaseGrantResponseInit | EtcdError {
     const { store, lessor } = this.#parts;
     const refused = this.#refuse(command, () => "login");
     if (refused !== null) return refused;
     const request = decodeLeaseGrantRequest(command.request);
-    const lease = lessor.grant(request.ID, request.TTL, nowMs);
+    const lease = lessor.grant(request.ID, request.TTL);
     if (lease === "exists") return errLeaseExist;
     if (lease === "ttl-too-large") return errLeaseTTLTooLarge;
     this.counters.leasesGranted++;

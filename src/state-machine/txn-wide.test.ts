@@ -127,7 +127,7 @@ test("a transaction changes nothing until its compares have seen all keys, in st
   const replies: Reply[] = [];
   const sink: ReplySink = (_id, _kind, reply) => replies.push(reply);
   let calls = 1;
-  for (budget.renew(); !machine.apply(entry, 0, sink, () => {}); budget.renew()) {
+  for (budget.renew(); !machine.apply(entry, sink, () => {}); budget.renew()) {
     expect([replies.length, before.revision(), machine.appliedIndex()]).toEqual([
       0,
       revision,

@@ -106,7 +106,7 @@ class Pair {
       answer = reply instanceof PendingResponse ? reply.readNow(this.fixture.store) : reply;
     };
     do budget.renew(0);
-    while (!this.fixture.machine.apply(entry, 0, sink, () => {}));
+    while (!this.fixture.machine.apply(entry, sink, () => {}));
     return answer;
   }
 
@@ -136,7 +136,7 @@ class Pair {
     const records = this.fixture.records(0).map((hex) => rowOf(Buffer.from(hex, "hex")));
     expect(records).toEqual(expected);
     for (const lease of [1n, 2n]) {
-      const keys = this.fixture.lessor.sortedKeys(lease).map(utf8Text);
+      const keys = [...this.fixture.lessor.keysOf(lease)].map(utf8Text);
       expect(keys).toEqual(expected.filter((row) => row.lease === lease).map((row) => row.key));
     }
   }

@@ -71,10 +71,10 @@ export class MemberOracles {
       return true;
     };
     stateMachine.apply = watched;
-    const revoke = lessor.revoke.bind(lessor);
-    lessor.revoke = (id) => {
+    const revoke = lessor.beginRevoke.bind(lessor);
+    lessor.beginRevoke = (id) => {
       this.#leases.revoked(name, id);
-      revoke(id);
+      return revoke(id);
     };
   }
 

@@ -48,10 +48,10 @@ export function stateFingerprint({ state }: { readonly state: ComparedState }): 
   }
   // What quotas of prefixes count: the index knows it, whatever way it was loaded.
   hash.add(String(store.survey().bytesOfRange(FROM, OPEN_END, Number.POSITIVE_INFINITY).bytes));
-  const leases = lessor.byExpiry().sort((a, b) => (a.id < b.id ? -1 : 1));
+  const leases = [...lessor.leases()].sort((a, b) => (a.id < b.id ? -1 : 1));
   for (const { id, ttlSeconds } of leases) {
     hash.add(`${id} ${ttlSeconds}`);
-    for (const key of lessor.sortedKeys(id)) hash.bytes(key);
+    for (const key of [...lessor.keysOf(id)]) hash.bytes(key);
   }
   for (const each of membership.members()) hash.add(JSON.stringify(each, withBigints));
   for (const quota of membership.prefixQuotas.list()) hash.add(JSON.stringify(quota));

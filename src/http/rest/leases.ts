@@ -74,7 +74,8 @@ function* survey(reader: PieceReader, limit: number, { member }: Call): Steps<Le
     const { ID } = decodeLeaseStatus(bytes);
     if (count++ < limit) firstIds.push(ID);
     const end = `/${ID.toString(16)}`;
-    for (const key of member.keysOfLease(ID)) {
+    for (const bytes of member.keysOfLease(ID)) {
+      const key = latin1Text(bytes);
       const name = key.endsWith(end) ? key.slice(0, -end.length) : null;
       if (name !== null && names.add(latin1Bytes(name))) {
         clients.set(name, (clients.get(name) ?? 0) + 1);

@@ -75,7 +75,7 @@ export interface MemberView {
     rangeEnd: Uint8Array,
   ): readonly { readonly start: Uint8Array; readonly end: Uint8Array | null }[];
   /** Returns the keys of a lease with a character for each byte. The caller has found out whether the user may know. */
-  keysOfLease(id: bigint): Iterable<string>;
+  keysOfLease(id: bigint): Iterable<Uint8Array>;
   readCluster(caller: TopCaller): Promise<ClusterOverview | EtcdError>;
   /** Null if there is none. */
   readArchive(caller: TopCaller): Promise<ArchiveOverview | EtcdError | null>;

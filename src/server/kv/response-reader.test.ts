@@ -92,7 +92,6 @@ function setup({
     while (
       !fixture.machine.apply(
         entry,
-        0,
         (_id, _kind, reply) => onReply(reply),
         () => {},
       )

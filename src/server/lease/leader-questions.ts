@@ -106,18 +106,22 @@ export class LeaderQuestions<Question extends LeaderQuestion> {
     const { node, questionsPerRequestMax, serve } = this.#options;
     this.#waiting = this.#waiting.filter((question) => !question.settled);
     while (this.#waiting.length > 0) {
-      // The leader is looked up for each request, because `serve` may find that this member no
-      // longer leads and put its questions back at once.
       const leader = this.#whomToAsk();
       if (leader === 0n) return;
       const questions = this.#waiting.splice(0, questionsPerRequestMax);
-      if (leader === node.memberId) serve(questions);
-      else this.#send({ leader, questions });
+      if (leader !== node.memberId) {
+        this.#send({ leader, questions });
+        continue;
+      }
+      serve(questions);
+      // Serving takes time, so the others wait for the next turn.
+      if (this.#waiting.length > 0) this.#flushSoon();
+      return;
     }
   }
 
   /**
-   * Returns the member to ask, or 0n for none. A new leader counts only once its state is complete.
+   * Returns the member to ask, or 0n for none. This member counts only once it may answer.
    */
   #whomToAsk(): bigint {
     const { node, leadingTerm } = this.#options;

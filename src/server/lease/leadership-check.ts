@@ -4,7 +4,7 @@
  * one election timeout, counted from its election. So it keeps every promise made here, with half
  * an election timeout to spare.
  *
- * A linearizable read confirms this, because it asks a majority. The confirmation is valid from the
+ * The first half of a linearizable read confirms this, because it asks a majority. The confirmation is valid from the
  * time of the question on the monotonic clock, so it has expired when a suspended process wakes up.
  * One question serves all renewals of half an election timeout. (etcd asks only after its ticks
  * were late.)
@@ -19,7 +19,7 @@ const ATTEMPTS_MAX = 3;
 
 export interface LeadershipCheckParts {
   readonly node: NodeView;
-  readonly reads: Pick<Reads, "isReady" | "wait">;
+  readonly reads: Pick<Reads, "isLeadershipKnown" | "confirm">;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
 }
@@ -39,13 +39,12 @@ export class LeadershipCheck {
     if (!node.isLeader()) return false;
     const ageMs = clock.monotonicMs() - this.#confirmedMs;
     if (node.term() === this.#term && ageMs <= VALID_ELECTIONS * electionTimeoutMs) return true;
-    return reads.isReady();
+    return reads.isLeadershipKnown();
   }
 
   /**
    * Asks a majority. `done` gets whether this member still leads in the same term, or an error if
-   * that is unknown. By then the state machine has applied everything committed before the
-   * question.
+   * that is unknown.
    */
   confirm(done: (leads: boolean | EtcdError) => void): void {
     this.#ask(this.#parts.node.term(), ATTEMPTS_MAX, done);
@@ -54,7 +53,7 @@ export class LeadershipCheck {
   #ask(term: number, attempts: number, done: (leads: boolean | EtcdError) => void): void {
     const { node, reads, clock } = this.#parts;
     const askedMs = clock.monotonicMs();
-    reads.wait((failure) => {
+    reads.confirm((failure) => {
       if (failure !== null) {
         done(failure);
       } else if (!node.isLeader() || node.term() !== term) {

@@ -1,6 +1,7 @@
 // Tests the expiry of leases by the leader, with the real lessor.
 import { expect, test } from "bun:test";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { Background } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { Lessor } from "../../lease/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
@@ -25,13 +26,15 @@ function setup(checkpoints = false) {
     node,
     clock,
     checkpoints,
+    background: new Background(clock),
+    isAuthOn: () => false,
     proposer: proposer.asProposer,
     appliedIndex: () => applied.index,
     electionTimeoutMs: 1000,
   });
   node.become(1, 1n);
   const grant = (id: bigint, ttlSeconds: number) => {
-    lessor.grant(id, ttlSeconds, clock.monotonicMs());
+    lessor.grant(id, ttlSeconds);
     expiry.wake();
   };
   const revoked = () =>
@@ -58,7 +61,7 @@ test("LeaseExpiry leaves a renewed lease alone until its new time", () => {
   const { clock, lessor, grant, revoked } = setup();
   grant(1n, 5);
   clock.advance(4900);
-  lessor.renew(1n, clock.monotonicMs());
+  lessor.renew(1n);
   clock.advance(4999);
   expect(revoked()).toEqual([]);
   clock.advance(501);
@@ -95,7 +98,7 @@ test("LeaseExpiry asks again only for what was refused, here or by the state mac
   applied.index = node.last;
   clock.advance(7501);
   expect(revoked()).toEqual([1n, 1n]);
-  lessor.revoke(1n);
+  lessor.beginRevoke(1n);
   clock.advance(60_000);
   expect(revoked()).toEqual([1n, 1n]);
 });
@@ -167,7 +170,7 @@ test("LeaseExpiry replicates what long leases have left, every five minutes, if 
     grant(3n, 400);
     clock.advance(299_000);
     // A lease that was granted for a short time gets no checkpoint.
-    lessor.renew(2n, clock.monotonicMs());
+    lessor.renew(2n);
     grant(4n, 500);
     clock.advance(900);
     expect(entries()).toEqual([]);
@@ -183,10 +186,10 @@ test("LeaseExpiry replicates what long leases have left, every five minutes, if 
   }
 });
 
-test("LeaseExpiry puts at most a thousand checkpoints into one entry", () => {
+test("LeaseExpiry puts at most 250 checkpoints into one entry", () => {
   const { clock, proposer, grant } = setup(true);
-  for (let id = 1n; id <= 2500n; id++) grant(id, 5000);
+  for (let id = 1n; id <= 600n; id++) grant(id, 5000);
   clock.advance(301_000);
   const sizes = proposer.proposed.map(({ request }) => (request.checkpoints as unknown[]).length);
-  expect(sizes).toEqual([1000, 1000, 500]);
+  expect(sizes).toEqual([250, 250, 100]);
 });

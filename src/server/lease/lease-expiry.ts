@@ -4,12 +4,17 @@
  * remaining time of long leases (a checkpoint), so that a new leader does not start them from their
  * full time.
  *
- * Such proposals reach the log only in the leader's own term: they are never forwarded to another
+ * Leases run on a responsive clock, so the time in which the leader could not read renewals does not
+ * count. While authentication is on, neither does the time in which applying stands still, because a
+ * client may have to log in before it can renew, and a login waits for the state machine.
+ *
+ * The proposals reach the log only in the leader's own term: they are never forwarded to another
  * leader, whose clock may disagree (etcd#15247).
  */
 import { encodeLeaseCheckpointRequest, encodeLeaseRevokeRequest } from "../../api/index.ts";
-import type { Clock, Timer } from "../../io/index.ts";
-import type { Lessor } from "../../lease/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import { type Background, type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
+import type { Lease, Lessor } from "../../lease/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { Leadership, NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -27,7 +32,9 @@ const RETRY_MS = 7000;
  * the leader changes every six minutes.
  */
 const CHECKPOINT_INTERVAL_MS = 300_000;
-const CHECKPOINTS_PER_ENTRY_MAX = 1000;
+const CHECKPOINTS_PER_ENTRY_MAX = 250;
+/** Maximum number of checkpoint entries in one scan. The next ones wait until these are applied. */
+const CHECKPOINT_ENTRIES_PER_SCAN_MAX = 40;
 const NOT_LEADING = 0;
 
 export interface LeaseExpiryParts {
@@ -35,7 +42,9 @@ export interface LeaseExpiryParts {
   readonly proposer: Pick<Proposer, "proposeAsLeader">;
   readonly node: NodeView;
   readonly clock: Clock;
+  readonly background: Pick<Background, "run">;
   readonly appliedIndex: () => number;
+  readonly isAuthOn: () => boolean;
   /**
    * Extra time that a new leader gives every lease, because clients could not renew them during the
    * election.
@@ -49,12 +58,20 @@ export class LeaseExpiry {
   /** The term for which the lessor's expiry times are valid. */
   #term = NOT_LEADING;
   #timer: Timer | null = null;
+  readonly #leaseClock: ResponsiveClock;
+  /** Applied index at the last probe of the clock if entries were waiting then, or -1. */
+  #behindIndex = -1;
+  #isScanning = false;
   #checkpointedMs = 0;
+  /** Leases that the current round of checkpoints has yet to visit, or null between rounds. */
+  #unvisited: Iterator<Readonly<Lease>, void> | null = null;
+  #checkpointIndex = 0;
   #stopped = false;
   expiredCount = 0;
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
+    this.#leaseClock = new ResponsiveClock(parts.clock, () => this.#blocksLogins());
     parts.node.onLeadership((news) => this.#onLeadership(news));
   }
 
@@ -65,13 +82,15 @@ export class LeaseExpiry {
   }
 
   #onLeadership({ term, isLeading }: Leadership): void {
-    const { lessor, clock, electionTimeoutMs } = this.#parts;
+    const { lessor, clock, background, electionTimeoutMs } = this.#parts;
     if (isLeading && term === this.#term) return;
     if (isLeading) {
-      const nowMs = clock.monotonicMs();
-      lessor.promote(nowMs, electionTimeoutMs);
+      lessor.promote(this.#leaseClock, electionTimeoutMs);
+      background.run(lessor.schedule(), () => {});
       this.#term = term;
-      this.#checkpointedMs = nowMs;
+      this.#checkpointedMs = clock.monotonicMs();
+      this.#unvisited = null;
+      this.#checkpointIndex = 0;
       this.wake();
     } else if (this.#term !== NOT_LEADING) {
       lessor.demote();
@@ -84,20 +103,47 @@ export class LeaseExpiry {
    */
   wake(): void {
     if (this.#timer !== null || this.#stopped) return;
-    const { lessor, clock } = this.#parts;
+    const { lessor } = this.#parts;
     if (this.#term === NOT_LEADING || lessor.count() === 0) return;
-    this.#timer = clock.setTimer(SCAN_INTERVAL_MS, () => {
+    this.#timer = this.#leaseClock.setTimer(SCAN_INTERVAL_MS, () => {
       this.#timer = null;
       if (this.leadingTerm() !== NOT_LEADING) this.#scan();
       this.wake();
     });
   }
 
+  #blocksLogins(): boolean {
+    const { node, appliedIndex, isAuthOn } = this.#parts;
+    const previousIndex = this.#behindIndex;
+    this.#behindIndex = node.commit() > appliedIndex() ? appliedIndex() : -1;
+    return this.#behindIndex >= 0 && this.#behindIndex === previousIndex && isAuthOn();
+  }
+
   #scan(): void {
-    const { lessor, clock, checkpoints } = this.#parts;
-    const due = lessor.takeExpired(clock.monotonicMs(), REVOKED_PER_SCAN_MAX, RETRY_MS);
-    for (const id of due) this.#revoke(id);
-    if (checkpoints) this.#checkpoint();
+    if (this.#isScanning) return;
+    this.#isScanning = true;
+    this.#parts.background.run(this.#scanSteps(this.#term), () => {
+      this.#isScanning = false;
+    });
+  }
+
+  *#scanSteps(term: number): Steps<void> {
+    const { lessor, checkpoints } = this.#parts;
+    for (let revokedCount = 0; revokedCount < REVOKED_PER_SCAN_MAX; ) {
+      if (!this.#mayContinue(term)) return;
+      const lease = lessor.takeExpired(RETRY_MS);
+      if (lease === "none-due") break;
+      if (lease !== "renewed") {
+        this.#revoke(lease);
+        revokedCount++;
+      }
+      if (budget.isSpent()) yield;
+    }
+    if (checkpoints) yield* this.#checkpointSteps(term);
+  }
+
+  #mayContinue(term: number): boolean {
+    return !this.#stopped && this.leadingTerm() === term;
   }
 
   /**
@@ -105,34 +151,56 @@ export class LeaseExpiry {
    * proposal is repeated only if the state machine refused it. A second revocation could hit a new
    * lease with the same id, granted after the first one.
    */
-  #revoke(id: bigint): void {
+  #revoke({ id, revokeIndex }: Readonly<Lease>): void {
     const { lessor, proposer, node, appliedIndex } = this.#parts;
-    const lease = lessor.get(id)!;
-    if (lease.revokeIndex > appliedIndex()) return;
-    const isFirst = lease.revokeIndex === 0;
+    if (revokeIndex > appliedIndex()) return;
+    const isFirst = revokeIndex === 0;
     if (!proposer.proposeAsLeader(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: id })) {
-      lessor.expireAgain(id, this.#parts.clock.monotonicMs() + SCAN_INTERVAL_MS);
+      lessor.expireAgain(id, SCAN_INTERVAL_MS);
       return;
     }
-    lease.revokeIndex = node.lastIndex();
+    lessor.noteRevocation(id, node.lastIndex());
     if (isFirst) this.expiredCount++;
   }
 
-  #checkpoint(): void {
-    const { lessor, clock, proposer, node } = this.#parts;
+  *#checkpointSteps(term: number): Steps<void> {
+    const { lessor, clock, appliedIndex } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#checkpointedMs < CHECKPOINT_INTERVAL_MS) return;
-    this.#checkpointedMs = nowMs;
-    const left = lessor.remainders(nowMs, CHECKPOINT_INTERVAL_MS / 1000);
-    for (let first = 0; first < left.length; first += CHECKPOINTS_PER_ENTRY_MAX) {
-      const group = left.slice(first, first + CHECKPOINTS_PER_ENTRY_MAX);
-      const checkpoints = group.map(([{ id }, seconds]) => ({ ID: id, remaining_TTL: seconds }));
-      const request = { checkpoints };
-      const kind = CommandKind.leaseCheckpoint;
-      if (!proposer.proposeAsLeader(kind, encodeLeaseCheckpointRequest, request)) return;
-      // From now on a renewal must first undo this checkpoint (`Lessor.isCheckpointed`).
-      for (const [lease] of group) lease.checkpointIndex = node.lastIndex();
+    if (this.#unvisited === null && nowMs - this.#checkpointedMs >= CHECKPOINT_INTERVAL_MS) {
+      this.#checkpointedMs = nowMs;
+      this.#unvisited = lessor.leases();
     }
+    if (this.#checkpointIndex > appliedIndex()) return;
+    for (let entryCount = 0; entryCount < CHECKPOINT_ENTRIES_PER_SCAN_MAX; ) {
+      if (this.#unvisited === null || !this.#mayContinue(term)) return;
+      if (this.#checkpointGroup(this.#unvisited)) entryCount++;
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  /**
+   * Proposes checkpoints for the next leases, and returns whether there were any. It must not pause,
+   * because a renewal in between would promise more than the checkpoint keeps.
+   */
+  #checkpointGroup(unvisited: Iterator<Readonly<Lease>, void>): boolean {
+    const { lessor, proposer, node } = this.#parts;
+    const checkpoints: { ID: bigint; remaining_TTL: number }[] = [];
+    for (let count = 0; count < CHECKPOINTS_PER_ENTRY_MAX; count++) {
+      const { done, value: lease } = unvisited.next();
+      if (done) {
+        this.#unvisited = null;
+        break;
+      }
+      if (lease.ttlSeconds * 1000 <= CHECKPOINT_INTERVAL_MS) continue;
+      const seconds = lessor.checkpointSeconds(lease);
+      if (seconds > 0) checkpoints.push({ ID: lease.id, remaining_TTL: seconds });
+    }
+    if (checkpoints.length === 0) return false;
+    const kind = CommandKind.leaseCheckpoint;
+    if (proposer.proposeAsLeader(kind, encodeLeaseCheckpointRequest, { checkpoints })) {
+      this.#checkpointIndex = node.lastIndex();
+    }
+    return true;
   }
 
   stop(): void {

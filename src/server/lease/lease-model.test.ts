@@ -14,11 +14,11 @@ import {
 } from "../../api/index.ts";
 import type { Database } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
-import type { Clock } from "../../io/index.ts";
+import { Background, type Clock } from "../../io/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { Lessor } from "../../lease/index.ts";
-import { CommandKind } from "../../state-machine/index.ts";
+import { CommandKind, encodeCommand } from "../../state-machine/index.ts";
 import type { ReadWaiter } from "../replication/reads.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import { FakeNode } from "../testing/fake-node.ts";
@@ -108,10 +108,11 @@ class ModelCluster {
   elect(member: ModelMember): void {
     this.term++;
     this.leader = member;
-    // Proposals of a leader commit at once in this model, so its state is complete once it has
-    // applied the log.
-    member.catchUp(Number.POSITIVE_INFINITY);
-    member.node.become(this.term, member.node.memberId);
+    // Proposals of a leader commit at once in this model. It answers renewals right away, and runs
+    // the leases once it has applied the log.
+    member.node.last = this.log.length;
+    member.termStartIndex = this.log.length;
+    member.node.become(this.term, member.node.memberId, member.applied === this.log.length);
   }
 
   grant(ttlSeconds: number): void {
@@ -144,6 +145,7 @@ class ModelMember {
   expiry!: LeaseExpiry;
   leaseRenewer!: LeaseRenewer;
   applied = 0;
+  termStartIndex = 0;
   #reads: { readonly waiter: ReadWaiter; readonly led: boolean }[] = [];
 
   constructor(cluster: ModelCluster, id: bigint, clock: DriftingClock) {
@@ -165,12 +167,18 @@ class ModelMember {
     this.node = new FakeNode(this.id);
     this.node.last = this.cluster.log.length;
     const { clock, node } = this;
+    node.commandAt = (index) => {
+      const entry = this.cluster.log[index - 1];
+      return entry && encodeCommand(entry.kind, 0, 0, "", 0, entry.data);
+    };
     const lessor = new Lessor(this.#database, { ttlSecondsMin: 2 });
     this.lessor = lessor;
     const parts = {
       lessor,
       clock,
       node,
+      background: new Background(clock),
+      isAuthOn: () => false,
       electionTimeoutMs: ELECTION_MS,
       appliedIndex: () => this.applied,
     };
@@ -180,8 +188,8 @@ class ModelMember {
       proposer: { proposeAsLeader: (...given) => this.#propose(...given, null) },
     });
     const reads = {
-      isReady: () => false,
-      wait: (waiter: ReadWaiter) => {
+      isLeadershipKnown: () => false,
+      confirm: (waiter: ReadWaiter) => {
         this.#reads.push({ waiter, led: this.leads });
       },
     };
@@ -213,17 +221,19 @@ class ModelMember {
     return true;
   }
 
-  /** Applies at most `count` entries. A leader has applied the whole log before it answers. */
+  /** Applies at most `count` entries. */
   catchUp(count: number): void {
     const end = Math.min(this.cluster.log.length, this.applied + count);
     while (this.applied < end) this.#apply(this.cluster.log[this.applied++]!);
+    if (this.leads && this.expiry.leadingTerm() === 0 && end >= this.termStartIndex)
+      this.node.tell();
     this.expiry.wake();
   }
 
   #apply({ kind, data, id, ttlSeconds, waiter }: Entry): void {
     const { lessor } = this;
-    if (kind === CommandKind.leaseGrant) lessor.grant(id, ttlSeconds, this.clock.monotonicMs());
-    else if (kind === CommandKind.leaseRevoke && lessor.has(id)) lessor.revoke(id);
+    if (kind === CommandKind.leaseGrant) lessor.grant(id, ttlSeconds);
+    else if (kind === CommandKind.leaseRevoke && lessor.has(id)) lessor.beginRevoke(id);
     else if (kind === CommandKind.leaseCheckpoint) {
       for (const { ID, remaining_TTL } of decodeLeaseCheckpointRequest(data).checkpoints) {
         lessor.checkpoint(ID, remaining_TTL);
@@ -239,7 +249,6 @@ class ModelMember {
   answerReads(): void {
     const reads = this.#reads.splice(0);
     if (!this.leads) this.node.become(this.cluster.term, this.cluster.leader?.id ?? 0n);
-    else this.catchUp(Number.POSITIVE_INFINITY);
     for (const { waiter } of reads) waiter(this.cluster.leader === null ? errTimeout : null);
   }
 

@@ -1,21 +1,30 @@
 /**
- * Renews leases on the leader, for its own clients and for those of other members. This needs no
- * log entry, with one exception: if a checkpoint has shortened the lease's remaining time, another
- * one must restore it before a longer time is promised.
+ * Renews leases on the leader, for its own clients and for those of other members. A renewal never
+ * waits for the state machine: it is judged by the applied leases and the commands that wait in the
+ * log. So renewals continue during a long entry, also on a leader that was just elected.
+ *
+ * A renewal needs no log entry, with one exception: if a checkpoint has shortened the lease's
+ * remaining time, another one must restore it before a longer time is promised. If that takes long,
+ * the response promises only the time in the checkpoint.
  */
 import { type EtcdError, encodeLeaseCheckpointRequest, errNotPrimary } from "../../api/index.ts";
 import { MEMBER_ITSELF } from "../../auth/index.ts";
-import type { Clock } from "../../io/index.ts";
-import type { Lease, Lessor } from "../../lease/index.ts";
+import type { Background, Clock } from "../../io/index.ts";
+import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../lease/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
+import type { NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { LeadershipCheck } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
+import { PendingLeases } from "./pending-leases.ts";
 
-/** Result instead of seconds for a lease that has expired and is being revoked. */
+/** Result instead of seconds for a lease that has expired or is being revoked. */
 export const REVOKING = -1;
 /** Result instead of seconds for a lease that does not exist. */
 export const NO_LEASE = 0;
+
+/** Maximum time that renewals wait until their checkpoints are undone. */
+const UNDO_WAIT_MS = 250;
 
 /** Seconds for each id in order, or an error, or "not-leading" if another member leads. */
 export type RenewalResult = number[] | EtcdError | "not-leading";
@@ -23,18 +32,39 @@ export type RenewalResult = number[] | EtcdError | "not-leading";
 export interface LeaseRenewerParts {
   readonly lessor: Lessor;
   readonly clock: Clock;
+  readonly background: Pick<Background, "run">;
+  readonly node: NodeView;
   readonly expiry: Pick<LeaseExpiry, "leadingTerm">;
   readonly check: LeadershipCheck;
   readonly proposer: Pick<Proposer, "proposeAs">;
   readonly appliedIndex: () => number;
 }
 
+/** Renewals that are answered together. */
+interface Batch {
+  readonly term: number;
+  readonly ids: readonly bigint[];
+  readonly done: (result: RenewalResult) => void;
+  /** True once a quorum has confirmed the leadership after these renewals arrived. */
+  isFresh: boolean;
+  hasUndone: boolean;
+}
+
+interface Verdict {
+  /** Time that may be promised, or REVOKING or NO_LEASE. */
+  readonly seconds: number;
+  /** True if a checkpoint stands in the way of the full time. */
+  readonly isCheckpointed: boolean;
+}
+
 export class LeaseRenewer {
   readonly #parts: LeaseRenewerParts;
+  readonly #pending: PendingLeases;
   renewedCount = 0;
 
   constructor(parts: LeaseRenewerParts) {
     this.#parts = parts;
+    this.#pending = new PendingLeases(parts.node, parts.appliedIndex);
   }
 
   /**
@@ -42,76 +72,92 @@ export class LeaseRenewer {
    * `renew` is needed.
    */
   renewNow(id: bigint): number {
-    const { lessor, expiry, check } = this.#parts;
-    if (expiry.leadingTerm() === 0 || !check.isConfirmed()) return -1;
-    const lease = lessor.get(id);
-    if (lease === undefined || !this.#isRunning(lease) || this.#isCheckpointed(lease)) return -1;
-    return this.#renewed(id);
+    if (!this.#parts.check.isConfirmed() || !this.#pending.catchUp()) return -1;
+    const { seconds, isCheckpointed } = this.#renewOne(id);
+    if (seconds <= 0 || isCheckpointed) return -1;
+    this.renewedCount++;
+    return seconds;
   }
 
   renew(ids: readonly bigint[], done: (result: RenewalResult) => void): void {
-    const { lessor, expiry, check } = this.#parts;
-    const term = expiry.leadingTerm();
-    if (term === 0) {
-      done("not-leading");
-    } else if (check.isConfirmed() && ids.every((id) => lessor.has(id))) {
-      this.#settle(term, ids, done);
-    } else {
-      // A missing lease may have been granted by an entry that this member has not applied yet.
-      check.confirm((leads) => {
-        if (leads === true) this.#settle(term, ids, done);
-        else done(leads === false ? "not-leading" : errNotPrimary);
-      });
-    }
+    this.#attempt({ term: this.#parts.node.term(), ids, done, isFresh: false, hasUndone: false });
   }
 
-  #settle(term: number, ids: readonly bigint[], done: (result: RenewalResult) => void): void {
-    const { lessor, expiry } = this.#parts;
-    if (expiry.leadingTerm() !== term) {
-      done("not-leading");
+  /** Answers the batch, or gets what is missing for that and is called again. */
+  #attempt(batch: Batch): void {
+    const { node, check, background } = this.#parts;
+    if (!node.isLeader() || node.term() !== batch.term) {
+      batch.done("not-leading");
       return;
     }
-    const leases = ids.map((id) => lessor.get(id));
-    const checkpointed = leases.filter(
-      (lease): lease is Lease =>
-        lease !== undefined && this.#isRunning(lease) && this.#isCheckpointed(lease),
-    );
-    if (checkpointed.length > 0) {
-      this.#takeBack(checkpointed, (failure) => {
-        if (failure !== null) done(failure);
-        else this.#settle(term, ids, done);
-      });
+    if (!this.#pending.catchUp()) {
+      background.run(this.#pending.catchUpSteps(), () => this.#attempt(batch));
       return;
     }
-    done(
-      leases.map((lease) => {
-        if (lease === undefined) return NO_LEASE;
-        return this.#isRunning(lease) ? this.#renewed(lease.id) : REVOKING;
-      }),
-    );
+    // The leases are extended before anything is promised, so that none expires during a wait.
+    const verdicts = batch.ids.map((id) => this.#renewOne(id));
+    // A missing lease may have been granted by a newer leader.
+    const isDoubtful = !batch.isFresh && verdicts.some(({ seconds }) => seconds === NO_LEASE);
+    if (isDoubtful || !check.isConfirmed()) {
+      this.#confirm(batch);
+      return;
+    }
+    const checkpointed = batch.ids.filter((_, i) => verdicts[i]!.isCheckpointed);
+    if (checkpointed.length > 0 && !batch.hasUndone) {
+      this.#undoCheckpoints(checkpointed, batch);
+      return;
+    }
+    for (const { seconds } of verdicts) if (seconds > 0) this.renewedCount++;
+    batch.done(verdicts.map(({ seconds }) => seconds));
   }
 
-  #takeBack(leases: readonly Lease[], done: (failure: EtcdError | null) => void): void {
-    const checkpoints = leases.map(({ id }) => ({ ID: id, remaining_TTL: 0 }));
-    this.#parts.proposer.proposeAs(
+  #confirm(batch: Batch): void {
+    this.#parts.check.confirm((leads) => {
+      batch.isFresh = true;
+      if (leads === true) this.#attempt(batch);
+      else batch.done(leads === false ? "not-leading" : errNotPrimary);
+    });
+  }
+
+  #undoCheckpoints(ids: readonly bigint[], batch: Batch): void {
+    const { clock, proposer } = this.#parts;
+    const proceed = (): void => {
+      if (batch.hasUndone) return;
+      batch.hasUndone = true;
+      timer.cancel();
+      this.#attempt(batch);
+    };
+    const timer = clock.setTimer(UNDO_WAIT_MS, proceed);
+    proposer.proposeAs(
       MEMBER_ITSELF,
       CommandKind.leaseCheckpoint,
       encodeLeaseCheckpointRequest,
-      { checkpoints },
-      { succeed: () => done(null), fail: done },
+      { checkpoints: ids.map((ID) => ({ ID, remaining_TTL: 0 })) },
+      { succeed: proceed, fail: proceed },
     );
   }
 
-  #isRunning(lease: Lease): boolean {
-    return lease.expiryMs > this.#parts.clock.monotonicMs();
-  }
-
-  #isCheckpointed(lease: Lease): boolean {
-    return this.#parts.lessor.isCheckpointed(lease, this.#parts.appliedIndex());
-  }
-
-  #renewed(id: bigint): number {
-    this.renewedCount++;
-    return this.#parts.lessor.renew(id, this.#parts.clock.monotonicMs()) ?? NO_LEASE;
+  /**
+   * Extends a lease, and returns what every later leader will honor. A lease that does not run here
+   * yet needs no extension: it starts when its grant is applied, or when this leader has applied the
+   * entries of earlier terms.
+   */
+  #renewOne(id: bigint): Verdict {
+    const { lessor, expiry } = this.#parts;
+    const { isRevoked, grantSeconds, checkpointSeconds } = this.#pending.changesOf(id);
+    // The lease is extended in any case, because a client's revocation may still be rejected.
+    const lease = expiry.leadingTerm() === 0 ? lessor.get(id) : lessor.renew(id);
+    if (isRevoked || (lease === undefined && lessor.has(id))) {
+      return { seconds: REVOKING, isCheckpointed: false };
+    }
+    if (lease === undefined && (grantSeconds === null || grantSeconds > LEASE_TTL_SECONDS_MAX)) {
+      return { seconds: NO_LEASE, isCheckpointed: false };
+    }
+    const ttlSeconds = lease?.ttlSeconds ?? Math.max(grantSeconds!, lessor.ttlSecondsMin);
+    const limitSeconds = Math.min(lease?.remainingTtlSeconds || Infinity, checkpointSeconds);
+    return {
+      seconds: Math.min(ttlSeconds, limitSeconds),
+      isCheckpointed: limitSeconds !== Infinity,
+    };
   }
 }

@@ -1,9 +1,10 @@
 /**
  * Answers questions about the remaining time of leases. Only the leader's clock counts, so a
- * follower asks the leader.
+ * follower asks the leader. It lists the keys of a lease from its own state.
  */
 import type { EtcdError, LeaseTimeToLiveResponseInit, UnaryCall } from "../../api/index.ts";
-import type { Clock } from "../../io/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import type { Background, Clock } from "../../io/index.ts";
 import type { Lessor } from "../../lease/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
@@ -12,6 +13,7 @@ import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { PeerRequestHandler } from "../requests/peer-requests.ts";
 import { type LeaderQuestion, LeaderQuestions } from "./leader-questions.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
+import type { LeaseLists } from "./lease-lists.ts";
 import {
   decodeTimes,
   decodeTimesQueries,
@@ -28,6 +30,8 @@ import {
 export interface LeaseTimesParts {
   readonly lessor: Lessor;
   readonly clock: Clock;
+  readonly background: Background;
+  readonly lists: Pick<LeaseLists, "listKeys">;
   readonly node: NodeView;
   readonly transport: Pick<PeerTransport, "request">;
   readonly expiry: Pick<LeaseExpiry, "leadingTerm">;
@@ -37,10 +41,7 @@ export interface LeaseTimesParts {
   readonly timeoutMs: number;
 }
 
-/**
- * Most leases in one request. The limit is lower than for renewals, because the answer contains the
- * leases' keys.
- */
+/** Maximum number of leases in one request. */
 const QUESTIONS_PER_REQUEST_MAX = 50;
 const NO_TIMES: LeaseTimes = { secondsLeft: -1, secondsGranted: 0, keys: [] };
 
@@ -56,14 +57,15 @@ export class LeaseTimesTeller {
       questionsPerRequestMax: QUESTIONS_PER_REQUEST_MAX,
       leadingTerm: () => parts.expiry.leadingTerm(),
       serve: (questions) => this.#serve(questions),
-      encode: encodeTimesQueries,
+      encode: (questions) =>
+        encodeTimesQueries(questions.map(({ id }) => ({ id, withKeys: false }))),
       take: (questions, body) => this.#take(questions, body),
     });
   }
 
-  tell(query: LeaseTimesQuery, call: UnaryCall<LeaseTimeToLiveResponseInit>): void {
+  tell(id: bigint, withKeys: boolean, call: UnaryCall<LeaseTimeToLiveResponseInit>): void {
     const { clock, expiry } = this.#parts;
-    const question = new TimesQuestion(query, clock.monotonicMs(), call);
+    const question = new TimesQuestion({ id, withKeys }, clock.monotonicMs(), call);
     if (expiry.leadingTerm() === 0) this.#questions.ask(question);
     else this.#serve([question]);
   }
@@ -76,10 +78,28 @@ export class LeaseTimesTeller {
     }
     this.#look(queries, (result) => {
       if (result === "not-leading") respond(NOT_LEADING_ANSWER);
-      else if (Array.isArray(result)) respond(okAnswer(encodeTimes(result)));
-      else respond(errorAnswer(result as EtcdError));
+      else if (!Array.isArray(result)) respond(errorAnswer(result as EtcdError));
+      else {
+        const steps = this.#withKeys(queries, result);
+        this.#parts.background.run(steps, (times) => respond(okAnswer(encodeTimes(times))));
+      }
     });
   };
+
+  /** Adds the keys for which members of releases before 0.3.0 ask. */
+  *#withKeys(queries: readonly LeaseTimesQuery[], times: LeaseTimes[]): Steps<LeaseTimes[]> {
+    const { lessor } = this.#parts;
+    for (const [i, { id, withKeys }] of queries.entries()) {
+      if (!withKeys) continue;
+      const keys: Uint8Array[] = [];
+      for (const key of lessor.keysOf(id)) {
+        keys.push(key);
+        if (budget.isSpent()) yield;
+      }
+      times[i] = lessor.has(id) ? { ...times[i]!, keys } : NO_TIMES;
+    }
+    return times;
+  }
 
   stop(): void {
     this.#questions.stop();
@@ -100,26 +120,32 @@ export class LeaseTimesTeller {
     const times = decodeTimes(body);
     if (times?.length !== questions.length) return false;
     for (const [i, question] of questions.entries()) {
-      if (!question.settled) this.#answer(question, times[i]!);
+      if (question.settled) continue;
+      if (question.withKeys) this.#answerWhenCurrent(question, times[i]!);
+      else this.#answer(question, times[i]!);
     }
     return true;
   }
 
-  #answer(question: TimesQuestion, times: LeaseTimes): void {
-    const { headers, store } = this.#parts;
+  /** Waits until this member has the keys that the leader had when it responded. */
+  #answerWhenCurrent(question: TimesQuestion, times: LeaseTimes): void {
+    question.settle();
+    this.#parts.reads.wait((failure) => {
+      if (failure === null) this.#answer(question, times);
+      else question.fail(failure);
+    });
+  }
+
+  #answer(question: TimesQuestion, { secondsLeft, secondsGranted }: LeaseTimes): void {
+    const { headers, store, lists } = this.#parts;
     const header = headers.header(store.revision());
-    const { secondsLeft, secondsGranted, keys } = times;
-    question.succeed(
+    const response: LeaseTimeToLiveResponseInit =
       secondsLeft < 0
         ? { header, ID: question.id, TTL: -1 }
-        : {
-            header,
-            ID: question.id,
-            TTL: secondsLeft,
-            grantedTTL: secondsGranted,
-            keys: [...keys],
-          },
-    );
+        : { header, ID: question.id, TTL: secondsLeft, grantedTTL: secondsGranted };
+    question.settle();
+    if (question.withKeys) lists.listKeys(response, question.call);
+    else question.call.succeed(response);
   }
 
   /** Answers after a linearizable read, so that earlier grants and revocations are seen. */
@@ -140,15 +166,15 @@ export class LeaseTimesTeller {
     });
   }
 
-  #timesOf({ id, withKeys }: LeaseTimesQuery): LeaseTimes {
-    const { lessor, clock } = this.#parts;
+  #timesOf({ id }: LeaseTimesQuery): LeaseTimes {
+    const { lessor } = this.#parts;
     const lease = lessor.get(id);
     if (lease === undefined) return NO_TIMES;
     return {
       // An expired lease has 0 seconds left until it is revoked.
-      secondsLeft: Math.max(0, lessor.remainingSeconds(lease, clock.monotonicMs())),
+      secondsLeft: Math.max(0, Math.floor(lessor.remainingSeconds(lease))),
       secondsGranted: lease.ttlSeconds,
-      keys: withKeys ? lessor.sortedKeys(id) : [],
+      keys: [],
     };
   }
 }
@@ -157,7 +183,7 @@ class TimesQuestion implements LeaderQuestion, LeaseTimesQuery {
   readonly id: bigint;
   readonly withKeys: boolean;
   readonly sinceMs: number;
-  readonly #call: UnaryCall<LeaseTimeToLiveResponseInit>;
+  readonly call: UnaryCall<LeaseTimeToLiveResponseInit>;
   #answered = false;
 
   constructor(
@@ -168,20 +194,20 @@ class TimesQuestion implements LeaderQuestion, LeaseTimesQuery {
     this.id = id;
     this.withKeys = withKeys;
     this.sinceMs = sinceMs;
-    this.#call = call;
+    this.call = call;
   }
 
   get settled(): boolean {
-    return this.#answered || this.#call.aborted;
+    return this.#answered || this.call.aborted;
   }
 
-  succeed(response: LeaseTimeToLiveResponseInit): void {
+  /** Notes that the leader's part of the response has arrived. */
+  settle(): void {
     this.#answered = true;
-    this.#call.succeed(response);
   }
 
   fail(error: EtcdError): void {
     this.#answered = true;
-    this.#call.fail(error);
+    this.call.fail(error);
   }
 }

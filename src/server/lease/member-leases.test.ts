@@ -1,8 +1,15 @@
 // Tests renewals and times to live on the leader and through other members, with the real lessor.
 import { expect, test } from "bun:test";
-import { type EtcdError, errNoLeader, errNotPrimary, errTimeout } from "../../api/index.ts";
+import {
+  type EtcdError,
+  encodeLeaseCheckpointRequest,
+  errNoLeader,
+  errNotPrimary,
+  errTimeout,
+} from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { CommandKind } from "../../state-machine/index.ts";
+import { decodeTimes, encodeTimesQueries, LEASE_TIME_TO_LIVE } from "./lease-messages.ts";
 import { threeMembers } from "./testing/lease-members.ts";
 
 test("renewing an expired lease waits until it is revoked; what comes behind it keeps its order", () => {
@@ -19,7 +26,7 @@ test("renewing an expired lease waits until it is revoked; what comes behind it 
   one.server.onApplied();
   clock.advance(600);
   expect(answers()).toEqual(["7: 2"]);
-  one.lessor.revoke(7n);
+  one.lessor.beginRevoke(7n);
   one.server.onApplied();
   expect(answers()).toEqual(["7: 2", "7: 0", "8: 60"]);
 });
@@ -32,7 +39,7 @@ test("a stream that ended while it waited is forgotten", () => {
   clock.advance(2000);
   requests.send(7n);
   stream.abort();
-  one.lessor.revoke(7n);
+  one.lessor.beginRevoke(7n);
   one.server.onApplied();
   clock.advance(10_000);
   expect(answers()).toEqual([]);
@@ -121,14 +128,13 @@ test("a member that is asked and does not lead sends the question back, until it
   const { members, clock, one, two, grant } = threeMembers();
   grant(7n, 60);
   two.node.become(2, 1n);
-  one.node.become(2, 1n, false);
   const { requests, answers } = two.openStream();
   requests.send(7n);
   clock.advance(1000);
   expect(answers()).toEqual([]);
   expect(members.requestCount).toBeGreaterThan(10);
   expect(members.requestCount).toBeLessThan(25);
-  one.node.tell();
+  one.node.become(2, 1n);
   clock.advance(60);
   expect(answers()).toEqual(["7: 60"]);
 });
@@ -183,12 +189,12 @@ test("a leader that a majority has not confirmed lately asks before it promises 
 test("a lease that the leader has not applied yet is looked for again after a read", () => {
   const { members, clock, one, two } = threeMembers();
   members.lead(1, 1n);
-  two.lessor.grant(7n, 60, 0);
+  two.lessor.grant(7n, 60);
   one.waitingReads = [];
   const { requests, answers } = two.openStream();
   requests.send(7n);
   clock.advance(5);
-  one.lessor.grant(7n, 60, clock.monotonicMs());
+  one.lessor.grant(7n, 60);
   one.finishReads(null);
   clock.advance(5);
   expect(answers()).toEqual(["7: 60"]);
@@ -213,12 +219,12 @@ test("a checkpoint is taken back through the log before a longer time is promise
   one.proposer.waiters.shift()!.succeed({} as never);
   expect(answers()).toEqual(["7: 3000"]);
   // A checkpoint that is proposed but not applied counts as well.
-  one.lessor.get(7n)!.checkpointIndex = 5;
-  one.applied = 4;
+  const checkpoints = [{ ID: 7n, remaining_TTL: 600 }];
+  one.commit(CommandKind.leaseCheckpoint, encodeLeaseCheckpointRequest, { checkpoints });
   requests.send(7n);
   clock.advance(5);
   expect(answers().length).toBe(1);
-  one.applied = 6;
+  one.applied = one.node.last;
   one.proposer.waiters.shift()!.succeed({} as never);
   expect(answers()).toEqual(["7: 3000", "7: 3000"]);
 });
@@ -230,15 +236,15 @@ test("the time to live of an expired lease is 0 until it is revoked, then -1", (
   expect(one.timeToLive(7n).response?.TTL).toBe(2);
   clock.advance(2300);
   expect(one.timeToLive(7n).response).toMatchObject({ TTL: 0, grantedTTL: 2 });
-  one.lessor.revoke(7n);
+  one.lessor.beginRevoke(7n);
   expect(one.timeToLive(7n).response).toEqual({ header: { revision: 1 }, ID: 7n, TTL: -1 });
 });
 
-test("the time to live through a follower is the leader's, with keys", () => {
-  const { members, clock, one, two, grant } = threeMembers();
+test("the time to live through a follower is the leader's, with the follower's keys", () => {
+  const { members, clock, two, grant } = threeMembers();
   members.lead(1, 1n);
   grant(-7n, 60);
-  one.lessor.attach(utf8("k"), -7n);
+  two.lessor.attach(utf8("k"), -7n);
   clock.advance(1500);
   const calls = [two.timeToLive(-7n, true), two.timeToLive(5n)];
   clock.advance(5);
@@ -261,5 +267,18 @@ test("a failed read is the answer to a question for the time to live, here and t
   expect(errors.map(({ code, message }) => [code, message])).toEqual([
     [errTimeout.code, errTimeout.message],
     [errTimeout.code, errTimeout.message],
+  ]);
+});
+
+test("a member of an earlier release gets the keys of a lease from the leader", () => {
+  const { members, one, grant } = threeMembers();
+  members.lead(1, 1n);
+  grant(7n, 60);
+  one.lessor.attach(utf8("k"), 7n);
+  const bodies: Uint8Array[] = [];
+  const query = encodeTimesQueries([{ id: 7n, withKeys: true }]);
+  one.requests.handle(2n, LEASE_TIME_TO_LIVE, query, ({ body }) => bodies.push(body));
+  expect(bodies.map(decodeTimes)).toEqual([
+    [{ secondsLeft: 60, secondsGranted: 60, keys: [utf8("k")] }],
   ]);
 });

@@ -23,9 +23,7 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "../../api/index.ts";
-import type { KeyAccess } from "../../auth/index.ts";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
-import type { Clock } from "../../io/index.ts";
+import { type Background, type Clock, ResponsiveClock } from "../../io/index.ts";
 import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../lease/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
@@ -41,6 +39,7 @@ import type { Proposer } from "../requests/proposer.ts";
 import { LeadershipCheck } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { LeaseIdSource } from "./lease-id-source.ts";
+import { LeaseLists } from "./lease-lists.ts";
 import { LEASE_RENEW, LEASE_TIME_TO_LIVE } from "./lease-messages.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 import { LeaseTimesTeller } from "./lease-times.ts";
@@ -51,8 +50,9 @@ export interface LeaseServiceParts {
   readonly lessor: Lessor;
   readonly store: Pick<Store, "revision">;
   readonly clock: Clock;
+  readonly background: Background;
   readonly proposer: Pick<Proposer, "propose" | "proposeAs">;
-  readonly reads: Pick<Reads, "isReady" | "wait">;
+  readonly reads: Pick<Reads, "isLeadershipKnown" | "confirm" | "wait">;
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
   readonly memory: MemoryGuard;
@@ -67,21 +67,23 @@ export interface LeaseServiceParts {
   readonly timeoutMs: number;
 }
 
-function readOf(key: Uint8Array): KeyAccess {
-  return { writes: false, key, rangeEnd: EMPTY_BYTES };
-}
-
 export class MemberLeases implements LeaseService, RenewalStreamOwner {
   readonly #parts: LeaseServiceParts;
   readonly #leaseRenewer: LeaseRenewer;
   readonly #renewals: RenewalRouter;
+  readonly #clock: Clock;
+  readonly #lists: LeaseLists;
   readonly #times: LeaseTimesTeller;
 
   constructor(parts: LeaseServiceParts) {
     this.#parts = parts;
     this.#leaseRenewer = new LeaseRenewer({ ...parts, check: new LeadershipCheck(parts) });
-    this.#renewals = new RenewalRouter({ ...parts, leaseRenewer: this.#leaseRenewer });
-    this.#times = new LeaseTimesTeller(parts);
+    // A renewal that waits for the leader must not time out because this member was paused.
+    const clock = ResponsiveClock.of(parts.clock);
+    this.#clock = clock;
+    this.#renewals = new RenewalRouter({ ...parts, clock, leaseRenewer: this.#leaseRenewer });
+    this.#lists = new LeaseLists(parts);
+    this.#times = new LeaseTimesTeller({ ...parts, lists: this.#lists });
   }
 
   /** Registers the handlers for other members' questions about leases. */
@@ -121,7 +123,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
   }
 
   nowMs(): number {
-    return this.#parts.clock.monotonicMs();
+    return this.#clock.monotonicMs();
   }
 
   header() {
@@ -145,29 +147,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
     request: LeaseTimeToLiveRequest,
     call: UnaryCall<LeaseTimeToLiveResponseInit>,
   ): void {
-    const answer = request.keys ? this.#ifMayRead(call) : call;
-    this.#times.tell({ id: request.ID, withKeys: request.keys }, answer);
-  }
-
-  /** Wraps the call so that it succeeds only if its user may read every key in the answer. */
-  #ifMayRead(call: UnaryCall<LeaseTimeToLiveResponseInit>): UnaryCall<LeaseTimeToLiveResponseInit> {
-    const { access } = this.#parts;
-    if (!access.isOn()) return call;
-    const succeed = (response: LeaseTimeToLiveResponseInit) => {
-      const keys = response.keys ?? [];
-      const refused = access.refuseLeases(call.context, keys.map(readOf));
-      if (refused === null) call.succeed(response);
-      else call.fail(refused);
-    };
-    return {
-      context: call.context,
-      get aborted() {
-        return call.aborted;
-      },
-      succeed,
-      fail: (error) => call.fail(error),
-      onAbort: (listener) => call.onAbort(listener),
-    };
+    this.#times.tell(request.ID, request.keys, call);
   }
 
   /**
@@ -181,19 +161,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
 
   /** Lists the leases that this member knows. The answer is not linearizable, as in etcd. */
   leaseLeases(_request: LeaseLeasesRequest, call: UnaryCall<LeaseLeasesResponseInit>): void {
-    const { lessor, access } = this.#parts;
-    if (access.isOn()) {
-      const need = lessor.byExpiry().map(({ id }) => leaseNeed(id, false, lessor));
-      const refused = access.refuseLeases(call.context, need);
-      if (refused !== null) {
-        call.fail(refused);
-        return;
-      }
-    }
-    call.succeed({
-      header: this.header(),
-      leases: lessor.byExpiry().map((lease) => ({ ID: lease.id })),
-    });
+    this.#lists.listLeases(this.header(), call);
   }
 
   stop(): void {

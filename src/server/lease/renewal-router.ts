@@ -10,7 +10,6 @@ import type { PeerTransport } from "../../peer/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { PeerRequestHandler } from "../requests/peer-requests.ts";
 import { LeaderQuestions } from "./leader-questions.ts";
-import type { LeaseExpiry } from "./lease-expiry.ts";
 import {
   decodeLeaseIds,
   decodeSeconds,
@@ -29,20 +28,23 @@ export interface RenewalRouterParts {
   readonly clock: Clock;
   readonly node: NodeView;
   readonly transport: Pick<PeerTransport, "request">;
-  readonly expiry: Pick<LeaseExpiry, "leadingTerm">;
   readonly leaseRenewer: LeaseRenewer;
   readonly timeoutMs: number;
 }
 
 const RENEWALS_PER_REQUEST_MAX = 1000;
 /** Pause before the leader is asked again about an expired lease that still exists. */
-const ASK_AGAIN_MS = 500;
+const ASK_AGAIN_MS = 250;
+/** Time after which a renewal that waits for a revocation no longer delays the others of its stream. */
+const OVERTAKEN_AFTER_MS = 750;
 
 export class RenewalRouter {
   readonly #parts: RenewalRouterParts;
   readonly #questions: LeaderQuestions<Renewal>;
-  /** Renewals of expired leases whose revocation is not applied here yet. */
-  readonly #revoking = new Set<Renewal>();
+  /** Renewals of expired leases whose revocation is not applied here yet, by lease. */
+  readonly #revoking = new Map<bigint, Renewal[]>();
+  /** Leases among them whose revocation is being applied. */
+  #revoked: bigint[] = [];
   #timer: Timer | null = null;
 
   constructor(parts: RenewalRouterParts) {
@@ -51,11 +53,14 @@ export class RenewalRouter {
       ...parts,
       name: LEASE_RENEW,
       questionsPerRequestMax: RENEWALS_PER_REQUEST_MAX,
-      leadingTerm: () => parts.expiry.leadingTerm(),
+      leadingTerm: () => (parts.node.isLeader() ? parts.node.term() : 0),
       serve: (renewals) => this.#serve(renewals),
       encode: (renewals) => encodeLeaseIds(renewals.map(({ id }) => id)),
       take: (renewals, body) => this.#take(renewals, body),
     });
+    parts.lessor.onRevoke = (id) => {
+      if (this.#revoking.has(id)) this.#revoked.push(id);
+    };
     parts.node.onLeadership(() => this.#askAgain());
   }
 
@@ -78,13 +83,16 @@ export class RenewalRouter {
 
   /** Called after entries were applied. */
   onApplied(): void {
-    for (const renewal of this.#revoking) {
-      const { lessor } = this.#parts;
-      if (!renewal.settled && lessor.get(renewal.id) === renewal.lease) continue;
-      this.#revoking.delete(renewal);
-      // The lease may exist again: granted a second time, or read from a received snapshot.
-      if (lessor.has(renewal.id)) this.#questions.ask(renewal);
-      else renewal.succeed(NO_LEASE);
+    if (this.#revoked.length === 0) return;
+    for (const id of this.#revoked.splice(0)) {
+      const renewals = this.#revoking.get(id) ?? [];
+      this.#revoking.delete(id);
+      // The lease may have been granted again.
+      const exists = this.#parts.lessor.has(id);
+      for (const renewal of renewals) {
+        if (exists) this.#questions.ask(renewal);
+        else renewal.succeed(NO_LEASE);
+      }
     }
   }
 
@@ -119,13 +127,14 @@ export class RenewalRouter {
 
   #awaitRevocation(renewal: Renewal): void {
     const { lessor, clock } = this.#parts;
-    const lease = lessor.get(renewal.id);
-    if (lease === undefined) {
+    if (!lessor.has(renewal.id)) {
       renewal.succeed(NO_LEASE);
       return;
     }
-    renewal.lease = lease;
-    this.#revoking.add(renewal);
+    if (clock.monotonicMs() - renewal.sinceMs >= OVERTAKEN_AFTER_MS) renewal.letOthersPass();
+    const renewals = this.#revoking.get(renewal.id) ?? [];
+    renewals.push(renewal);
+    this.#revoking.set(renewal.id, renewals);
     this.#timer ??= clock.setTimer(ASK_AGAIN_MS, () => {
       this.#timer = null;
       this.#askAgain();
@@ -134,7 +143,7 @@ export class RenewalRouter {
 
   /** Asks again about all of them. `LeaderQuestions` fails those that have timed out. */
   #askAgain(): void {
-    const renewals = [...this.#revoking];
+    const renewals = [...this.#revoking.values()].flat();
     this.#revoking.clear();
     for (const renewal of renewals) this.#questions.ask(renewal);
   }

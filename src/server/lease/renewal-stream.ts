@@ -1,7 +1,8 @@
 /**
  * Serves one LeaseKeepAlive stream: one answer for each request, in the order of the requests. Many
  * renewals of a stream may be in flight at once, so a follower can send them to the leader in one
- * request.
+ * request. Only a renewal that waits long for the revocation of its lease is overtaken, because
+ * clients renew all their leases on one stream.
  */
 import type {
   CallContext,
@@ -12,7 +13,6 @@ import type {
   ResponseHeaderInit,
   StreamCall,
 } from "../../api/index.ts";
-import type { Lease } from "../../lease/index.ts";
 import type { LeaderQuestion } from "./leader-questions.ts";
 
 /** Most unanswered requests of a stream. It reads no more until some are answered. */
@@ -25,11 +25,8 @@ export class Renewal implements LeaderQuestion {
   readonly sinceMs: number;
   readonly header: ResponseHeaderInit;
   readonly #session: RenewalStream;
-  /**
-   * The expired lease whose revocation must be applied before the answer; undefined if there is
-   * none.
-   */
-  lease: Lease | undefined = undefined;
+  /** True if later renewals of the stream may be answered before this one. */
+  isOvertaken = false;
   seconds = UNANSWERED;
 
   constructor(id: bigint, sinceMs: number, header: ResponseHeaderInit, session: RenewalStream) {
@@ -47,6 +44,12 @@ export class Renewal implements LeaderQuestion {
   succeed(seconds: number): void {
     if (this.settled) return;
     this.seconds = seconds;
+    this.#session.flush();
+  }
+
+  letOthersPass(): void {
+    if (this.isOvertaken) return;
+    this.isOvertaken = true;
     this.#session.flush();
   }
 
@@ -129,14 +132,16 @@ export class RenewalStream {
   flush(): void {
     if (this.closed) return;
     const renewals = this.#renewals;
-    let sent = 0;
-    while (sent < renewals.length && !this.#isFull) {
-      const { seconds, id, header } = renewals[sent]!;
-      if (seconds === UNANSWERED) break;
-      this.#send({ header, ID: id, TTL: seconds });
-      sent++;
+    let kept = 0;
+    let at = 0;
+    for (; at < renewals.length && !this.#isFull; at++) {
+      const renewal = renewals[at]!;
+      const { seconds, id, header } = renewal;
+      if (seconds !== UNANSWERED) this.#send({ header, ID: id, TTL: seconds });
+      else if (renewal.isOvertaken) renewals[kept++] = renewal;
+      else break;
     }
-    renewals.splice(0, sent);
+    renewals.splice(kept, at - kept);
     if (this.#clientEnded && renewals.length === 0) {
       this.closed = true;
       this.#call.end();

@@ -181,6 +181,7 @@ export function buildServices(
     transport,
     electionTimeoutMs,
     access,
+    background,
     leaseIds: new LeaseIdSource(memberId, clock),
     node,
     expiry: leaseExpiry,

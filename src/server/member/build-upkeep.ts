@@ -103,6 +103,8 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     proposer,
     clock,
     node,
+    background,
+    isAuthOn: () => core.access.isOn(),
     checkpoints: options.leaseCheckpoints,
     appliedIndex,
     electionTimeoutMs,

@@ -73,16 +73,18 @@ function loadState(
   const tokens = openTokens(options.auth.tokens, { clock, random, appliedIndex });
   const earlier = sameState(options, database);
   const checkpoint = earlier ? undefined : CheckpointFile.open(disk, checkpointPath(storage));
+  const hashSeed = random.uint32();
   let hub: WatchHub | null = null;
   const state = openReplicatedState(database, {
     leases: {
       ttlSecondsMin: leaseTtlSecondsMin(options),
+      hashSeed,
       granted: (ttlSeconds) => instruments.leaseTtlSeconds.observe(ttlSeconds),
     },
     store: {
       ...(checkpoint === undefined ? {} : { checkpoint }),
       onCheckpointIgnored: (reason) => logger.warn("ignored the index checkpoint", { reason }),
-      hashSeed: random.uint32(),
+      hashSeed,
       onChanges: (batch) => hub?.notify(batch),
     },
     earlier,

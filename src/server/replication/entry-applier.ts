@@ -52,7 +52,7 @@ export class EntryApplier {
     }
     const { stateMachine, onMembership } = this.#parts;
     this.#data = entry.data;
-    this.#isUnfinished = !stateMachine.apply(entry, nowMs, this.#reply, onMembership);
+    this.#isUnfinished = !stateMachine.apply(entry, this.#reply, onMembership);
     return !this.#isUnfinished;
   };
 

@@ -1,3 +1,5 @@
+import type { Entry } from "../../raft/index.ts";
+
 /** The view of the replicated log that services get: its current state, and news of leadership. */
 export interface NodeView {
   readonly memberId: bigint;
@@ -7,6 +9,8 @@ export interface NodeView {
   isLeader(): boolean;
   commit(): number;
   lastIndex(): number;
+  /** Returns unapplied entries from `index` on that fit into `bytesMax`, at least one if there is any. */
+  entriesFrom(index: number, bytesMax: number): readonly Entry[];
   /**
    * Calls the listener, in a later turn, whenever the known leader or this member's role changes.
    */

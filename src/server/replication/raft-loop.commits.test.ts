@@ -95,26 +95,6 @@ test("RaftLoop tells of a commit after a millisecond, unless entries told it by 
   expect(appends()).toEqual([]);
 });
 
-test("RaftLoop sends heartbeats with the commit while one entry takes long, one each interval", () => {
-  const { clock, loop, transport, settle, accept } = setup();
-  loop.propose(ENTRY_COMMAND, new Uint8Array(10));
-  settle();
-  accept(2);
-  transport.sent.length = 0;
-  loop.showLife();
-  loop.showLife();
-  expect(transport.sent).toMatchObject([
-    { kind: "append", commit: 2, to: OTHER },
-    { kind: "append", commit: 2, to: THIRD },
-    { kind: "heartbeat", commit: 2, to: OTHER },
-    { kind: "heartbeat", commit: 2, to: THIRD },
-  ]);
-  clock.advance(100);
-  transport.sent.length = 0;
-  loop.showLife();
-  expect(transport.sent.length).toBe(2);
-});
-
 // If the remaining members are no majority while the removed leader still counts, nobody else could
 // tell them of the commit.
 test("RaftLoop tells the others that the leader's own removal is committed, before it leads no longer", () => {

@@ -74,7 +74,6 @@ export class RaftLoop {
   #commitTimer: Timer | null = null;
   /** Commit index that all followers have been told. */
   #toldCommit = 0;
-  #shownLifeMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
   /** Number of ticks that came more than an interval late while this member led. */
   lateHeartbeats = 0;
@@ -207,18 +206,6 @@ export class RaftLoop {
   catchUp(): void {
     this.#ticker.catchUp();
     this.#options.leaseTrust?.update();
-  }
-
-  /**
-   * Called now and then while one entry takes long to apply. Otherwise the others would take this member for dead and
-   * elect a leader, which would soon be as busy with the same entry.
-   */
-  showLife(): void {
-    const { clock, node, tickIntervalMs } = this.#options;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.#shownLifeMs < tickIntervalMs) return;
-    this.#shownLifeMs = nowMs;
-    this.#send(node.raft.takeSignsOfLife());
   }
 
   /** Schedules a turn, which runs after all input that has already arrived. */

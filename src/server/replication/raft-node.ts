@@ -6,7 +6,7 @@
 import { hexId } from "../../cluster/index.ts";
 import type { Database } from "../../database/index.ts";
 import type { Clock, Disk, Logger } from "../../io/index.ts";
-import { RaftMember, type RaftOptions } from "../../raft/index.ts";
+import { type Entry, RaftMember, type RaftOptions } from "../../raft/index.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
 import { compactTo, type LogRetentionLimits } from "./log-retention.ts";
 import type { Leadership, NodeView } from "./node-view.ts";
@@ -82,6 +82,10 @@ export class RaftNode implements NodeView {
 
   lastIndex(): number {
     return this.raft.lastIndex;
+  }
+
+  entriesFrom(index: number, bytesMax: number): readonly Entry[] {
+    return this.raft.entriesFrom(index, bytesMax);
   }
 
   /**

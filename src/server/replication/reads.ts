@@ -19,6 +19,8 @@ export type ReadWaiter = (problem: EtcdError | null) => void;
 
 interface Batch {
   readonly waiters: ReadWaiter[];
+  /** Callers that only wait for raft's answer, not for the state machine. */
+  readonly confirmers: ReadWaiter[];
   readonly untilMs: number;
   /** Numbers under which raft was asked and may still answer. Empty while the question waits. */
   contexts: number[];
@@ -68,12 +70,28 @@ export class Reads {
     return node.canReadNow();
   }
 
+  /** Returns whether this member knows without asking that it still leads. */
+  isLeadershipKnown(): boolean {
+    const { node, catchUp } = this.#options;
+    catchUp?.();
+    return node.raft.readableIndex() >= 0;
+  }
+
   wait(waiter: ReadWaiter): void {
+    this.#add(waiter, "waiters");
+  }
+
+  /** Calls the waiter once a quorum has confirmed the leader, however far applying is behind. */
+  confirm(waiter: ReadWaiter): void {
+    this.#add(waiter, "confirmers");
+  }
+
+  #add(waiter: ReadWaiter, list: "waiters" | "confirmers"): void {
     if (this.#stopped) {
       waiter(errStopped);
       return;
     }
-    if (this.isReady()) {
+    if (list === "waiters" ? this.isReady() : this.isLeadershipKnown()) {
       waiter(null);
       return;
     }
@@ -83,13 +101,13 @@ export class Reads {
     }
     this.#waitingCount++;
     if (this.#open === null) this.#openBatch();
-    this.#open!.waiters.push(waiter);
+    this.#open![list].push(waiter);
   }
 
   #openBatch(): void {
     const { clock, timeoutMs, wake } = this.#options;
     const untilMs = clock.monotonicMs() + timeoutMs;
-    this.#open = { waiters: [], untilMs, contexts: [], index: UNANSWERED };
+    this.#open = { waiters: [], confirmers: [], untilMs, contexts: [], index: UNANSWERED };
     this.#batches.push(this.#open);
     this.#timer ??= clock.setTimer(RETRY_MS, () => this.#review());
     wake();
@@ -113,7 +131,10 @@ export class Reads {
     for (const { index, contexts } of states) {
       for (const context of contexts) {
         const batch = this.#batchOf(context);
-        if (batch?.index === UNANSWERED) batch.index = index;
+        if (batch?.index !== UNANSWERED) continue;
+        // Without reads, the batch has nothing more to wait for.
+        batch.index = batch.waiters.length > 0 ? index : 0;
+        if (batch.confirmers.length > 0) this.#tell(batch.confirmers.splice(0), null);
       }
     }
     this.onApplied(this.#options.node.appliedIndex());
@@ -173,7 +194,12 @@ export class Reads {
     for (const batch of batches) this.#finish(batch, errStopped);
   }
 
-  #finish({ waiters }: Batch, problem: EtcdError | null): void {
+  #finish({ waiters, confirmers }: Batch, problem: EtcdError | null): void {
+    this.#tell(confirmers, problem);
+    this.#tell(waiters, problem);
+  }
+
+  #tell(waiters: readonly ReadWaiter[], problem: EtcdError | null): void {
     this.#waitingCount -= waiters.length;
     if (problem !== null) this.failedCount += waiters.length;
     const { errorOf } = this.#options;

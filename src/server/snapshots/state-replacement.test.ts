@@ -214,7 +214,8 @@ function scenario(seed: number): void {
   for (const watch of watches) watch.writable = random.chance(0.8);
   // The old state's lease times, which run while a member leads, must not continue in the new
   // state.
-  if (random.chance(0.3)) follower.state.lessor.promote(follower.clock.monotonicMs(), 0);
+  if (random.chance(0.3))
+    follower.state.lessor.promote({ monotonicMs: () => 0, startMs: () => 0 }, 0);
   follower.commit();
   const work = new LongWork(follower, random);
   const sent = leader.send();

@@ -1,4 +1,5 @@
 /** A raft node whose leadership the test sets. Listeners are told of each change. */
+import type { Entry } from "../../raft/index.ts";
 import type { Leadership, NodeView } from "../replication/node-view.ts";
 
 export class FakeNode implements NodeView {
@@ -8,6 +9,8 @@ export class FakeNode implements NodeView {
   #leader = 0n;
   last = 0;
   committed = 0;
+  /** Data of the commands in the log by index. The other entries are empty. */
+  commandAt: (index: number) => Uint8Array | undefined = () => undefined;
 
   constructor(memberId = 1n) {
     this.memberId = memberId;
@@ -31,6 +34,10 @@ export class FakeNode implements NodeView {
 
   lastIndex(): number {
     return this.last;
+  }
+
+  entriesFrom(index: number): readonly Entry[] {
+    return [{ term: this.#term, index, kind: 0, data: this.commandAt(index) ?? new Uint8Array(0) }];
   }
 
   onLeadership(listener: (news: Leadership) => void): void {

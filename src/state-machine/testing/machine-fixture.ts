@@ -82,7 +82,7 @@ export class MachineFixture {
     };
     // The smallest budget makes the entry pause wherever it can.
     do budget.renew(0);
-    while (!this.machine.apply(entry, 0, sink, onMembership));
+    while (!this.machine.apply(entry, sink, onMembership));
   }
 
   /**
@@ -110,8 +110,8 @@ export class MachineFixture {
     for (let at = Math.max(store.compactRevision(), 1); at <= store.revision(); at++) {
       lines.push(`at ${at}: ${this.records(at).join(" ")}`);
     }
-    for (const lease of lessor.byExpiry()) {
-      const keys = lessor.sortedKeys(lease.id).map(utf8Text).join();
+    for (const lease of [...lessor.leases()]) {
+      const keys = [...lessor.keysOf(lease.id)].map(utf8Text).join();
       lines.push(`lease ${lease.id} ${lease.ttlSeconds} ${lease.remainingTtlSeconds} [${keys}]`);
     }
     for (const bucket of ["lease", "alarm", "members", "members_removed", "cluster"] as const) {

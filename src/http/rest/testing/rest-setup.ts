@@ -40,7 +40,7 @@ export function setup(world: MemberWorld = new MemberWorld().start(), messageByt
       findKeys: (...asked) => world.member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
-      keysOfLease: (id) => world.member.state.lessor.get(id)?.keys ?? [],
+      keysOfLease: (id) => world.member.state.lessor.keysOf(id),
       readCluster: async () => errPermissionDenied,
       readArchive: async () => null,
     },

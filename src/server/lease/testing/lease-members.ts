@@ -7,6 +7,7 @@ import {
   decodeLeaseKeepAliveRequest,
   decodeLeaseTimeToLiveRequest,
   type EtcdError,
+  encoded,
   encodeLeaseKeepAliveRequest,
   encodeLeaseTimeToLiveRequest,
   type LeaseKeepAliveRequest,
@@ -16,9 +17,11 @@ import {
   type RequestStream,
 } from "../../../api/index.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
+import { Background } from "../../../io/index.ts";
 import { SimClock } from "../../../io/testing/sim-clock.ts";
 import { Lessor } from "../../../lease/index.ts";
 import type { PeerAnswer } from "../../../peer/index.ts";
+import { encodeCommand } from "../../../state-machine/index.ts";
 import type { ReadWaiter } from "../../replication/reads.ts";
 import { PeerRequests } from "../../requests/peer-requests.ts";
 import { FakeNode } from "../../testing/fake-node.ts";
@@ -85,24 +88,32 @@ export class OneMember {
   /** Waiting linearizable reads; null answers reads at once. */
   waitingReads: ReadWaiter[] | null = null;
   readsReady = true;
+  /** Confirms the leadership at once, even while reads wait. */
+  confirmsAtOnce = false;
+  isAuthOn = false;
   applied = 0;
+  readonly #commands = new Map<number, Uint8Array>();
 
   constructor(id: bigint, members: Members) {
     this.node = new FakeNode(id);
+    this.node.commandAt = (index) => this.#commands.get(index);
     const { clock } = members;
     const { lessor, node } = this;
     const parts = {
       lessor,
       node,
       clock,
+      background: new Background(clock),
+      memory: { refuseAnswer: () => null },
       proposer: this.proposer.asProposer,
       appliedIndex: () => this.applied,
       electionTimeoutMs: 1000,
       access: OPEN_ACCESS,
     };
-    this.expiry = new LeaseExpiry({ ...parts, checkpoints: true });
+    this.expiry = new LeaseExpiry({ ...parts, checkpoints: true, isAuthOn: () => this.isAuthOn });
     const reads: LeaseServiceParts["reads"] = {
-      isReady: () => this.readsReady,
+      isLeadershipKnown: () => this.readsReady,
+      confirm: (done) => (this.confirmsAtOnce ? done(null) : reads.wait(done)),
       wait: (done) => {
         if (this.waitingReads === null) done(null);
         else this.waitingReads.push(done);
@@ -135,6 +146,16 @@ export class OneMember {
     };
   }
 
+  /** Adds a committed command to this member's log, without applying it. */
+  commit<Request>(
+    kind: number,
+    encode: (writer: ProtoWriter, request: Request) => void,
+    request: Request,
+  ): void {
+    this.node.committed = ++this.node.last;
+    this.#commands.set(this.node.last, encodeCommand(kind, 0, 0, "", 0, encoded(encode, request)));
+  }
+
   finishReads(problem: EtcdError | null): void {
     for (const done of this.waitingReads?.splice(0) ?? []) done(problem);
   }
@@ -160,12 +181,11 @@ export function threeMembers() {
   const members = new Members();
   const [one, two, three] = [members.add(1n), members.add(2n), members.add(3n)];
   const grant = (id: bigint, seconds: number) => {
-    const nowMs = members.clock.monotonicMs();
-    for (const { lessor } of members.byId.values()) lessor.grant(id, seconds, nowMs);
+    for (const { lessor } of members.byId.values()) lessor.grant(id, seconds);
   };
   const revoke = (id: bigint) => {
     for (const { lessor, server } of members.byId.values()) {
-      lessor.revoke(id);
+      lessor.beginRevoke(id);
       server.onApplied();
     }
   };

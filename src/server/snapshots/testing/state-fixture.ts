@@ -94,7 +94,7 @@ export class StateFixture {
       });
     }
     const { stateMachine } = this.state;
-    while (!stateMachine.apply(entry, this.clock.monotonicMs(), NOTHING, NOTHING)) budget.renew();
+    while (!stateMachine.apply(entry, NOTHING, NOTHING)) budget.renew();
   }
 
   /** Runs due timers and completes syncs until nothing is left. */
@@ -167,12 +167,10 @@ export class StateFixture {
       const found = store.range(EVERYTHING, EVERYTHING, options);
       history.push(typeof found === "string" ? found : [found.count, ...found.kvs.map(textOf)]);
     }
-    const leases = lessor
-      .byExpiry()
-      .map(({ id, ttlSeconds, remainingTtlSeconds, expiryMs }) => [
-        ...[String(id), ttlSeconds, remainingTtlSeconds, expiryMs],
-        lessor.sortedKeys(id).map(textOf),
-      ]);
+    const leases = [...lessor.leases()].map(({ id, ttlSeconds, remainingTtlSeconds, expiryMs }) => [
+      ...[String(id), ttlSeconds, remainingTtlSeconds, expiryMs],
+      [...lessor.keysOf(id)].map(textOf),
+    ]);
     return {
       applied: [stateMachine.appliedIndex(), stateMachine.appliedTerm()],
       revisions: [store.revision(), store.compactRevision(), store.keyCount()],
