@@ -1,5 +1,6 @@
 /** All members of a run, and what happens when one of them ends by itself. */
 import { AssertionError } from "../../src/base/assert.ts";
+import { TreeDamage } from "../../src/bbolt/index.ts";
 import { DiskError } from "../../src/io/index.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { MemberOracles } from "./member-oracles.ts";
@@ -165,7 +166,11 @@ export function initialClusterOf(names: readonly string[]): string {
 
 /** One that was injected: any other is the program's own mistake. */
 function isDiskFailure(end: ProcessEnd): boolean {
-  if (end.kind === "exit") return /^disk (EIO|ENOSPC):/.test(end.reason);
+  if (end.kind === "exit") return /^disk (EIO|ENOSPC):|the disk cannot read .*EIO/.test(end.reason);
+  // The database reports a page that the disk cannot read as corruption.
+  if (end.kind === "broken" && end.error instanceof TreeDamage) {
+    return end.error.reason.includes("EIO");
+  }
   if (end.kind !== "broken" || !(end.error instanceof DiskError)) return false;
   return end.error.code === "EIO" || end.error.code === "ENOSPC";
 }
