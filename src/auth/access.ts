@@ -3,7 +3,7 @@
  * only `AuthStore.refuse` decides.
  */
 
-import type { KeyRanges } from "./key-ranges.ts";
+import type { AllowedKeys } from "./permissions.ts";
 
 /**
  * Identity of a caller: the user of a token or a certificate, and the revision of the auth store
@@ -35,7 +35,7 @@ export interface KeyAccess {
 export interface KeySetAccess {
   readonly writes: boolean;
   /** Returns whether the user's permissions cover all of them. */
-  readonly areWithin: (allowed: KeyRanges) => boolean;
+  readonly areWithin: (allowed: AllowedKeys) => boolean;
 }
 
 /**

@@ -1,7 +1,9 @@
 /** Any order of changes of users and roles, against the rules written down as naively as possible. */
+
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { type EtcdError, PermissionType } from "../api/index.ts";
+import { runSteps } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { openTestDatabase } from "../database/testing/open-test-database.ts";
 import { runs } from "../io/testing/test-seed.ts";
@@ -150,7 +152,7 @@ function apply(store: AuthStore, { kind, user, role, grant }: Change): EtcdError
     case "addRole":
       return store.addRole(role);
     case "deleteRole":
-      return store.deleteRole(role);
+      return runSteps(store.deleteRole(role));
     case "grantPermission":
       return store.grantPermission(role, { permType: grant.type, ...range });
     case "revokePermission":

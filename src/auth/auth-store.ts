@@ -25,6 +25,7 @@ import {
   GrpcCode,
   type Permission,
 } from "../api/index.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { compareBytes, utf8, utf8Text } from "../base/bytes.ts";
 import { type Database, KEY_BYTES_MAX } from "../database/index.ts";
 import {
@@ -34,20 +35,29 @@ import {
   MEMBER_ITSELF,
   type Need,
 } from "./access.ts";
-import { type KeyRange, KeyRanges, keyRange } from "./key-ranges.ts";
+import { type KeyRange, keyRange } from "./key-ranges.ts";
+import { Permissions } from "./permissions.ts";
 import { type RangeOrder, RangeTree } from "./range-tree.ts";
 import {
   decodeStoredRole,
   encodeStoredRole,
+  indexOfRange,
   isValidPermission,
   ROOT,
   type Role,
-  rangesOf,
   withoutPermission,
   withPermission,
   withPermissionOfEtcd,
 } from "./role.ts";
-import { decodeStoredUser, encodeStoredUser, type User, withoutRole, withRole } from "./user.ts";
+import {
+  decodeStoredUser,
+  encodeStoredUser,
+  type User,
+  withName,
+  withoutName,
+  withoutRole,
+  withRole,
+} from "./user.ts";
 
 const ENABLED_KEY = utf8("authEnabled");
 const REVISION_KEY = utf8("authRevision");
@@ -70,18 +80,19 @@ export type RevocationListener = (userName: string | null) => void;
  */
 export type NarrowingListener = (userNames: ReadonlySet<string> | null) => void;
 
-/** Permissions of a user, computed from all roles when they are needed after a change. */
-interface Permissions {
-  readonly isRoot: boolean;
-  readonly readable: KeyRanges;
-  readonly writable: KeyRanges;
-}
-
 export class AuthStore {
   readonly #database: Database;
   readonly #revoked: RevocationListener;
   #users = new Map<string, User>();
   #roles = new Map<string, Role>();
+  /** Names in the order of their bytes. A change replaces the array, so responses can share it. */
+  #userNames: readonly string[] = [];
+  #roleNames: readonly string[] = [];
+  /** Names of the users of each role. */
+  #holders = new Map<string, Set<string>>();
+  /** Role that is deleted, but that some stored users still have. */
+  #deletedRole: string | null = null;
+  /** Permissions of users, computed when they are needed after a change. */
   #permissions = new Map<string, Permissions>();
   #isEnabled = false;
   #revision = FIRST_REVISION;
@@ -113,20 +124,22 @@ export class AuthStore {
   }
 
   user(name: string): User | undefined {
-    return this.#users.get(name);
+    const user = this.#users.get(name);
+    if (user === undefined || this.#deletedRole === null) return user;
+    return withoutRole(user, this.#deletedRole);
   }
 
   /** Returns the names of all users in order. */
-  userNames(): string[] {
-    return this.#namesIn("authUsers");
+  userNames(): readonly string[] {
+    return this.#userNames;
   }
 
   role(name: string): Role | undefined {
     return this.#roles.get(name);
   }
 
-  roleNames(): string[] {
-    return this.#namesIn("authRoles");
+  roleNames(): readonly string[] {
+    return this.#roleNames;
   }
 
   /**
@@ -172,13 +185,19 @@ export class AuthStore {
     if (name === "") return errUserEmpty;
     if (utf8(name).length > KEY_BYTES_MAX) return errUserTooLong;
     if (this.#users.has(name)) return errUserAlreadyExist;
+    this.#userNames = withName(this.#userNames, name);
     this.#putUser({ name, passwordHash, roles: [], hasNoPassword });
     return null;
   }
 
   deleteUser(name: string): EtcdError | null {
     if (this.#isEnabled && name === ROOT) return errInvalidAuthMgmt;
-    if (!this.#users.delete(name)) return errUserNotFound;
+    const user = this.#users.get(name);
+    if (user === undefined) return errUserNotFound;
+    this.#users.delete(name);
+    this.#userNames = withoutName(this.#userNames, name);
+    this.#permissions.delete(name);
+    for (const role of user.roles) this.#holdersOf(role).delete(name);
     this.#database.delete("authUsers", utf8(name));
     this.#changed();
     this.#revoked(name);
@@ -200,7 +219,9 @@ export class AuthStore {
     const user = this.#users.get(userName);
     if (user === undefined) return errUserNotFound;
     if (roleName !== ROOT && !this.#roles.has(roleName)) return errRoleNotFound;
-    if (!user.roles.includes(roleName)) this.#putUser(withRole(user, roleName));
+    if (user.roles.includes(roleName)) return null;
+    this.#holdersOf(roleName).add(userName);
+    this.#putUser(withRole(user, roleName));
     return null;
   }
 
@@ -209,6 +230,7 @@ export class AuthStore {
     const user = this.#users.get(userName);
     if (user === undefined) return errUserNotFound;
     if (!user.roles.includes(roleName)) return errRoleNotGranted;
+    this.#holdersOf(roleName).delete(userName);
     this.#putUser(withoutRole(user, roleName));
     this.#narrowed(new Set([userName]));
     return null;
@@ -218,19 +240,31 @@ export class AuthStore {
     if (name === "") return errRoleEmpty;
     if (utf8(name).length > KEY_BYTES_MAX) return errRoleTooLong;
     if (this.#roles.has(name)) return errRoleAlreadyExist;
+    this.#roleNames = withName(this.#roleNames, name);
     this.#putRole({ name, permissions: [] });
     return null;
   }
 
-  /** Deletes a role and takes it from all users. */
-  deleteRole(name: string): EtcdError | null {
+  /**
+   * Deletes a role and takes it from all users. That takes effect in the first step, and the other
+   * steps write the users. The database must not be committed in between.
+   */
+  *deleteRole(name: string): Steps<EtcdError | null> {
     if (this.#isEnabled && name === ROOT) return errInvalidAuthMgmt;
     if (!this.#roles.delete(name)) return errRoleNotFound;
     this.#database.delete("authRoles", utf8(name));
     const holders = this.#holdersOf(name);
-    for (const userName of holders) this.#storeUser(withoutRole(this.#users.get(userName)!, name));
+    this.#holders.delete(name);
+    this.#roleNames = withoutName(this.#roleNames, name);
+    this.#deletedRole = name;
+    this.#permissions.clear();
     this.#changed();
     this.#narrowed(holders);
+    for (const userName of holders) {
+      this.#storeUser(this.user(userName)!);
+      if (budget.isSpent()) yield;
+    }
+    this.#deletedRole = null;
     return null;
   }
 
@@ -244,10 +278,10 @@ export class AuthStore {
     if (!isValidPermission(permission)) return errInvalidAuthMgmt;
     const role = this.#roles.get(roleName);
     if (role === undefined) return errRoleNotFound;
-    const narrows = withoutPermission(role, permission) !== null;
+    const narrows = indexOfRange(role, permission) >= 0;
     const grant = isFromEtcd ? withPermissionOfEtcd : withPermission;
     this.#putRole(grant(role, permission));
-    if (narrows) this.#narrowed(this.#holdersOf(roleName));
+    if (narrows) this.#narrowed(new Set(this.#holdersOf(roleName)));
     return null;
   }
 
@@ -260,14 +294,13 @@ export class AuthStore {
     const changed = withoutPermission(role, range);
     if (changed === null) return errPermissionNotGranted;
     this.#putRole(changed);
-    this.#narrowed(this.#holdersOf(roleName));
+    this.#narrowed(new Set(this.#holdersOf(roleName)));
     return null;
   }
 
   #holdersOf(roleName: string): Set<string> {
-    const names = new Set<string>();
-    for (const { name, roles } of this.#users.values())
-      if (roles.includes(roleName)) names.add(name);
+    const names = this.#holders.get(roleName) ?? new Set<string>();
+    this.#holders.set(roleName, names);
     return names;
   }
 
@@ -275,14 +308,20 @@ export class AuthStore {
     const database = this.#database;
     this.#users = new Map();
     this.#roles = new Map();
+    this.#holders = new Map();
+    this.#deletedRole = null;
     database.forEach("authUsers", (key, value) => {
       const name = utf8Text(key);
-      this.#users.set(name, decodeStoredUser(name, value));
+      const user = decodeStoredUser(name, value);
+      this.#users.set(name, user);
+      for (const role of user.roles) this.#holdersOf(role).add(name);
     });
     database.forEach("authRoles", (key, value) => {
       const name = utf8Text(key);
       this.#roles.set(name, decodeStoredRole(name, value));
     });
+    this.#userNames = [...this.#users.keys()];
+    this.#roleNames = [...this.#roles.keys()];
     this.#isEnabled = database.get("auth", ENABLED_KEY)?.[0] === 1;
     this.#revision = readRevision(database.get("auth", REVISION_KEY)) || FIRST_REVISION;
     this.#permissions = new Map();
@@ -300,11 +339,14 @@ export class AuthStore {
 
   #storeUser(user: User): void {
     this.#users.set(user.name, user);
+    this.#permissions.delete(user.name);
+    budget.spend(4 + user.roles.length / 4);
     this.#database.put("authUsers", utf8(user.name), encodeStoredUser(user));
   }
 
   #putRole(role: Role): void {
     this.#roles.set(role.name, role);
+    if (this.#holdersOf(role.name).size > 0) this.#permissions.clear();
     this.#database.put("authRoles", utf8(role.name), encodeStoredRole(role));
     this.#changed();
   }
@@ -312,28 +354,17 @@ export class AuthStore {
   #changed(): void {
     this.#revision++;
     this.#database.put("auth", REVISION_KEY, revisionBytes(this.#revision));
-    this.#permissions.clear();
   }
 
   #permissionsOf(userName: string): Permissions | null {
     const known = this.#permissions.get(userName);
     if (known !== undefined) return known;
-    const user = this.#users.get(userName);
+    const user = this.user(userName);
     if (user === undefined) return null;
     const roles = user.roles.flatMap((name) => this.#roles.get(name) ?? []);
-    const permissions: Permissions = {
-      isRoot: user.roles.includes(ROOT),
-      readable: new KeyRanges(roles.flatMap((role) => rangesOf(role, false))),
-      writable: new KeyRanges(roles.flatMap((role) => rangesOf(role, true))),
-    };
+    const permissions = new Permissions(roles, user.roles.includes(ROOT));
     this.#permissions.set(userName, permissions);
     return permissions;
-  }
-
-  #namesIn(bucket: "authUsers" | "authRoles"): string[] {
-    const names: string[] = [];
-    this.#database.forEach(bucket, (key) => names.push(utf8Text(key)));
-    return names;
   }
 }
 
@@ -351,7 +382,7 @@ function isCovered(
   const { start, end } = keyRange(access.key, access.rangeEnd);
   const isBackward = end !== null && compareBytes(end, start) < 0;
   if (etcdOrder === null || !isBackward) return allowed.covers({ start, end });
-  return new RangeTree(allowed.given, etcdOrder).allowsBackward(start, end);
+  return new RangeTree(allowed.given(), etcdOrder).allowsBackward(start, end);
 }
 
 /** Returns the revision in 8 big-endian bytes, or 0 if nothing is stored. */

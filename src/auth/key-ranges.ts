@@ -23,12 +23,9 @@ export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
 export const ALL_KEYS: KeyRange = { start: EMPTY_BYTES, end: null };
 
 export class KeyRanges {
-  /** Ranges of which the set was made, in their order. */
-  readonly given: readonly KeyRange[];
   readonly #ranges: KeyRange[] = [];
 
   constructor(ranges: readonly KeyRange[]) {
-    this.given = ranges;
     const sorted = ranges.filter(hasKeys).sort((a, b) => compareBytes(a.start, b.start));
     for (const range of sorted) {
       const last = this.#ranges.at(-1);
@@ -84,7 +81,8 @@ function isBehind(start: Uint8Array, end: Uint8Array | null): boolean {
   return end !== null && compareBytes(start, end) > 0;
 }
 
-function isLonger(a: Uint8Array | null, b: Uint8Array | null): boolean {
+/** Returns whether the end `a` is after the end `b`. */
+export function isLonger(a: Uint8Array | null, b: Uint8Array | null): boolean {
   if (b === null) return false;
   return a === null || compareBytes(a, b) > 0;
 }

@@ -32,11 +32,27 @@ export function decodeStoredUser(name: string, bytes: Uint8Array): User {
 }
 
 export function withRole(user: User, role: string): User {
-  return { ...user, roles: [...user.roles, role].sort(compareNames) };
+  return { ...user, roles: withName(user.roles, role) };
 }
 
 export function withoutRole(user: User, role: string): User {
-  return { ...user, roles: user.roles.filter((each) => each !== role) };
+  return { ...user, roles: withoutName(user.roles, role) };
+}
+
+/** Returns sorted names with one more. */
+export function withName(names: readonly string[], added: string): string[] {
+  let low = 0;
+  let high = names.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareNames(names[middle]!, added) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  return names.toSpliced(low, 0, added);
+}
+
+export function withoutName(names: readonly string[], removed: string): string[] {
+  return names.filter((each) => each !== removed);
 }
 
 /** Compares names by their bytes, as the database does. */

@@ -1,7 +1,6 @@
 /** Applies commands that change users, roles, or whether authentication is on. */
 import {
   decodeAuthRoleAddRequest,
-  decodeAuthRoleDeleteRequest,
   decodeAuthRoleGrantPermissionRequest,
   decodeAuthRoleRevokePermissionRequest,
   decodeAuthUserAddRequest,
@@ -64,10 +63,6 @@ const CHANGES: ReadonlyMap<number, AuthChange> = new Map<number, AuthChange>([
   ],
   [CommandKind.authRoleAdd, (auth, bytes) => auth.addRole(decodeAuthRoleAddRequest(bytes).name)],
   [
-    CommandKind.authRoleDelete,
-    (auth, bytes) => auth.deleteRole(decodeAuthRoleDeleteRequest(bytes).role),
-  ],
-  [
     CommandKind.authRoleGrantPermission,
     (auth, bytes, isFromEtcd) => {
       const { name, perm } = decodeAuthRoleGrantPermissionRequest(bytes);
@@ -84,7 +79,8 @@ const CHANGES: ReadonlyMap<number, AuthChange> = new Map<number, AuthChange>([
 ]);
 
 export function isAuthChange(kind: number): boolean {
-  return CHANGES.has(kind);
+  // The state machine deletes a role itself, in steps.
+  return CHANGES.has(kind) || kind === CommandKind.authRoleDelete;
 }
 
 export function applyAuthChange(

@@ -14,6 +14,7 @@ import {
   type CompactionResponseInit,
   type DeleteRangeRequest,
   decodeAlarmRequest,
+  decodeAuthRoleDeleteRequest,
   decodeCompactionRequest,
   decodeDeleteRangeRequest,
   decodeInternalAuthenticateRequest,
@@ -274,6 +275,11 @@ export class StateMachine {
         return {};
       case CommandKind.authenticate:
         return this.#authenticate(command);
+      case CommandKind.authRoleDelete:
+        return (
+          this.#refuse(command, () => "root") ??
+          this.#beginSteps(entry, command, this.#roleDeleteSteps(command))
+        );
       default:
         if (isAuthChange(command.kind)) return this.#changeAuth(command);
         // Guessing at a newer version's command would make this member's data differ.
@@ -319,6 +325,13 @@ export class StateMachine {
     return (
       this.#refuse(command, () => "root") ?? applyAuthChange(auth, command) ?? this.#emptyResponse()
     );
+  }
+
+  *#roleDeleteSteps({ request }: Command): Steps<Reply> {
+    const { auth, database } = this.#parts;
+    database.holdCommits();
+    const { role } = decodeAuthRoleDeleteRequest(request);
+    return (yield* auth.deleteRole(role)) ?? this.#emptyResponse();
   }
 
   #put(command: Command): Reply {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { NOBODY } from "../../auth/index.ts";
+import { budget, STEP_UNITS } from "../../base/budget.ts";
 import { BunRandom } from "../../io/bun/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { openTokens } from "./open-tokens.ts";
@@ -39,6 +40,17 @@ describe("SimpleTokens", () => {
     expect(tokens.identityOf("letters.10", 7)).not.toBeNull();
     clock.advance(2000);
     expect(tokens.identityOf("letters.10", 7)).toBeNull();
+  });
+
+  test("many tokens that expire together are removed in steps", () => {
+    const { clock, tokens } = open();
+    for (let i = 0; i < 5000; i++) tokens.assign("ann", `letters.${i}`);
+    clock.stand(300_000);
+    let stepCount = 0;
+    for (let before = budget.total; clock.runNext(400_000); before = budget.total, stepCount++) {
+      expect(budget.total - before).toBeLessThan(STEP_UNITS + 1);
+    }
+    expect(stepCount).toBeWithin(5, 10);
   });
 
   test("who logs in for each request loses the oldest tokens, and nobody else does", () => {

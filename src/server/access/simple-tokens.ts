@@ -7,6 +7,7 @@
  * behind can tell a token that it has yet to learn from an invalid one, and lets the caller wait.
  */
 import type { Identity } from "../../auth/index.ts";
+import { budget } from "../../base/budget.ts";
 import type { Clock, Random, Timer } from "../../io/index.ts";
 import type { SharedTokens, TokenProvider } from "./token-provider.ts";
 
@@ -47,6 +48,12 @@ const WAITING_MAX = 10_000;
  * memory of all members.
  */
 const TOKENS_PER_USER_MAX = 20_000;
+/**
+ * Above this number of tokens in total, a user with more than CROWDED_TOKENS_PER_USER
+ * loses the oldest token for each new one.
+ */
+const CROWDED_TOKENS = 100_000;
+const CROWDED_TOKENS_PER_USER = 100;
 const INDEX = /\.(\d{1,15})$/;
 
 export class SimpleTokens implements TokenProvider, SharedTokens {
@@ -56,6 +63,10 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
   /** Tokens of each user, oldest first. */
   readonly #tokensOf = new Map<string, Set<string>>();
   #waiting: Waiter[] = [];
+  /** Least index that a waiter needs. */
+  #awaitedIndex = Number.POSITIVE_INFINITY;
+  /** Tokens that the current sweep has yet to visit, or null between sweeps. */
+  #unswept: Iterator<[string, Token]> | null = null;
   #timer: Timer | null = null;
 
   constructor(parts: SimpleTokensParts) {
@@ -84,7 +95,9 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
     this.#tokens.set(token, { userName, expiresMs: clock.monotonicMs() + ttlMs });
     const own = this.#tokensOf.get(userName) ?? new Set();
     this.#tokensOf.set(userName, own.add(token));
-    if (own.size > TOKENS_PER_USER_MAX) this.#forget(own.values().next().value!, userName);
+    const ownMax =
+      this.#tokens.size > CROWDED_TOKENS ? CROWDED_TOKENS_PER_USER : TOKENS_PER_USER_MAX;
+    if (own.size > ownMax) this.#forget(own.values().next().value!, userName);
     this.#sweepLater();
   }
 
@@ -107,20 +120,26 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
       return;
     }
     const untilMs = this.#parts.clock.monotonicMs() + WAIT_MS_MAX;
-    this.#waiting.push({ index: indexOf(token), untilMs, go });
+    const index = indexOf(token);
+    this.#waiting.push({ index, untilMs, go });
+    this.#awaitedIndex = Math.min(this.#awaitedIndex, index);
     this.#sweepLater();
   }
 
   onApplied(): void {
-    if (this.#waiting.length > 0) this.#release(Number.NEGATIVE_INFINITY);
+    if (this.#awaitedIndex <= this.#parts.appliedIndex()) this.#release(Number.NEGATIVE_INFINITY);
   }
 
   revoke(userName: string | null): void {
-    const users = userName === null ? [...this.#tokensOf.keys()] : [userName];
-    for (const user of users) {
-      for (const text of this.#tokensOf.get(user) ?? []) this.#tokens.delete(text);
-      this.#tokensOf.delete(user);
+    if (userName === null) {
+      this.#tokens.clear();
+      this.#tokensOf.clear();
+      return;
     }
+    const own = this.#tokensOf.get(userName) ?? new Set<string>();
+    for (const text of own) this.#tokens.delete(text);
+    budget.spend(own.size / 4);
+    this.#tokensOf.delete(userName);
   }
 
   stop(): void {
@@ -142,6 +161,7 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
     const over = this.#waiting.filter(isOver);
     if (over.length === 0) return;
     this.#waiting = this.#waiting.filter((waiter) => !isOver(waiter));
+    this.#awaitedIndex = Math.min(...this.#waiting.map(({ index }) => index));
     for (const { go } of over) go();
   }
 
@@ -152,9 +172,17 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
   #sweep(): void {
     this.#timer = null;
     const nowMs = this.#parts.clock.monotonicMs();
-    for (const [text, { userName, expiresMs }] of this.#tokens) {
+    this.#unswept ??= this.#tokens.entries();
+    budget.renew();
+    for (let next = this.#unswept.next(); !next.done; next = this.#unswept.next()) {
+      const [text, { userName, expiresMs }] = next.value;
       if (expiresMs <= nowMs) this.#forget(text, userName);
+      budget.spend(expiresMs <= nowMs ? 0.5 : 0.05);
+      if (!budget.isSpent()) continue;
+      this.#timer = this.#parts.clock.setTimer(1, () => this.#sweep());
+      return;
     }
+    this.#unswept = null;
     this.#release(nowMs);
     if (this.#tokens.size > 0 || this.#waiting.length > 0) this.#sweepLater();
   }

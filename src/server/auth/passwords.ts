@@ -22,6 +22,7 @@ const CHECKS_MAX = 2;
 const PENDING_MAX = 1000;
 /** Most callers that share another caller's check. */
 const ASKERS_MAX = 4000;
+const ASKERS_PER_TURN = 200;
 const VERDICTS_MAX = 10_000;
 const GUESSERS_MAX = 10_000;
 /** Wrong passwords from one address for one user before delays begin. */
@@ -130,12 +131,18 @@ export class Passwords {
         this.#remember(name, { passwordHash, digest });
         this.#takeBack(guesser);
       }
-      for (const tell of askers) tell(isRight);
+      this.#tell(askers, isRight);
     };
     const check: Check = { address, password, passwordHash, done: answer };
     if (waitMs === 0) this.#add(check);
     else this.#parts.clock.setTimer(waitMs, () => this.#add(check));
     return true;
+  }
+
+  /** Answers the callers of one check over several turns, because each of them then gets a token. */
+  #tell(askers: Answer[], isRight: boolean): void {
+    for (const tell of askers.splice(0, ASKERS_PER_TURN)) tell(isRight);
+    if (askers.length > 0) this.#parts.clock.soon(() => this.#tell(askers, isRight));
   }
 
   #add(check: Check): void {
