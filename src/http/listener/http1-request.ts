@@ -1,8 +1,12 @@
 /** Converts an HTTP/1.1 request of node:http for the fetch handler. */
 import type { IncomingMessage } from "node:http";
+import { budget } from "../../base/budget.ts";
+import type { Background } from "../../io/index.ts";
 import { type ConnectionInfo, requestUrl } from "../fetch/fetch-handler.ts";
 
 const BODY_HIGH_WATER_BYTES = 64 * 1024;
+/** Bytes that can be read from a socket and copied for one unit of the budget. */
+const READ_BYTES_PER_UNIT = 512;
 /** Target as for a proxy: authority, path and query. */
 const ABSOLUTE_TARGET = /^[a-z][a-z0-9+.-]*:\/\/([^/?#]*)(\/.*)$/i;
 /**
@@ -29,6 +33,7 @@ export function requestOf(
   incoming: IncomingMessage,
   info: ConnectionInfo,
   signal: AbortSignal,
+  background: Background,
 ): Request | string {
   const problem = hostProblem(incoming);
   if (problem !== null) return problem;
@@ -47,7 +52,7 @@ export function requestOf(
   if (absolute !== null) headers.set("host", authority);
   const method = incoming.method ?? "GET";
   if (method === "GET" || method === "HEAD") return new Request(url, { method, headers, signal });
-  return new Request(url, { method, headers, signal, body: bodyOf(incoming) });
+  return new Request(url, { method, headers, signal, body: bodyOf(incoming, background) });
 }
 
 /**
@@ -65,15 +70,33 @@ function hostProblem({ rawHeaders, httpVersion }: IncomingMessage): string | nul
   return HOST.test(hosts[0]!) ? null : `${BAD_REQUEST}: malformed Host header`;
 }
 
-function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
+/** Reading pauses while nobody takes the body, and while the turn is full, even if it is discarded. */
+function bodyOf(incoming: IncomingMessage, background: Background): ReadableStream<Uint8Array> {
   let done = false;
+  let isFull = false;
+  let awaitsTurn = false;
+  const resumeIfWanted = (): void => {
+    if (!awaitsTurn && (done || !isFull)) incoming.resume();
+  };
+  const onTurn = (): boolean => {
+    awaitsTurn = false;
+    resumeIfWanted();
+    return false;
+  };
   return new ReadableStream<Uint8Array>(
     {
       start(controller) {
         incoming.on("data", (chunk: Buffer) => {
-          if (done) return;
-          controller.enqueue(new Uint8Array(chunk));
-          if ((controller.desiredSize ?? 0) <= 0) incoming.pause();
+          budget.spend(chunk.length / READ_BYTES_PER_UNIT);
+          if (!done) {
+            controller.enqueue(new Uint8Array(chunk));
+            isFull = (controller.desiredSize ?? 0) <= 0;
+          }
+          if (!awaitsTurn && !background.mayStart()) {
+            awaitsTurn = true;
+            background.add(onTurn);
+          }
+          if (awaitsTurn || (isFull && !done)) incoming.pause();
         });
         incoming.on("end", () => {
           if (!done) controller.close();
@@ -89,11 +112,12 @@ function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
         });
       },
       pull() {
-        incoming.resume();
+        isFull = false;
+        resumeIfWanted();
       },
       cancel() {
         done = true;
-        incoming.resume();
+        resumeIfWanted();
       },
     },
     { highWaterMark: BODY_HIGH_WATER_BYTES, size: (chunk) => chunk?.length ?? 0 },

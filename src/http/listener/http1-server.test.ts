@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect, Socket } from "node:net";
 import { startFixture } from "../../../test/grpc-fixture.ts";
 import { until } from "../../../test/until.ts";
+import { budget } from "../../base/budget.ts";
 import type { FetchHandler } from "../fetch/fetch-handler.ts";
 import { testApplication } from "../testing/application.ts";
 
@@ -157,4 +158,21 @@ test("a refused request of 2 MB ends with the answer, not with a reset", async (
   // Rejects if the connection is reset.
   await once(socket, "close");
   expect(answer).toStartWith("HTTP/1.1 431 Request Header");
+});
+
+test("a large body that nobody reads is discarded on the budget, and the connection goes on", async () => {
+  const { listener, port } = await startFixture({}, { fetch: () => new Response("rejected") });
+  const socket = connect(port, "127.0.0.1");
+  let received = "";
+  socket.on("data", (chunk) => {
+    received += chunk;
+  });
+  const before = budget.total;
+  socket.write("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 4000000\r\n\r\n");
+  socket.write(Buffer.alloc(4_000_000));
+  socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  await until(() => received.split("rejected").length === 3);
+  expect(budget.total - before).toBeGreaterThan(4000);
+  socket.destroy();
+  await listener.stop(0);
 });

@@ -6,7 +6,13 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { errMemoryLimit, errTimeout } from "../../api/index.ts";
-import { type Clock, type Logger, ResponsiveClock, type Timer } from "../../io/index.ts";
+import {
+  type Background,
+  type Clock,
+  type Logger,
+  ResponsiveClock,
+  type Timer,
+} from "../../io/index.ts";
 import {
   announcedBytes,
   type ConnectionInfo,
@@ -37,6 +43,7 @@ const TEXT = { "Content-Type": "text/plain; charset=utf-8" };
 /** Services that the server shares with its listener. */
 export interface Http1Services {
   readonly clock: Clock;
+  readonly background: Background;
   readonly logger: Logger;
   readonly pool: OutputPool;
   readonly keepalive: KeepaliveOptions;
@@ -187,7 +194,7 @@ export class Http1Server {
       // Sockets come only through `accept`.
       const info = this.#infos.get(incoming.socket)!;
       const answers = this.#accountOf(incoming.socket);
-      const request = requestOf(incoming, info, signal);
+      const request = requestOf(incoming, info, signal, this.#services.background);
       let response: Response;
       if (typeof request === "string") {
         response = sizedResponse(request, 400, TEXT);
@@ -204,7 +211,10 @@ export class Http1Server {
       }
       await sendAnswer(outgoing, response, incoming.method === "HEAD", answers);
       // The unread rest of the request is discarded, because the connection would hang.
-      if (!incoming.readableEnded) incoming.resume();
+      if (incoming.readableEnded) return;
+      const body = typeof request === "string" ? null : request.body;
+      if (body === null || body.locked) incoming.resume();
+      else await body.cancel();
     } catch (error) {
       if (outgoing.destroyed) return;
       this.#logger.error("failed to serve HTTP request", {
