@@ -94,12 +94,19 @@ test("memory that stays is collected only every few seconds", () => {
   const { clock, guard, hold, state } = setup();
   hold(900);
   for (let i = 0; i < 100; i++) {
-    // Garbage that passes no further mark changes no decision.
-    state.garbageBytes = 40 * MIB;
+    // A little garbage that passes no further mark changes no decision.
+    state.garbageBytes = 10 * MIB;
     clock.advance(50);
     guard.note();
   }
   expect(state.collections).toBe(3);
+});
+
+test("above a mark, garbage is collected before there is enough to make that slow", () => {
+  const { hold, state } = setup();
+  hold(860);
+  hold(860, 20);
+  expect(state.collections).toBe(2);
 });
 
 test("a full member notices freed memory although nothing has grown", () => {

@@ -19,7 +19,7 @@
  * other members have committed.
  *
  * A forced collection stops the process for some milliseconds. It runs when the memory has passed a
- * further mark, when garbage threatens the limit, and every few seconds while the memory stays above
+ * further mark, when much garbage has piled up, and every few seconds while the memory stays above
  * a mark, because memory that was freed remains resident until it is collected.
  */
 import {
@@ -65,6 +65,12 @@ const LOOK_PRESSED_MS = 10;
  * pressure.
  */
 const COLLECTION_PAUSES = [0, 10, 1, 0] as const;
+/**
+ * A collection takes longer the more it frees. Above a mark, it therefore runs after this much growth,
+ * unless collections would take more than one part in GARBAGE_PAUSE of the time.
+ */
+const GARBAGE_BYTES_MAX = 16 * MIB;
+const GARBAGE_PAUSE = 4;
 /** Above the last mark, garbage may fill this fraction of the remaining memory before it is collected. */
 const LAST_ROOM_PART = 1 / 3;
 /**
@@ -276,6 +282,8 @@ export class MemoryGuard {
     if (sinceMs >= Math.max(RECHECK_MS, this.#collectionMs * RECHECK_PAUSE)) return true;
     if (sinceMs < this.#collectionMs * COLLECTION_PAUSES[pressure]) return false;
     const grownBytes = bytes - this.#leftBytes;
+    if (grownBytes >= GARBAGE_BYTES_MAX && sinceMs >= this.#collectionMs * GARBAGE_PAUSE)
+      return true;
     if (grownBytes < this.limitBytes * LOOK_GROWTH_PART) return false;
     if (pressure > this.#pressureOf(this.#leftBytes)) return true;
     return pressure === 3 && grownBytes >= (this.limitBytes - this.#leftBytes) * LAST_ROOM_PART;
