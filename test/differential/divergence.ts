@@ -87,7 +87,25 @@ export const divergences: readonly Divergence[] = [
     section: "keys",
     topic: "Watches that start at an old revision",
     etcd: "Up to 1000 of their revisions in a response",
-    cairn: "More and smaller responses: each covers 1000 revisions of the store, or about 4 MiB",
+    cairn:
+      "More and smaller responses: each covers 1000 revisions of the store, 2048 changes, or about 4 MiB",
+  },
+  {
+    id: "watch-merged-revisions",
+    section: "keys",
+    topic: "Writes that arrive faster than they can be sent to many watchers",
+    etcd: "One response for each revision, until a watcher falls behind",
+    cairn: "A response may hold several revisions",
+  },
+  {
+    id: "watch-large-revision",
+    section: "keys",
+    topic: "A revision with thousands of events, or more than 4 MiB of them",
+    etcd: "Is held in memory as a whole",
+    cairn:
+      "Is read from disk as the client reads it. If a compaction removes its events or their `prev_kv` meanwhile, " +
+      "the stream ends with Unavailable, and the client resumes its watches. Without `fragment`, a response " +
+      "above 2 GiB cancels the watcher, with the reason",
   },
   {
     id: "watch-id-range",

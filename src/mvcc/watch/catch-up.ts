@@ -173,7 +173,7 @@ export class CatchUp {
   ): Steps<void> {
     const selection = window.select(watcher, watcher.nextRevision, 0, watcher.withPrevious);
     while (selection !== null && !selection.encode()) yield;
-    if (!canReceive(watcher)) return;
+    if (!canReceive(watcher) || !watcher.owner.admits(selection?.byteCount ?? 0)) return;
     const rest = selection?.rest ?? null;
     if (selection !== null && selection.eventCount > 0) this.#owner.deliver(watcher, selection);
     else if (rest !== null && rest.revision === watcher.nextRevision) {

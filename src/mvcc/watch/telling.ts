@@ -175,7 +175,7 @@ export class Telling {
 
   /** Sends the selection, which is encoded unless the watcher's stream is full. */
   #send(watcher: Watcher, selection: EventSelection): void {
-    if (!watcher.owner.isWritable) {
+    if (!watcher.owner.admits(selection.byteCount)) {
       const first = selection.firstEvent;
       if (first !== undefined) this.#owner.advance(watcher, first.revision);
       return;

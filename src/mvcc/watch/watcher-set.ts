@@ -54,6 +54,11 @@ export class WatcherSet {
     return !this.#closed && this.sink.writable;
   }
 
+  /** Returns whether a response with this many bytes of events may be sent now. */
+  admits(byteCount: number): boolean {
+    return this.isWritable && (this.sink.admits?.(byteCount) ?? true);
+  }
+
   /**
    * Creates a watcher. Sends nothing before it returns, so that the answer "created" comes before
    * the first event. The checks are in etcd's order.

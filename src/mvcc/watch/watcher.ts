@@ -105,6 +105,11 @@ export interface WatchSink {
    * called. It asks before every response, so at most one response is too much.
    */
   readonly writable: boolean;
+  /**
+   * Returns whether there is memory for a response of this size. If not, the sink is not writable
+   * until it calls `drained`.
+   */
+  admits?(byteCount: number): boolean;
   /** Sends one response with all events of the selection, under this header revision. */
   deliver(watcher: Watcher, events: EventSelection, headerRevision: number): void;
   /**

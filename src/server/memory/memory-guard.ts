@@ -184,6 +184,12 @@ export class MemoryGuard {
     return this.#pressure >= 2;
   }
 
+  /** Returns whether even responses must wait, because only the memory above the last mark is left. */
+  isExhausted(): boolean {
+    this.note();
+    return this.#pressure === 3;
+  }
+
   #refuse({ context }: Asking, growthBytes: number, sparedMarks: 0 | 1): EtcdError | null {
     const { limitBytes } = this;
     if (limitBytes === Number.POSITIVE_INFINITY || growthBytes === 0) return null;

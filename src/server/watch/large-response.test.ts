@@ -138,6 +138,26 @@ describe.each([
   });
 });
 
+test("while memory is exhausted, large responses wait and small ones are sent", () => {
+  const fixture = filled(3000, 1);
+  const [small, medium, large] = [{ key: utf8("a") }, { key: utf8("b") }, everything].map((range) =>
+    watch(fixture, range),
+  );
+  fixture.isMemoryExhausted = true;
+  fixture.commit([
+    { key: utf8("a"), value: utf8("1") },
+    { key: utf8("b"), value: new Uint8Array(100_000) },
+  ]);
+  deleteAll(fixture, 3000);
+  const counts = () => [small, medium, large].map((call) => keysOf(call.take()).length);
+  fixture.settle();
+  fixture.advance(1000);
+  expect(counts()).toEqual([1, 0, 0]);
+  fixture.isMemoryExhausted = false;
+  fixture.advance(1000);
+  expect(counts()).toEqual([0, 1, 3000]);
+});
+
 test("watchers times keys: all are told, in short steps, and each reads little", () => {
   const count = 6000;
   const fixture = filled(count, 1);

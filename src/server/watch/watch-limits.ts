@@ -39,7 +39,7 @@ export interface WatchServiceParts {
   readonly background: { add(task: () => boolean): void };
   readonly headers: { header(revision: number): ResponseHeaderInit };
   readonly access: WatchAccess;
-  readonly memory: Pick<MemoryGuard, "refuse" | "refuseAnswer">;
+  readonly memory: Pick<MemoryGuard, "refuse" | "refuseAnswer" | "isExhausted">;
   readonly times: WatchTimes;
   readonly limits: WatchServiceLimits;
 }

@@ -57,6 +57,10 @@ const WATCHER_BYTES = 1024;
 /** Pause before a full stream is checked again, when its call announces no drain event. */
 const RETRY_MS = 10;
 
+/** Size above which a response waits while memory is exhausted, and the pause before the next check. */
+const URGENT_BYTES_MAX = 16 * 1024;
+const MEMORY_RETRY_MS = 200;
+
 /** Size up to which events are copied into one message. Larger responses refer to shared pieces. */
 const JOINED_BYTES_MAX = 8 * 1024;
 /** Maximum size of the header and the watch id of a response. */
@@ -98,6 +102,8 @@ export class WatchSession implements WatchSink, ResponseOutput {
   #blocked = false;
   /** True after the call itself refused more data. It will announce when there is room again. */
   #awaitsDrain = false;
+  /** True while the stream is blocked, because the member has no memory for its next response. */
+  #awaitsMemory = false;
   #closed = false;
   #progressTimer: Timer | null = null;
   #retryTimer: Timer | null = null;
@@ -221,6 +227,15 @@ export class WatchSession implements WatchSink, ResponseOutput {
     return !this.#blocked && !this.#closed && this.#large === null && this.#review === null;
   }
 
+  /** Each stream may hold one response, so many clients that do not read could exceed the limit. */
+  admits(byteCount: number): boolean {
+    if (byteCount <= URGENT_BYTES_MAX || !this.#parts.memory.isExhausted()) return true;
+    this.#blocked = true;
+    this.#awaitsMemory = true;
+    this.#retryLater();
+    return false;
+  }
+
   deliver(watcher: Watcher, events: EventSelection, headerRevision: number): void {
     const { times } = this.#parts;
     const sinceMs = times.beginEvents();
@@ -288,7 +303,8 @@ export class WatchSession implements WatchSink, ResponseOutput {
   /** Continues the large response. Returns whether it can continue without waiting for the client. */
   #sendLarge(): boolean {
     const large = this.#large;
-    while (large !== null && large === this.#large && !this.#blocked) {
+    if (large === null || !this.admits(Number.POSITIVE_INFINITY)) return false;
+    while (large === this.#large && !this.#blocked) {
       const step = large.steps.next();
       if (step.done) this.#finishLarge(large, step.value);
       else if (budget.isSpent()) return !this.#blocked;
@@ -502,10 +518,8 @@ export class WatchSession implements WatchSink, ResponseOutput {
 
   #sent(accepted: boolean): void {
     if (accepted && this.#call.queuedBytes < this.#parts.limits.streamQueueBytesMax) return;
-    if (!this.#blocked) {
-      this.#blocked = true;
-      this.#requests.pause();
-    }
+    if (!this.#blocked || this.#awaitsMemory) this.#requests.pause();
+    this.#blocked = true;
     // Only our own limit was exceeded, so the call will announce no drain event.
     if (accepted) this.#retryLater();
     else this.#awaitsDrain = true;
@@ -513,15 +527,19 @@ export class WatchSession implements WatchSink, ResponseOutput {
 
   #retryLater(): void {
     if (this.#retryTimer !== null || this.#closed) return;
-    this.#retryTimer = this.#parts.clock.setTimer(RETRY_MS, () => {
-      this.#retryTimer = null;
-      this.#lookForRoom();
-    });
+    this.#retryTimer = this.#parts.clock.setTimer(
+      this.#awaitsMemory ? MEMORY_RETRY_MS : RETRY_MS,
+      () => {
+        this.#retryTimer = null;
+        this.#lookForRoom();
+      },
+    );
   }
 
   #lookForRoom(): void {
     if (!this.#blocked || this.#awaitsDrain || this.#closed) return;
-    if (this.#call.queuedBytes >= this.#parts.limits.streamQueueBytesMax) {
+    this.#awaitsMemory &&= this.#parts.memory.isExhausted();
+    if (this.#awaitsMemory || this.#call.queuedBytes >= this.#parts.limits.streamQueueBytesMax) {
       this.#retryLater();
       return;
     }

@@ -176,6 +176,7 @@ export class WatchFixture {
   readonly hub: WatchHub;
   readonly clock = new SimClock();
   readonly server: MemberWatches;
+  isMemoryExhausted = false;
   readonly #tasks = new Set<() => boolean>();
 
   constructor(setup: WatchServerSetup = {}) {
@@ -194,7 +195,11 @@ export class WatchFixture {
         refuse: () => null,
         refuseUser: () => null,
       },
-      memory: { refuse: () => null, refuseAnswer: setup.refuseAnswer ?? (() => null) },
+      memory: {
+        refuse: () => null,
+        refuseAnswer: setup.refuseAnswer ?? (() => null),
+        isExhausted: () => this.isMemoryExhausted,
+      },
       times: new WatchTimes(new MemberInstruments(), this.clock),
       limits: {
         progressNotifyIntervalMs: 600_000,
