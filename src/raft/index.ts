@@ -4,7 +4,7 @@ export type {
   MembershipChange,
 } from "./conf-change.ts";
 export { isMember, isVoter, membersOf, NO_MEMBERS } from "./conf-change.ts";
-export { fittingCount } from "./entry.ts";
+export { entriesBytes, fittingCount } from "./entry.ts";
 export { ForkedHistory } from "./forked-history.ts";
 export type { LogStorage } from "./log-storage.ts";
 export { MemoryLog } from "./log-storage.ts";

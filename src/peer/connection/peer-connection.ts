@@ -41,7 +41,7 @@ const WRITES_PER_FLUSH = 8;
 /** Time for the last bytes to leave after `close`. */
 const LINGER_MS = 1000;
 /** A buffer that grew beyond this size is not used again. */
-const KEPT_BYTES_MAX = 1024 * 1024;
+const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
 export class PeerConnection {
   readonly #services: ConnectionServices;

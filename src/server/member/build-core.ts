@@ -254,6 +254,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     proposalTimeoutMs: timeoutMs,
     apply: applier.apply,
     applyLimit: () => (committer.hasRoom() && corruption.cause === null ? applyGate.limit() : 0),
+    onTurn: () => memory.note(),
     onTick: () => {
       diskWatch.note(loop.diskStalledMs());
       leaderWatch.note();

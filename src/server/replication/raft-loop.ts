@@ -5,15 +5,17 @@
  * for a disk. Nothing is applied or answered before it is durable on a majority.
  */
 import { type EtcdError, errRequestTooManyRequests } from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
 import type { Background, Clock, Timer } from "../../io/index.ts";
 import type { PeerTransport, SnapshotMessage } from "../../peer/index.ts";
-import type {
-  Entry,
-  MembershipChange,
-  Message,
-  Proposal,
-  RaftReady,
-  SnapshotMetadata,
+import {
+  type Entry,
+  entriesBytes,
+  type MembershipChange,
+  type Message,
+  type Proposal,
+  type RaftReady,
+  type SnapshotMetadata,
 } from "../../raft/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { ApplyQueue } from "./apply-queue.ts";
@@ -45,6 +47,8 @@ export interface RaftLoopOptions {
   /** Returns false while no entry may be applied. `applyMore` must be called when that ends. */
   readonly applyLimit: () => number;
   readonly onTick: () => void;
+  /** Called at the end of each turn. */
+  readonly onTurn?: () => void;
   /** Called each time that some entries were applied. */
   readonly onApplied: () => void;
   /** Called after each step of an entry that is not finished yet. */
@@ -227,6 +231,7 @@ export class RaftLoop {
   receive(messages: readonly Message[]): void {
     const { raft } = this.#options.node;
     this.#ticker.catchUp();
+    chargeAppends(messages);
     for (let i = 0; i < messages.length; i++) raft.step(messages[i]!);
     this.#turn();
   }
@@ -266,6 +271,7 @@ export class RaftLoop {
     }
     if (!this.#stopped) this.#noteBacklog();
     this.#inTurn = false;
+    this.#options.onTurn?.();
     if (node.isLeader()) this.#tellCommitsSoon();
     node.noteChanges();
   }
@@ -321,6 +327,7 @@ export class RaftLoop {
       node.storage.installSnapshot(ready.snapshot);
     }
     if (ready.entries.length > 0) this.#gathered.noteBatch(ready.entries.length);
+    if (ready.entries.length > 0) budget.spendItem(entriesBytes(ready.entries));
     wal.append(ready.entries, ready.hardState);
     node.storage.append(ready.entries);
     if (ready.mustSync) this.#sync(ready);
@@ -332,6 +339,7 @@ export class RaftLoop {
 
   #send(messages: readonly Message[]): void {
     const { transport, sendSnapshot } = this.#options;
+    chargeAppends(messages);
     if (messages.every(isNoSnapshot)) {
       transport.send(messages);
       return;
@@ -395,6 +403,14 @@ export class RaftLoop {
     leaseTrust?.update();
     // The ticker of a lone member rests. It must run again once another member has joined.
     this.#ticker.wake();
+  }
+}
+
+/** Charges the budget for copying entries, which also tells the memory guard of the garbage. */
+function chargeAppends(messages: readonly Message[]): void {
+  for (let i = 0; i < messages.length; i++) {
+    const message = messages[i]!;
+    if (message.kind === "append") budget.spendItem(entriesBytes(message.entries));
   }
 }
 
