@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { compareBytes, utf8 } from "../../base/bytes.ts";
 import { runs } from "../../io/testing/test-seed.ts";
+import { withBudget } from "../../io/testing/with-budget.ts";
 import { ENTRY_CHUNK_MASK, ENTRY_WORDS, TOMBSTONE_BIT } from "./entry-pool.ts";
 import { KeyIndex } from "./key-index.ts";
 import { PastCounts } from "./past-counts.ts";
@@ -69,7 +70,7 @@ function compare(index: KeyIndex, past: PastCounts, model: Model, { from, to, re
   expect([null, keys.length]).toContain(past.countWithoutScan(utf8(from), end, rev));
   // Later counts at this revision come from what the steps found, whatever happens to the keys.
   const step = past.prepare(new Uint8Array(), OPEN, rev);
-  while (step());
+  while (withBudget(0, step));
   expect(past.countWithoutScan(utf8(from), end, rev)).toBe(keys.length);
 }
 
@@ -120,7 +121,7 @@ test("KeyIndex agrees with a list of revisions per key under puts, deletes and c
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: "max" }), (steps) => {
       let index = new KeyIndex({ hashSeed: 7 });
-      let past = new PastCounts(index, 7);
+      let past = new PastCounts(index);
       const model = new Model();
       let revision = 1;
       let compacted = 0;
@@ -139,7 +140,7 @@ test("KeyIndex agrees with a list of revisions per key under puts, deletes and c
           model.add(s.key, revision, TOMBSTONE_BIT, true);
         } else if (s.kind === "reopen") {
           index = restored(model, revision);
-          past = new PastCounts(index, 7);
+          past = new PastCounts(index);
         } else if (s.kind === "compact") {
           compacted = Math.max(compacted, revision - s.back);
           const ids: number[] = [];

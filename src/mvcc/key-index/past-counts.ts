@@ -16,13 +16,11 @@ const KEPT_MAX = 2;
 
 export class PastCounts {
   readonly #index: KeyIndex;
-  readonly #stepEntries: number;
   /** Kept walks, the newest first. */
   #kept: readonly PastKeys[] = [];
 
-  constructor(index: KeyIndex, stepEntries = 10_000) {
+  constructor(index: KeyIndex) {
     this.#index = index;
-    this.#stepEntries = stepEntries;
   }
 
   /** Returns the number of keys at a revision, or null if the range must be scanned for it. */
@@ -46,7 +44,7 @@ export class PastCounts {
     if (isFast) return () => false;
     const keys = new PastKeys(this.#index, key, rangeEnd, revision);
     return () => {
-      if (keys.step(this.#stepEntries)) return true;
+      if (keys.step()) return true;
       this.#kept = [keys, ...this.#kept].slice(0, KEPT_MAX);
       return false;
     };
@@ -93,19 +91,22 @@ class PastKeys {
     this.revision = revision;
   }
 
-  /** Looks at some more entries. Returns whether there are others. */
-  step(entriesMax: number): boolean {
+  /** Looks at entries until the budget is spent. Returns whether there are more. */
+  step(): boolean {
     const index = this.#index;
-    let left = entriesMax;
+    let isFirst = true;
+    let hasMore = false;
     index.scan(this.#nextKey, this.#rangeEnd, true, (id) => {
-      if (left-- === 0) {
+      hasMore = !isFirst && budget.isSpent();
+      if (hasMore) {
         this.#nextKey = index.copyKey(id);
         return false;
       }
+      isFirst = false;
       if (index.locateLive(id, this.revision)) this.#ids.push(id);
       return true;
     });
-    return left < 0;
+    return hasMore;
   }
 
   holds(key: Uint8Array, rangeEnd: Uint8Array): boolean {
