@@ -20,7 +20,12 @@ import {
   type TxnResponseInit,
 } from "../../api/index.ts";
 import type { Clock, LogFields, Logger } from "../../io/index.ts";
-import { decodeCommand, isLargeTxnCommand, isReadOnlyTxn } from "../../state-machine/index.ts";
+import {
+  decodeCommand,
+  isLargeTxn,
+  isLargeTxnCommand,
+  isReadOnlyTxn,
+} from "../../state-machine/index.ts";
 import type { ApplyObserver } from "../replication/apply-observer.ts";
 import { traceFields } from "./call-trace.ts";
 import type { RequestTimes } from "./request-times.ts";
@@ -115,9 +120,12 @@ export class SlowCalls implements SlowCallObserver {
   }
 }
 
-/** Returns the request of a kept call. Writes keep only their command, which is not decoded if it is large. */
+/** Returns the request of a call, or null if it is too large to describe. Writes may keep only their command. */
 function requestOf(row: MethodRow, request: unknown): object | null {
-  if (!(request instanceof Uint8Array)) return request as object | null;
+  if (request === null) return null;
+  if (!(request instanceof Uint8Array)) {
+    return row.path === TXN && isLargeTxn(request as TxnRequest) ? null : (request as object);
+  }
   const command = decodeCommand(request);
   return command === null || isLargeTxnCommand(command)
     ? null
