@@ -43,12 +43,16 @@ import {
   encodeAuthEnableRequest,
   encodeAuthRoleAddRequest,
   encodeAuthRoleDeleteRequest,
+  encodeAuthRoleGetResponse,
   encodeAuthRoleGrantPermissionRequest,
+  encodeAuthRoleListResponse,
   encodeAuthRoleRevokePermissionRequest,
   encodeAuthUserAddRequest,
   encodeAuthUserChangePasswordRequest,
   encodeAuthUserDeleteRequest,
+  encodeAuthUserGetResponse,
   encodeAuthUserGrantRoleRequest,
+  encodeAuthUserListResponse,
   encodeAuthUserRevokeRoleRequest,
   encodeInternalAuthenticateRequest,
   errAuthFailed,
@@ -71,6 +75,7 @@ import {
   ROOT_PERMISSION,
 } from "../../auth/index.ts";
 import { base64Text, utf8 } from "../../base/bytes.ts";
+import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { Access } from "../access/access.ts";
@@ -78,11 +83,13 @@ import type { TokenProvider } from "../access/token-provider.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import { AuthLists } from "./auth-lists.ts";
 import { PASSWORD_BYTES_MAX, type Passwords } from "./passwords.ts";
 
 export interface MemberAuthParts {
   readonly auth: AuthStore;
   readonly access: Access;
+  readonly background: Background;
   readonly passwords: Passwords;
   readonly tokens: TokenProvider;
   readonly proposer: Pick<Proposer, "propose" | "proposeAs">;
@@ -101,9 +108,11 @@ type Encode<Request> = (writer: ProtoWriter, request: Request) => void;
 
 export class MemberAuth implements AuthService {
   readonly #parts: MemberAuthParts;
+  readonly #lists: AuthLists;
 
   constructor(parts: MemberAuthParts) {
     this.#parts = parts;
+    this.#lists = new AuthLists(parts.background);
   }
 
   authEnable(request: AuthEnableRequest, call: UnaryCall<AuthEnableResponseInit>): void {
@@ -236,13 +245,25 @@ export class MemberAuth implements AuthService {
       const user = this.#parts.auth.user(name);
       if (refused !== null) call.fail(refused);
       else if (user === undefined) call.fail(errUserNotFound);
-      else call.succeed({ header: this.#header(), roles: user.roles });
+      else {
+        this.#lists.send(call, {
+          header: this.#header(),
+          items: user.roles,
+          responseOf: (roles) => ({ roles }),
+          encode: encodeAuthUserGetResponse,
+        });
+      }
     });
   }
 
   userList(_request: AuthUserListRequest, call: UnaryCall<AuthUserListResponseInit>): void {
     this.#afterRead(call, "root", () =>
-      call.succeed({ header: this.#header(), users: this.#parts.auth.userNames() }),
+      this.#lists.send(call, {
+        header: this.#header(),
+        items: this.#parts.auth.userNames(),
+        responseOf: (users) => ({ users }),
+        encode: encodeAuthUserListResponse,
+      }),
     );
   }
 
@@ -280,15 +301,24 @@ export class MemberAuth implements AuthService {
       if (refused !== null) call.fail(refused);
       else if (role === undefined) call.fail(errRoleNotFound);
       else {
-        const perm = name === ROOT ? [ROOT_PERMISSION] : role.permissions;
-        call.succeed({ header: this.#header(), perm });
+        this.#lists.send(call, {
+          header: this.#header(),
+          items: name === ROOT ? [ROOT_PERMISSION] : role.permissions,
+          responseOf: (perm) => ({ perm }),
+          encode: encodeAuthRoleGetResponse,
+        });
       }
     });
   }
 
   roleList(_request: AuthRoleListRequest, call: UnaryCall<AuthRoleListResponseInit>): void {
     this.#afterRead(call, "root", () =>
-      call.succeed({ header: this.#header(), roles: this.#parts.auth.roleNames() }),
+      this.#lists.send(call, {
+        header: this.#header(),
+        items: this.#parts.auth.roleNames(),
+        responseOf: (roles) => ({ roles }),
+        encode: encodeAuthRoleListResponse,
+      }),
     );
   }
 

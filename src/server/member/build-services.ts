@@ -263,6 +263,7 @@ export function buildServices(
   const memberAuth = new MemberAuth({
     auth,
     access,
+    background,
     passwords: new Passwords({
       hasher: options.auth.hasher,
       newDigest: options.newDigest,

@@ -1,0 +1,30 @@
+import { expect, test } from "bun:test";
+import { encodeAuthUserListResponse, encoded, encodedPieces } from "../../api/index.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { Background } from "../../io/index.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { AuthLists } from "./auth-lists.ts";
+
+test.each([0, 128, 129, 256, 40_000])(
+  "a list of %d names has the bytes of one message",
+  (count) => {
+    const clock = new SimClock();
+    const header = { revision: 7 };
+    const items = Array.from({ length: count }, (_, i) => `user${i}`);
+    const encode = encodeAuthUserListResponse;
+    let response = null;
+    const call = {
+      aborted: false,
+      succeed(given) {
+        response = given;
+      },
+    };
+    const lists = new AuthLists(new Background(clock));
+    lists.send(call, { header, items, responseOf: (users) => ({ users }), encode });
+    let turns = 0;
+    while (clock.runNext(clock.monotonicMs())) turns++;
+    expect(turns > 1).toBe(count === 40_000);
+    const bytes = concatBytes(encodedPieces(encode, response));
+    expect(bytes).toEqual(encoded(encode, { header, users: items }));
+  },
+);
