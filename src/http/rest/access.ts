@@ -3,14 +3,17 @@ import * as z from "zod/mini";
 import { accessOverview } from "../../api/answers/index.ts";
 import {
   decodePermission,
+  errRoleNotFound,
+  errUserNotFound,
   type MethodName,
   type Permission,
   PermissionType,
   PieceReader,
 } from "../../api/index.ts";
-import { budget, type Steps } from "../../base/budget.ts";
 import { equalBytes, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
-import { largeJsonResponse } from "./json-texts.ts";
+import { streamedResponse, type Texts } from "../fetch/streamed-response.ts";
+import { JSON_TYPE } from "./answers.ts";
+import { jsonTexts } from "./json-texts.ts";
 import { HEADER_TAG, hold } from "./member-calls.ts";
 import { type Call, type Operation, operation } from "./operation.ts";
 
@@ -21,45 +24,76 @@ export const accessOperation: Operation = operation({
   query: z.strictObject({}),
   answers: { 200: "All users and roles.", 403: "While authentication is on, this is for root." },
   result: accessOverview,
-  async run(call) {
-    const { enabled } = await call.client.auth.authStatus({}, { signal: call.signal });
-    const users: object[] = [];
-    for (const name of await listOf(call, "UserList", {}, utf8Text)) {
-      users.push({ name, roles: await listOf(call, "UserGet", { name }, utf8Text) });
-    }
-    const roles: object[] = [];
-    const permissionOf = (bytes: Uint8Array): object => shownPermission(decodePermission(bytes));
-    for (const name of await listOf(call, "RoleList", {}, utf8Text)) {
-      roles.push({
-        name,
-        permissions: await listOf(call, "RoleGet", { role: name }, permissionOf),
-      });
-    }
-    return largeJsonResponse(call, { isEnabled: enabled, users, roles });
-  },
+  run: (call) => streamedResponse(overview(call), { "Content-Type": JSON_TYPE }, call.run),
 });
 
-/** Makes a call whose response has only a header and one list, and returns the list. */
-async function listOf<Item>(
-  { encoded, memory, run }: Call,
+/** Yields the overview one user or role at a time, so that only their names are held. */
+async function* overview(call: Call): AsyncGenerator<Texts, void> {
+  const { enabled } = await call.client.auth.authStatus({}, { signal: call.signal });
+  const users = await readList(call, "UserList", {});
+  const roles = await readList(call, "RoleList", {});
+  yield [`{"isEnabled":${enabled},"users":[`];
+  yield* entries(users, async (name) => ({
+    name,
+    roles: mapped(await readList(call, "UserGet", { name }), utf8Text),
+  }));
+  yield ['],"roles":['];
+  const permissionOf = (bytes: Uint8Array): object => shownPermission(decodePermission(bytes));
+  yield* entries(roles, async (name) => ({
+    name,
+    permissions: mapped(await readList(call, "RoleGet", { role: name }), permissionOf),
+  }));
+  yield ["]}\n"];
+}
+
+/** Yields an entry for each name. Users and roles that were deleted meanwhile are left out. */
+async function* entries(
+  names: Iterable<Uint8Array>,
+  read: (name: string) => Promise<object>,
+): AsyncGenerator<Texts, void> {
+  let separator = "";
+  for (const name of names) {
+    try {
+      yield after(separator, jsonTexts(await read(utf8Text(name))));
+      separator = ",";
+    } catch (error) {
+      if (error !== errUserNotFound && error !== errRoleNotFound) throw error;
+    }
+  }
+}
+
+function* after(first: string, rest: Texts): Generator<string, void> {
+  yield first;
+  yield* rest;
+}
+
+function* mapped<Item>(
+  items: Iterable<Uint8Array>,
+  decode: (bytes: Uint8Array) => Item,
+): Generator<Item, void> {
+  for (const item of items) yield decode(item);
+}
+
+/**
+ * Makes a call whose response has only a header and one list, and returns the encoded items. The
+ * response counts as held until all of them have been read.
+ */
+async function readList(
+  { encoded, memory }: Call,
   method: MethodName,
   request: object,
-  decode: (bytes: Uint8Array) => Item,
-): Promise<Item[]> {
+): Promise<Iterable<Uint8Array>> {
   const reader = new PieceReader(await encoded.unary(method, request));
   hold(memory, reader.byteCount);
-  function* items(): Steps<Item[]> {
-    const list: Item[] = [];
+  function* items(): Generator<Uint8Array, void> {
     while (reader.leftBytes > 0) {
       const tag = reader.varint();
       const bytes = reader.take(reader.varint());
-      if (tag !== HEADER_TAG) list.push(decode(bytes));
-      budget.spendItem(bytes.length);
-      if (budget.isSpent()) yield;
+      if (tag !== HEADER_TAG) yield bytes;
     }
-    return list;
+    memory.release(reader.byteCount);
   }
-  return run(items());
+  return items();
 }
 
 function shownPermission({ permType, key, range_end }: Permission): object {

@@ -9,7 +9,7 @@ import { entryTexts, jsonTexts, pathAfter, type RenderedJson } from "./json-text
 import { hold } from "./member-calls.ts";
 import { pagePath, urlOfField, urlOfKey, urlTexts } from "./names.ts";
 import { type Call, flag, optional, revision } from "./operation.ts";
-import { isInSpan, preparePast, readablePart, type Span } from "./readable-part.ts";
+import { isInSpans, preparePast, readablePart, type Span } from "./readable-part.ts";
 import { SmallestKeys } from "./smallest-keys.ts";
 
 const NUL = new Uint8Array([0]);
@@ -213,8 +213,8 @@ function* firstMatches(
     const { keys, nextId } = member.findKeys(wanted, revision, first.bound, id);
     id = nextId;
     for (const key of keys) {
-      budget.spend(spans.length / 8);
-      if (compareBytes(key, start) >= 0 && spans.some((span) => isInSpan(key, span))) {
+      budget.spendItem(key.length);
+      if (compareBytes(key, start) >= 0 && isInSpans(key, spans)) {
         const { byteCount } = first;
         first.add(key);
         if (first.byteCount > byteCount) hold(memory, first.byteCount - byteCount);

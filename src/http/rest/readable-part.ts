@@ -73,7 +73,15 @@ async function counted(call: PartCall, spans: readonly Span[]) {
   return { spans, revision, count };
 }
 
-export function isInSpan(name: Uint8Array, { key, range_end }: Span): boolean {
-  const isBeforeEnd = isOpenEnd(range_end) || compareBytes(name, range_end) < 0;
-  return isBeforeEnd && compareBytes(name, key) >= 0;
+/** Returns whether a key lies in one of the spans, which are in order and do not overlap. */
+export function isInSpans(name: Uint8Array, spans: readonly Span[]): boolean {
+  let low = 0;
+  let high = spans.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareBytes(spans[middle]!.key, name) <= 0) low = middle + 1;
+    else high = middle;
+  }
+  const end = spans[low - 1]?.range_end;
+  return end !== undefined && (isOpenEnd(end) || compareBytes(name, end) < 0);
 }
