@@ -23,7 +23,7 @@ export interface LogStorage {
   termAt(index: number): number;
   /**
    * Returns entries of [start, end) that fit into `bytesMax`, but at least one. All of them must be
-   * there.
+   * there. Only for entries that `snapshot()` covers, it may return none; raft then asks again.
    */
   entries(start: number, end: number, bytesMax: number): Entry[];
   /**

@@ -102,6 +102,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   });
   const background = new Background(clock, () => memory.note());
   parts.add(background);
+  if (options.isInMemory !== true) node.storage.loading = { background, onLoaded: wake };
   const corruption = new CorruptionGuard({
     database,
     clock,

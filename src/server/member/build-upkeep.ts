@@ -41,7 +41,9 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     clock,
     logger,
     appliedIndex,
-    logReaders: core.logReaders,
+    get logReaders() {
+      return [...core.logReaders, node.storage];
+    },
     applied: () => ({
       index: stateMachine.appliedIndex(),
       term: stateMachine.appliedTerm(),

@@ -26,7 +26,7 @@ export class CommittedLog {
     const { storage } = this.#node;
     const commit = this.#node.commit();
     if (after >= commit) return [];
-    if (after + 1 >= storage.firstIndex()) {
+    if (after + 1 >= storage.firstLoadedIndex()) {
       this.#reader = null;
       return storage.entries(after + 1, commit + 1, bytesMax);
     }

@@ -1,7 +1,7 @@
 /**
- * Decides how much of the log stays in memory. A follower that needs older entries is sent the
- * whole database, so entries that followers will soon need are kept, within a limit. The member
- * asks after each durable commit of its database.
+ * Decides how much of the log stays in memory. Entries that followers will soon need are kept, within a
+ * limit; beyond it they are read from disk (`stored-log.ts`). The member asks after each durable commit
+ * of its database.
  *
  *   always kept     the last `entriesKept` entries, for members that come back after a short absence
  *   kept if needed  entries that a connected follower lacks, and those that a reader of the log needs

@@ -131,7 +131,7 @@ export class RaftNode implements NodeView {
     const { raft, storage } = this;
     storage.saveSnapshot({ ...durable, configuration: raft.configuration });
     const log = {
-      firstIndex: storage.firstIndex(),
+      firstIndex: storage.firstLoadedIndex(),
       // Raft's applied index is used, because raft still reads the entries of a slice until all of
       // them are applied.
       appliedIndex: raft.status().applied,
@@ -141,7 +141,7 @@ export class RaftNode implements NodeView {
       bytes: storage.bytes,
       bytesOf: (index: number) => storage.bytesOf(index),
     };
-    storage.compact(compactTo(log, limits));
+    storage.dropFromMemory(compactTo(log, limits), Math.min(neededAfter, ...log.activeMatches));
   }
 
   /**
