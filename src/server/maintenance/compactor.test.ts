@@ -32,7 +32,11 @@ function setup(batchRows: number, isMemoryFull = false) {
     logger: silentLogger,
     instruments,
     pace: { batchRows, restMs: 10 },
-    memory: { shares: divideMemory(Number.POSITIVE_INFINITY), isFull: () => isMemoryFull },
+    memory: {
+      shares: divideMemory(Number.POSITIVE_INFINITY),
+      isFull: () => isMemoryFull,
+      noteReleased: () => {},
+    },
   });
   return { clock, database, store, compactor };
 }

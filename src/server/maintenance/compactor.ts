@@ -26,7 +26,7 @@ export interface CompactorParts {
   readonly pace: CompactionPace;
   /** Called after each sweep. */
   readonly onFinished?: () => void;
-  readonly memory: Pick<MemoryGuard, "shares" | "isFull">;
+  readonly memory: Pick<MemoryGuard, "shares" | "isFull" | "noteReleased">;
 }
 
 export interface CompactionPace {
@@ -46,6 +46,7 @@ export class Compactor {
   readonly #task = () => this.#step();
   #waiting: PhysicalCompaction[] = [];
   #startedMs = 0;
+  #startIndexBytes = 0;
   /** Duration of the longest step, for the metric of pauses in which the index cannot be read. */
   #longestStepMs = 0;
   /** Rows left until the next pause. */
@@ -69,6 +70,7 @@ export class Compactor {
     if (this.#running || !store.isCompacting()) return;
     this.#running = true;
     this.#startedMs = clock.monotonicMs();
+    this.#startIndexBytes = store.indexBytes();
     this.#longestStepMs = 0;
     this.#batchRowsLeft = this.#parts.pace.batchRows;
     committer.commit(() => background.add(this.#task));
@@ -150,6 +152,7 @@ export class Compactor {
       ...sizeFields(this.#parts.database),
     });
     this.#answerUpTo(result.revision);
+    this.#parts.memory.noteReleased(this.#startIndexBytes - this.#parts.store.indexBytes());
     this.#parts.onFinished?.();
   }
 

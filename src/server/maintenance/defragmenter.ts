@@ -13,6 +13,8 @@ export interface DefragmenterParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
+  /** Called with the number of bytes by which the file has shrunk. */
+  readonly onShrunk?: (bytes: number) => void;
 }
 
 /** `reclaim` leaves free space alone if it is below this size or this fraction of the file. */
@@ -51,6 +53,7 @@ export class Defragmenter {
           took: `${tookMs.toFixed(3)}ms`,
         });
         logger.info("finished defragment");
+        this.#parts.onShrunk?.(before - database.sizeBytes());
         for (const waiting of this.#waiting.splice(0)) waiting();
       },
     );

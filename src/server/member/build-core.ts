@@ -96,6 +96,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     clock,
     logger,
   });
+  parts.add(memory);
   memory.onShares(({ recordCacheBytes, pageCachePart }) => {
     store.limitRecordCache(recordCacheBytes);
     database.scalePageCache(pageCachePart);

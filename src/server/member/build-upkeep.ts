@@ -66,6 +66,9 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     clock,
     logger,
     instruments,
+    onShrunk: (bytes) => {
+      if (isInMemory) core.memory.noteReleased(bytes);
+    },
   });
   const compactor = new Compactor({
     store,

@@ -109,6 +109,21 @@ test("above a mark, garbage is collected before there is enough to make that slo
   expect(state.collections).toBe(2);
 });
 
+test.each([LIMIT, Number.POSITIVE_INFINITY])(
+  "a large release is collected once (limit %d)",
+  (limit) => {
+    const { clock, guard, hold, state } = setup(limit);
+    hold(100, 300);
+    guard.noteReleased(MIB);
+    clock.advance(10_000);
+    expect(state.collections).toBe(0);
+    guard.noteReleased(100 * MIB);
+    guard.noteReleased(200 * MIB);
+    clock.advance(10_000);
+    expect([state.collections, state.garbageBytes]).toEqual([1, 0]);
+  },
+);
+
 test("a full member notices freed memory although nothing has grown", () => {
   const { guard, hold } = setup();
   hold(900);

@@ -71,6 +71,8 @@ const COLLECTION_PAUSES = [0, 10, 1, 0] as const;
  */
 const GARBAGE_BYTES_MAX = 16 * MIB;
 const GARBAGE_PAUSE = 4;
+/** Delay of the collection after a release, so that the work that follows a compaction is covered, too. */
+const RELEASE_DELAY_MS = 3000;
 /** Above the last mark, garbage may fill this fraction of the remaining memory before it is collected. */
 const LAST_ROOM_PART = 1 / 3;
 /**
@@ -129,6 +131,7 @@ export class MemoryGuard {
   #deletionBytes = 0;
   #seenBytes = 0;
   #timer: Timer | null = null;
+  #releaseTimer: Timer | null = null;
   #nextLogMs = 0;
 
   constructor(parts: MemoryGuardParts) {
@@ -214,6 +217,24 @@ export class MemoryGuard {
   }
 
   /**
+   * Notes that maintenance has released this much memory. If it is a lot, a collection returns it to the
+   * system even below the marks or without a limit, because an idle runtime may keep it for a long time.
+   */
+  noteReleased(bytes: number): void {
+    if (bytes < GARBAGE_BYTES_MAX) return;
+    this.#releaseTimer ??= this.#parts.clock.setTimer(RELEASE_DELAY_MS, () => {
+      this.#releaseTimer = null;
+      this.#collect();
+      this.#lookNow();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#releaseTimer?.cancel();
+  }
+
+  /**
    * Looks at the memory if a look is due. Called after any work, because memory also grows without
    * requests that ask.
    */
@@ -252,13 +273,7 @@ export class MemoryGuard {
     this.#deletionBytes = this.#parts.deletionBytes?.() ?? 0;
     let bytes = memory.residentBytes();
     this.#leftBytes = Math.min(this.#leftBytes, bytes);
-    if (this.#shouldCollect(bytes, nowMs)) {
-      memory.collect();
-      this.#collectedMs = this.#parts.clock.monotonicMs();
-      this.#collectionMs = this.#collectedMs - nowMs;
-      bytes = memory.residentBytes();
-      this.#leftBytes = bytes;
-    }
+    if (this.#shouldCollect(bytes, nowMs)) bytes = this.#collect();
     // What came since the last collection may be garbage, which is no reason to reject requests.
     const pressure = this.#pressureOf(this.#leftBytes);
     if (this.#pressureOf(bytes) > 0 && bytes > this.#seenBytes) this.#lookSoon();
@@ -266,6 +281,17 @@ export class MemoryGuard {
     if (pressure === this.#pressure) return;
     this.#divide(pressure);
     if (pressure > 0) this.#warn(bytes, nowMs);
+  }
+
+  /** Forces a collection and returns the memory that is left. */
+  #collect(): number {
+    const { memory, clock } = this.#parts;
+    const startMs = clock.monotonicMs();
+    memory.collect();
+    this.#collectedMs = clock.monotonicMs();
+    this.#collectionMs = this.#collectedMs - startMs;
+    this.#leftBytes = memory.residentBytes();
+    return this.#leftBytes;
   }
 
   #divide(pressure: Pressure): void {
