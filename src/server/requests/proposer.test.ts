@@ -34,7 +34,7 @@ function setup() {
   const state = {
     commit: 0,
     applied: 0,
-    pendingBytes: 0,
+    isOverloaded: false,
     refusal: null as EtcdError | null,
     isKnown: true,
     asked: [] as ((problem: EtcdError | null) => void)[],
@@ -51,7 +51,7 @@ function setup() {
       },
       proposeAsLeader: (_kind: number, data: Uint8Array) =>
         state.refusal === null && entries.push(data) > 0,
-      pendingBytes: () => state.pendingBytes,
+      isOverloaded: () => state.isOverloaded,
     } as unknown as RaftLoop,
     stateMachine: { appliedIndex: () => state.applied } as unknown as StateMachine,
     queue,
@@ -141,7 +141,7 @@ test("Proposer takes revocations of leases for longer, where it is told to", () 
 
 test("Proposer refuses while too many bytes are on their way", () => {
   const { state, put } = setup();
-  state.pendingBytes = 256 * 1024 * 1024 + 1;
+  state.isOverloaded = true;
   expect(put("a").error).toBe(errRequestTooManyRequests);
 });
 
