@@ -19,6 +19,8 @@ import { RangeRead } from "./range.ts";
 
 /** Protobuf tag of `prev_kvs` in DeleteRangeResponse. The other two fields have the default tag. */
 const PREV_KVS_TAG = 0x1a;
+/** Approximate memory of a read apart from its records. A transaction can have tens of thousands. */
+const READ_BYTES = 400;
 const DEFAULT_RANGE = decodeRangeRequest(EMPTY_BYTES);
 
 export type KvResponse =
@@ -60,6 +62,7 @@ export class ResponseSize {
   /** Lower bound for the final size, if it was computed in advance. */
   expectedBytes = 0;
   finishedBytes = 0;
+  readCount = 0;
   current: RangeRead | null = null;
 
   /** Returns the size of the records that were read so far. */
@@ -68,7 +71,7 @@ export class ResponseSize {
   }
 
   heldBytes(): number {
-    return this.recordBytes() + (this.current?.sortingBytes() ?? 0);
+    return this.recordBytes() + this.readCount * READ_BYTES + (this.current?.sortingBytes() ?? 0);
   }
 }
 
@@ -120,6 +123,7 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
       pending.result = read;
       size.finishedBytes = size.recordBytes();
       size.current = read;
+      size.readCount++;
       yield* read.run();
       if (target.field !== "kvs") continue;
       target.response.more = read.more;
