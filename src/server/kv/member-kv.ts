@@ -26,7 +26,7 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
-import type { Steps } from "../../base/budget.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import {
@@ -84,6 +84,7 @@ export interface KvServiceParts {
   readonly requestBytesMax: number;
 }
 
+const PERMISSIONS_PER_CHECK = 32;
 const NO_RECORDS: Uint8Array[] = [];
 
 export class MemberKv implements KvService {
@@ -223,25 +224,54 @@ export class MemberKv implements KvService {
     const problem = noRoom ?? checkTxn(request, txnOperationsMax);
     if (problem !== null) call.fail(problem);
     else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
-    else this.#proposeTxn(request, call, forwardTxn);
+    else this.#proposeTxn(request, call);
   }
 
   *#largeTxnSteps(request: TxnRequest, call: UnaryCall<TxnResponseInit>): Steps<void> {
     const problem = yield* checkTxnInSteps(request, this.#parts.txnOperationsMax);
     if (problem !== null) call.fail(problem);
     else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
-    else {
-      const encoded = new ProtoWriter();
-      yield* encodeLargeTxn(encoded, request);
-      this.#proposeTxn(request, call, (writer) => writer.part(encoded.bytes, 0, encoded.position));
-    }
+    else yield* this.#proposeLargeTxn(request, call);
   }
 
-  #proposeTxn(
-    request: TxnRequest,
-    call: UnaryCall<TxnResponseInit>,
-    encode: typeof forwardTxn,
-  ): void {
+  /** Does what `#proposeTxn` does, but measures and encodes the transaction in steps first. */
+  *#proposeLargeTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): Steps<void> {
+    const { proposer, prefixQuotas, rewrites, reader } = this.#parts;
+    const encoded = new ProtoWriter();
+    yield* encodeLargeTxn(encoded, request);
+    const encode = (writer: ProtoWriter): void => writer.part(encoded.bytes, 0, encoded.position);
+    const rewrittenBytes = yield* rewrites.measure(request);
+    const measured = yield* prefixQuotas.measure(request);
+    const needsRoom = rewrittenBytes > 0 || measured.demands.size > 0;
+    const caller = new WriteWaiter(reader, call);
+    if (needsRoom && (yield* this.#isDenied(request, call))) {
+      // It takes no room, because it fails when it is applied.
+      proposer.propose(CommandKind.txn, encode, request, call, caller);
+      return;
+    }
+    const admitted = rewrites.admitMeasured(rewrittenBytes, caller);
+    if (admitted instanceof EtcdError) {
+      call.fail(admitted);
+      return;
+    }
+    const waiter = prefixQuotas.admitMeasured(measured, admitted);
+    if (waiter instanceof EtcdError) admitted.fail(waiter);
+    else proposer.propose(CommandKind.txn, encode, request, call, waiter);
+  }
+
+  *#isDenied(request: TxnRequest, { context }: UnaryCall<TxnResponseInit>): Steps<boolean> {
+    const { access, leases } = this.#parts;
+    if (!access.isOn()) return false;
+    const need = txnNeed(request, leases);
+    for (let at = 0; at < need.length; at += PERMISSIONS_PER_CHECK) {
+      if (access.refuse(context, need.slice(at, at + PERMISSIONS_PER_CHECK)) !== null) return true;
+      budget.spend(PERMISSIONS_PER_CHECK);
+      if (budget.isSpent()) yield;
+    }
+    return false;
+  }
+
+  #proposeTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
     const { proposer, prefixQuotas, rewrites, reader } = this.#parts;
     const admitted = rewrites.admitTxn(request, new WriteWaiter(reader, call));
     if (admitted instanceof EtcdError) {
@@ -250,7 +280,7 @@ export class MemberKv implements KvService {
     }
     const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, admitted) : admitted;
     if (waiter instanceof EtcdError) admitted.fail(waiter);
-    else proposer.propose(CommandKind.txn, encode, request, call, waiter);
+    else proposer.propose(CommandKind.txn, forwardTxn, request, call, waiter);
   }
 
   #readTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {

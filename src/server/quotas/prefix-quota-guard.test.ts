@@ -132,6 +132,25 @@ test("a transaction is taken or refused as a whole, by the more demanding branch
   world.stop();
 });
 
+test("a transaction that is measured in steps is refused or reserves its room like any other", () => {
+  const world = new QuotaWorld().start();
+  world.set("/e/", 50_000);
+  // Each transaction has 3000 keys of 10 bytes.
+  const large = (name: string): RequestOpInit[] =>
+    Array.from({ length: 60 }, (_, i) => ({
+      request_txn: {
+        success: Array.from({ length: 50 }, (_, j) => put(`/e/${name}/${10_000 + 50 * i + j}`, 0)),
+      },
+    }));
+  const calls = [world.txn(large("a")), world.txn(large("b"))];
+  expect(calls.map((call) => world.outcome(call))).toEqual([
+    "",
+    expect.stringContaining("no room"),
+  ]);
+  expect(world.used()).toEqual({ "/e/": 30_000 });
+  world.stop();
+});
+
 test("what a transaction deletes more than once makes room once", () => {
   const world = new QuotaWorld().start();
   world.put("/e/1", filled(26));

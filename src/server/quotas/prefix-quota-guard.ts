@@ -11,12 +11,13 @@
 import {
   type CallContext,
   EtcdError,
+  errRequestTooManyRequests,
   GrpcCode,
   type PutRequest,
   type TxnRequest,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
-import { budget } from "../../base/budget.ts";
+import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import { latin1Text, utf8Text } from "../../base/bytes.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { PrefixQuota, PrefixQuotas } from "../../cluster/index.ts";
@@ -27,7 +28,7 @@ import type { Access } from "../access/access.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import { TakenRoom } from "./taken-room.ts";
 import { TokenBucket } from "./token-bucket.ts";
-import { type Demands, demandsOfPut, demandsOfTxn } from "./write-demands.ts";
+import { type Demands, demandsOfPut, demandsOfTxn, type Room } from "./write-demands.ts";
 
 export interface PrefixQuotaParts {
   readonly quotas: PrefixQuotas;
@@ -104,6 +105,13 @@ class ReservedWrite implements Waiter {
 
 type Call = Waiter & { readonly context: CallContext };
 
+export interface TxnDemands {
+  readonly demands: Demands;
+  readonly makers: readonly KeyInterval[];
+  /** Generation of the quotas for which the demands were calculated. */
+  readonly generation: number;
+}
+
 export class PrefixQuotaGuard {
   readonly #parts: PrefixQuotaParts;
   readonly #prefixes = new Map<PrefixTotal, GuardedPrefix>();
@@ -163,28 +171,42 @@ export class PrefixQuotaGuard {
   admitPut(request: PutRequest, call: Call): Waiter | EtcdError {
     const { store, leases } = this.#parts;
     const demands = demandsOfPut(store, request);
-    return this.#admit(demands, NONE, call, () => putNeed(request, leases));
+    if (demands.size === 0 || this.#isDenied(call, () => putNeed(request, leases))) return call;
+    return this.#admit(demands, NONE, call);
   }
 
   /** Admits or refuses a transaction as a whole, like `admitPut`. */
   admitTxn(request: TxnRequest, call: Call): Waiter | EtcdError {
-    const { store, leases } = this.#parts;
-    const makers: KeyInterval[] = [];
-    const demands = demandsOfTxn({ store, taken: this.#taken, makers }, request);
-    return this.#admit(demands, makers, call, () => txnNeed(request, leases));
+    const { leases } = this.#parts;
+    const { demands, makers } = runSteps(this.measure(request));
+    if (demands.size === 0 || this.#isDenied(call, () => txnNeed(request, leases))) return call;
+    return this.#admit(demands, makers, call);
   }
 
-  #admit(
-    demands: Demands,
-    makers: readonly KeyInterval[],
-    call: Call,
-    need: () => Need,
-  ): Waiter | EtcdError {
-    if (demands.size === 0) return call;
-    const { access, clock } = this.#parts;
-    // A caller without permission uses up no quota; applying the write refuses it.
-    if (access.isOn() && access.refuse(call.context, need()) !== null) return call;
-    const nowMs = clock.monotonicMs();
+  /** Calculates what a transaction needs from the quotas. */
+  *measure(request: TxnRequest): Steps<TxnDemands> {
+    const generation = this.#generation;
+    const room: Room = { store: this.#parts.store, taken: this.#taken, makers: [] };
+    const demands: Demands = this.isOn() ? yield* demandsOfTxn(room, request) : new Map();
+    return { demands, makers: room.makers, generation };
+  }
+
+  /** Admits or refuses a permitted transaction that was measured in earlier turns. */
+  admitMeasured({ demands, makers, generation }: TxnDemands, call: Call): Waiter | EtcdError {
+    const isOutdated =
+      generation !== this.#generation || makers.some((maker) => this.#taken.meets(maker));
+    if (isOutdated) return errRequestTooManyRequests;
+    return demands.size === 0 ? call : this.#admit(demands, makers, call);
+  }
+
+  /** A caller without permission uses up no quota; applying the write refuses it. */
+  #isDenied(call: Call, need: () => Need): boolean {
+    const { access } = this.#parts;
+    return access.isOn() && access.refuse(call.context, need()) !== null;
+  }
+
+  #admit(demands: Demands, makers: readonly KeyInterval[], call: Call): Waiter | EtcdError {
+    const nowMs = this.#parts.clock.monotonicMs();
     for (const [total, { bytes, puts }] of demands) {
       const guarded = this.#prefixes.get(total)!;
       const problem = spaceProblem(guarded, bytes) ?? rateProblem(guarded, puts, nowMs);

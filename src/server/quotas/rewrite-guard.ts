@@ -13,6 +13,7 @@ import {
   type TxnRequest,
 } from "../../api/index.ts";
 import type { Need } from "../../auth/index.ts";
+import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import type { Store } from "../../mvcc/index.ts";
 import { type LeaseKeys, putNeed, txnNeed } from "../../state-machine/index.ts";
 import type { Access } from "../access/access.ts";
@@ -42,20 +43,33 @@ export class RewriteGuard {
   admitPut(request: PutRequest, call: Call): Call | EtcdError {
     if (request instanceof ReceivedWrite) return call;
     const bytes = this.#bytesOfPut(request);
-    return bytes === 0 ? call : this.#admit(bytes, call, putNeed(request, this.#parts.leases));
+    if (bytes === 0 || this.#isDenied(call, putNeed(request, this.#parts.leases))) return call;
+    return this.admitMeasured(bytes, call);
   }
 
   /** Like `admitPut`, for the branch of a transaction that rewrites more. */
   admitTxn(request: TxnRequest, call: Call): Call | EtcdError {
     if (request instanceof ReceivedWrite) return call;
-    const bytes = this.#bytesOfTxn(request);
-    return bytes === 0 ? call : this.#admit(bytes, call, txnNeed(request, this.#parts.leases));
+    const bytes = runSteps(this.measure(request));
+    if (bytes === 0 || this.#isDenied(call, txnNeed(request, this.#parts.leases))) return call;
+    return this.admitMeasured(bytes, call);
   }
 
-  #admit(bytes: number, call: Call, need: Need): Call | EtcdError {
-    const { quota, memory, access } = this.#parts;
-    // A caller without permission must not raise the alarm. Its write fails when it is applied.
-    if (access.isOn() && access.refuse(call.context, need) !== null) return call;
+  /** Returns the bytes that a transaction rewrites in its more expensive branch. */
+  *measure({ success, failure }: TxnRequest): Steps<number> {
+    return Math.max(yield* this.#bytesOfBranch(success), yield* this.#bytesOfBranch(failure));
+  }
+
+  /** A caller without permission must not raise the alarm. Its write fails when it is applied. */
+  #isDenied(call: Call, need: Need): boolean {
+    const { access } = this.#parts;
+    return access.isOn() && access.refuse(call.context, need) !== null;
+  }
+
+  /** Admits or refuses a permitted write that rewrites this many bytes. */
+  admitMeasured(bytes: number, call: Call): Call | EtcdError {
+    if (bytes === 0) return call;
+    const { quota, memory } = this.#parts;
     const allBytes = this.#pendingBytes + bytes;
     const problem = quota.refuse(bytes) ?? memory.refuseStored(allBytes);
     if (problem !== null) return problem;
@@ -81,15 +95,13 @@ export class RewriteGuard {
     return request.ignore_value ? this.#parts.store.bytesOf(request.key) : 0;
   }
 
-  #bytesOfTxn({ success, failure }: TxnRequest): number {
-    return Math.max(this.#bytesOfBranch(success), this.#bytesOfBranch(failure));
-  }
-
-  #bytesOfBranch(operations: readonly RequestOp[]): number {
+  *#bytesOfBranch(operations: readonly RequestOp[]): Steps<number> {
     let bytes = 0;
     for (const { request_put, request_txn } of operations) {
       if (request_put !== undefined) bytes += this.#bytesOfPut(request_put);
-      if (request_txn !== undefined) bytes += this.#bytesOfTxn(request_txn);
+      if (request_txn !== undefined) bytes += yield* this.measure(request_txn);
+      budget.spend(request_put?.ignore_value === true ? 1 : 1 / 16);
+      if (budget.isSpent()) yield;
     }
     return bytes;
   }

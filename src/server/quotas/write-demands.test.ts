@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { TxnRequest } from "../../api/index.ts";
-import { budget } from "../../base/budget.ts";
+import { budget, runSteps } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { longestStep } from "../../io/testing/with-budget.ts";
@@ -21,7 +21,7 @@ test("the keys that are counted for a transaction do not grow with its ranges ti
   const put = { request_put: { key: utf8(`${stem}x`), value: utf8("v") } };
   const request = { success: [put, ...deletes], failure: [put, ...deletes] } as TxnRequest;
   const before = budget.total;
-  const demands = demandsOfTxn({ store, taken: new TakenRoom(), makers: [] }, request);
+  const demands = runSteps(demandsOfTxn({ store, taken: new TakenRoom(), makers: [] }, request));
   expect(budget.total - before).toBeLessThan(5000);
   expect(demands.get(store.totals().get(utf8(stem))!)!.bytes).toBeLessThan(0);
 });

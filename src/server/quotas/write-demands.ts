@@ -8,6 +8,7 @@
  * overlap any other, nor do keys whose room an unfinished write already uses.
  */
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import {
   compareBytes,
   isOpenEnd,
@@ -44,6 +45,9 @@ const KEYS_COUNTED_MAX = 1000;
 const ALL_KEYS_COUNTED_MAX = 16_000;
 /** Keys that take as long to count as a range takes to find. */
 const KEYS_PER_LOOKUP = 32;
+/** Maximum number of puts in a transaction that make room by shrinking a value. */
+const MAKERS_MAX = 1024;
+const OPERATION_UNITS = 1;
 /** Sorts behind every key, in texts with one character per byte. */
 const NO_END = "\u0100";
 const OPEN_END = new Uint8Array([0]);
@@ -55,18 +59,19 @@ export function demandsOfPut(store: Store, request: PutRequest): Demands {
   return demands;
 }
 
-export function demandsOfTxn(room: Room, request: TxnRequest): Demands {
+export function* demandsOfTxn(room: Room, request: TxnRequest): Steps<Demands> {
   // Deletes alone are never refused, and counting the keys of a wide one would be expensive.
-  return putsUnderPrefix(room.store, request) ? demandsOfBranches(room, request, false) : new Map();
+  if (!(yield* putsUnderPrefix(room.store, request))) return new Map();
+  return yield* demandsOfBranches(room, request, false);
 }
 
-function demandsOfBranches(
+function* demandsOfBranches(
   room: Room,
   { success, failure }: TxnRequest,
   isNested: boolean,
-): Demands {
-  const demands = demandsOf(room, success, isNested);
-  const other = demandsOf(room, failure, isNested);
+): Steps<Demands> {
+  const demands = yield* demandsOf(room, success, isNested);
+  const other = yield* demandsOf(room, failure, isNested);
   for (const total of new Set([...demands.keys(), ...other.keys()])) {
     const a = demands.get(total) ?? NOTHING;
     const b = other.get(total) ?? NOTHING;
@@ -77,21 +82,30 @@ function demandsOfBranches(
 
 const NOTHING: Demand = { bytes: 0, puts: 0 };
 
-function putsUnderPrefix(store: Store, { success, failure }: TxnRequest): boolean {
-  const isPut = ({ request_put, request_txn }: RequestOp): boolean =>
-    (request_put !== undefined && store.totals().find(request_put.key) !== null) ||
-    (request_txn !== undefined && putsUnderPrefix(store, request_txn));
-  return success.some(isPut) || failure.some(isPut);
+function* putsUnderPrefix(store: Store, { success, failure }: TxnRequest): Steps<boolean> {
+  for (const { request_put, request_txn } of success.concat(failure)) {
+    budget.spend(OPERATION_UNITS);
+    if (budget.isSpent()) yield;
+    if (request_put !== undefined && store.totals().find(request_put.key) !== null) return true;
+    if (request_txn !== undefined && (yield* putsUnderPrefix(store, request_txn))) return true;
+  }
+  return false;
 }
 
-function demandsOf(room: Room, operations: readonly RequestOp[], isNested: boolean): Demands {
+function* demandsOf(
+  room: Room,
+  operations: readonly RequestOp[],
+  isNested: boolean,
+): Steps<Demands> {
   const demands: Demands = new Map();
   const deleted: KeyInterval[] = [];
   for (const { request_put, request_delete_range, request_txn } of operations) {
+    budget.spend(OPERATION_UNITS);
+    if (budget.isSpent()) yield;
     if (request_put !== undefined) addPut(demands, room, request_put);
     if (request_delete_range !== undefined) deleted.push(intervalOf(request_delete_range));
     if (request_txn === undefined) continue;
-    for (const [total, { bytes, puts }] of demandsOfBranches(room, request_txn, true)) {
+    for (const [total, { bytes, puts }] of yield* demandsOfBranches(room, request_txn, true)) {
       addTo(demands, total, bytes, puts);
     }
   }
@@ -106,7 +120,7 @@ function addPut(demands: Demands, { store, taken, makers }: Room, request: PutRe
   if (bytes < 0) {
     const begin = latin1Text(request.key);
     const maker = { begin, end: `${begin}\0` };
-    if (taken.meets(maker)) bytes = 0;
+    if (makers.length >= MAKERS_MAX || taken.meets(maker)) bytes = 0;
     else makers.push(maker);
   }
   addToAll(demands, inner, bytes, 1);
