@@ -16,8 +16,8 @@ const TOTAL_FACTOR = 6;
 const TOTAL_OPERATIONS_SLACK = 100_000;
 const HELD_BYTES_SLACK = 384 * 1024;
 const COMPILED_BYTES_MAX = 1024 * 1024;
-/** Memory for each byte of a request, whose size --max-request-bytes limits. */
-const DECODED_REQUEST_FACTOR = 64;
+/** Memory for each byte of a request, which --max-request-bytes limits. An operation of 17 bytes takes 1.3 KB. */
+const DECODED_REQUEST_FACTOR = 100;
 /** Fractions of a request's work after which its memory is measured. */
 const SAMPLE_POINTS = [0.45, 0.9];
 /** Below this work at the small size, memory is not measured. Allocations count as work. */

@@ -22,7 +22,7 @@ export const RESPONSE_BYTES_MAX = MIB / 2;
 /** The member divides this limit into shares for its caches and queues. */
 const MEMORY_LIMIT_BYTES = 16 * MIB;
 /** Time in which every periodic task of a member runs at least once. */
-export const PERIOD_MS = 61_000;
+export const PERIOD_MS = 62_000;
 const BATCH_INTERVAL_MS = 10;
 const LONG_TIMER_MS = 100;
 const DAY_MS = 86_400_000;

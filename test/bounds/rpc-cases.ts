@@ -39,6 +39,9 @@ const KEYS = under("keys/");
 const VALUES = under("values/");
 /** Cases write their own keys here, and delete them again. */
 const SCRATCH = under("scratch/");
+/** The user `wide` may write all keys with this prefix. */
+const OWNED_PREFIX = "watched/owned/";
+const OWNED = under(OWNED_PREFIX);
 const SCRATCH_LEASE = 1_000_000n;
 const { DESCEND } = RangeRequestSortOrder;
 const { MOD, VALUE } = RangeRequestSortTarget;
@@ -71,6 +74,13 @@ function deleteScratch(member: MeasuredMember) {
 async function scratchLease(member: MeasuredMember, TTL = LONG_TTL) {
   await member.call("LeaseGrant", { ID: SCRATCH_LEASE, TTL });
   return SCRATCH_LEASE;
+}
+
+/** Returns a lease with many keys, all of which the user `wide` may write. */
+async function ownedLease(member: MeasuredMember) {
+  const id = await scratchLease(member);
+  await putKeys(member, OWNED_PREFIX, member.size, id);
+  return id;
 }
 
 function revokeScratchLease(member: MeasuredMember) {
@@ -127,6 +137,36 @@ const txnCases: RpcCase[] = [
     request: ({ size }) =>
       nested(size / 2, (i) => ({ request_range: { key: keyOf("keys/", 2 * i) } })),
     responseGrows: true,
+  },
+  {
+    name: "many nested puts under a prefix quota",
+    user: "wide",
+    request: async (member) => {
+      await member.call("PrefixQuotaSet", { prefix: OWNED.key, limit_bytes: 1e9 });
+      return nested(member.size / 2, (i) => ({ request_put: { key: keyOf(OWNED_PREFIX, i) } }));
+    },
+    cleanUp: async (member) => {
+      await member.call("PrefixQuotaSet", { prefix: OWNED.key });
+      await member.call("DeleteRange", OWNED);
+    },
+  },
+  {
+    name: "many nested rewrites of a user with many permissions",
+    user: "wide",
+    request: ({ size }) =>
+      nested(size / 2, (i) => ({
+        request_put: { key: keyOf("keys/", 2 * i), ignore_value: true, ignore_lease: true },
+      })),
+  },
+  {
+    name: "a delete and lists that see it",
+    request: async (member) => {
+      await putKeys(member, "scratch/", member.size / 2);
+      const lists = [{ request_range: SCRATCH }, { request_range: { ...KEYS, count_only: true } }];
+      return {
+        success: [{ request_delete_range: SCRATCH }, ...lists, { request_put: { key: HOT } }],
+      };
+    },
   },
   {
     name: "many nested deletes and puts",
@@ -210,6 +250,14 @@ const watchCases: RpcCase[] = [
     responseGrows: true,
   },
   {
+    name: "many watchers that are created and canceled",
+    request: ({ size }) => [
+      ...times(size / 4, (i) => ({ create_request: { ...under(`other/${i}/`), watch_id: i + 1 } })),
+      ...times(size / 4, (i) => ({ cancel_request: { watch_id: i + 1 } })),
+    ],
+    responseGrows: true,
+  },
+  {
     name: "many watchers of one key",
     request: ({ size }) => [
       ...times(size / 4, () => ({ create_request: { key: HOT } })),
@@ -222,9 +270,11 @@ const watchCases: RpcCase[] = [
 
 /** This case runs first. Periodic work is turned off after it, because it would blur the others. */
 export const PERIODIC_WORK_CASE: RpcCase = {
-  name: "followed by a checkpoint and other periodic work",
+  name: "followed by the expiry of a lease, a checkpoint and other periodic work",
   request: async (member) => {
-    await putKeys(member, "scratch/", 2 * member.size);
+    const expiring = await scratchLease(member, (1.5 * PERIOD_MS) / 1000);
+    await putKeys(member, "expiring/", member.size, expiring);
+    await putKeys(member, "scratch/", member.size);
     await member.settle(PERIOD_MS);
     return SCRATCH;
   },
@@ -236,13 +286,13 @@ export const RPC_CASES: Record<string, readonly RpcCase[]> = {
   Hash: plain(),
   HashKV: plain(),
   Snapshot: plain({}, { responseGrows: true }),
-  Defragment: plain(),
   Status: plain(),
 
   Range: rangeCases,
   RangeStream: [
     fixed("all keys", KEYS, { responseGrows: true }),
     fixed("large values", VALUES, { responseGrows: true }),
+    fixed("keys at an old revision", { ...under("deleted/"), revision: 2 }),
     fixed("first key behind tombstones", { ...under("deleted/"), limit: 1 }),
   ],
   KeyHistory: [
@@ -291,11 +341,8 @@ export const RPC_CASES: Record<string, readonly RpcCase[]> = {
   LeaseRevoke: [
     {
       name: "lease with many keys",
-      request: async (member) => {
-        const ID = await scratchLease(member);
-        await putKeys(member, "scratch/", member.size, ID);
-        return { ID };
-      },
+      user: "wide",
+      request: async (member) => ({ ID: await ownedLease(member) }),
     },
     fixed(
       "user who may not write all keys",
@@ -490,6 +537,19 @@ export const LAST_RPC_CASES: Record<string, readonly RpcCase[]> = {
         await deleteScratch(member);
         await member.call("Put", { key: HOT });
         return { revision: revisionOf(member), physical: true };
+      },
+    },
+  ],
+  Defragment: [
+    {
+      name: "large values behind free pages",
+      request: async (member) => {
+        await putLargeValues(member, "scratch/");
+        await putLargeValues(member, "values/");
+        await deleteScratch(member);
+        const { header } = await member.call("Put", { key: HOT });
+        await member.call("Compact", { revision: header.revision, physical: true });
+        return {};
       },
     },
   ],
