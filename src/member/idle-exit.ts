@@ -1,5 +1,5 @@
 /** Stops a member that has had no client for a while, so that its machine can be given back. */
-import type { Clock, Logger } from "../io/index.ts";
+import { type Clock, type Logger, ResponsiveClock } from "../io/index.ts";
 import type { RunningMember } from "./running-member.ts";
 
 /** Number of checks in the time that a member may be idle. */
@@ -21,7 +21,8 @@ export function stopWhenIdle(
       ...running.listeners.client.map((listener) => listener.idleMs),
     );
     if (idle < idleMs) {
-      clock.setTimer(idleMs / LOOKS, look);
+      // After a pause, waiting connections are accepted before the next check.
+      ResponsiveClock.of(clock).setTimer(idleMs / LOOKS, look);
       return;
     }
     logger.info("no client for a while; stopping", { "idle-exit-ms": idleMs });

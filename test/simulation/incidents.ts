@@ -22,10 +22,10 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "state-machine/state-machine.ts",
-        from: "const reply = this.#applyCommand(entry, command, nowMs);",
+        from: "const reply = this.#applyCommand(entry, command);",
         to: `this.#parts.database.setApplied(entry.index, entry.term);
       if (entry.index % 7 === 0) this.#parts.database.commit();
-      const reply = this.#applyCommand(entry, command, nowMs);`,
+      const reply = this.#applyCommand(entry, command);`,
       },
     ],
   },

@@ -39,7 +39,6 @@ test("an entry that needs more time gets it in later turns, before those behind 
   clock.advance(100);
   expect(given).toEqual([1, 2, 2, 2, 2, 3]);
   expect(applied).toEqual([1, 3]);
-  expect(queue.bytes).toBe(0);
 });
 
 test("an entry that a received snapshot overtook is not given again", () => {

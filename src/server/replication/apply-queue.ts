@@ -33,21 +33,14 @@ export class ApplyQueue {
   #next = 0;
   /** An entry that was removed from its page and needs more time. */
   #unfinished: Entry | null = null;
-  #bytes = 0;
 
   constructor(options: ApplyQueueOptions) {
     this.#options = options;
   }
 
-  /** Total size of the waiting entries. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   push(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     this.#pages.push(entries);
-    for (let i = 0; i < entries.length; i++) this.#bytes += entries[i]!.data.length;
   }
 
   /** Drops the waiting entries, because a received snapshot contains them. */
@@ -55,7 +48,6 @@ export class ApplyQueue {
     this.#pages = [];
     this.#next = 0;
     this.#unfinished = null;
-    this.#bytes = 0;
   }
 
   /** Applies what this turn has time for, and the rest in later turns. */
@@ -109,7 +101,6 @@ export class ApplyQueue {
       this.#pages.shift();
       this.#next = 0;
     }
-    this.#bytes -= entry.data.length;
     return entry;
   }
 }

@@ -19,7 +19,7 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import type { Counter, Labelled } from "../../base/metrics.ts";
-import type { Clock, Timer } from "../../io/index.ts";
+import { type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { networkOf, SharedPlaces } from "../access/shared-places.ts";
 import {
@@ -240,7 +240,8 @@ export class CallGate {
       this.stop();
       return;
     }
-    this.#timer ??= clock.setTimer(LEADERLESS_ELECTIONS_MAX * electionTimeoutMs, () => {
+    const waitMs = LEADERLESS_ELECTIONS_MAX * electionTimeoutMs;
+    this.#timer ??= ResponsiveClock.of(clock).setTimer(waitMs, () => {
       this.#timer = null;
       for (const stream of [...this.#streams]) stream.refuse(errNoLeader);
     });
