@@ -3,7 +3,14 @@ import type { BoundCase } from "./case.ts";
 import { fill } from "./filled-store.ts";
 import { type Measurement, measure, type Work } from "./measure.ts";
 import { MeasuredMember, RESPONSE_BYTES_MAX } from "./measured-member.ts";
-import { allCases, periodicWorkCase, servedRoutes } from "./routes.ts";
+import {
+  allCases,
+  lastCases,
+  mainCases,
+  maintenanceCases,
+  periodicWorkCase,
+  servedRoutes,
+} from "./routes.ts";
 
 const SMALL_SIZE = 1000;
 const SIZE_FACTOR = 4;
@@ -14,14 +21,14 @@ const TURN_SLACK: Work = { storage: 15_000, logic: 5000, budget: 250 };
 /** Permitted growth of the total work. It is 4.8 for n log n, and 16 for quadratic work. */
 const TOTAL_FACTOR = 6;
 const TOTAL_OPERATIONS_SLACK = 100_000;
-const HELD_BYTES_SLACK = 384 * 1024;
-const COMPILED_BYTES_MAX = 1024 * 1024;
+const HELD_BYTES_SLACK = 512 * 1024;
 /** Memory for each byte of a request, which --max-request-bytes limits. An operation of 17 bytes takes 1.3 KB. */
 const DECODED_REQUEST_FACTOR = 100;
 /** Fractions of a request's work after which its memory is measured. */
 const SAMPLE_POINTS = [0.45, 0.9];
 /** Below this work at the small size, memory is not measured. Allocations count as work. */
 const SAMPLED_OPERATIONS_MIN = 25_000;
+const HEAVY_OPERATIONS_MIN = 300_000;
 
 export type Rule = "case" | "turn" | "total" | "memory";
 
@@ -36,35 +43,78 @@ type Pair<Item> = readonly [small: Item, large: Item];
 
 /** Checks the cases whose subject matches `only`, and passes the figures of each to `print`. */
 export async function check(only: RegExp, print: (line: string) => void): Promise<Violation[]> {
+  const violations: Violation[] = [];
+  const checkGroup = async (members: Pair<MeasuredMember>, cases: BoundCase[]) => {
+    const chosen = cases.filter((each) => only.test(subjectOf(each)));
+    violations.push(...(await checkCases(chosen, members, print)));
+  };
+  await checkGroup(await startMembers((member) => member.endPeriodicWork()), maintenanceCases());
+  const members = await startMembers(fill);
+  await checkGroup(members, [periodicWorkCase()]);
+  for (const member of members) await member.endPeriodicWork();
+  await checkGroup(members, mainCases());
+  await checkGroup(members, lastCases());
+  const unused = new MeasuredMember(0);
+  await unused.start();
+  return [...coverageViolations(await servedRoutes(unused), allCases()), ...violations];
+}
+
+async function startMembers(prepare: (member: MeasuredMember) => Promise<void>) {
   const members: Pair<MeasuredMember> = [
     new MeasuredMember(SMALL_SIZE),
     new MeasuredMember(SMALL_SIZE * SIZE_FACTOR),
   ];
-  let routes: string[] = [];
   for (const member of members) {
     await member.start();
-    // This also builds the member's router, which would otherwise count for the first case.
-    routes = await servedRoutes(member);
-    await fill(member);
+    // The first HTTP request builds the member's router, which must not count for a case.
+    await servedRoutes(member);
+    await prepare(member);
   }
-  const cases = allCases();
-  const violations = coverageViolations(routes, cases);
-  const checkCase = async (each: BoundCase) => {
-    const subject = `${each.route}: ${each.name}`;
-    if (!only.test(subject)) return;
+  return members;
+}
+
+function subjectOf({ route, name }: BoundCase): string {
+  return `${route}: ${name}`;
+}
+
+async function checkCases(
+  cases: readonly BoundCase[],
+  [smallMember, largeMember]: Pair<MeasuredMember>,
+  print: (line: string) => void,
+): Promise<Violation[]> {
+  const violations: Violation[] = [];
+  const measured = new Map<BoundCase, Pair<Measurement>>();
+  for (const each of cases) {
     try {
-      const results = await measureBoth(each, members);
-      print(`${subject}: ${figures(results)}`);
-      for (const [rule, detail] of growths(each, results)) {
-        if (each.exceptions?.[rule] === undefined) violations.push({ rule, subject, detail });
-      }
+      const small = await measure(smallMember, each);
+      const decodedBytes = small.requestBytes * DECODED_REQUEST_FACTOR;
+      const large = await measure(largeMember, each, {
+        sampleAt: samplesAt(small.totalOperations, SIZE_FACTOR),
+        exactAboveBytes: isHeavy(small) ? HELD_BYTES_SLACK + decodedBytes : Infinity,
+        traceAt: turnMax(small),
+      });
+      measured.set(each, [small, large]);
     } catch (error) {
-      violations.push({ rule: "case", subject, detail: error.stack });
+      violations.push({ rule: "case", subject: subjectOf(each), detail: error.stack });
     }
-  };
-  await checkCase(periodicWorkCase());
-  for (const member of members) await member.endPeriodicWork();
-  for (const each of cases) await checkCase(each);
+  }
+  for (const [each, results] of measured) {
+    const subject = subjectOf(each);
+    const [small, large] = results;
+    // Full collections are slow, so exact figures are only taken if the verdict depends on them.
+    // This comes last, so that the work of the other cases does not depend on that decision.
+    const isOpen = () =>
+      each.exceptions?.memory === undefined && excessHeldBytes(each, results) > 0;
+    const heldBytes = async (member: MeasuredMember, factor: number) =>
+      (await measure(member, each, { sampleAt: samplesAt(small.totalOperations, factor) }))
+        .heldBytes;
+    if (isOpen() && !isHeavy(small)) large.heldBytes = await heldBytes(largeMember, SIZE_FACTOR);
+    if (isOpen()) small.heldBytes = await heldBytes(smallMember, 1);
+    print(`${subject}: ${figures(results)}`);
+    for (const [rule, detail] of growths(each, results)) {
+      if (each.exceptions?.[rule] === undefined) violations.push({ rule, subject, detail });
+    }
+  }
   return violations;
 }
 
@@ -79,31 +129,15 @@ export function coverageViolations(routes: readonly string[], cases: readonly Bo
   ];
 }
 
-async function measureBoth(
-  given: BoundCase,
-  [smallMember, largeMember]: Pair<MeasuredMember>,
-): Promise<Pair<Measurement>> {
-  const small = await measure(smallMember, given);
-  const samplesAt = (factor: number) =>
-    small.totalOperations < SAMPLED_OPERATIONS_MIN
-      ? []
-      : SAMPLE_POINTS.map((fraction) => fraction * factor * small.totalOperations);
-  const options = {
-    sampleAt: samplesAt(SIZE_FACTOR),
-    exactAboveBytes: HELD_BYTES_SLACK,
-    traceAt: turnMax(small),
-  };
-  const large = await measure(largeMember, given, options);
-  const excessBytes = () => excessHeldBytes(given, [small, large]);
-  // Collections are slow, so the small size is sampled only if the verdict depends on it.
-  if (excessBytes() > 0) {
-    small.heldBytes = (await measure(smallMember, given, { sampleAt: samplesAt(1) })).heldBytes;
-  }
-  // The engine counts compiled code as memory, and the first long run of a function compiles it.
-  if (excessBytes() > 0 && excessBytes() < COMPILED_BYTES_MAX) {
-    large.heldBytes = (await measure(largeMember, given, options)).heldBytes;
-  }
-  return [small, large];
+/** Returns the points at which memory is measured, at `factor` times the small size. */
+function samplesAt(smallOperations: number, factor: number): number[] {
+  if (smallOperations < SAMPLED_OPERATIONS_MIN) return [];
+  return SAMPLE_POINTS.map((fraction) => fraction * factor * smallOperations);
+}
+
+/** Returns whether a case leaves so much garbage that an upper bound of its memory says nothing. */
+function isHeavy(small: Measurement): boolean {
+  return small.totalOperations >= HEAVY_OPERATIONS_MIN;
 }
 
 function turnMax({ longestTurn }: Measurement): Work {

@@ -33,7 +33,10 @@ function decoded(name: string, value: (size: number) => string): HttpCase {
     await member.call("Put", { key: utf8("document"), value: utf8(value(member.size)) });
     return { target: "/kv/document?decode&whole" };
   };
-  return { name, request, ...GROWS, holdsResponse: true };
+  const memory =
+    "The value is parsed as a whole. --max-request-bytes limits its size, and only one request " +
+    "decodes at a time.";
+  return { name, request, ...GROWS, exceptions: { memory } };
 }
 
 /** Returns the cases of pages that take no parameters. */

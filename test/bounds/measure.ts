@@ -13,7 +13,7 @@ export type Work = Record<keyof typeof counters | "budget", number>;
 export interface MeasureOptions {
   /** Memory is measured after the turns in which the total of operations passes these numbers. */
   readonly sampleAt?: readonly number[];
-  /** Up to this size, an upper bound of the memory is good enough. */
+  /** Up to this size, an upper bound of the memory is good enough. With Infinity, it always is. */
   readonly exactAboveBytes?: number;
   /** The call stack is recorded when a turn passes this work. */
   readonly traceAt?: Work;
@@ -37,7 +37,9 @@ export class Measurement implements TurnObserver {
   readonly #sampleAt: number[];
   readonly #traceAt: Work | undefined;
   readonly #exactAboveBytes: number;
-  readonly #startBytes: number;
+  readonly #startBytes: number = 0;
+  /** Shows whether the garbage that `#startBytes` includes is still there. */
+  readonly #oldGarbage: WeakRef<object> | null = null;
   #turnStart = workSoFar();
 
   constructor(member: MeasuredMember, options: MeasureOptions) {
@@ -46,7 +48,10 @@ export class Measurement implements TurnObserver {
     this.#sampleAt = [...sampleAt];
     this.#traceAt = traceAt;
     this.#exactAboveBytes = exactAboveBytes;
-    this.#startBytes = sampleAt.length === 0 ? 0 : this.#liveBytes(fullGC);
+    if (sampleAt.length === 0) return;
+    const survivor = {};
+    this.#startBytes = this.#liveBytes(exactAboveBytes === Infinity ? edenGC : fullGC);
+    if (exactAboveBytes === Infinity) this.#oldGarbage = new WeakRef(survivor);
   }
 
   beforeTurn(): void {
@@ -73,7 +78,8 @@ export class Measurement implements TurnObserver {
     if (bytes > Math.max(this.heldBytes, this.#exactAboveBytes)) {
       bytes = this.#liveBytes(fullGC) - this.#startBytes;
     }
-    this.heldBytes = Math.max(this.heldBytes, bytes);
+    const isUnknown = this.#oldGarbage !== null && this.#oldGarbage.deref() === undefined;
+    this.heldBytes = Math.max(this.heldBytes, isUnknown ? Infinity : bytes);
   }
 
   #liveBytes(collect: () => number): number {

@@ -9,7 +9,7 @@ import type { BoundCase, Case } from "./case.ts";
 import { HTTP_CASES } from "./http-cases.ts";
 import type { MeasuredMember } from "./measured-member.ts";
 import { gatewayRequest, grpcCall, grpcRequest, methodRow } from "./requests.ts";
-import { LAST_RPC_CASES, PERIODIC_WORK_CASE, RPC_CASES } from "./rpc-cases.ts";
+import { LAST_RPC_CASES, MAINTENANCE_CASES, PERIODIC_WORK_CASE, RPC_CASES } from "./rpc-cases.ts";
 
 const LEASE_ALIAS = "/v3/kv/lease/";
 const HEALTH_METHODS = new GrpcHealth(() => null).methods();
@@ -46,9 +46,20 @@ export function periodicWorkCase(): BoundCase {
   return rpcCases({ DeleteRange: [PERIODIC_WORK_CASE] })[0];
 }
 
-/** Returns all other cases, in the order in which they run. */
+export function mainCases(): BoundCase[] {
+  return [...rpcCases(RPC_CASES), ...healthCases(), ...httpCases()];
+}
+
+export function maintenanceCases(): BoundCase[] {
+  return rpcCases(MAINTENANCE_CASES);
+}
+
+export function lastCases(): BoundCase[] {
+  return rpcCases(LAST_RPC_CASES);
+}
+
 export function allCases(): BoundCase[] {
-  return [...rpcCases(RPC_CASES), ...healthCases(), ...httpCases(), ...rpcCases(LAST_RPC_CASES)];
+  return [...maintenanceCases(), ...mainCases(), ...lastCases()];
 }
 
 function tokenOf({ tokens }: MeasuredMember, { user = "root" }: Case<unknown>) {

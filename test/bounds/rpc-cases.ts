@@ -527,32 +527,42 @@ export const RPC_CASES: Record<string, readonly RpcCase[]> = {
   ],
 };
 
-/** These cases run after all others, because they remove history and end the watchers of the store. */
-export const LAST_RPC_CASES: Record<string, readonly RpcCase[]> = {
+/** These cases remove history, so they run on members of their own, which they fill themselves. */
+export const MAINTENANCE_CASES: Record<string, readonly RpcCase[]> = {
   Compact: [
     {
       name: "tombstones and old revisions",
       request: async (member) => {
-        await putKeys(member, "scratch/", member.size / 4);
+        await putKeys(member, "scratch/", member.size);
         await deleteScratch(member);
-        await member.call("Put", { key: HOT });
+        await member.callAll(
+          "Put",
+          times(member.size, () => ({ key: HOT })),
+        );
         return { revision: revisionOf(member), physical: true };
       },
     },
   ],
   Defragment: [
     {
-      name: "large values behind free pages",
+      name: "data behind free pages",
       request: async (member) => {
         await putLargeValues(member, "scratch/");
         await putLargeValues(member, "values/");
+        await putKeys(member, "keys/", member.size);
         await deleteScratch(member);
         const { header } = await member.call("Put", { key: HOT });
         await member.call("Compact", { revision: header.revision, physical: true });
+        // This fills the page cache again, whose growth would count as memory of the request.
+        await member.call("Hash");
         return {};
       },
     },
   ],
+};
+
+/** These cases run after all others, because they end the tokens and watchers of the store. */
+export const LAST_RPC_CASES: Record<string, readonly RpcCase[]> = {
   AuthDisable: plain(
     {},
     { cleanUp: (member) => member.call("AuthEnable").then(() => logIn(member)) },

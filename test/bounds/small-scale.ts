@@ -4,6 +4,8 @@
  * not be told from one that grows with the data.
  */
 const SCALE = 32;
+/** With fewer changed pages, the fixed cost of each commit would outweigh the work that it commits. */
+const OTHER_SCALES: Record<string, number> = { CHANGED_PAGES_MAX: 6 };
 
 /** Names of constants, by their file in `src`. */
 const SCALED: Record<string, readonly string[]> = {
@@ -12,7 +14,9 @@ const SCALED: Record<string, readonly string[]> = {
   "io/background.ts": ["TURN_UNITS"],
   "bbolt/commit-plan.ts": ["STEP_BYTES_MAX"],
   "bbolt/compact.ts": ["BATCH_BYTES", "BATCH_ENTRIES"],
+  "bbolt/tree-file.ts": ["DEFAULT_FREELIST_BYTES_MAX"],
   "database/checkpoint-file.ts": ["WRITE_BYTES"],
+  "database/database.ts": ["CHANGED_PAGES_MAX"],
   "http/fetch/streamed-response.ts": ["PART_LENGTH"],
   "http/grpc/deferred-request.ts": ["STEP_FIELDS_MAX", "FEW_FIELDS"],
   "mvcc/checkpoint/format.ts": ["BLOCK_PAYLOAD_BYTES"],
@@ -33,7 +37,10 @@ export function scaledDown(file: string, original: string): string {
   for (const name of SCALED[file] ?? []) {
     const definition = new RegExp(`const ${name} = (.*);`);
     if (!definition.test(text)) throw new Error(`${file} does not define ${name}`);
-    text = text.replace(definition, `const ${name} = Math.ceil(($1) / ${SCALE});`);
+    text = text.replace(
+      definition,
+      `const ${name} = Math.ceil(($1) / ${OTHER_SCALES[name] ?? SCALE});`,
+    );
   }
   return text;
 }
