@@ -10,6 +10,7 @@ import type { DiskFile } from "../io/index.ts";
 import { DiskError } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
 import { Page } from "./page.ts";
+import { PageAdmission } from "./page-admission.ts";
 import { PageCache } from "./page-cache.ts";
 import { verifyChecksum } from "./page-checksum.ts";
 import { decodePage, headProblem, type PageHeader, readPageHeader } from "./page-decode.ts";
@@ -34,6 +35,7 @@ export class PagedFile implements PageSource {
   onDamage: (damage: TreeDamage) => void = () => {};
   readonly #file: DiskFile;
   #cache: PageCache;
+  #admission = new PageAdmission();
   readonly #passing: ArrayBuffer;
   /** Pages of the running commit that are not in the file yet. */
   #unwritten: ReadonlyMap<number, Page> | null = null;
@@ -71,7 +73,13 @@ export class PagedFile implements PageSource {
   }
 
   page(pageId: number): Page {
-    return this.#cache.get(pageId) ?? this.#unwritten?.get(pageId) ?? this.#load(pageId);
+    return this.#inMemory(pageId) ?? this.#load(pageId);
+  }
+
+  #inMemory(pageId: number): Page | null {
+    return (
+      this.#cache.get(pageId) ?? this.#unwritten?.get(pageId) ?? this.#admission.recent(pageId)
+    );
   }
 
   /**
@@ -79,8 +87,8 @@ export class PagedFile implements PageSource {
    * next call uses again, and not into the cache.
    */
   passingPage(pageId: number): Page {
-    const known = this.#cache.get(pageId) ?? this.#unwritten?.get(pageId);
-    if (known !== undefined) return known;
+    const known = this.#inMemory(pageId);
+    if (known !== null) return known;
     const page = this.readPage(pageId, this.#passing);
     return page.isLeaf ? page : this.#load(pageId);
   }
@@ -167,6 +175,7 @@ export class PagedFile implements PageSource {
 
   forget(pageId: number): void {
     this.#cache.drop(pageId);
+    this.#admission.forget(pageId);
   }
 
   /**
@@ -243,6 +252,7 @@ export class PagedFile implements PageSource {
     this.#closed = true;
     // Callers may still use bytes that they have read, but no pages.
     this.#cache = new PageCache(0);
+    this.#admission = new PageAdmission();
     this.#file.close();
   }
 
@@ -253,6 +263,7 @@ export class PagedFile implements PageSource {
     this.#failure = reason;
     this.#closed = true;
     this.#cache = new PageCache(0);
+    this.#admission = new PageAdmission();
     this.#afterSync = () => {
       this.#file.close();
       done();
@@ -262,7 +273,7 @@ export class PagedFile implements PageSource {
 
   #load(pageId: number): Page {
     const page = this.readPage(pageId);
-    this.#cache.put(page);
+    if (this.#admission.admits(page)) this.#cache.put(page);
     return page;
   }
 

@@ -84,6 +84,22 @@ test("A bucket finds its keys when more came in before the first one than a leaf
   }
 });
 
+test("A scan does not fill the page cache, but leaves that are read again enter it", () => {
+  const tree = TreeFile.open(new MemoryFile(), options);
+  const write = tree.beginWrite();
+  const rows = write.root().createBucket(utf8("key"));
+  for (let n = 0; n < 1000; n++) rows.put(numberKey(n), new Uint8Array(500));
+  write.commitNow();
+  const bucket = tree.beginRead().root().bucket(utf8("key"))!;
+  const scan = () => {
+    for (let n = 0; n < 1000; n++) expect(bucket.get(numberKey(n))).toHaveLength(500);
+    return tree.cachedBytes();
+  };
+  const afterOneScan = scan();
+  expect(afterOneScan).toBeLessThan(40_000);
+  expect(scan()).toBeGreaterThan(afterOneScan + 10_000);
+});
+
 test("Leaves that a commit wrote or a sweep looked at do not come into the page cache", () => {
   const tree = TreeFile.open(new MemoryFile(), options);
   const first = tree.beginWrite();
