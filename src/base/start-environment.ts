@@ -2,6 +2,8 @@
  * Environment variables that configure the runtime of a member; executable.ts explains why. Images
  * and service units set them, so that the process need not restart itself.
  */
+import { parseByteSize } from "./parse-byte-size.ts";
+
 export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
   /** Milliseconds before the allocator returns unused memory to the system. */
   MIMALLOC_PURGE_DELAY: "5000",
@@ -18,9 +20,33 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
    */
   BUN_JSC_ftlTierUpCounterIncrementForReturn: "5",
   /**
+   * Fractions of the available memory from which the heap may grow by only a half, and by only a
+   * quarter, between two collections. With the defaults of 0.8 and 0.9, garbage reaches the memory
+   * limit first, and the member has to force a collection, which stops it for much longer.
+   */
+  BUN_JSC_smallHeapRAMFraction: "0.15",
+  BUN_JSC_mediumHeapRAMFraction: "0.25",
+  /**
    * Threads for blocking work: file syncs, DNS lookups, password hashes. The default is one for
    * each core, so two slow lookups could delay writes to the log. A thread starts only when it is
    * needed.
    */
   UV_THREADPOOL_SIZE: "32",
 };
+
+const LIMIT_FLAG = /^--?memory-limit(?:=(.*))?$/;
+
+/**
+ * Returns the variable that tells the garbage collector about `--memory-limit`. It finds the limit of
+ * a control group by itself. Invalid values are left to the parser of the flags.
+ */
+export function environmentForLimit(
+  args: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): Record<string, string> {
+  const at = args.findLastIndex((arg) => LIMIT_FLAG.test(arg));
+  const text =
+    at < 0 ? environment.ETCD_MEMORY_LIMIT : (LIMIT_FLAG.exec(args[at]!)![1] ?? args[at + 1]);
+  const bytes = parseByteSize(text ?? "") ?? 0;
+  return bytes > 0 ? { BUN_JSC_forceRAMSize: String(bytes) } : {};
+}

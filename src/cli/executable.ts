@@ -1,7 +1,7 @@
 /**
  * First code of the executable; the rest is in a bundle of its own (build/compile.ts). For a member,
- * it changes two settings of the runtime: how soon freed memory returns to the system, and when the
- * optimising compiler starts.
+ * it changes settings of the runtime: how soon freed memory returns to the system, when the
+ * optimising compiler starts, and how much memory the garbage collector assumes.
  *
  * By default, the allocator returns freed pages to the system after 100 ms. A member under load frees
  * megabytes at each garbage collection and needs them again before the next one. If the system takes
@@ -14,7 +14,7 @@
  * the process restarts itself once. This file is small because it runs twice.
  */
 import { readFileSync } from "node:fs";
-import { START_ENVIRONMENT } from "../base/start-environment.ts";
+import { environmentForLimit, START_ENVIRONMENT } from "../base/start-environment.ts";
 
 /** Replacement character that the runtime puts in place of bytes that are not UTF-8. */
 const REPLACEMENT = "\ufffd";
@@ -24,11 +24,12 @@ const REPLACEMENT = "\ufffd";
  * streams stay; variables that are already set keep their values. Does not return when the restart works.
  */
 function setUpRuntime(): void {
-  const isSet = Object.keys(START_ENVIRONMENT).every((name) => process.env[name] !== undefined);
+  const wanted = { ...START_ENVIRONMENT, ...environmentForLimit(process.argv, process.env) };
+  const isSet = Object.keys(wanted).every((name) => process.env[name] !== undefined);
   // A restart closes the sockets that a supervisor handed over.
   const hasSockets = process.env.LISTEN_FDS !== undefined;
   if (process.platform !== "linux" || isSet || hasSockets) return;
-  const environment = { ...START_ENVIRONMENT, ...process.env };
+  const environment = { ...wanted, ...process.env };
   try {
     const line = readFileSync("/proc/self/cmdline", "utf8");
     if ([line, ...Object.values(environment)].some((text) => text?.includes(REPLACEMENT))) return;

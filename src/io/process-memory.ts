@@ -7,4 +7,6 @@ export interface ProcessMemory {
   residentBytes(): number;
   /** Collects garbage and returns memory to the system. Blocks the whole process. */
   collect(): void;
+  /** Frees garbage that was made recently, so that its memory is used again. This is many times faster. */
+  collectYoung?(): void;
 }

@@ -1,8 +1,13 @@
+import { edenGC } from "bun:jsc";
 import type { ProcessMemory } from "../process-memory.ts";
 
 export class BunProcessMemory implements ProcessMemory {
   residentBytes(): number {
     return process.memoryUsage.rss();
+  }
+
+  collectYoung(): void {
+    edenGC();
   }
 
   collect(): void {

@@ -12,12 +12,20 @@ function setup(limitBytes = LIMIT, isInMemory = false) {
   const clock = new SimClock();
   const memory = {
     residentBytes: () => state.liveBytes + state.garbageBytes,
+    collectYoung: () => state.youngCollections++,
     collect: () => {
       state.collections++;
       state.garbageBytes = 0;
     },
   };
-  const state = { limitBytes, liveBytes: 0, garbageBytes: 0, collections: 0, deletionBytes: 0 };
+  const state = {
+    limitBytes,
+    liveBytes: 0,
+    garbageBytes: 0,
+    collections: 0,
+    youngCollections: 0,
+    deletionBytes: 0,
+  };
   const logger = new RecordingLogger();
   const readLimit = () => state.limitBytes;
   const guard = new MemoryGuard({
@@ -47,6 +55,14 @@ test("below the first mark everybody may grow, and garbage does not count", () =
   expect(state.collections).toBe(1);
   expect(guard.refuse(from("a"), 1000)).toBeNull();
   expect(guard.refusedCount).toBe(0);
+});
+
+test("young garbage is collected while the process grows towards the first mark", () => {
+  const { hold, state } = setup();
+  for (const mib of [100, 200, 300]) hold(mib);
+  expect(state.youngCollections).toBe(0);
+  for (const mib of [450, 451, 500, 500, 490]) hold(mib);
+  expect([state.youngCollections, state.collections]).toEqual([2, 0]);
 });
 
 test("those who ask for most are refused first, then all, and lists last", () => {

@@ -71,6 +71,8 @@ const COLLECTION_PAUSES = [0, 10, 1, 0] as const;
  */
 const GARBAGE_BYTES_MAX = 16 * MIB;
 const GARBAGE_PAUSE = 4;
+/** Fraction of the limit from which young garbage is collected whenever the process grows. */
+const YOUNG_START_PART = 0.4;
 /** Delay of the collection after a release, so that the work that follows a compaction is covered, too. */
 const RELEASE_DELAY_MS = 3000;
 /** Above the last mark, garbage may fill this fraction of the remaining memory before it is collected. */
@@ -128,6 +130,8 @@ export class MemoryGuard {
   #collectionMs = 0;
   /** Least memory in use since the last collection. */
   #leftBytes = 0;
+  /** Least memory in use since the last collection of young garbage. */
+  #youngBytes = 0;
   #deletionBytes = 0;
   #seenBytes = 0;
   #timer: Timer | null = null;
@@ -274,6 +278,7 @@ export class MemoryGuard {
     let bytes = memory.residentBytes();
     this.#leftBytes = Math.min(this.#leftBytes, bytes);
     if (this.#shouldCollect(bytes, nowMs)) bytes = this.#collect();
+    else this.#collectYoung(bytes);
     // What came since the last collection may be garbage, which is no reason to reject requests.
     const pressure = this.#pressureOf(this.#leftBytes);
     if (this.#pressureOf(bytes) > 0 && bytes > this.#seenBytes) this.#lookSoon();
@@ -281,6 +286,18 @@ export class MemoryGuard {
     if (pressure === this.#pressure) return;
     this.#divide(pressure);
     if (pressure > 0) this.#warn(bytes, nowMs);
+  }
+
+  /**
+   * The runtime lets garbage grow with the size of the key index. Well before the first mark, short
+   * collections keep it from growing the process, which would need a full one that takes long.
+   */
+  #collectYoung(bytes: number): void {
+    this.#youngBytes = Math.min(this.#youngBytes, bytes);
+    if (bytes < this.limitBytes * YOUNG_START_PART) return;
+    if (bytes - this.#youngBytes < this.limitBytes * LOOK_GROWTH_PART) return;
+    this.#youngBytes = bytes;
+    this.#parts.memory.collectYoung?.();
   }
 
   /** Forces a collection and returns the memory that is left. */
