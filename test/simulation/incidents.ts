@@ -168,7 +168,7 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "mvcc/compaction.ts",
-        from: "if (!index.locate(id, this.revision)) return false;",
+        from: "if (!index.locate(id, this.revision)) return isLastDeletion;",
         to: "if (tombstone || !index.locate(id, this.revision)) return false;",
       },
       {
@@ -184,7 +184,7 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "mvcc/compaction.ts",
-        from: "if (!index.locate(id, this.revision)) return false;",
+        from: "if (!index.locate(id, this.revision)) return isLastDeletion;",
         to: "if (tombstone || !index.locate(id, this.revision)) return false;",
       },
     ],
