@@ -307,6 +307,14 @@ export class Database {
     return this.#committing !== null;
   }
 
+  /**
+   * Returns whether a requested commit waits only for the spill of an entry that has finished. If the next entry held
+   * commits before that spill ends, a series of large entries would never become durable.
+   */
+  isCommitOverdue(): boolean {
+    return this.#isNextWanted && !this.#isHeld && this.#committing?.isProvisional === true;
+  }
+
   sizeBytes(): number {
     return this.#tree.sizeBytes();
   }

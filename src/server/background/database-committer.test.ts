@@ -1,9 +1,13 @@
 import { expect, test } from "bun:test";
-import { MemberInstruments } from "../../api/index.ts";
+import { encodeTxnRequest, MemberInstruments } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { Background } from "../../io/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
+import { CommandKind } from "../../state-machine/index.ts";
+import { commandOf, MachineFixture } from "../../state-machine/testing/machine-fixture.ts";
+import { ApplyQueue } from "../replication/apply-queue.ts";
 import { DatabaseCommitter } from "./database-committer.ts";
 
 function setup(writesMax = 100, bytesMax = 1000) {
@@ -105,4 +109,54 @@ test("DatabaseCommitter has no room for more than one full batch while another i
   clock.advance(1);
   expect(committer.hasRoom()).toBe(true);
   expect(database.getRevision(revision, 0)).toHaveLength(1);
+});
+
+/** Wires a committer to a state machine as a member does. Syncs end only in `disk.step`. */
+function setupApplying() {
+  const disk = new FaultDisk();
+  const clock = new SimClock();
+  const { database, machine } = new MachineFixture(disk);
+  disk.syncMode = "step";
+  const durable: number[] = [];
+  const applyMore = () => clock.soon(() => queue.run());
+  const committer = new DatabaseCommitter(database, clock, new MemberInstruments(), {
+    intervalMs: 10,
+    writesMax: 10_000,
+    onDurable: (index) => {
+      durable.push(index);
+      applyMore();
+    },
+    needsSpill: () => machine.needsSpill(),
+    onSpilled: applyMore,
+  });
+  const ignore = () => {};
+  const queue: ApplyQueue = new ApplyQueue({
+    background: new Background(clock),
+    apply: (entry) => machine.apply(entry, ignore, ignore),
+    limit: () => (committer.hasRoom() ? Number.POSITIVE_INFINITY : 0),
+    onApplied: () => committer.onApplied(),
+    onPaused: () => committer.spillIfNeeded(),
+  });
+  return { disk, clock, database, queue, durable };
+}
+
+function txnEntry(index: number, putCount: number) {
+  const value = new Uint8Array(100_000);
+  const success = Array.from({ length: putCount }, (_, i) => ({
+    request_put: { key: utf8(`k${i}`), value },
+  }));
+  const data = commandOf(CommandKind.txn, 0, encodeTxnRequest, { success });
+  return { term: 1, index, kind: 0, data };
+}
+
+test("DatabaseCommitter keeps committing while one entry after another is spilled", () => {
+  const { disk, clock, database, queue, durable } = setupApplying();
+  queue.push(Array.from({ length: 20 }, (_, i) => txnEntry(i + 1, 13)));
+  queue.run();
+  for (let syncs = 0; syncs < 200 && database.appliedIndex() < 20; syncs++) {
+    clock.advance(20);
+    disk.step();
+  }
+  expect(database.appliedIndex()).toBe(20);
+  expect(durable.at(-1) ?? 0).toBeGreaterThan(15);
 });

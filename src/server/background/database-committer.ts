@@ -81,11 +81,12 @@ export class DatabaseCommitter {
   }
 
   /**
-   * Returns false while a full batch waits for the previous commit or spill. `onDurable` or
-   * `onSpilled` is called when that has ended.
+   * Returns false while a full batch or an overdue commit waits for the previous commit or spill.
+   * `onDurable` or `onSpilled` is called when that has ended.
    */
   hasRoom(): boolean {
     if (!this.#database.isCommitting()) return true;
+    if (this.#database.isCommitOverdue()) return false;
     return this.#database.pendingBytes() < this.bytesMax && this.#options.needsSpill?.() !== true;
   }
 

@@ -75,11 +75,12 @@ export class ApplyQueue {
    */
   #chunk(nowMs: number): number {
     const { apply, limit } = this.#options;
-    const last = limit();
+    let last = limit();
     let index = 0;
     // Reading a response renews the budget, so the end of the step is noted here.
     const endUnits = budget.total + STEP_UNITS;
     for (let count = 0; count < CHUNK_COUNT && budget.total < endUnits; count++) {
+      const isResumed = this.#unfinished !== null;
       const entry = this.#unfinished ?? this.#take(last);
       if (entry === null) break;
       this.#unfinished = null;
@@ -88,6 +89,8 @@ export class ApplyQueue {
         break;
       }
       index = entry.index;
+      // A commit that this entry has held back must begin before the next entry can hold it again.
+      if (isResumed) last = limit();
     }
     return index;
   }
