@@ -160,3 +160,24 @@ test("DatabaseCommitter keeps committing while one entry after another is spille
   expect(database.appliedIndex()).toBe(20);
   expect(durable.at(-1) ?? 0).toBeGreaterThan(15);
 });
+
+test("DatabaseCommitter resumes an entry whose batch other work has filled during a commit", () => {
+  const { disk, clock, database, queue } = setupApplying();
+  database.put("lease", utf8("a"), utf8("v"));
+  // Hashes and compactions start commits that the committer does not know of.
+  database.commit();
+  queue.push([txnEntry(1, 9)]);
+  const holdCommits = database.holdCommits.bind(database);
+  database.holdCommits = () => {
+    holdCommits();
+    // This ends the turn, so that the deletions below come between two steps of the entry.
+    clock.advance(3);
+  };
+  queue.run();
+  expect(database.areCommitsHeld()).toBe(true);
+  for (let i = 0; i < 16_384; i++) database.delete("lease", utf8("a"));
+  do clock.advance(20);
+  while (disk.step());
+  clock.advance(20);
+  expect(database.appliedIndex()).toBe(1);
+});

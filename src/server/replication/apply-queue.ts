@@ -20,7 +20,7 @@ export interface ApplyQueueOptions {
   readonly limit: () => number;
   /** Everything up to `index` is applied. */
   readonly onApplied: (index: number) => void;
-  /** Called after each step of an entry that needs more time. */
+  /** Called after each step of an entry that needs more time, and when `limit` denies it a step. */
   readonly onPaused?: (() => void) | undefined;
 }
 
@@ -56,8 +56,7 @@ export class ApplyQueue {
   }
 
   readonly #work = (nowMs: number): boolean => {
-    if (!this.#mayApply()) return false;
-    const index = this.#chunk(nowMs);
+    const index = this.#mayApply() ? this.#chunk(nowMs) : 0;
     if (index > 0) this.#options.onApplied(index);
     if (this.#unfinished !== null) this.#options.onPaused?.();
     return this.#mayApply();
