@@ -42,6 +42,12 @@ export class KeySurvey {
     return { bytes, keys: count };
   }
 
+  /** Returns the number of keys in [key, rangeEnd), including the changes of a half-applied entry. */
+  estimateCount(key: Uint8Array, rangeEnd: Uint8Array): number {
+    budget.spend(1);
+    return this.#core.index.countLive(key, rangeEnd);
+  }
+
   /**
    * Bytes of the living keys of [key, rangeEnd) and their values, estimated where there are many.
    * The store must be settled.

@@ -33,7 +33,7 @@ export {
   pendingRange,
   ResponseSize,
 } from "./pending-response.ts";
-export { errorOfRevision, hasRevisionFilter } from "./range.ts";
+export { errorOfRevision, hasRevisionFilter, isSorted } from "./range.ts";
 export {
   openReplicatedState,
   type ReplicatedState,

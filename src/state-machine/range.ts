@@ -180,7 +180,7 @@ export class RangeRead {
 }
 
 /** Targets other than the key are sorted in ascending order by default, as in etcd. */
-function isSorted({ sort_target, sort_order }: RangeRequest): boolean {
+export function isSorted({ sort_target, sort_order }: RangeRequest): boolean {
   return sort_target !== SortTarget.KEY || sort_order === SortOrder.DESCEND;
 }
 

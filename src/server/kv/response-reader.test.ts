@@ -294,3 +294,25 @@ test("reads that are aborted or rejected release the history", () => {
   compact(world);
   expect(world.store.isCompacting()).toBe(false);
 });
+
+test("pages, small ranges and the responses of writes do not wait behind long lists", () => {
+  const world = setup({ keys: 1200, valueBytes: 2000 });
+  const lists = Array.from({ length: 1060 }, () => newTestCall<RangeResponseInit>());
+  for (const call of lists) world.reader.range(rangeOf({ ...ALL, keys_only: true }), call);
+  expect(lists.at(-1)!.error).toBe(errRequestTooManyRequests);
+  const few = { key: utf8(name(0)), range_end: utf8(name(300)) };
+  const calls = [newTestCall(), newTestCall(), newTestCall(), newTestCall()];
+  world.reader.range(rangeOf({ ...ALL, limit: 500 }), calls[0]!);
+  world.reader.range(rangeOf(few), calls[1]!);
+  world.reader.txn(txnOf({ success: [{ request_range: few }] }), calls[2]!);
+  world.write({ success: [{ request_delete_range: { ...few, prev_kv: true } }] }, (reply) =>
+    world.reader.completeWrite(reply, calls[3]!),
+  );
+  expect(calls.filter(({ answered }) => answered)).toEqual([]);
+  world.finish(() => {
+    if (!calls.every(({ answered }) => answered) || lists[0]!.aborted) return;
+    expect(lists.filter(({ response }) => response?.count === 1200).length).toBeLessThan(100);
+    for (const call of lists) call.aborted = true;
+  });
+  expect(calls.map(({ answered, error }) => answered && error)).toEqual([null, null, null, null]);
+});

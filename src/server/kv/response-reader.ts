@@ -32,10 +32,11 @@ import { type LongRead, LongReads } from "../background/long-reads.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import { encodedResponse } from "./encoded-response.ts";
+import { isShortRange, isShortTxn, isShortWrite } from "./read-length.ts";
 
 /** The largest message that gRPC can carry, less some room for what surrounds the records. */
 export const RESPONSE_BYTES_MAX = 2032 << 20;
-/** Maximum number of long reads that run at the same time. */
+/** Maximum number of long reads that run at the same time, and likewise of short ones. */
 const RUNNING_MAX = 32;
 /** Smaller responses are encoded straight into the connection's output, which costs less. */
 const ENCODED_RECORDS_MIN = 32;
@@ -64,31 +65,43 @@ type ReadSteps = (size: ResponseSize) => Steps<Outcome>;
 export class ResponseReader {
   readonly #parts: ResponseReaderParts;
   readonly #longReads: LongReads;
+  /** Reads of few keys have their own queue, so that they never wait for whole lists. */
+  readonly #shortReads: LongReads;
 
   constructor(parts: ResponseReaderParts) {
     this.#parts = parts;
     this.#longReads = new LongReads(parts.background, RUNNING_MAX);
+    this.#shortReads = new LongReads(parts.background, RUNNING_MAX);
   }
 
   /** Serves a range. The request must not refer to a socket's buffer. */
   range(request: RangeRequest, call: KvCall): void {
-    this.#start(call, null, (size) => this.#rangeSteps(request, size));
+    const reading = this.#start(call, null, (size) => this.#rangeSteps(request, size));
+    if (reading !== null) this.#queue(reading, isShortRange(this.#parts.store, request));
   }
 
   /** Serves a read-only transaction. The request must not refer to a socket's buffer. */
   txn(request: TxnRequest, call: KvCall): void {
-    this.#start(call, null, (size) => this.#txnSteps(request, size));
+    const reading = this.#start(call, null, (size) => this.#txnSteps(request, size));
+    if (reading !== null) this.#queue(reading, isShortTxn(this.#parts.store, request));
   }
 
   /** Completes the response of a write. It must be called before the next entry is applied. */
   completeWrite(pending: PendingResponse, call: KvCall): void {
-    this.#start(call, pending, (size) => this.#complete(pending, size));
+    const reading = this.#start(call, pending, (size) => this.#complete(pending, size));
+    if (reading !== null) this.#queue(reading, isShortWrite(this.#parts.store, pending));
   }
 
-  #start(call: KvCall, write: PendingResponse | null, steps: ReadSteps): void {
+  /** Runs the first step. Returns the read if it needs more. */
+  #start(call: KvCall, write: PendingResponse | null, steps: ReadSteps): Reading | null {
     const reading = new Reading(this.#parts, call, write, steps);
     budget.renew();
-    if (reading.step() && !this.#longReads.add(reading)) reading.reject(errRequestTooManyRequests);
+    return reading.step() ? reading : null;
+  }
+
+  #queue(reading: Reading, isShort: boolean): void {
+    const reads = isShort ? this.#shortReads : this.#longReads;
+    if (!reads.add(reading)) reading.reject(errRequestTooManyRequests);
   }
 
   *#rangeSteps(request: RangeRequest, size: ResponseSize): Steps<Outcome> {
