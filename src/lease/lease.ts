@@ -9,7 +9,7 @@ export interface Lease {
   expiryMs: number;
   /** Time of its entry in the expiry queue, or Infinity if it has none. */
   queuedMs: number;
-  /** Log index of the revocation that this member proposed while leading, or 0. */
+  /** Log index of the revocation that this member awaits while leading, or 0. */
   revokeIndex: number;
   /** Number of the promotion to which the three fields above belong. */
   promotion: number;

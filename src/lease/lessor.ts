@@ -244,7 +244,7 @@ export class Lessor {
     this.#enqueue(this.#leases.get(id)!, primary.clock.monotonicMs() + delayMs, primary);
   }
 
-  /** Records the log index of the revocation that this leader proposed for an expired lease. */
+  /** Records the log index of the revocation that this leader awaits for an expired lease. */
   noteRevocation(id: bigint, revokeIndex: number): void {
     this.#leases.set({ ...this.#leases.get(id)!, revokeIndex });
   }

@@ -18,6 +18,7 @@ import type { Lease, Lessor } from "../../lease/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { Leadership, NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import { PendingLeases } from "./pending-leases.ts";
 
 const SCAN_INTERVAL_MS = 500;
 /**
@@ -54,6 +55,7 @@ export interface LeaseExpiryParts {
 }
 
 export class LeaseExpiry {
+  readonly pending: PendingLeases;
   readonly #parts: LeaseExpiryParts;
   /** The term for which the lessor's expiry times are valid. */
   #term = NOT_LEADING;
@@ -71,6 +73,7 @@ export class LeaseExpiry {
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
+    this.pending = new PendingLeases(parts.node, parts.appliedIndex);
     this.#leaseClock = new ResponsiveClock(parts.clock, () => this.#blocksLogins());
     parts.node.onLeadership((news) => this.#onLeadership(news));
   }
@@ -131,6 +134,10 @@ export class LeaseExpiry {
     const { lessor, checkpoints } = this.#parts;
     for (let revokedCount = 0; revokedCount < REVOKED_PER_SCAN_MAX; ) {
       if (!this.#mayContinue(term)) return;
+      if (!this.pending.catchUp()) {
+        if (budget.isSpent()) yield;
+        continue;
+      }
       const lease = lessor.takeExpired(RETRY_MS);
       if (lease === "none-due") break;
       if (lease !== "renewed") {
@@ -149,12 +156,19 @@ export class LeaseExpiry {
   /**
    * Proposes to revoke a lease, once. The entry stays in the leader's log while it leads, so the
    * proposal is repeated only if the state machine refused it. A second revocation could hit a new
-   * lease with the same id, granted after the first one.
+   * lease with the same id, granted after the first one. For the same reason, a client's revocation
+   * that waits in the log counts as the first one.
    */
   #revoke({ id, revokeIndex }: Readonly<Lease>): void {
     const { lessor, proposer, node, appliedIndex } = this.#parts;
     if (revokeIndex > appliedIndex()) return;
     const isFirst = revokeIndex === 0;
+    const pendingIndex = isFirst ? this.pending.lastRevocationOf(id) : 0;
+    if (pendingIndex > appliedIndex()) {
+      lessor.noteRevocation(id, pendingIndex);
+      this.expiredCount++;
+      return;
+    }
     if (!proposer.proposeAsLeader(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: id })) {
       lessor.expireAgain(id, SCAN_INTERVAL_MS);
       return;

@@ -16,7 +16,7 @@ import type { NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { LeadershipCheck } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
-import { PendingLeases } from "./pending-leases.ts";
+import type { PendingLeases } from "./pending-leases.ts";
 
 /** Result instead of seconds for a lease that has expired or is being revoked. */
 export const REVOKING = -1;
@@ -34,10 +34,9 @@ export interface LeaseRenewerParts {
   readonly clock: Clock;
   readonly background: Pick<Background, "run">;
   readonly node: NodeView;
-  readonly expiry: Pick<LeaseExpiry, "leadingTerm">;
+  readonly expiry: Pick<LeaseExpiry, "leadingTerm" | "pending">;
   readonly check: LeadershipCheck;
   readonly proposer: Pick<Proposer, "proposeAs">;
-  readonly appliedIndex: () => number;
 }
 
 /** Renewals that are answered together. */
@@ -64,7 +63,7 @@ export class LeaseRenewer {
 
   constructor(parts: LeaseRenewerParts) {
     this.#parts = parts;
-    this.#pending = new PendingLeases(parts.node, parts.appliedIndex);
+    this.#pending = parts.expiry.pending;
   }
 
   /**

@@ -61,7 +61,6 @@ export interface LeaseServiceParts {
   readonly node: NodeView;
   readonly transport: Pick<PeerTransport, "request">;
   readonly expiry: LeaseExpiry;
-  readonly appliedIndex: () => number;
   readonly electionTimeoutMs: number;
   /** Longest wait for the leader. */
   readonly timeoutMs: number;

@@ -1,7 +1,7 @@
 /**
  * Knows the lease commands in the leader's log that are not applied yet. With them the leader can
  * answer a renewal correctly however far applying is behind, for example during an entry that takes
- * seconds. The log is only read when a renewal arrives, and each entry is read once.
+ * seconds. The log is only read for renewals and expiry scans, and each entry is read once.
  */
 import {
   decodeLeaseCheckpointRequest,
@@ -89,6 +89,11 @@ export class PendingLeases {
       grantSeconds: isGranted ? commands.grantSeconds : null,
       checkpointSeconds: checkpointIndex > appliedIndex ? commands.checkpointSeconds : Infinity,
     };
+  }
+
+  /** Returns the index of the latest revocation of a lease, or 0. Valid like `changesOf`. */
+  lastRevocationOf(id: bigint): number {
+    return this.#commands.get(id)?.revokeIndex ?? 0;
   }
 
   #read({ index, kind, data }: Entry): void {

@@ -133,3 +133,16 @@ test("promotion, expiry, checkpoints and lists of many leases and keys stay with
   const entries = one.proposer.proposed.map(({ request }) => request.checkpoints as unknown[]);
   expect(entries.flat().length).toBe(count);
 });
+
+test("an expired lease is not revoked again behind a revocation and a new grant of its id", () => {
+  const { clock, one } = behind();
+  one.commit(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: 7n });
+  one.commit(CommandKind.leaseGrant, encodeLeaseGrantRequest, { ID: 7n, TTL: 60 });
+  clock.advance(5000);
+  expect(one.proposer.proposed).toEqual([]);
+  // Both commands were rejected. Further ones do not postpone the expiry again.
+  one.applied = one.node.last;
+  one.commit(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: 7n });
+  clock.advance(7500);
+  expect(one.proposer.proposed).toMatchObject([{ kind: CommandKind.leaseRevoke }]);
+});

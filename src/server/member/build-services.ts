@@ -63,7 +63,6 @@ export function buildServices(
   const { raft } = node;
   const {
     limits,
-    appliedIndex,
     activeSinceMs,
     wake,
     headers,
@@ -185,7 +184,6 @@ export function buildServices(
     leaseIds: new LeaseIdSource(memberId, clock),
     node,
     expiry: leaseExpiry,
-    appliedIndex,
     timeoutMs,
   });
   parts.add(lease);
