@@ -17,18 +17,23 @@ const PAGE_BYTES = 16 * 1024;
 
 /** What the unapplied entries may do to one lease. */
 export interface PendingChanges {
+  /**
+   * True for a revocation that is committed, or that a leader proposed because the lease expired. A
+   * client's uncommitted one is concurrent with the renewal, and the client may lack the permission.
+   */
   readonly isRevoked: boolean;
-  /** Requested time to live of a committed grant, or null if there is none. */
+  /** Least time to live in the grants, any of which may fail. Null if none is committed. */
   readonly grantSeconds: number | null;
   /** Least remaining time in a checkpoint, or Infinity. */
   readonly checkpointSeconds: number;
 }
 
-/** Indexes of the latest commands for one lease, which are 0 if there are none. */
+/** Commands for one lease. A single index is that of the latest one, or 0 if there is none. */
 interface Commands {
   lastIndex: number;
-  revokeIndex: number;
-  grantIndex: number;
+  readonly revokeIndexes: number[];
+  expiryIndex: number;
+  readonly grantIndexes: number[];
   grantSeconds: number;
   checkpointIndex: number;
   checkpointSeconds: number;
@@ -82,10 +87,11 @@ export class PendingLeases {
     const commands = this.#commands.size === 0 ? undefined : this.#commands.get(id);
     if (commands === undefined) return NO_CHANGES;
     const appliedIndex = this.#appliedIndex();
-    const { revokeIndex, grantIndex, checkpointIndex } = commands;
-    const isGranted = grantIndex > appliedIndex && grantIndex <= this.#node.commit();
+    const commit = this.#node.commit();
+    const { revokeIndexes, expiryIndex, grantIndexes, checkpointIndex } = commands;
+    const isGranted = this.#firstUnapplied(grantIndexes) <= commit;
     return {
-      isRevoked: revokeIndex > appliedIndex,
+      isRevoked: expiryIndex > appliedIndex || this.#firstUnapplied(revokeIndexes) <= commit,
       grantSeconds: isGranted ? commands.grantSeconds : null,
       checkpointSeconds: checkpointIndex > appliedIndex ? commands.checkpointSeconds : Infinity,
     };
@@ -93,7 +99,14 @@ export class PendingLeases {
 
   /** Returns the index of the latest revocation of a lease, or 0. Valid like `changesOf`. */
   lastRevocationOf(id: bigint): number {
-    return this.#commands.get(id)?.revokeIndex ?? 0;
+    return this.#commands.get(id)?.revokeIndexes.at(-1) ?? 0;
+  }
+
+  /** Removes the applied indexes, and returns the first of the others or Infinity. */
+  #firstUnapplied(indexes: number[]): number {
+    const appliedIndex = this.#appliedIndex();
+    while (indexes.length > 0 && indexes[0]! <= appliedIndex) indexes.shift();
+    return indexes[0] ?? Infinity;
   }
 
   #read({ index, kind, data }: Entry): void {
@@ -101,14 +114,16 @@ export class PendingLeases {
     budget.spend(0.25);
     const command = kind === ENTRY_COMMAND && data.length > 0 ? decodeCommand(data) : null;
     if (command?.kind === CommandKind.leaseRevoke) {
-      this.#commandsOf(decodeLeaseRevokeRequest(command.request).ID, index).revokeIndex = index;
+      const commands = this.#commandsOf(decodeLeaseRevokeRequest(command.request).ID, index);
+      this.#firstUnapplied(commands.revokeIndexes);
+      commands.revokeIndexes.push(index);
+      if (command.requestId === 0 || command.isFromEtcd) commands.expiryIndex = index;
     } else if (command?.kind === CommandKind.leaseGrant) {
       const { ID, TTL } = decodeLeaseGrantRequest(command.request);
       const commands = this.#commandsOf(ID, index);
-      // A second grant of the same id fails.
-      if (commands.grantIndex > this.#appliedIndex()) return;
-      commands.grantIndex = index;
-      commands.grantSeconds = TTL;
+      const isFirst = this.#firstUnapplied(commands.grantIndexes) === Infinity;
+      commands.grantIndexes.push(index);
+      commands.grantSeconds = isFirst ? TTL : Math.min(commands.grantSeconds, TTL);
     } else if (command?.kind === CommandKind.leaseCheckpoint) {
       for (const { ID, remaining_TTL } of decodeLeaseCheckpointRequest(command.request)
         .checkpoints) {
@@ -127,8 +142,9 @@ export class PendingLeases {
     budget.spend(1);
     const commands: Commands = this.#commands.get(id) ?? {
       lastIndex: 0,
-      revokeIndex: 0,
-      grantIndex: 0,
+      revokeIndexes: [],
+      expiryIndex: 0,
+      grantIndexes: [],
       grantSeconds: 0,
       checkpointIndex: 0,
       checkpointSeconds: 0,

@@ -146,3 +146,30 @@ test("an expired lease is not revoked again behind a revocation and a new grant 
   clock.advance(7500);
   expect(one.proposer.proposed).toMatchObject([{ kind: CommandKind.leaseRevoke }]);
 });
+
+test("a client's revocation delays renewals only once it is committed, because it may be rejected", () => {
+  const { clock, one } = behind();
+  const { requests, answers } = one.openStream();
+  one.appendOfClient(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: 7n });
+  requests.send(7n);
+  clock.advance(100);
+  expect(answers()).toEqual(["7: 2"]);
+  one.node.committed = one.node.last;
+  one.appendOfClient(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: 7n });
+  requests.send(7n);
+  clock.advance(100);
+  expect(answers()).toEqual(["7: 2"]);
+});
+
+test("a renewal counts every unapplied grant of its id, because any of them may be rejected", () => {
+  const { clock, one } = behind();
+  const { requests, answers } = one.openStream();
+  one.commit(CommandKind.leaseGrant, encodeLeaseGrantRequest, { ID: 9n, TTL: 60 });
+  one.commit(CommandKind.leaseGrant, encodeLeaseGrantRequest, { ID: 9n, TTL: 5 });
+  requests.send(9n);
+  clock.advance(100);
+  one.applied = one.node.last - 1;
+  requests.send(9n);
+  clock.advance(100);
+  expect(answers()).toEqual(["9: 5", "9: 5"]);
+});

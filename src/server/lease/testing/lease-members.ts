@@ -156,6 +156,16 @@ export class OneMember {
     this.#commands.set(this.node.last, encodeCommand(kind, 0, 0, "", 0, encoded(encode, request)));
   }
 
+  /** Adds a client's command to this member's log, without committing it. */
+  appendOfClient<Request>(
+    kind: number,
+    encode: (writer: ProtoWriter, request: Request) => void,
+    request: Request,
+  ): void {
+    const data = encodeCommand(kind, 1, 1, "", 0, encoded(encode, request));
+    this.#commands.set(++this.node.last, data);
+  }
+
   finishReads(problem: EtcdError | null): void {
     for (const done of this.waitingReads?.splice(0) ?? []) done(problem);
   }
