@@ -8,6 +8,7 @@ import type { Clock, Timer } from "../../io/index.ts";
 import type { Lessor } from "../../lease/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
+import type { Reads } from "../replication/reads.ts";
 import type { PeerRequestHandler } from "../requests/peer-requests.ts";
 import { LeaderQuestions } from "./leader-questions.ts";
 import {
@@ -29,6 +30,7 @@ export interface RenewalRouterParts {
   readonly node: NodeView;
   readonly transport: Pick<PeerTransport, "request">;
   readonly leaseRenewer: LeaseRenewer;
+  readonly reads: Pick<Reads, "wait">;
   readonly timeoutMs: number;
 }
 
@@ -41,7 +43,7 @@ const OVERTAKEN_AFTER_MS = 750;
 export class RenewalRouter {
   readonly #parts: RenewalRouterParts;
   readonly #questions: LeaderQuestions<Renewal>;
-  /** Renewals of expired leases whose revocation is not applied here yet, by lease. */
+  /** Renewals that wait for the outcome of a revocation, by lease. */
   readonly #revoking = new Map<bigint, Renewal[]>();
   /** Leases among them whose revocation is being applied. */
   #revoked: bigint[] = [];
@@ -84,16 +86,20 @@ export class RenewalRouter {
   /** Called after entries were applied. */
   onApplied(): void {
     if (this.#revoked.length === 0) return;
-    for (const id of this.#revoked.splice(0)) {
-      const renewals = this.#revoking.get(id) ?? [];
-      this.#revoking.delete(id);
-      // The lease may have been granted again.
-      const exists = this.#parts.lessor.has(id);
-      for (const renewal of renewals) {
-        if (exists) this.#questions.ask(renewal);
-        else renewal.succeed(NO_LEASE);
-      }
-    }
+    this.#answerIfMissing(this.#revoked.splice(0).flatMap((id) => this.#revoking.get(id) ?? []));
+  }
+
+  /**
+   * Answers the renewals whose lease is missing after a linearizable read. Without the read, this
+   * member could lack a grant that another one has acknowledged. The others are asked again later.
+   */
+  #answerIfMissing(renewals: readonly Renewal[]): void {
+    if (renewals.length === 0) return;
+    const { lessor, reads } = this.#parts;
+    reads.wait((failure) => {
+      if (failure !== null) return;
+      for (const renewal of renewals) if (!lessor.has(renewal.id)) renewal.succeed(NO_LEASE);
+    });
   }
 
   stop(): void {
@@ -116,21 +122,22 @@ export class RenewalRouter {
   }
 
   #settle(renewals: readonly Renewal[], result: RenewalResult): void {
+    const missing: Renewal[] = [];
     for (const [i, renewal] of renewals.entries()) {
       if (renewal.settled) continue;
       if (result === "not-leading") this.#questions.ask(renewal);
       else if (!Array.isArray(result)) renewal.fail(result as EtcdError);
-      else if (result[i] === REVOKING) this.#awaitRevocation(renewal);
-      else renewal.succeed(result[i]!);
+      else if (result[i] !== REVOKING) renewal.succeed(result[i]!);
+      else {
+        this.#awaitRevocation(renewal);
+        if (!this.#parts.lessor.has(renewal.id)) missing.push(renewal);
+      }
     }
+    this.#answerIfMissing(missing);
   }
 
   #awaitRevocation(renewal: Renewal): void {
-    const { lessor, clock } = this.#parts;
-    if (!lessor.has(renewal.id)) {
-      renewal.succeed(NO_LEASE);
-      return;
-    }
+    const { clock } = this.#parts;
     if (clock.monotonicMs() - renewal.sinceMs >= OVERTAKEN_AFTER_MS) renewal.letOthersPass();
     const renewals = this.#revoking.get(renewal.id) ?? [];
     renewals.push(renewal);

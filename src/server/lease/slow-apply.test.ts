@@ -173,3 +173,21 @@ test("a renewal counts every unapplied grant of its id, because any of them may 
   clock.advance(100);
   expect(answers()).toEqual(["9: 5", "9: 5"]);
 });
+
+test("a lease that was revoked and granted again is not reported as missing in between", () => {
+  const { clock, one } = behind();
+  one.commit(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: 7n });
+  one.commit(CommandKind.leaseGrant, encodeLeaseGrantRequest, { ID: 7n, TTL: 60 });
+  const [early, late] = [one.openStream(), one.openStream()];
+  early.requests.send(7n);
+  clock.advance(10);
+  one.lessor.beginRevoke(7n);
+  one.server.onApplied();
+  late.requests.send(7n);
+  clock.advance(10);
+  one.lessor.grant(7n, 60);
+  one.applied = one.node.last;
+  one.finishReads(null);
+  clock.advance(300);
+  expect([early.answers(), late.answers()]).toEqual([["7: 60"], ["7: 60"]]);
+});
