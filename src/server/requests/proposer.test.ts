@@ -145,6 +145,14 @@ test("Proposer refuses while too many bytes are on their way", () => {
   expect(put("a").error).toBe(errRequestTooManyRequests);
 });
 
+test("clients that keep the log overloaded do not keep expired leases alive", () => {
+  const { state, proposer } = setup();
+  state.isOverloaded = true;
+  const { leaseRevoke, put } = CommandKind;
+  expect(proposer.proposeAsLeader(leaseRevoke, encodeLeaseRevokeRequest, { ID: 5n })).toBe(true);
+  expect(proposer.proposeAsLeader(put, encodePutRequest, {})).toBe(false);
+});
+
 test("Proposer says why nothing was proposed, also after a stop, and leaves no waiter behind", () => {
   const { state, queue, proposer, put } = setup();
   state.refusal = errRequestTooManyRequests;

@@ -141,14 +141,15 @@ export class Proposer {
     const writer = this.#writer;
     writer.reset();
     encode(writer, request);
-    if (this.#refusal(kind, writer.position) !== null) return false;
+    const isExpiry = kind === CommandKind.leaseRevoke;
+    if (this.#refusal(kind, writer.position, isExpiry) !== null) return false;
     const { bytes, position } = writer;
     const { userName, authRevision } = MEMBER_ITSELF;
     const data = encodeCommand(kind, this.#origin, 0, userName, authRevision, bytes, position);
     return this.#parts.loop.proposeAsLeader(ENTRY_COMMAND, data);
   }
 
-  #refusal(kind: number, requestBytes: number): EtcdError | null {
+  #refusal(kind: number, requestBytes: number, isExpiry: boolean = false): EtcdError | null {
     const { node, loop, stateMachine, requestBytesMax, prefersRevocations } = this.#parts;
     if (this.#stopping) return errStopped;
     if (requestBytes > requestBytesMax) return errRequestTooLarge;
@@ -156,7 +157,8 @@ export class Proposer {
     const isPreferred = prefersRevocations && kind === CommandKind.leaseRevoke;
     const gapMax = isPreferred ? REVOCATION_GAP_MAX : COMMIT_APPLY_GAP_MAX;
     if (gap > gapMax) return errRequestTooManyRequests;
-    if (loop.isOverloaded()) return errRequestTooManyRequests;
+    // Revocations of expired leases are small and limited in rate, and must not wait for a flood to end.
+    if (!isExpiry && loop.isOverloaded()) return errRequestTooManyRequests;
     return null;
   }
 
