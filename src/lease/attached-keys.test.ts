@@ -4,6 +4,10 @@ import { longTest } from "../../test/long-test.ts";
 import { latin1Bytes, latin1Text, prefixRangeEnd } from "../base/bytes.ts";
 import { AttachedKeys, type KeyCover } from "./attached-keys.ts";
 
+function* keysOf(keys: AttachedKeys, id: bigint): Generator<Uint8Array, void> {
+  for (let key = keys.keyAfter(id, null); key !== null; key = keys.keyAfter(id, key)) yield key;
+}
+
 /** Holds the keys that begin with one of these letters, and counts the lookups. */
 class Letters implements KeyCover {
   lookupCount = 0;
@@ -50,7 +54,7 @@ longTest("keys with the same hash stay apart", () => {
     keys.attach(key, 1n);
   }
   let found = 0;
-  for (const _ of keys.keysOf(1n)) found++;
+  for (const _ of keysOf(keys, 1n)) found++;
   expect(found).toBe(count);
 });
 
@@ -67,7 +71,7 @@ test("keys and permission checks follow a model, whatever comes and goes", () =>
         leases.set(key, lease);
         for (const id of [1n, -1n]) {
           const expected = [...leases.keys()].filter((each) => leases.get(each) === id).sort();
-          expect([...keys.keysOf(id)].map(latin1Text)).toEqual(expected);
+          expect([...keysOf(keys, id)].map(latin1Text)).toEqual(expected);
           const isWithin = expected.every((each) => letters.includes(each[0]!));
           expect(keys.areWithin(id, new Letters(letters))).toBe(isWithin);
         }

@@ -3,7 +3,6 @@
  * so the keys of a lease are always in byte order. A second set leads from the hash of a key to
  * the leases that may have it.
  */
-import { budget } from "../base/budget.ts";
 import { copyPart, copyRange, EMPTY_BYTES } from "../base/bytes.ts";
 import { PackedSet } from "./packed-set.ts";
 
@@ -64,16 +63,9 @@ export class AttachedKeys {
     for (const cover of covers) if (cover.rangeOf(key) === undefined) covers.delete(cover);
   }
 
-  /** Returns copies of the keys of a lease in byte order. The keys may change in between. */
-  *keysOf(id: bigint): Generator<Uint8Array, void> {
-    for (
-      let key = this.#seek(id, EMPTY_BYTES, false);
-      key !== null;
-      key = this.#seek(id, key, true)
-    ) {
-      budget.spendItem(key.length);
-      yield key;
-    }
+  /** Returns a copy of the key of a lease that follows `key`, or of the first one for null. */
+  keyAfter(id: bigint, key: Uint8Array | null): Uint8Array | null {
+    return this.#seek(id, key ?? EMPTY_BYTES, key !== null);
   }
 
   /**

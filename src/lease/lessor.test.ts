@@ -37,6 +37,19 @@ test("ExpiryQueue gives its entries in order of time", () => {
 });
 
 describe("Lessor", () => {
+  test("a list of keys continues in the new state after a snapshot", () => {
+    const { lessor, database } = open();
+    lessor.grant(1n, 5);
+    for (const key of ["a", "moved"]) lessor.attach(latin1Bytes(key), 1n);
+    const keys = lessor.keysOf(1n);
+    expect(keys.next().value).toEqual(latin1Bytes("a"));
+    const loader = lessor.loaderOf(database);
+    while (!loader.step());
+    for (const key of ["a", "b"]) loader.attach(latin1Bytes(key), 1n);
+    lessor.replaceBy(loader);
+    expect([...keys].map((key) => latin1Text(key))).toEqual(["b"]);
+  });
+
   test("grant raises short times, refuses taken ids and absurd times", () => {
     const { lessor } = open();
     expect(lessor.grant(1n, 0)).toMatchObject({ ttlSeconds: 2 });

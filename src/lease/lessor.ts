@@ -137,9 +137,19 @@ export class Lessor {
     return this.keysOf(id);
   }
 
-  /** Returns copies of the keys of a lease in byte order. The keys may change in between. */
-  keysOf(id: bigint): Generator<Uint8Array, void> {
-    return this.#keys.keysOf(id);
+  /**
+   * Returns copies of the keys of a lease in byte order. The keys may change in between, and a
+   * snapshot may replace them.
+   */
+  *keysOf(id: bigint): Generator<Uint8Array, void> {
+    for (
+      let key = this.#keys.keyAfter(id, null);
+      key !== null;
+      key = this.#keys.keyAfter(id, key)
+    ) {
+      budget.spendItem(key.length);
+      yield key;
+    }
   }
 
   /** Returns whether `cover` covers every key of a lease. True also for a lease without keys. */
