@@ -169,7 +169,7 @@ test("a prefix that is named again keeps its total", () => {
   const totals = new PrefixTotals();
   totals.setPrefixes([utf8("/a/")]);
   expect(withBudget(10, () => totals.countStep(index))).toBe(true);
-  totals.note(utf8("/a/b"), 5);
+  totals.note(utf8("/a/b"), 5, 2);
   totals.setPrefixes([utf8("/"), utf8("/a/")]);
   expect(totals.get(utf8("/a/"))!.bytes).toBe(5);
   expect(totals.get(utf8("/"))!.isCounted()).toBe(false);

@@ -15,6 +15,9 @@ export class PrefixTotal {
   outer: PrefixTotal | null = null;
   /** Keys before this one are counted; null if all are. */
   #countedTo: Uint8Array | null;
+  /** The latest revision that changed `bytes`, and by how much. */
+  #changedRevision = 0;
+  #changedBytes = 0;
 
   constructor(prefix: Uint8Array) {
     this.prefix = prefix;
@@ -28,11 +31,20 @@ export class PrefixTotal {
   restart(): void {
     this.bytes = 0;
     this.#countedTo = this.prefix;
+    this.#changedRevision = 0;
+  }
+
+  /** Returns `bytes` without the changes of an open transaction, given the store's revision. */
+  settledBytes(storeRevision: number): number {
+    return this.#changedRevision > storeRevision ? this.bytes - this.#changedBytes : this.bytes;
   }
 
   /** Adds the growth of a key and its value. */
-  note(key: Uint8Array, bytes: number): void {
-    if (this.#countedTo === null || compareBytes(key, this.#countedTo) < 0) this.bytes += bytes;
+  note(key: Uint8Array, bytes: number, revision: number): void {
+    if (this.#countedTo !== null && compareBytes(key, this.#countedTo) >= 0) return;
+    this.bytes += bytes;
+    this.#changedBytes = revision === this.#changedRevision ? this.#changedBytes + bytes : bytes;
+    this.#changedRevision = revision;
   }
 
   /** Counts more keys until the budget is spent. */
@@ -103,8 +115,10 @@ export class PrefixTotals {
   }
 
   /** Adds the growth of a key and its value. */
-  note(key: Uint8Array, bytes: number): void {
-    for (let total = this.find(key); total !== null; total = total.outer) total.note(key, bytes);
+  note(key: Uint8Array, bytes: number, revision: number): void {
+    for (let total = this.find(key); total !== null; total = total.outer) {
+      total.note(key, bytes, revision);
+    }
   }
 
   /** Counts everything again, for another state. */

@@ -71,7 +71,7 @@ export class StoreTransaction {
     const record = encodeRecord(key, create, main, version, bytes, lease, start, end);
     if (core.totals.isOn) {
       const before = lives ? key.length + index.valueBytes(id) : 0;
-      core.totals.note(key, key.length + valueBytes - before);
+      core.totals.note(key, key.length + valueBytes - before, main);
     }
     index.put(id, key, main, sub, lease !== 0n, valueBytes);
     core.database.appendRevision(main, sub, false, record);
@@ -157,7 +157,7 @@ export class StoreTransaction {
     const core = this.#core;
     const main = this.#main;
     const sub = this.changeCount;
-    if (core.totals.isOn) core.totals.note(key, -key.length - core.index.valueBytes(id));
+    if (core.totals.isOn) core.totals.note(key, -key.length - core.index.valueBytes(id), main);
     core.index.delete(id, key, main, sub);
     core.database.appendRevision(main, sub, true, encodeTombstone(key));
     if (this.#countChange(key.length)) {

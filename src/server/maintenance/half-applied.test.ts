@@ -1,7 +1,11 @@
 // Maintenance that runs or begins while an entry is half applied sees only whole entries.
 import { expect, test } from "bun:test";
-import type { HashKVResponseInit, PrefixQuotaListResponseInit } from "../../api/index.ts";
-import { concatBytes, utf8 } from "../../base/bytes.ts";
+import {
+  decodePutRequest,
+  type HashKVResponseInit,
+  type PrefixQuotaListResponseInit,
+} from "../../api/index.ts";
+import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import type { DatabaseSnapshot } from "../../database/index.ts";
 import { withBudget } from "../../io/testing/with-budget.ts";
 import type { KeyValueHashTask, Store } from "../../mvcc/index.ts";
@@ -152,4 +156,20 @@ test("a compaction, a count and a defragmentation during an entry end as they do
     return found;
   };
   expect(outcome(true)).toEqual(outcome(false));
+});
+
+test("the deletes of a half-applied entry make no room in a prefix quota yet", () => {
+  const { world, services, store } = filled();
+  const limit_bytes = store.totals().get(ALL.key)!.bytes;
+  const quota = { prefix: ALL.key, limit_bytes, puts_per_second: 0 };
+  services.settings.prefixQuotaSet(quota, newTestCall());
+  world.run();
+  // The rest of the entry could be puts that need the same room.
+  const put = newTestCall();
+  deleteAll(world, (step) => {
+    if (step !== 5) return;
+    services.kv.put({ ...decodePutRequest(EMPTY_BYTES), key: utf8("k/new") }, put);
+  });
+  expect(put.error?.message).toContain(`${limit_bytes} of ${limit_bytes} bytes are used`);
+  world.stop();
 });

@@ -207,9 +207,10 @@ export class PrefixQuotaGuard {
 
   #admit(demands: Demands, makers: readonly KeyInterval[], call: Call): Waiter | EtcdError {
     const nowMs = this.#parts.clock.monotonicMs();
+    const revision = this.#parts.store.revision();
     for (const [total, { bytes, puts }] of demands) {
       const guarded = this.#prefixes.get(total)!;
-      const problem = spaceProblem(guarded, bytes) ?? rateProblem(guarded, puts, nowMs);
+      const problem = spaceProblem(guarded, bytes, revision) ?? rateProblem(guarded, puts, nowMs);
       if (problem === null) continue;
       guarded.refused++;
       return problem;
@@ -257,16 +258,18 @@ export class PrefixQuotaGuard {
   }
 }
 
-function spaceProblem(guarded: GuardedPrefix, bytes: number): EtcdError | null {
+function spaceProblem(guarded: GuardedPrefix, bytes: number, revision: number): EtcdError | null {
   const { quota, total, reservedBytes } = guarded;
   const limitBytes = quota.limit_bytes;
   if (limitBytes === 0 || bytes <= 0) return null;
-  if (total.bytes + reservedBytes + bytes <= limitBytes) return null;
+  // A half-applied write still has its whole reservation, and its deletes may be followed by puts.
+  const usedBytes = total.settledBytes(revision);
+  if (usedBytes + reservedBytes + bytes <= limitBytes) return null;
   const prefix = utf8Text(quota.prefix);
   return new EtcdError(
     GrpcCode.ResourceExhausted,
     `etcdserver: the quota of prefix ${prefix} has no room for this write: it needs ` +
-      `${bytes} more, and ${total.bytes} of ${limitBytes} bytes are used; ` +
+      `${bytes} more, and ${usedBytes} of ${limitBytes} bytes are used; ` +
       `delete keys there, or raise it: cairn ctl quota set ${shellWord(prefix)} SIZE`,
   );
 }
