@@ -117,6 +117,8 @@ export class StoreLoader {
     const { finished, compactRevision } = this;
     const wasDeleted =
       index.locate(id, finished) && index.foundMain === finished && index.foundSub >= TOMBSTONE_BIT;
+    // If the key was created again later, it looks like a new one without that deletion.
+    if (wasDeleted) this.#hasRemovedKeys = true;
     return index.prune(id, wasDeleted ? Math.max(compactRevision, finished + 1) : compactRevision);
   }
 

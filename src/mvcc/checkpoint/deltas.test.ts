@@ -113,3 +113,19 @@ test("a file whose new keys were there before is of no use", () => {
   const reasons = ["has a block that cannot be decoded"];
   expect(openWith(database, file)).toEqual({ revision: 0, reasons });
 });
+
+test("a key whose deletion at the compact revision is in the file does not return as a new one", () => {
+  const { database, store } = filled();
+  change(store, [1], false);
+  const since = store.revision();
+  store.scheduleCompaction(since);
+  database.commitNow();
+  // Release 0.2.0 kept such a deletion in its checkpoints after the sweep, too.
+  const first = checkpointSegment(store);
+  while (store.isCompacting()) store.compactionStep();
+  change(store, [1]);
+  database.commitNow();
+  const next = Store.open({ database, onChanges: () => {}, checkpoint: checkpointSource(first) });
+  const file = concatBytes([first, checkpointSegment(next, since)]);
+  expect(openWith(database, file)).toEqual({ revision: store.revision(), reasons: [] });
+});
