@@ -71,6 +71,9 @@ export class Database {
   /** Set while the file is about to be replaced and no commit may begin. Called when none is running. */
   #onIdle: (() => void) | null = null;
   #isHeld = false;
+  /** Size and number of writes that the open batch had when commits were held. */
+  #bytesBeforeHold = 0;
+  #writesBeforeHold = 0;
   #isFrozen = false;
   #onDamage: (damage: TreeDamage) => void = () => {};
   /** Rows that `spill` has moved to the file and that are not durable yet, and the revision of the first one. */
@@ -264,6 +267,18 @@ export class Database {
    */
   holdCommits(): void {
     this.#isHeld = true;
+    this.#bytesBeforeHold = this.#rows.bytes;
+    this.#writesBeforeHold = this.#pendingWrites;
+  }
+
+  /** Returns the part of `pendingBytes` that was added while commits are held. */
+  heldBytes(): number {
+    return this.#isHeld ? this.#rows.bytes - this.#bytesBeforeHold : 0;
+  }
+
+  /** Returns the part of `pendingWrites` that was added while commits are held. */
+  heldWrites(): number {
+    return this.#isHeld ? this.#pendingWrites - this.#writesBeforeHold : 0;
   }
 
   /** Allows commits again, and starts one if it was requested in the meantime. */
@@ -495,6 +510,8 @@ export class Database {
     this.#fedRows = 0;
     // What a spill writes still needs a regular commit.
     this.#pendingWrites = this.#isHeld ? 1 : 0;
+    this.#bytesBeforeHold = 0;
+    this.#writesBeforeHold = 0;
     this.#isForced = false;
     if (!this.#isHeld) this.#indexChanged = false;
     return writer;

@@ -175,8 +175,7 @@ export class StateMachine {
   /** Returns whether a half-applied entry holds so much memory that the database must spill it. */
   needsSpill(): boolean {
     const { database } = this.#parts;
-    if (!database.areCommitsHeld()) return false;
-    return database.pendingBytes() >= SPILL_BYTES || database.pendingWrites() >= SPILL_WRITES;
+    return database.heldBytes() >= SPILL_BYTES || database.heldWrites() >= SPILL_WRITES;
   }
 
   /** Finishes a half-applied entry, if there is one, so that a stopping member can commit. */

@@ -112,7 +112,7 @@ test("DatabaseCommitter has no room for more than one full batch while another i
 });
 
 /** Wires a committer to a state machine as a member does. Syncs end only in `disk.step`. */
-function setupApplying() {
+function setupApplying(bytesMax = 64 << 20) {
   const disk = new FaultDisk();
   const clock = new SimClock();
   const { database, machine } = new MachineFixture(disk);
@@ -122,6 +122,7 @@ function setupApplying() {
   const committer = new DatabaseCommitter(database, clock, new MemberInstruments(), {
     intervalMs: 10,
     writesMax: 10_000,
+    bytesMax,
     onDurable: (index) => {
       durable.push(index);
       applyMore();
@@ -151,7 +152,7 @@ function txnEntry(index: number, putCount: number) {
 
 test("DatabaseCommitter keeps committing while one entry after another is spilled", () => {
   const { disk, clock, database, queue, durable } = setupApplying();
-  queue.push(Array.from({ length: 20 }, (_, i) => txnEntry(i + 1, 13)));
+  queue.push(Array.from({ length: 20 }, (_, i) => txnEntry(i + 1, 16)));
   queue.run();
   for (let syncs = 0; syncs < 200 && database.appliedIndex() < 20; syncs++) {
     clock.advance(20);
@@ -180,4 +181,17 @@ test("DatabaseCommitter resumes an entry whose batch other work has filled durin
   while (disk.step());
   clock.advance(20);
   expect(database.appliedIndex()).toBe(1);
+});
+
+test("DatabaseCommitter lets small entries that pause fill the batch during a commit", () => {
+  const { disk, clock, database, queue } = setupApplying(4 << 20);
+  database.put("lease", utf8("a"), utf8("v"));
+  database.commit();
+  queue.push(Array.from({ length: 10 }, (_, i) => txnEntry(i + 1, 6)));
+  queue.run();
+  clock.advance(5);
+  expect(database.appliedIndex()).toBe(7);
+  do clock.advance(20);
+  while (disk.step());
+  expect(database.appliedIndex()).toBe(10);
 });

@@ -71,7 +71,8 @@ export class DatabaseCommitter {
 
   /** Called between the steps of an entry, when the database cannot commit. */
   spillIfNeeded(): void {
-    if (this.#stopped || this.#isSpilling || this.#options.needsSpill?.() !== true) return;
+    if (this.#stopped || this.#isSpilling || !this.#database.areCommitsHeld()) return;
+    if (!this.#isBatchFull()) return;
     this.#isSpilling = true;
     this.#database.spill(() => {
       this.#isSpilling = false;
@@ -86,8 +87,11 @@ export class DatabaseCommitter {
    */
   hasRoom(): boolean {
     if (!this.#database.isCommitting()) return true;
-    if (this.#database.isCommitOverdue()) return false;
-    return this.#database.pendingBytes() < this.bytesMax && this.#options.needsSpill?.() !== true;
+    return !this.#database.isCommitOverdue() && !this.#isBatchFull();
+  }
+
+  #isBatchFull(): boolean {
+    return this.#database.pendingBytes() >= this.bytesMax || this.#options.needsSpill?.() === true;
   }
 
   /** Commits the writes made until now and calls `done` once they are durable. */
