@@ -279,6 +279,11 @@ export const incidents: readonly Incident[] = [
       },
       {
         file: "server/lease/lease-expiry.ts",
+        from: "return !this.#stopped && this.leadingTerm() === term;",
+        to: "return !this.#stopped;",
+      },
+      {
+        file: "server/lease/lease-expiry.ts",
         from: `      lessor.demote();
       this.#term = NOT_LEADING;`,
         to: "",
