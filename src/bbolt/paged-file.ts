@@ -76,6 +76,15 @@ export class PagedFile implements PageSource {
     return this.#inMemory(pageId) ?? this.#load(pageId);
   }
 
+  /** Returns a page and keeps it in the cache, because a writer needs it again when it commits. */
+  cachedPage(pageId: number): Page {
+    const known = this.#cache.get(pageId) ?? this.#unwritten?.get(pageId);
+    if (known !== undefined) return known;
+    const page = this.#admission.recent(pageId) ?? this.readPage(pageId);
+    this.#cache.put(page);
+    return page;
+  }
+
   #inMemory(pageId: number): Page | null {
     return (
       this.#cache.get(pageId) ?? this.#unwritten?.get(pageId) ?? this.#admission.recent(pageId)

@@ -213,7 +213,7 @@ export class WriteTransaction implements WriterStore {
   }
 
   page(pageId: number): Page {
-    return this.#pages.get(pageId) ?? this.#host.file.page(pageId);
+    return this.#pages.get(pageId) ?? this.#host.file.cachedPage(pageId);
   }
 
   passingPage(pageId: number): Page {

@@ -267,6 +267,7 @@ test("hashes and a load read few long values at once", () => {
   for (const work of [task, loader, hash]) {
     let steps = 1;
     while (withBudget(100, () => work.step()) !== true) steps++;
-    expect([51, 52]).toContain(steps);
+    // Each value spends a step's budget, unless its page is still in memory.
+    expect(steps).toBeGreaterThan(45);
   }
 });

@@ -8,12 +8,13 @@
  */
 import { assert } from "../base/assert.ts";
 import { budget, runSteps, type Steps } from "../base/budget.ts";
+import { compareBytes, copyBytes } from "../base/bytes.ts";
 import { encodeDeleted, encodeRecord, encodeTombstone } from "./record.ts";
 import type { StoreCore } from "./store-core.ts";
 import { readRecord } from "./store-reads.ts";
 import { StoreView } from "./store-view.ts";
 import { CHANGE_DELETE, CHANGE_PUT, StoredChange } from "./stored-change.ts";
-import type { ChangeBatch, ChangeEvent } from "./types.ts";
+import type { ChangeBatch, ChangeEvent, KeySpan } from "./types.ts";
 
 const SUB_LIMIT = 2 ** 31;
 const NONE: ChangeEvent[] = [];
@@ -32,6 +33,8 @@ export class StoreTransaction {
   readonly #ended: (batch: ChangeBatch | null) => void;
   readonly #main: number;
   #events: ChangeEvent[] = NONE;
+  /** Set once the events have been dropped. */
+  #span: KeySpan | undefined;
   #changedBytes = 0;
   #open = true;
 
@@ -75,7 +78,7 @@ export class StoreTransaction {
     }
     index.put(id, key, main, sub, lease !== 0n, valueBytes);
     core.database.appendRevision(main, sub, false, record);
-    if (this.#countChange(record.length)) {
+    if (this.#countChange(key, record.length)) {
       this.#addEvent(new StoredChange(CHANGE_PUT, main, sub, record, version === 1));
     }
   }
@@ -131,20 +134,29 @@ export class StoreTransaction {
     }
     this.#core.revision = this.#main;
     this.#core.hasOpenChanges = false;
-    this.#ended({ revision: this.#main, events: this.#events });
+    this.#ended({ revision: this.#main, events: this.#events, span: this.#span });
     return this.#main;
   }
 
   /** Counts a change. Returns whether the events of this revision still fit into memory. */
-  #countChange(bytes: number): boolean {
+  #countChange(key: Uint8Array, bytes: number): boolean {
     assert(++this.changeCount < SUB_LIMIT, "too many changes in one revision");
     this.#core.hasOpenChanges = true;
     budget.spend(CHANGE_UNITS);
     budget.spendItem(bytes);
     this.#changedBytes += bytes;
     if (this.changeCount <= EVENTS_MAX && this.#changedBytes <= EVENT_BYTES_MAX) return true;
+    for (const event of this.#events) this.#widenSpan(event.key);
+    this.#widenSpan(key);
     this.#events = NONE;
     return false;
+  }
+
+  #widenSpan(key: Uint8Array): void {
+    const span = this.#span;
+    if (span === undefined) this.#span = { lowest: copyBytes(key), highest: copyBytes(key) };
+    else if (compareBytes(key, span.highest) > 0) span.highest = copyBytes(key);
+    else if (compareBytes(key, span.lowest) < 0) span.lowest = copyBytes(key);
   }
 
   /** Most transactions have one change. An array that is created with it need not grow. */
@@ -160,7 +172,7 @@ export class StoreTransaction {
     if (core.totals.isOn) core.totals.note(key, -key.length - core.index.valueBytes(id), main);
     core.index.delete(id, key, main, sub);
     core.database.appendRevision(main, sub, true, encodeTombstone(key));
-    if (this.#countChange(key.length)) {
+    if (this.#countChange(key, key.length)) {
       this.#addEvent(new StoredChange(CHANGE_DELETE, main, sub, encodeDeleted(key, main), false));
     }
   }

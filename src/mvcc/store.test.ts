@@ -59,7 +59,8 @@ class Bench {
     segments.length = last + 1;
     if (last >= 0) this.checkpointsUsed++;
     if (last >= 1) this.deltasUsed++;
-    expect(this.store.indexSize()).toEqual(scanned.indexSize());
+    // A checkpoint may already lack deletions that the interrupted sweep is going to drop again.
+    if (!scanned.isCompacting()) expect(this.store.indexSize()).toEqual(scanned.indexSize());
     expect(this.store.keyCount()).toBe(scanned.keyCount());
   }
 

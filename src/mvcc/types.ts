@@ -25,6 +25,13 @@ export interface ChangeEvent {
 export interface ChangeBatch {
   readonly revision: number;
   readonly events: readonly ChangeEvent[];
+  /** The lowest and the highest changed key of a revision without `events`, if they are known. */
+  readonly span?: KeySpan | undefined;
+}
+
+export interface KeySpan {
+  lowest: Uint8Array;
+  highest: Uint8Array;
 }
 
 /** Reason why a revision cannot be read. */

@@ -7,7 +7,8 @@
  */
 import { assert } from "../../base/assert.ts";
 import { budget, type Steps } from "../../base/budget.ts";
-import type { ChangeBatch, ChangeEvent, ChangeSource } from "../types.ts";
+import { latin1Text } from "../../base/bytes.ts";
+import type { ChangeBatch, ChangeEvent, ChangeSource, KeySpan } from "../types.ts";
 import type { EventSelection } from "./event-selection.ts";
 import {
   EventWindow,
@@ -15,6 +16,7 @@ import {
   WINDOW_EVENTS_MAX,
   WINDOW_REVISIONS_MAX,
 } from "./event-window.ts";
+import { OPEN_END } from "./interval-map.ts";
 import { WATCHER_UNITS, type Watcher } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
 
@@ -34,6 +36,8 @@ interface Waiting {
   /** Null if the events must be read from history. */
   readonly events: ChangeEvent[] | null;
   bytes: number;
+  /** If this is set, only watchers of these keys must read history. */
+  readonly span?: KeySpan;
 }
 
 export class Telling {
@@ -69,7 +73,7 @@ export class Telling {
   }
 
   /** Adds a transaction. Every revision is added exactly once, in order. */
-  add({ revision, events }: ChangeBatch): void {
+  add({ revision, events, span }: ChangeBatch): void {
     assert(revision === this.newestRevision + 1, "a revision was left out or told twice");
     this.newestRevision = revision;
     if (this.#group.size === 0 && this.#steps === null && !this.#isHeld) {
@@ -77,7 +81,8 @@ export class Telling {
       this.matchedRevision = revision;
       return;
     }
-    if (events.length === 0 || events.length > WINDOW_EVENTS_MAX) this.#addHistory();
+    if (span !== undefined) this.#addSpan(span);
+    else if (events.length === 0 || events.length > WINDOW_EVENTS_MAX) this.#addHistory();
     else this.#addEvents(events);
     if (this.#waitingEvents > WAITING_EVENTS_MAX || this.#waitingBytes > WAITING_BYTES_MAX) {
       this.#addHistory();
@@ -131,6 +136,23 @@ export class Telling {
     } else this.#waiting.push({ revision, revisionCount: 1, events: events.slice(), bytes });
   }
 
+  /**
+   * Adds a revision that must be read from history. Watchers of other keys stay synced, so that a
+   * compaction right after a large delete does not cancel them.
+   */
+  #addSpan(span: KeySpan): void {
+    // It counts as a full window, which bounds the number of such revisions that wait.
+    const bytes = WINDOW_BYTES_MAX;
+    this.#waitingBytes += bytes;
+    this.#waiting.push({
+      revision: this.newestRevision,
+      revisionCount: 1,
+      events: null,
+      bytes,
+      span,
+    });
+  }
+
   /** Replaces everything that waits, because all watchers will have to read history anyway. */
   #addHistory(): void {
     this.#waiting.length = 0;
@@ -146,7 +168,7 @@ export class Telling {
     this.#waitingEvents -= next.events?.length ?? 0;
     this.#waitingBytes -= next.bytes;
     this.matchedRevision = next.revision;
-    this.#steps = next.events === null ? this.#sendToHistory() : this.#tell(next.events);
+    this.#steps = next.events === null ? this.#sendToHistory(next.span) : this.#tell(next.events);
   }
 
   *#tell(events: readonly ChangeEvent[]): Steps<void> {
@@ -187,12 +209,16 @@ export class Telling {
     else this.#owner.advance(watcher, selection.rest.revision);
   }
 
-  *#sendToHistory(): Steps<void> {
+  *#sendToHistory(span: KeySpan | undefined): Steps<void> {
+    const lowest = span === undefined ? "" : latin1Text(span.lowest);
+    const highest = span === undefined ? OPEN_END : latin1Text(span.highest);
     for (const bucket of this.#group.buckets) {
       for (const watcher of bucket.watchers.slice()) {
         budget.spend(WATCHER_UNITS);
         if (budget.isSpent()) yield;
-        if (!this.#isDue(watcher)) continue;
+        const { start, end } = watcher;
+        const isOutside = start > highest || (end === null ? start < lowest : end <= lowest);
+        if (isOutside || !this.#isDue(watcher)) continue;
         this.#owner.advance(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));
       }
     }

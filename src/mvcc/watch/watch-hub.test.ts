@@ -1,6 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { decodeWatchResponse } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
+import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { Store } from "../store.ts";
 import { MemoryChangeSource } from "../testing/change-source-model.ts";
 import { ModelStream, type ModelWatcher, PLAIN_WATCH } from "../testing/watch-model.ts";
 import type { EventSelection } from "./event-selection.ts";
@@ -287,4 +289,38 @@ describe("WatchHub", () => {
     bench.hub.notify(first);
     expect(() => bench.hub.notify(first)).toThrow("told twice");
   });
+});
+
+test("a compaction right after a large revision cancels only watchers of its keys", () => {
+  const store = Store.open({
+    database: openTestDatabase(),
+    onChanges: (batch) => hub.notify(batch),
+  });
+  const hub = new WatchHub(store);
+  const cancelled: string[] = [];
+  const set = hub.openSet({
+    writable: true,
+    deliver: () => {},
+    deliverLarge: () => {},
+    compacted: (watcher) => cancelled.push(watcher.start),
+  });
+  const ranges = [
+    ["a", "k"],
+    ["b", "k0 "],
+    ["j", ""],
+    ["k0", ""],
+    ["k999", ""],
+    ["k9990", "\0"],
+  ];
+  for (const [key, end] of ranges)
+    set.create({ ...PLAIN_WATCH, key: utf8(key), rangeEnd: utf8(end) });
+  for (const count of [3000, 1]) {
+    const transaction = store.beginTransaction();
+    for (let i = 0; i < count; i++)
+      transaction.put(utf8(count > 1 ? `k${i}` : "other"), utf8("v"), 0n);
+    transaction.end();
+  }
+  store.scheduleCompaction(store.revision());
+  while (hub.pump());
+  expect(cancelled.sort()).toEqual(["b", "k0", "k999"]);
 });
