@@ -70,6 +70,11 @@ export class TreeFile {
     return runSteps(TreeFile.openSteps(file, options));
   }
 
+  /** Returns whether `open` would create a new database in the file. */
+  static isBlank(file: DiskFile): boolean {
+    return isUnfinishedCreation(file, DEFAULT_PAGE_BYTES);
+  }
+
   /** Opens a file in steps, because all pages are read if it stores no freelist. */
   static *openSteps(file: DiskFile, options: TreeFileOptions): Steps<TreeFile> {
     const pageBytes = options.pageBytes ?? DEFAULT_PAGE_BYTES;

@@ -17,6 +17,7 @@ import {
   type WalMetadata,
 } from "../../wal/index.ts";
 import { membersAfter } from "./members-after.ts";
+import { StartProblem } from "./start-problem.ts";
 
 export interface AgreedMembersParts {
   readonly disk: Disk;
@@ -27,22 +28,42 @@ export interface AgreedMembersParts {
   readonly membership: Membership;
   /** Last entry whose effects the database holds. */
   readonly appliedIndex: number;
+  /** True for --force-new-cluster, which adds this member to a database that lacks it. */
+  readonly isForced?: boolean | undefined;
 }
 
 /**
  * Corrects the database's members. Returns the index of the newest snapshot file, or 0. Throws
- * DiskError.
+ * DiskError, and StartProblem if the database has no member in common with the log.
  */
 export function correctByLog(parts: AgreedMembersParts): number {
   const { membership, logger } = parts;
   const snapshot = newestSnapshot(parts);
   const agreed = snapshot === null ? membersOfWholeLog(parts) : agreedMembers(parts, snapshot);
+  if (isOfAnotherCluster(parts, agreed)) {
+    throw new StartProblem(
+      `the database in ${parts.snapshotDirectory} belongs to another cluster: it has no member in ` +
+        "common with the write-ahead log. Put this member's own database back, fetch one with " +
+        "`cairn util repair --from-peers --replace=database`, or restore a snapshot",
+    );
+  }
   if (agreed !== null) {
     const gone = membership.members().filter(({ id }) => !agreed.has(id));
     const removedIds = [...membership.removedIds(), ...gone.map(({ id }) => id)];
     correctMembers(membership, { members: [...agreed.values()], removedIds }, logger);
   }
   return snapshot?.index ?? 0;
+}
+
+function isOfAnotherCluster(
+  { membership, metadata: { memberId }, isForced }: AgreedMembersParts,
+  agreed: ReadonlyMap<bigint, Member> | null,
+): boolean {
+  const stored = membership.members();
+  if (stored.length === 0 || membership.isRemoved(memberId)) return false;
+  if (agreed === null && isForced === true) return false;
+  // A member that joins applies earlier changes before its own addition.
+  return !stored.some(({ id }) => id === memberId || agreed?.has(id) === true);
 }
 
 function newestSnapshot(parts: AgreedMembersParts): RaftSnapshot | null {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { ETCD_VERSION } from "../../base/version.ts";
 import { Membership } from "../../cluster/index.ts";
-import type { Database } from "../../database/index.ts";
+import { type Database, DatabaseDamage } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { DiskError, type DiskFile } from "../../io/index.ts";
 import type { FaultDisk } from "../../io/testing/fault-disk.ts";
@@ -32,9 +32,9 @@ function refusal(work: () => unknown): string {
 }
 
 /** Returns the disk of a member that ran and was stopped cleanly. */
-function ranBefore() {
+function ranBefore(extra: Partial<MemberOptions> = {}) {
   const world = newWorld();
-  const member = new Member(testMemberOptions(world.disk, world.clock));
+  const member = new Member(testMemberOptions(world.disk, world.clock, extra));
   let ready = false;
   member.start(() => {
     ready = true;
@@ -94,6 +94,38 @@ test("bootstrap refuses a log whose database is missing", () => {
   expect(refusal(() => start(disk, clock))).toBe(
     `database file (${DATABASE}) of the backend is missing`,
   );
+});
+
+function overwriteDatabase(disk: FaultDisk, bytes: Uint8Array): void {
+  const file = disk.open(DATABASE);
+  file.truncate(0);
+  if (bytes.length > 0) file.writeAt(bytes, 0, bytes.length, 0);
+  file.syncNow();
+  file.close();
+}
+
+test.each([0, 100, 16_384, 65_536])("bootstrap refuses a log beside %i zero bytes", (size) => {
+  // This log looks the same as one that release 0.2.0 created for a restored database.
+  const { disk, clock } = newWorld();
+  const first = start(disk, clock);
+  first.wal.close();
+  first.database.close();
+  overwriteDatabase(disk, new Uint8Array(size));
+  expect(() => start(disk, clock)).toThrow("cairn util repair");
+  expect(disk.contents(DATABASE)).toEqual(new Uint8Array(size));
+});
+
+test("bootstrap refuses a new database in the place of one that had applied entries", () => {
+  const { disk, clock } = ranBefore();
+  disk.remove(DATABASE);
+  openTestDatabase(disk, DATABASE).close();
+  expect(() => start(disk, clock)).toThrow(DatabaseDamage);
+});
+
+test("bootstrap refuses the database of another cluster", () => {
+  const { disk, clock } = ranBefore();
+  overwriteDatabase(disk, ranBefore({ clusterToken: "another" }).disk.contents(DATABASE));
+  expect(refusal(() => start(disk, clock))).toContain("belongs to another cluster");
 });
 
 test("bootstrap refuses a used database without a log", () => {

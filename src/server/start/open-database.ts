@@ -3,7 +3,8 @@
  * when the last process ended is installed or removed first.
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
-import { Database } from "../../database/index.ts";
+import { TreeFile } from "../../bbolt/index.ts";
+import { Database, DatabaseDamage } from "../../database/index.ts";
 import { DiskError, type DiskFile } from "../../io/index.ts";
 import { adoptReceivedSnapshot } from "./adopt-snapshot.ts";
 import type { BootstrapOptions } from "./bootstrap-options.ts";
@@ -33,6 +34,11 @@ export function openDatabase(
       const current = openLocked(options, databasePath);
       file.close();
       file = current;
+    }
+    // The database is durable before the log is created, so this is not an interrupted first start.
+    // A new database must not take its place, because the log may lack the state that it began with.
+    if (hasLog && TreeFile.isBlank(file)) {
+      throw new DatabaseDamage(databasePath, "the file is empty, but the member has run before");
     }
     const database = Database.open({
       file,

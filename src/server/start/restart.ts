@@ -6,7 +6,7 @@
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
 import { hexId, Membership } from "../../cluster/index.ts";
-import type { Database } from "../../database/index.ts";
+import { type Database, DatabaseDamage } from "../../database/index.ts";
 import type { Configuration, Entry } from "../../raft/index.ts";
 import { type WalRecovery, WriteAheadLog } from "../../wal/index.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
@@ -43,6 +43,7 @@ export function restart(
     metadata,
     membership,
     appliedIndex,
+    isForced,
   });
   if (membership.isRemoved(memberId)) {
     opened.log.close();
@@ -95,6 +96,12 @@ function openLog(options: BootstrapOptions, database: Database, bytesMax: number
       "dropped the torn end of the write-ahead log; nothing in it was acknowledged",
       { ...recovered.tornTail },
     );
+  }
+  const durableIndex = recovered.snapshotMarks.at(-1)?.index ?? 0;
+  if (appliedIndex === 0 && durableIndex > 0) {
+    log.close();
+    const reason = `the database is empty, but it had applied entry ${durableIndex} before`;
+    throw new DatabaseDamage(database.path, reason);
   }
   const last = log.lastIndex();
   if (last < appliedIndex) {

@@ -65,7 +65,10 @@ export function restoreMember(parts: RestoreParts): void {
     disk.makeDirectory(parentDirectory(paths.walDirectory));
     const memberId = members.find((member) => member.name === name)!.id;
     const options = { disk, directory: paths.walDirectory };
-    WriteAheadLog.create(options, { memberId, clusterId }, newClusterLog(members)).close();
+    const wal = WriteAheadLog.create(options, { memberId, clusterId }, newClusterLog(members));
+    // The mark tells this log from that of a new cluster, which may start with an empty database.
+    wal.saveSnapshotMark(members.length, FIRST_TERM);
+    wal.close();
     keepOutFirstRelease(disk, paths.walDirectory, needed);
   } catch (error) {
     attempt(() => disk.remove(paths.memberDirectory));
