@@ -94,6 +94,13 @@ function restored(model: Model, revision: number): KeyIndex {
   const all = [...model.keys].flatMap(([key, list]) => list.map((one) => ({ key, ...one })));
   all.sort((a, b) => a.main - b.main || (a.sub % TOMBSTONE_BIT) - (b.sub % TOMBSTONE_BIT));
   for (const { key, main, sub } of all) index.restored.add(utf8(key), main, sub, 1, 1, false, 0);
+  // Of several changes in one revision, only the last is loaded.
+  for (const [key, list] of model.keys) {
+    model.keys.set(
+      key,
+      list.filter(({ main }, at) => list[at + 1]?.main !== main),
+    );
+  }
   index.startToggles(revision);
   index.check();
   return index;
