@@ -32,6 +32,8 @@ const BACKOFF_MS_MIN = 1000;
 const BACKOFF_MS_MAX = 60_000;
 /** Attempts to learn the members from a peer, one each second, if the database cannot name them. */
 const MEMBER_LIST_ATTEMPTS = 60;
+/** Rounds over all peers until a running member accepts a database that is older than its own. */
+const CURRENT_COPY_ROUNDS = 4;
 
 /** Repairs that this process has made until now. */
 export interface RepairHistory {
@@ -111,7 +113,11 @@ export class SelfRepair {
         },
       });
       const ids = others.map(({ id }) => id);
-      const fetched = await this.#fetch(ids, log.previous.index, () => isRemoved);
+      const fetched = await this.#fetch(
+        ids,
+        () => log.previous.index,
+        () => isRemoved,
+      );
       transport.stop();
       if (fetched === null) throw new RemovedMember(memberId);
       await this.#install(fetched, log);
@@ -126,7 +132,16 @@ export class SelfRepair {
     const { host } = this.#parts;
     const never = Promise.withResolvers<RunningMember>().promise;
     running.closeClients();
-    const indexMin = running.member.node.appliedIndex();
+    // A current copy saves the replay of the log. But a peer that needs a snapshot never catches up
+    // while all others are corrupt, so any copy from which the log continues is accepted later.
+    let index = running.member.node.appliedIndex();
+    const indexMin = (failedRounds: number): number => {
+      if (failedRounds === CURRENT_COPY_ROUNDS) {
+        const { disk, walDirectory } = this.#parts.options;
+        index = Math.min(index, verifyLog(disk, walDirectory).previous.index);
+      }
+      return index;
+    };
     const fetched = await this.#fetch(peersOf(running), indexMin, () => running.isStopRequested);
     if (fetched === null) return never;
     await running.retire();
@@ -151,7 +166,7 @@ export class SelfRepair {
 
   async #fetch(
     peers: readonly bigint[],
-    indexMin: number,
+    indexMin: (failedRounds: number) => number,
     isCancelled: () => boolean,
   ): Promise<FetchedState | null> {
     const { disk, clock, logger, transport } = this.#parts.options;

@@ -161,6 +161,48 @@ describeLong("a member with a flipped bit", () => {
   );
 
   test(
+    "takes an older database if the only intact member is far behind",
+    async () => {
+      await start(3, [FAST_SCRUB, "--snapshot-count=20", "--snapshot-catchup-entries=5"]);
+      const leader = await cluster.waitForLeader();
+      const [second, intact] = cluster.othersOf(leader);
+      await expectRepair(leader, async () => {
+        await intact!.terminate();
+        for (let n = 0; n < 100; n++) await cluster.ask(PUT, { key: `later-${n}`, value: "v" });
+        const corrupt = [leader, second!];
+        await cluster.wait("a commit", async () =>
+          corrupt.every((member) => readFileSync(pathOf(member)).includes("later-99")),
+        );
+        for (const member of corrupt) flipBalance(member);
+        await cluster.wait("the detection", async () =>
+          corrupt.every((member) => member.log().includes("found corruption")),
+        );
+        cluster.restart(intact!);
+        await cluster.wait("both repairs", async () =>
+          corrupt.every((member) => member.log().includes("replaced the corrupt database")),
+        );
+      });
+      const transfers = leader.log().split("leadership transfer finished").length - 1;
+      expect(transfers).toBeLessThan(6);
+    },
+    TEST_MS,
+  );
+
+  test(
+    "is repaired at its start if its database file was truncated",
+    async () => {
+      await start(3, [NO_SCRUB]);
+      const member = await follower();
+      await expectRepair(member, async () => {
+        await member.terminate();
+        writeFileSync(pathOf(member), "");
+        cluster.restart(member);
+      });
+    },
+    TEST_MS,
+  );
+
+  test(
     "names the corruption and the way back if it has no peers, and serves other keys",
     async () => {
       await start(1, [NO_SCRUB]);

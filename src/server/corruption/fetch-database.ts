@@ -31,8 +31,8 @@ export interface FetchParts {
   readonly peers: readonly bigint[];
   /** Path of the new file. */
   readonly path: string;
-  /** Lowest applied index that the copy may have. */
-  readonly indexMin: number;
+  /** Returns the lowest applied index that the copy may have, after this many failed rounds. */
+  readonly indexMin: (failedRounds: number) => number;
   readonly isCancelled: () => boolean;
 }
 
@@ -40,9 +40,10 @@ export interface FetchParts {
 export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | null> {
   const { disk, clock, logger, path, isCancelled } = parts;
   const reasons = new Map<bigint, string>();
-  while (!isCancelled()) {
+  for (let round = 0; !isCancelled(); round++) {
+    const indexMin = parts.indexMin(round);
     for (const peer of parts.peers) {
-      const result = (await download(parts, peer)) ?? (await check(parts));
+      const result = (await download(parts, peer, indexMin)) ?? (await check(parts));
       if (isCancelled()) return null;
       const fields = { "remote-peer-id": hexId(peer) };
       if (typeof result !== "string") {
@@ -62,8 +63,8 @@ export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | n
 }
 
 /** Returns null once the file is durable, or the reason for the failure. */
-async function download(parts: FetchParts, peer: bigint): Promise<string | null> {
-  const opened = await request(parts, peer, OPEN_REQUEST, encodeNumbers(parts.indexMin));
+async function download(parts: FetchParts, peer: bigint, indexMin: number): Promise<string | null> {
+  const opened = await request(parts, peer, OPEN_REQUEST, encodeNumbers(indexMin));
   if (typeof opened === "string") return opened;
   const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
   if (id === undefined || sizeBytes === undefined) return "its response is malformed";

@@ -11,7 +11,7 @@ import { logMembershipChange } from "../membership/log-membership-change.ts";
 import { promoteItself } from "../membership/promote-itself.ts";
 import { publish } from "../membership/publish.ts";
 import { advanceFirstElection } from "../replication/election-advance.ts";
-import { handOver } from "../replication/hand-over.ts";
+import { bestSuccessor, handOver } from "../replication/hand-over.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { neededAfter } from "../replication/log-readers.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
@@ -21,6 +21,9 @@ import type { MemberEdge } from "./member-edge.ts";
 import { electionTimeoutTicks, type MemberOptions } from "./member-options.ts";
 import type { MemberState } from "./member-state.ts";
 import { StateFeed } from "./state-feed.ts";
+
+/** Election timeouts after which a corrupt leader tries the same successor again. */
+const SUCCESSOR_RETRY_ELECTIONS = 30;
 
 export class Member {
   readonly options: MemberOptions;
@@ -138,18 +141,31 @@ export class Member {
 
   /**
    * Hands leadership over whenever this member has it. It may still win an election, because its log
-   * may have entries that the other members of the quorum need.
+   * may have entries that the other members of the quorum need. A successor may be corrupt, too,
+   * and hand leadership back, so `triedMs` records when each one was tried.
    */
-  #avoidLeading(): void {
+  #avoidLeading(triedMs: Map<bigint, number> = new Map()): void {
     const { clock, electionTimeoutMs } = this.options;
     const again = (): void => {
       if (this.#stopped) return;
-      this.#leadershipTimer = clock.setTimer(electionTimeoutMs / 10, () => this.#avoidLeading());
+      this.#leadershipTimer = clock.setTimer(electionTimeoutMs / 10, () =>
+        this.#avoidLeading(triedMs),
+      );
     };
     const { voters } = this.node.raft.configuration;
     if (voters.length === 1 && voters[0] === this.memberId) return;
-    if (this.node.isLeader()) this.handOver(again);
-    else again();
+    const nowMs = clock.monotonicMs();
+    for (const [member, atMs] of triedMs) {
+      if (nowMs - atMs >= SUCCESSOR_RETRY_ELECTIONS * electionTimeoutMs) triedMs.delete(member);
+    }
+    const tried = new Set([...triedMs.keys(), ...this.#laggingVoters()]);
+    const successor = this.node.isLeader() ? bestSuccessor(this.parts.handOver, tried) : 0n;
+    if (successor === 0n) {
+      again();
+      return;
+    }
+    triedMs.set(successor, nowMs);
+    handOver(this.parts.handOver, again, tried);
   }
 
   #takePart(ready: () => void): void {
@@ -221,7 +237,15 @@ export class Member {
    * are closed.
    */
   handOver(done: () => void): void {
-    handOver(this.parts.handOver, done);
+    handOver(this.parts.handOver, done, new Set(this.#laggingVoters()));
+  }
+
+  /** Returns the voters that may need a snapshot to catch up, if this member cannot send one. */
+  #laggingVoters(): bigint[] {
+    const { node } = this;
+    if (this.parts.corruption.cause === null || !node.isLeader()) return [];
+    const { raft } = node;
+    return raft.configuration.voters.filter((id) => raft.matchOf(id) < node.appliedIndex());
   }
 
   /** Writes the pending lines of the audit log, for a process that ends at once. */

@@ -18,12 +18,16 @@ export interface HandOverParts {
   readonly wake: () => void;
 }
 
-/** Returns the connected voter with the most complete log, or 0n. */
-function bestSuccessor({ node, transport }: HandOverParts): bigint {
+/** Returns the connected voter with the most complete log that is not excluded, or 0n. */
+export function bestSuccessor(
+  { node, transport }: HandOverParts,
+  excluded: ReadonlySet<bigint> = new Set(),
+): bigint {
   let best = 0n;
   let bestMatch = -1;
   for (const member of node.raft.configuration.voters) {
     if (member === node.memberId || Number.isNaN(transport.activeSinceMs(member))) continue;
+    if (excluded.has(member)) continue;
     const match = node.raft.matchOf(member);
     if (match <= bestMatch) continue;
     best = member;
@@ -61,8 +65,12 @@ export function transferTo(
   clock.setTimer(POLL_MS, poll);
 }
 
-/** Transfers leadership before a stop, if this member leads. */
-export function handOver(parts: HandOverParts, done: () => void): void {
+/** Transfers leadership to a member that is not excluded, if this member leads. */
+export function handOver(
+  parts: HandOverParts,
+  done: () => void,
+  excluded?: ReadonlySet<bigint>,
+): void {
   const { node, logger, transport } = parts;
   const fields = { "local-member-id": node.memberId, "current-leader-member-id": node.leader() };
   if (!node.isLeader()) {
@@ -75,7 +83,7 @@ export function handOver(parts: HandOverParts, done: () => void): void {
     done();
     return;
   }
-  const target = bestSuccessor(parts);
+  const target = bestSuccessor(parts, excluded);
   if (target === 0n) {
     logger.warn("failed to transfer leadership: no other voter is connected", fields);
     done();
@@ -86,12 +94,15 @@ export function handOver(parts: HandOverParts, done: () => void): void {
   const hasGone = () => Number.isNaN(transport.activeSinceMs(target));
   const finished = (moved: boolean): void => {
     if (!moved && hasGone()) {
-      handOver(parts, done);
+      handOver(parts, done, excluded);
       return;
     }
     if (moved) logger.info("leadership transfer finished", { leader: node.leader() });
     else logger.warn("leadership transfer failed", fields);
     done();
   };
-  transferTo(parts, target, finished, hasGone);
+  // A corrupt successor may hand leadership back before the next poll.
+  const { term } = node.raft;
+  const isBack = () => node.isLeader() && node.raft.term > term;
+  transferTo(parts, target, finished, () => hasGone() || isBack());
 }
