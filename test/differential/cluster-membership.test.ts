@@ -17,13 +17,18 @@ const NOBODY = "4660";
 
 /** Refused within the first seconds: no connection is old enough. */
 async function tooEarly(world: ClusterRoles): Promise<boolean> {
-  await world.call("leader", "Cluster", "MemberAdd", { peerURLs: ["http://127.0.0.1:1"] });
-  const learner = { peerURLs: ["http://127.0.0.1:1"], isLearner: true };
-  await world.call("first", "Cluster", "MemberAdd", learner);
-  await world.call("leader", "Cluster", "MemberRemove", { ID: world.idOf("second") });
-  const isEarly = performance.now() - world.startedMs < EARLY_MS;
-  if (!isEarly) world.steps.splice(0);
-  return isEarly;
+  const peerURLs = ["http://127.0.0.1:1"];
+  const changes = [
+    ["leader", "MemberAdd", { peerURLs }],
+    ["first", "MemberAdd", { peerURLs, isLearner: true }],
+    ["leader", "MemberRemove", { ID: world.idOf("second") }],
+  ] as const;
+  for (const [role, name, request] of changes) {
+    // On a slow machine the change would be accepted by now, and would break the cluster.
+    if (performance.now() - world.startedMs >= EARLY_MS) return false;
+    await world.call(role, "Cluster", name, request);
+  }
+  return true;
 }
 
 async function refusals(world: ClusterRoles): Promise<void> {

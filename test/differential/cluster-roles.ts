@@ -13,7 +13,8 @@ import type { Step } from "./trace.ts";
 export class ClusterRoles {
   readonly cluster: ClusterProcesses;
   readonly steps: Step[] = [];
-  readonly startedMs = performance.now();
+  /** Time before the first member started, so that no connection is older. */
+  startedMs = 0;
   readonly #kind: MemberKind;
   readonly #roles = new Map<string, ClusterMember>();
   /** What stands for a member in requests and answers: ids, names, URLs. */
@@ -28,8 +29,10 @@ export class ClusterRoles {
   static async start(kind: MemberKind): Promise<ClusterRoles> {
     const options = { proxied: false, heartbeatMs: 100, electionMs: 1000 };
     const command = serverCommand(kind);
+    const startedMs = performance.now();
     const cluster = await ClusterProcesses.start({ ...options, command, size: 3 });
     const roles = new ClusterRoles(kind, cluster);
+    roles.startedMs = startedMs;
     const leader = await cluster.waitForLeader();
     const [first, second] = cluster.othersOf(leader);
     for (const [role, member] of Object.entries({ leader, first: first!, second: second! })) {
