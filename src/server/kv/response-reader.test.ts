@@ -243,7 +243,11 @@ test("the memory guard sees a few large values, but not those that a limit or fi
     guardedBytes += bytes;
     return guardedBytes > 1 << 20 ? errMemoryLimit : null;
   };
-  const memory = { limitBytes: Number.POSITIVE_INFINITY, refuseAnswer };
+  const memory = {
+    limitBytes: Number.POSITIVE_INFINITY,
+    shares: { answerBytes: 1 << 20 },
+    refuseAnswer,
+  };
   const { measure } = setup({ keys: 100, valueBytes: 50_000, memory });
   expect(measure({ sort_target: 3, sort_order: 2, limit: 1 }).call.response.kvs).toHaveLength(1);
   expect(measure({ min_mod_revision: 1000 }).call.response).toMatchObject({ kvs: [], count: 100 });
@@ -315,4 +319,23 @@ test("pages, small ranges and the responses of writes do not wait behind long li
     for (const call of lists) call.aborted = true;
   });
   expect(calls.map(({ answered, error }) => answered && error)).toEqual([null, null, null, null]);
+});
+
+test("reads that do not fit into memory together finish one after the other", () => {
+  const held = new Map();
+  const refuseAnswer = (call, bytes): EtcdError | null => {
+    held.set(call, (held.get(call) ?? 0) + bytes);
+    const total = [...held].reduce((sum, [{ answered }, each]) => sum + (answered ? 0 : each), 0);
+    return total > 12 << 20 ? errMemoryLimit : null;
+  };
+  const memory = {
+    limitBytes: Number.POSITIVE_INFINITY,
+    shares: { answerBytes: 4 << 20 },
+    refuseAnswer,
+  };
+  const { reader, finish } = setup({ keys: 100, valueBytes: 50_000, memory });
+  const calls = Array.from({ length: 10 }, () => newTestCall<RangeResponseInit>());
+  for (const call of calls) reader.range(rangeOf(ALL), call);
+  finish();
+  expect(calls.map(({ response }) => response?.count)).toEqual(Array(10).fill(100));
 });

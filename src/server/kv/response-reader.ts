@@ -43,6 +43,8 @@ const ENCODED_RECORDS_MIN = 32;
 const ENCODED_BYTES_MIN = 64 * 1024;
 /** Responses below this size are served under memory pressure, too. */
 const GUARDED_BYTES_MIN = 64 * 1024;
+/** Fraction of the share for responses that the running reads of one queue may hold together. */
+const RUNNING_SHARE = 1 / 4;
 
 export interface ResponseReaderParts {
   /** Returns the response for a read that has thrown an error, or rethrows it. */
@@ -62,11 +64,16 @@ type Outcome = object | EncodedMessage<object> | EtcdError;
 /** Returns the steps that make a response. It is called again if a snapshot replaces the store. */
 type ReadSteps = (size: ResponseSize) => Steps<Outcome>;
 
+/** The reads of one queue that have begun, the oldest first. */
+type Running = Set<Reading>;
+
 export class ResponseReader {
   readonly #parts: ResponseReaderParts;
   readonly #longReads: LongReads;
   /** Reads of few keys have their own queue, so that they never wait for whole lists. */
   readonly #shortReads: LongReads;
+  readonly #runningLong: Running = new Set();
+  readonly #runningShort: Running = new Set();
 
   constructor(parts: ResponseReaderParts) {
     this.#parts = parts;
@@ -101,6 +108,7 @@ export class ResponseReader {
 
   #queue(reading: Reading, isShort: boolean): void {
     const reads = isShort ? this.#shortReads : this.#longReads;
+    reading.peers = isShort ? this.#runningShort : this.#runningLong;
     if (!reads.add(reading)) reading.reject(errRequestTooManyRequests);
   }
 
@@ -156,6 +164,8 @@ function tooLarge(parts: ResponseReaderParts): EtcdError {
 
 /** One response that is being read. */
 class Reading implements LongRead {
+  /** Set when the read is queued. */
+  peers: Running | null = null;
   readonly #parts: ResponseReaderParts;
   readonly #call: KvCall;
   /** The response of a write that has been applied, or null for a read. */
@@ -184,14 +194,35 @@ class Reading implements LongRead {
     return this.#call.aborted;
   }
 
-  begin(): void {}
+  begin(): void {
+    this.peers?.add(this);
+  }
+
+  /**
+   * Returns whether this read must let the oldest one finish first. If all of them kept growing, all
+   * would be rejected just before their end, and writes with them.
+   */
+  #mustWait(): boolean {
+    const { peers } = this;
+    if (peers === null || peers.values().next().value === this) return false;
+    let heldBytes = 0;
+    for (const peer of peers) heldBytes += peer.#guardedBytes;
+    return heldBytes > this.#parts.memory.shares.answerBytes * RUNNING_SHARE;
+  }
 
   step(): boolean {
+    const isMore = this.#step();
+    if (!isMore) this.peers?.delete(this);
+    return isMore;
+  }
+
+  #step(): boolean {
     if (this.aborted) {
       this.abandon();
       return false;
     }
     if (this.#pin?.isLost() === true && !this.#restart()) return false;
+    if (this.#mustWait()) return true;
     const { done, value } = this.#next();
     const error = value instanceof EtcdError ? value : this.#checkSize(done === true);
     if (error !== null) this.reject(error);

@@ -65,6 +65,16 @@ test("young garbage is collected while the process grows towards the first mark"
   expect([state.youngCollections, state.collections]).toEqual([2, 0]);
 });
 
+test("writes are accepted again soon after a large response has left", () => {
+  const { guard, hold, state, clock } = setup();
+  hold(870);
+  guard.refuseAnswer(from("reader"), MIB);
+  expect(guard.refuse(from("writer"), 100)).toBe(errMemoryFull);
+  [state.liveBytes, state.garbageBytes] = [500 * MIB, 370 * MIB];
+  clock.advance(250);
+  expect(guard.refuse(from("writer"), 100)).toBeNull();
+});
+
 test("those who ask for most are refused first, then all, and lists last", () => {
   const { guard, hold } = setup();
   hold(850);

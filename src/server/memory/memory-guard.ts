@@ -83,6 +83,9 @@ const LAST_ROOM_PART = 1 / 3;
  */
 const RECHECK_MS = 2000;
 const RECHECK_PAUSE = 100;
+/** The same while writes are rejected shortly after a large response, which may have left by now. */
+const RESPONSE_RECHECK_MS = 200;
+const RESPONSE_RECHECK_PAUSE = 10;
 /**
  * Part of the margin that is meant for deletes, which take memory until they are compacted. If they
  * could need more, writes are rejected that much earlier.
@@ -128,6 +131,8 @@ export class MemoryGuard {
   #lookedUnits = budget.total;
   #collectedMs = Number.NEGATIVE_INFINITY;
   #collectionMs = 0;
+  /** Time when a response last grew. */
+  #responseMs = Number.NEGATIVE_INFINITY;
   /** Least memory in use since the last collection. */
   #leftBytes = 0;
   /** Least memory in use since the last collection of young garbage. */
@@ -201,6 +206,7 @@ export class MemoryGuard {
     const { limitBytes } = this;
     if (limitBytes === Number.POSITIVE_INFINITY || growthBytes === 0) return null;
     const nowMs = this.#parts.clock.monotonicMs();
+    if (sparedMarks === 1) this.#responseMs = nowMs;
     this.#grownBytes += growthBytes;
     if (nowMs >= this.#nextLookMs || this.#grownBytes >= limitBytes * LOOK_GROWTH_PART) {
       this.#look(nowMs);
@@ -329,6 +335,10 @@ export class MemoryGuard {
     if (pressure === 0) return false;
     const sinceMs = nowMs - this.#collectedMs;
     if (sinceMs >= Math.max(RECHECK_MS, this.#collectionMs * RECHECK_PAUSE)) return true;
+    if (this.#pressure >= 2 && nowMs - this.#responseMs < RECHECK_MS) {
+      const pauseMs = Math.max(RESPONSE_RECHECK_MS, this.#collectionMs * RESPONSE_RECHECK_PAUSE);
+      if (sinceMs >= pauseMs) return true;
+    }
     if (sinceMs < this.#collectionMs * COLLECTION_PAUSES[pressure]) return false;
     const grownBytes = bytes - this.#leftBytes;
     if (grownBytes >= GARBAGE_BYTES_MAX && sinceMs >= this.#collectionMs * GARBAGE_PAUSE)
