@@ -235,6 +235,30 @@ describeLong("a member with a flipped bit", () => {
   );
 
   test(
+    "lets users log in and read other keys if it has no peers",
+    async () => {
+      await start(1, [NO_SCRUB, "--bcrypt-cost=4"]);
+      const member = cluster.members[0]!;
+      await cluster.ask(method("Auth", "UserAdd"), { name: "root", password: "secret" });
+      await cluster.ask(method("Auth", "UserGrantRole"), { user: "root", role: "root" });
+      await cluster.ask(method("Auth", "AuthEnable"), {});
+      const ctl = async (...args: string[]) => {
+        const cmd = [...cairnCommand("ctl"), `--endpoints=${member.endpoint}`, ...args];
+        const { stdout, stderr } = await runProgram({ cmd, limitMs: TEST_MS });
+        return stdout + stderr;
+      };
+      flipBalance(member);
+      const root = "--user=root:secret";
+      expect(await ctl(root, "get", "account")).toContain("corrupt database file");
+      expect(await ctl(root, "get", "filler-20", "--keys-only")).toStartWith("filler-20\n");
+      expect(await ctl(root, "put", "other", "v")).toContain("corrupt database file");
+      expect(await ctl("--user=root:wrong", "get", "filler-20")).toContain("authentication failed");
+      expect(await ctl("get", "filler-20")).toContain("user name is empty");
+    },
+    TEST_MS,
+  );
+
+  test(
     "is found in a file of an earlier release, once the scrub has added the checksums",
     async () => {
       await start(1, [FAST_SCRUB]);

@@ -94,6 +94,8 @@ export interface MemberAuthParts {
   readonly tokens: TokenProvider;
   readonly proposer: Pick<Proposer, "propose" | "proposeAs">;
   readonly reads: Pick<Reads, "wait">;
+  /** Tells whether this is a single member with a corrupt database, which only serves reads. */
+  readonly corruption: { readonly servesReads: boolean };
   readonly headers: HeaderFactory;
   readonly store: Pick<Store, "revision">;
 }
@@ -185,8 +187,25 @@ export class MemberAuth implements AuthService {
       if (call.aborted) call.fail(errContextCanceled);
       else if (token instanceof EtcdError) call.fail(token);
       else if (tokens.shared === null) call.succeed({ header: this.#header(), token });
+      else if (this.#parts.corruption.servesReads) this.#keepToken(token, identity, call);
       else this.#shareToken(token, request, identity, call);
     });
+  }
+
+  /**
+   * Issues a token without a log entry, so that users can copy data out of a corrupt member. No other
+   * member has to learn of the token, and users cannot change any more.
+   */
+  #keepToken(letters: string, identity: Identity, call: UnaryCall<AuthenticateResponseInit>): void {
+    const { auth, tokens } = this.#parts;
+    // An entry may have changed the password between its check and the corruption.
+    if (identity.authRevision !== auth.revision()) {
+      call.fail(errAuthOldRevision);
+      return;
+    }
+    const token = `${letters}.0`;
+    tokens.shared!.assign(identity.userName, token);
+    call.succeed({ header: this.#header(), token });
   }
 
   #shareToken(

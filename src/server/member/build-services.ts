@@ -259,6 +259,7 @@ export function buildServices(
     logger,
   });
   const memberAuth = new MemberAuth({
+    corruption: core.corruption,
     auth,
     access,
     background,

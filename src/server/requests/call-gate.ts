@@ -62,7 +62,12 @@ export interface CorruptionState {
 
 /** Methods that a member with a corrupt database serves always, and those that it may serve. */
 const DIAGNOSTIC_METHODS: ReadonlySet<MethodName> = new Set(["Status", "MemberList"]);
-const READ_METHODS: ReadonlySet<MethodName> = new Set(["Range", "RangeStream", "KeyHistory"]);
+const READ_METHODS: ReadonlySet<MethodName> = new Set([
+  "Authenticate",
+  "Range",
+  "RangeStream",
+  "KeyHistory",
+]);
 /** Unary methods that wait for background work, which corruption ends without a response. */
 const BACKGROUND_METHODS: ReadonlySet<MethodName> = new Set([
   "Compact",

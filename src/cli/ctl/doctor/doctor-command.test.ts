@@ -52,3 +52,13 @@ test.each([
   expect(stdout).toStartWith(`BROKEN  The login failed: ${message}.\n        Name a user`);
   expect(code).toBe(1);
 });
+
+test("a login that fails because of corruption advises a restore", async () => {
+  const fake = await FakeMember.start((_name: string, _request: unknown, call: FakeCall) =>
+    call.finish(GrpcCode.DataLoss, "etcdserver: corrupt database file"),
+  );
+  const { stdout } = await runOurs({ args: ["doctor", "--user=root:1"] }, fake.endpoint);
+  await fake.stop();
+  expect(stdout).toContain("restore a snapshot");
+  expect(stdout).not.toContain("Name a user");
+});

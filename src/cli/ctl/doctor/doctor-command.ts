@@ -3,7 +3,7 @@
  * them.
  */
 
-import { EtcdError, errNotSupportedForLearner } from "../../../api/index.ts";
+import { EtcdError, errNotSupportedForLearner, GrpcCode } from "../../../api/index.ts";
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import {
   type Check,
@@ -61,6 +61,7 @@ async function clusterFindings(session: Session): Promise<NamedFinding[]> {
     if (!(error instanceof EtcdError)) throw error;
     if (error.message === errNotSupportedForLearner.message)
       return [asksLearner(session.endpoints)];
+    if (error.code === GrpcCode.DataLoss) return [isCorrupt(errorText(error))];
     if (!isLoggedIn || !isLostAnswer(error)) return [loginFails(errorText(error))];
     return [
       nobodyAnswers(
@@ -78,6 +79,15 @@ function asksLearner(endpoints: readonly string[]): NamedFinding {
     what: `Only a voter tells how the cluster is, and ${endpoints.join(", ")} is a learner.`,
     remedy:
       "Name a voter's client URL in --endpoints. A `cairn follow` is asked by: cairn ctl migrate status --data-dir=DIR",
+  };
+}
+
+function isCorrupt(problem: string): NamedFinding {
+  return {
+    check: "corruption",
+    severity: "fault",
+    what: `The member rejects requests: ${problem}.`,
+    remedy: "Check the disk, and then restore a snapshot: cairn util snapshot restore",
   };
 }
 
