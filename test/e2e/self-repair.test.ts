@@ -2,7 +2,7 @@
 // them, it names the corruption. No client ever reads the wrong value.
 
 import { afterEach, expect, test } from "bun:test";
-import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { removeChecksums, storedRuns } from "../../src/bbolt/testing/edit-pages.ts";
 import { cairnCommand } from "../cairn-command.ts";
@@ -230,6 +230,12 @@ describeLong("a member with a flipped bit", () => {
       expect(await member.waitForEnd()).toBe(true);
       expect(member.ended).toEqual({ code: 1, signal: null });
       expect(member.logTail()).toMatch(/does not match its checksum.*restore a snapshot/);
+      expect(member.logTail()).toContain("the data of this member is damaged");
+
+      rmSync(pathOf(member));
+      cluster.restart(member);
+      expect(await member.waitForEnd()).toBe(true);
+      expect(member.logTail()).toMatch(/member is damaged.*backend is missing.*cairn util repair/);
     },
     TEST_MS,
   );

@@ -13,6 +13,9 @@ import { UnknownEtcdVersion } from "../../state-machine/index.ts";
 import { WalDamage } from "../../wal/index.ts";
 import { EXIT_FAILED } from "./refuse.ts";
 
+export const DAMAGED_DATA =
+  "the data of this member is damaged; ending before wrong data is served";
+
 const EXIT_OF_QUIT = 2;
 const AFTER_FORK =
   "choose whose data are to stay; stop the other members, start these, and run `cairn util repair --from-peers " +
@@ -39,7 +42,7 @@ export function dieOfFaults(
       });
     } else if (isDamage(error)) {
       const fields = { error: error.message };
-      log.fatal("the data of this member is damaged; ending before wrong data is served", fields);
+      log.fatal(DAMAGED_DATA, fields);
     } else if (error instanceof NewerFormat) {
       log.fatal("this member needs a newer version of cairn", { error: error.message });
     } else if (error instanceof UnknownEtcdVersion) {

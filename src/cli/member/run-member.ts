@@ -16,10 +16,10 @@ import {
   startWithPeers,
 } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
-import { RemovedMember, StartProblem } from "../../server/index.ts";
+import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts";
 import { TlsConfigError } from "../../tls/index.ts";
 import { ownProgram } from "../own-program.ts";
-import { dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";
+import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";
 import { greetingOf, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
@@ -72,10 +72,18 @@ export async function runMember(
   return STAYS;
 }
 
+const AFTER_DAMAGE =
+  "run `cairn util repair --data-dir=DIR`, which changes nothing and names the next step";
+
 /** Tells why the member cannot start, and returns the exit code. */
 export function failOf(error: unknown, log: RootLogger): number {
   if (error instanceof ListenerProblem) {
     log.fatal(error.logLine, error.fields);
+    return EXIT_FAILED;
+  }
+  if (isDamage(error) || error instanceof DamagedFiles) {
+    log.warn("failed to start etcd", { error: error.message });
+    log.fatal(DAMAGED_DATA, { error: error.message, "what-to-do": AFTER_DAMAGE });
     return EXIT_FAILED;
   }
   if (!(error instanceof RemovedMember)) return failStart(log, problemText(error));
@@ -90,7 +98,6 @@ function problemText(error: unknown): string {
   const expected =
     error instanceof StartProblem ||
     error instanceof NewerFormat ||
-    isDamage(error) ||
     error instanceof DiskError ||
     error instanceof TlsConfigError;
   const system = (error as NodeJS.ErrnoException).code !== undefined;

@@ -16,7 +16,7 @@ import { DatabaseImage } from "../../database/index.ts";
 import { attempt, type Disk, type Logger } from "../../io/index.ts";
 import { makeLogDurable, newestSnapshotMark } from "../../wal/index.ts";
 import { ReceivedSnapshots } from "../snapshots/received-snapshots.ts";
-import { StartProblem } from "./start-problem.ts";
+import { DamagedFiles } from "./start-problem.ts";
 
 export interface AdoptionOptions {
   readonly disk: Disk;
@@ -57,16 +57,16 @@ function adopt(options: AdoptionOptions, files: ReceivedSnapshots): number {
   if (!disk.exists(path)) {
     // Opening the database reports what is wrong with it.
     if (typeof own === "string") return 0;
-    throw new StartProblem(
+    throw new DamagedFiles(
       `failed to find database snapshot file (snap: snapshot file doesn't exist): the write-ahead log goes on from a ` +
         `received snapshot at index ${mark.index}, but neither the database nor ${path} is that far; restore this ` +
         "member, or remove it from the cluster and add it again",
     );
   }
   const received = appliedIndexOf(disk, path);
-  if (typeof received === "string") throw new StartProblem(received);
+  if (typeof received === "string") throw new DamagedFiles(received);
   if (received !== mark.index) {
-    throw new StartProblem(
+    throw new DamagedFiles(
       `the received snapshot ${path} holds the state at index ${received}: another file was put in its place`,
     );
   }

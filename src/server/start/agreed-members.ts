@@ -17,7 +17,7 @@ import {
   type WalMetadata,
 } from "../../wal/index.ts";
 import { membersAfter } from "./members-after.ts";
-import { StartProblem } from "./start-problem.ts";
+import { DamagedFiles } from "./start-problem.ts";
 
 export interface AgreedMembersParts {
   readonly disk: Disk;
@@ -41,7 +41,7 @@ export function correctByLog(parts: AgreedMembersParts): number {
   const snapshot = newestSnapshot(parts);
   const agreed = snapshot === null ? membersOfWholeLog(parts) : agreedMembers(parts, snapshot);
   if (isOfAnotherCluster(parts, agreed)) {
-    throw new StartProblem(
+    throw new DamagedFiles(
       `the database in ${parts.snapshotDirectory} belongs to another cluster: it has no member in ` +
         "common with the write-ahead log. Put this member's own database back, fetch one with " +
         "`cairn util repair --from-peers --replace=database`, or restore a snapshot",

@@ -13,7 +13,7 @@ import { type FirstStart, firstStart } from "./first-start.ts";
 import { writeJoinRecord } from "./join-record.ts";
 import { openDatabase, openLocked } from "./open-database.ts";
 import { restart } from "./restart.ts";
-import { StartProblem } from "./start-problem.ts";
+import { DamagedFiles, StartProblem } from "./start-problem.ts";
 import { refuseUnfinishedRepair } from "./unfinished-repair.ts";
 
 export type { BootstrapOptions, Bootstrapped } from "./bootstrap-options.ts";
@@ -25,7 +25,7 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
   const { snapshotDirectory, databasePath } = paths;
   const hasLog = hasSegments(options);
   if (hasLog && !disk.exists(databasePath)) {
-    throw new StartProblem(`database file (${databasePath}) of the backend is missing`);
+    throw new DamagedFiles(`database file (${databasePath}) of the backend is missing`);
   }
   if (hasLog && isEtcdLog(disk, options.walDirectory)) {
     throw new StartProblem(
@@ -64,7 +64,7 @@ function start(
   { metadata, beginning, remotes }: FirstStart,
 ): Bootstrapped {
   if (database.appliedIndex() !== 0) {
-    throw new StartProblem(
+    throw new DamagedFiles(
       `the database ${paths.databasePath} has applied index ${database.appliedIndex()}, but there ` +
         `is no write-ahead log in ${options.walDirectory}. Put the log back or name its --wal-dir; or ` +
         "remove this member from its cluster, add it again and start it with an empty data directory; or, " +

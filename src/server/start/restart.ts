@@ -15,7 +15,7 @@ import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstra
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { readJoinRecord, removeJoinRecord } from "./join-record.ts";
 import { refuseNewerEntries } from "./older-and-newer.ts";
-import { RemovedMember, StartProblem } from "./start-problem.ts";
+import { DamagedFiles, RemovedMember } from "./start-problem.ts";
 
 /** Entries before the applied index that are loaded for followers (etcd's number). */
 const LOOK_BACK_ENTRIES = 5000;
@@ -105,7 +105,7 @@ function openLog(options: BootstrapOptions, database: Database, bytesMax: number
   }
   const last = log.lastIndex();
   if (last < appliedIndex) {
-    throw new StartProblem(
+    throw new DamagedFiles(
       `the database has applied index ${appliedIndex}, but the write-ahead log ends at ${last}: ` +
         "they do not belong together, or the log lost synced entries; in a cluster `cairn util repair` replaces this " +
         "member, else restore a snapshot",
@@ -113,7 +113,7 @@ function openLog(options: BootstrapOptions, database: Database, bytesMax: number
   }
   const term = termAt(recovered, appliedIndex);
   if (term > 0 && term !== database.appliedTerm()) {
-    throw new StartProblem(
+    throw new DamagedFiles(
       `the database has applied entry ${appliedIndex} of term ${database.appliedTerm()}, but in the ` +
         `write-ahead log that entry is of term ${term}: they are of different histories; in a cluster ` +
         "`cairn util repair` replaces this member, else restore a snapshot",

@@ -16,3 +16,8 @@ export class RemovedMember extends StartProblem {
     );
   }
 }
+
+/** The error for files of a member that are missing or do not belong together. */
+export class DamagedFiles extends StartProblem {
+  override name = "DamagedFiles";
+}

@@ -8,9 +8,15 @@
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { hexId } from "../../../cluster/index.ts";
+import { DatabaseImage, isCorruption } from "../../../database/index.ts";
 import { isEtcdLog } from "../../../etcd/index.ts";
 import type { Disk } from "../../../io/index.ts";
-import { ReceivedSnapshots, refuseNewerState, StartProblem } from "../../../server/index.ts";
+import {
+  ReceivedSnapshots,
+  refuseNewerState,
+  StartProblem,
+  storedMembersOf,
+} from "../../../server/index.ts";
 import {
   readSnapshotFiles,
   type SnapshotFileContent,
@@ -43,6 +49,8 @@ export interface Inspection {
    * Member id and cluster id, from the log or the newest snapshot file; null when neither has them.
    */
   readonly owner: WalMetadata | null;
+  /** Number of members in the cluster; 0 if the files do not tell. */
+  readonly memberCount: number;
   readonly damaged: "nothing" | "database" | "log";
   /** Reason in one line; empty when nothing is damaged. */
   readonly reason: string;
@@ -79,8 +87,29 @@ function inspectKnown(disk: Disk, paths: MemberPaths): Inspection {
     received,
     snapshotFiles,
     owner,
+    memberCount: storedMemberCount(disk, paths.databasePath) || memberCountOf(snapshotFiles),
     ...judge(database, log, received),
   };
+}
+
+/** Returns 0 if the list of members cannot be read. The rest of the file may be corrupt. */
+function storedMemberCount(disk: Disk, path: string): number {
+  const image = DatabaseImage.open(disk, path);
+  if (typeof image === "string") return 0;
+  try {
+    return storedMembersOf(image).members.length;
+  } catch (error) {
+    if (!isCorruption(error)) throw error;
+    return 0;
+  } finally {
+    image.close();
+  }
+}
+
+function memberCountOf(files: readonly SnapshotFileContent[]): number {
+  const snapshots = files.map(({ content }) => content).filter((each) => typeof each !== "string");
+  const newest = snapshots.sort((a, b) => b.index - a.index)[0]?.configuration;
+  return newest === undefined ? 0 : newest.voters.length + newest.learners.length;
 }
 
 function ownerOf(log: LogState, files: readonly SnapshotFileContent[]): WalMetadata | null {

@@ -94,6 +94,17 @@ test("inspect tells a damaged database from a damaged log", () => {
   expect(look(none)).toMatchObject({ damaged: "log", reason: "the write-ahead log is missing" });
 });
 
+test("the report advises the only member to restore", () => {
+  const fixture = new RepairFixture();
+  makeLog(fixture.disk, [1, 1, 1], { term: 1, vote: 0n, commit: 3 });
+  makeDatabase(fixture.disk, PATHS.databasePath, { index: 9, term: 1, members: [memberOf(SELF)] });
+  const advice = () => reportLines(PATHS, look(fixture)).at(-1);
+  expect(advice()).toContain("this is the only member, so restore a snapshot");
+  expect(advice()).not.toContain("--from-peers");
+  fixture.disk.remove(PATHS.databasePath);
+  expect(advice()).toMatch(/--from-peers.*If this is the only member, restore a snapshot/s);
+});
+
 test("inspect takes a database beyond the log for a log that lost entries", () => {
   const fixture = new RepairFixture();
   makeLog(fixture.disk, [1, 1, 1], { term: 1, vote: 0n, commit: 3 });

@@ -5,6 +5,9 @@ import type { SnapshotFileContent, WalReport } from "../../../wal/index.ts";
 import type { DatabaseState } from "./check-database.ts";
 import type { Inspection } from "./inspect.ts";
 
+const RESTORE =
+  "restore a snapshot (cairn util snapshot restore) or the archive (cairn util restore)";
+
 export function reportLines(paths: MemberPaths, inspection: Inspection): string[] {
   const { database, received, snapshotFiles, owner, damaged, reason } = inspection;
   const lines = [
@@ -16,6 +19,12 @@ export function reportLines(paths: MemberPaths, inspection: Inspection): string[
     ...snapshotFiles.map((each) => `snapshot   ${paths.snapshotDirectory}/${snapshotText(each)}`),
   ];
   if (damaged === "nothing") return [...lines, "result     nothing is damaged"];
+  const advice = adviceOf(inspection);
+  return [...lines, `result     the ${damaged} is damaged: ${reason}`, `repair     ${advice}`];
+}
+
+function adviceOf({ damaged, memberCount }: Inspection): string {
+  if (memberCount === 1) return `this is the only member, so ${RESTORE}`;
   const advice =
     damaged === "log"
       ? "what this member promised (votes, acknowledged entries) is not known any more, so it cannot come back as it " +
@@ -23,7 +32,7 @@ export function reportLines(paths: MemberPaths, inspection: Inspection): string[
         "same peer URLs, its data sent by the leader"
       : "the log is whole, so the member can go on.\n           With --from-peers --endpoints=... the database of a " +
         "healthy member takes its place";
-  return [...lines, `result     the ${damaged} is damaged: ${reason}`, `repair     ${advice}`];
+  return memberCount > 1 ? advice : `${advice}.\n           If this is the only member, ${RESTORE}`;
 }
 
 function databaseText(state: DatabaseState): string {
