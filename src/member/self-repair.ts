@@ -22,6 +22,7 @@ import {
 } from "../server/index.ts";
 import { verifyLog, type WalReport } from "../wal/index.ts";
 import { remoteClusterOf } from "./cluster/remote-cluster.ts";
+import { DatabaseLock } from "./database-lock.ts";
 import type { PeerSide } from "./peer-side.ts";
 import type { MemberHost, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -40,9 +41,13 @@ export interface RepairHistory {
   readonly count: number;
   /** Delay before the next repair if it follows soon. */
   readonly backoffMs: number;
+  /** Lock that each repair passes on to the restarted member. */
+  readonly lock: DatabaseLock;
 }
 
-export const NO_REPAIRS: RepairHistory = { count: 0, backoffMs: 0 };
+export function noRepairs(): RepairHistory {
+  return { count: 0, backoffMs: 0, lock: new DatabaseLock() };
+}
 
 export interface SelfRepairParts {
   readonly config: Config;
@@ -120,7 +125,7 @@ export class SelfRepair {
       );
       transport.stop();
       if (fetched === null) throw new RemovedMember(memberId);
-      await this.#install(fetched, log);
+      await this.#install(fetched, log, cause);
     } finally {
       this.#unlock();
     }
@@ -144,15 +149,23 @@ export class SelfRepair {
     };
     const fetched = await this.#fetch(peersOf(running), indexMin, () => running.isStopRequested);
     if (fetched === null) return never;
+    const { lock } = this.#parts.history;
+    lock.hold();
     await running.retire();
-    if (running.isStopRequested) return never;
+    if (running.isStopRequested) {
+      lock.release();
+      return never;
+    }
     this.#lock(cause);
     try {
-      await this.#install(fetched, this.#wholeLog(cause));
+      await this.#install(fetched, this.#wholeLog(cause), cause);
     } finally {
       this.#unlock();
     }
-    if (running.isStopRequested) return never;
+    if (running.isStopRequested) {
+      lock.release();
+      return never;
+    }
     // The sockets of a supervisor are closed now. It passes them on again with the next process.
     if ((host.sockets ?? []).length > 0) host.stopped();
     return this.#restart({
@@ -178,16 +191,27 @@ export class SelfRepair {
   }
 
   /** If the copy does not fit the log, nothing changes, and the next start tries again. */
-  async #install(fetched: FetchedState, log: WalReport): Promise<void> {
+  async #install(fetched: FetchedState, log: WalReport, cause: Corruption): Promise<void> {
     const { disk, logger } = this.#parts.options;
-    const refusal = await installDatabase(disk, this.#paths, fetched, log, () => this.#unlock());
+    const { lock } = this.#parts.history;
+    const refusal = await installDatabase(disk, this.#paths, fetched, log, () => {
+      this.#unlock();
+      // Windows does not replace an open file.
+      if (process.platform === "win32") lock.release();
+    });
+    lock.hold();
+    if (refusal === null) {
+      lock.abandonReplaced();
+      this.#lock(cause);
+    }
     if (refusal === null) logger.info("replaced the corrupt database; restarting the member");
     else logger.warn("the fetched database does not fit the log", { error: refusal });
   }
 
   #restart(host: MemberHost): Promise<RunningMember> {
     const backoffMs = Math.min(Math.max(2 * this.#delayMs(), BACKOFF_MS_MIN), BACKOFF_MS_MAX);
-    return this.#parts.restart(host, { count: this.#parts.history.count + 1, backoffMs });
+    const { count, lock } = this.#parts.history;
+    return this.#parts.restart(host, { count: count + 1, backoffMs, lock });
   }
 
   #delayMs(): number {

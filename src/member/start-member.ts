@@ -31,7 +31,7 @@ import type { FindPeers, PeerSide } from "./peer-side.ts";
 import { warnOfPlatform } from "./platform-warning.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./prepare-tls.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
-import { NO_REPAIRS, type RepairHistory, SelfRepair, type SelfRepairParts } from "./self-repair.ts";
+import { noRepairs, type RepairHistory, SelfRepair, type SelfRepairParts } from "./self-repair.ts";
 import { checkBinds } from "./settings/bind-check.ts";
 import { ConfigProblem } from "./settings/config-problem.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -72,7 +72,7 @@ export async function startWithPeers(
   given: Config,
   host: MemberHost,
   findPeers: FindPeers,
-  history: RepairHistory = NO_REPAIRS,
+  history: RepairHistory = noRepairs(),
 ): Promise<RunningMember> {
   const { log } = host;
   const connectionsMax = clientConnectionsMax();
@@ -83,16 +83,18 @@ export async function startWithPeers(
   }
   const { config, certificates } = prepared;
   const peers = await findPeers(config, certificates.peer, log);
-  const options = unlessProblem(
+  const plain = unlessProblem(
     memberOptions(config, log, peers.remoteCluster, {
       transport: peers.transport,
       onDiskFailure: host.fail,
       onRemoved: () => running.onRemoved(),
     }),
   );
+  const { databasePath } = memberPaths(plain.dataDirectory, plain.walDirectory);
+  const options = { ...plain, disk: history.lock.guard(plain.disk, databasePath) };
   log.info("starting an etcd server", startFields(config, options));
   warnOfPlatform(process.platform, log);
-  waitForDatabase(options, memberPaths(options.dataDirectory, options.walDirectory).databasePath);
+  waitForDatabase(options, databasePath);
   await takeOverEtcd(options);
   const restart: SelfRepairParts["restart"] = (nextHost, repairs) =>
     startWithPeers({ ...given, "force-new-cluster": false }, nextHost, findPeers, repairs);
@@ -112,11 +114,18 @@ export async function startWithPeers(
       onCorruption: repair?.onCorruption,
       repairCount: history.count,
     };
+    // A member that finds corruption while it opens its files closes them again.
+    history.lock.hold();
     running = openMember(prepared, host, peers, found, connectionsMax);
   } catch (error) {
-    if (repair === null || !isCorruption(error)) throw error;
-    return repair.repairStopped(error);
+    const repaired =
+      repair !== null && isCorruption(error) ? repair.repairStopped(error) : Promise.reject(error);
+    return repaired.catch((failure: unknown) => {
+      history.lock.release();
+      throw failure;
+    });
   }
+  history.lock.release();
   const serving = serve(config, host, peers, running, opened);
   return repair === null ? serving : repair.watch(running, serving);
 }

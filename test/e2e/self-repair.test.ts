@@ -5,6 +5,7 @@ import { afterEach, expect, test } from "bun:test";
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { removeChecksums, storedRuns } from "../../src/bbolt/testing/edit-pages.ts";
+import { BunDisk } from "../../src/io/bun/index.ts";
 import { cairnCommand } from "../cairn-command.ts";
 import { checkSameState } from "../cluster/cluster-checks.ts";
 import type { ClusterMember } from "../cluster/cluster-member.ts";
@@ -97,6 +98,25 @@ describeLong("a member with a flipped bit", () => {
         });
       });
       expect(member.log()).toMatch(/"keys":\[[^\]]*"account"/);
+    },
+    TEST_MS,
+  );
+
+  // Windows cannot replace a file that another process has open.
+  test.skipIf(process.platform === "win32")(
+    "keeps the data directory locked during the repair",
+    async () => {
+      await start(3, [FAST_SCRUB]);
+      const member = await follower();
+      // Like a waiting etcd, this handle keeps referring to the corrupt file.
+      const waiting = new BunDisk().open(pathOf(member));
+      try {
+        await expectRepair(member, async () => flipBalance(member));
+        expect(waiting.isCurrent()).toBe(false);
+        expect(waiting.tryLock()).toBe(false);
+      } finally {
+        waiting.close();
+      }
     },
     TEST_MS,
   );
