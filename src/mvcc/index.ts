@@ -15,7 +15,7 @@ export { encodeDeleted, encodeRecord, isBareRevision, RecordReader, recordKey } 
 export { RecordList } from "./record-list.ts";
 export { StoreLoader } from "./restore.ts";
 export type { PrefixSpace, SpaceSample } from "./space-sample.ts";
-export type { HistoryPin, StoreOptions } from "./store.ts";
+export type { StoreOptions } from "./store.ts";
 export { Store } from "./store.ts";
 export type { StoreTransaction } from "./store-transaction.ts";
 export { ALL_CHANGES, type StoreView } from "./store-view.ts";
@@ -23,6 +23,7 @@ export type {
   ChangeBatch,
   ChangeEvent,
   ChangeSource,
+  HistoryPin,
   KeyRevisions,
   RangeOptions,
   RangeResult,

@@ -6,14 +6,13 @@ import type { StoreCore } from "./store-core.ts";
 import { CHANGE_DELETE, CHANGE_PUT, StoredChange } from "./stored-change.ts";
 import type { ChangeReadOutcome, ChangeVisit } from "./types.ts";
 
-/** See `ChangeSource.readChanges`. */
+/** See `ChangeSource.readChanges`. The caller has checked that the revision is not compacted. */
 export function readChanges(
   core: StoreCore,
   revision: number,
   sub: number,
   visit: ChangeVisit,
 ): ChangeReadOutcome {
-  if (revision < core.compactRevision) return "compacted";
   const rows = core.database.rows(Math.max(revision, 0), sub);
   // Rows above the store's revision belong to an entry that is still being applied.
   while (rows.next() && rows.main <= core.revision) {

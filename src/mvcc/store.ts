@@ -34,9 +34,10 @@ import { StoreView } from "./store-view.ts";
 import type {
   ChangeBatch,
   ChangeReadOutcome,
-  ChangeSource,
   ChangeVisit,
+  HistoryPin,
   KeyRevisions,
+  PinnableChangeSource,
   RangeOptions,
   RangeResult,
   RevisionProblem,
@@ -51,16 +52,9 @@ export interface StoreOptions extends RestoreOptions {
   earlier?: Store;
 }
 
-/** Keeps the history that could be read when the pin was taken. */
-export interface HistoryPin {
-  /** Returns true once a received snapshot has replaced the store, so that earlier views are invalid. */
-  isLost(): boolean;
-  release(): void;
-}
-
 const COMPACTION_HASHES_MAX = 10;
 
-export class Store implements ChangeSource {
+export class Store implements PinnableChangeSource {
   #core: StoreCore;
   readonly #onChanges: (batch: ChangeBatch) => void;
   readonly #sweeps: CompactionSweep[] = [];
@@ -153,6 +147,7 @@ export class Store implements ChangeSource {
     const { compactRevision } = core;
     pins.set(compactRevision, (pins.get(compactRevision) ?? 0) + 1);
     return {
+      compactRevision,
       isLost: () => core.isReplaced,
       release: () => {
         const left = pins.get(compactRevision)! - 1;
@@ -213,8 +208,9 @@ export class Store implements ChangeSource {
     return readRecord(core, key, core.hasOpenChanges ? core.revision : 0);
   }
 
-  recordAt(key: Uint8Array, revision: number): Uint8Array | undefined {
-    if (revision <= 0 || this.revisionProblem(revision) !== undefined) return undefined;
+  recordAt(key: Uint8Array, revision: number, pin?: HistoryPin): Uint8Array | undefined {
+    if (revision <= 0 || revision > this.#core.revision) return undefined;
+    if (revision < (pin ?? this.#core).compactRevision) return undefined;
     return readRecord(this.#core, key, revision === this.#core.indexRevision ? 0 : revision);
   }
 
@@ -232,7 +228,13 @@ export class Store implements ChangeSource {
     visitHistory(this.#core, key, Math.min(revision, this.#core.revision), visit);
   }
 
-  readChanges(revision: number, sub: number, visit: ChangeVisit): ChangeReadOutcome {
+  readChanges(
+    revision: number,
+    sub: number,
+    visit: ChangeVisit,
+    pin?: HistoryPin,
+  ): ChangeReadOutcome {
+    if (revision < (pin ?? this.#core).compactRevision) return "compacted";
     return readChanges(this.#core, revision, sub, visit);
   }
 

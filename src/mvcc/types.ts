@@ -85,3 +85,24 @@ export interface ChangeSource {
    */
   recordAt(key: Uint8Array, revision: number): Uint8Array | undefined;
 }
+
+/** Keeps the history that could be read when the pin was taken. */
+export interface HistoryPin {
+  /** Compact revision at which the pin was taken. */
+  readonly compactRevision: number;
+  /** Returns true once a received snapshot has replaced the store, so that earlier views are invalid. */
+  isLost(): boolean;
+  release(): void;
+}
+
+/** Source whose reads may go below the compact revision with a pin that is neither released nor lost. */
+export interface PinnableChangeSource extends ChangeSource {
+  pinHistory(): HistoryPin;
+  readChanges(
+    revision: number,
+    sub: number,
+    visit: ChangeVisit,
+    pin?: HistoryPin,
+  ): ChangeReadOutcome;
+  recordAt(key: Uint8Array, revision: number, pin?: HistoryPin): Uint8Array | undefined;
+}

@@ -157,8 +157,8 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "mvcc/watch/catch-up.ts",
-        from: "this.#owner.compacted(watcher, compactRevision);",
-        to: "this.#owner.advance(watcher, compactRevision);",
+        from: "this.#owner.compacted(watcher, this.#source.store.compactRevision());",
+        to: "this.#owner.advance(watcher, this.#source.store.compactRevision());",
       },
     ],
   },
@@ -208,8 +208,8 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "mvcc/watch/telling.ts",
-        from: `if (!this.#isDue(watcher)) continue;
-        this.#owner.advance(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));`,
+        from: `if (isOutside || !this.#isDue(watcher)) continue;
+        this.#advancePinned(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));`,
         to: `if (watcher.state === "synced") this.#owner.advance(watcher, this.toldRevision + 1);`,
       },
       {

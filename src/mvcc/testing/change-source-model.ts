@@ -12,8 +12,9 @@ import type {
   ChangeBatch,
   ChangeEvent,
   ChangeReadOutcome,
-  ChangeSource,
   ChangeVisit,
+  HistoryPin,
+  PinnableChangeSource,
 } from "../types.ts";
 
 export interface MemoryChange {
@@ -30,11 +31,15 @@ interface MemoryRecord {
   readonly kv: Uint8Array | undefined;
 }
 
-export class MemoryChangeSource implements ChangeSource {
+export class MemoryChangeSource implements PinnableChangeSource {
   /** Everything that ever happened. */
   readonly log: ChangeBatch[] = [];
   /** Number of changes that were read from history. */
   changesRead = 0;
+  /** Number of pins that are not released. */
+  pinCount = 0;
+  /** Number of received snapshots. Raising it loses all pins. */
+  replacedCount = 0;
   #batches: ChangeBatch[] = [];
   readonly #records = new Map<string, MemoryRecord[]>();
   #revision = 1;
@@ -99,9 +104,26 @@ export class MemoryChangeSource implements ChangeSource {
     this.#batches = left;
   }
 
-  readChanges(revision: number, sub: number, visit: ChangeVisit): ChangeReadOutcome {
-    if (revision < this.#compactRevision) return "compacted";
-    for (const batch of this.#batches) {
+  pinHistory(): HistoryPin {
+    const { replacedCount } = this;
+    this.pinCount++;
+    return {
+      compactRevision: this.#compactRevision,
+      isLost: () => this.replacedCount > replacedCount,
+      release: () => {
+        this.pinCount--;
+      },
+    };
+  }
+
+  readChanges(
+    revision: number,
+    sub: number,
+    visit: ChangeVisit,
+    pin?: HistoryPin,
+  ): ChangeReadOutcome {
+    if (revision < (pin?.compactRevision ?? this.#compactRevision)) return "compacted";
+    for (const batch of pin === undefined ? this.#batches : this.log) {
       if (batch.revision < revision) continue;
       const { events } = batch;
       // A compaction may have removed events, in which case positions and subs differ.
@@ -117,8 +139,8 @@ export class MemoryChangeSource implements ChangeSource {
     return "end";
   }
 
-  recordAt(key: Uint8Array, revision: number): Uint8Array | undefined {
-    if (revision < this.#compactRevision) return undefined;
+  recordAt(key: Uint8Array, revision: number, pin?: HistoryPin): Uint8Array | undefined {
+    if (revision < (pin?.compactRevision ?? this.#compactRevision)) return undefined;
     return this.recordBefore(key, revision + 1);
   }
 

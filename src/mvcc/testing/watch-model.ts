@@ -176,7 +176,8 @@ export class ModelStream implements WatchSink {
     const model = this.watchers.get(watcher.id) ?? fail("unknown watcher compacted");
     if (model.compactRevision !== null) fail("compacted twice");
     if (compactRevision !== this.#source.compactRevision()) fail("wrong compact revision");
-    if (watcher.nextRevision >= compactRevision) fail("nothing it needs is compacted");
+    const oldestNeeded = watcher.nextRevision - Number(watcher.withPrevious);
+    if (oldestNeeded >= compactRevision) fail("nothing it needs is compacted");
     model.compactRevision = compactRevision;
   }
 
@@ -219,7 +220,8 @@ export class ModelStream implements WatchSink {
       if (before === undefined) fail("prev_kv of a creation");
       if (decodeKeyValue(before).mod_revision !== found) fail("wrong prev_kv");
     } else if (model.request.withPrevious && before !== undefined) {
-      if (event.revision - 1 >= this.#source.compactRevision()) fail("prev_kv is missing");
+      const isCompacted = event.revision <= this.#source.compactRevision();
+      if (!isCompacted || model.watcher.pin !== null) fail("prev_kv is missing");
     }
   }
 }

@@ -7,7 +7,7 @@
  * other. A full stream costs nothing until it drains.
  */
 import { budget, STEP_UNITS, type Steps } from "../../base/budget.ts";
-import type { ChangeEvent, ChangeSource } from "../types.ts";
+import type { ChangeEvent } from "../types.ts";
 import type { EventSelection } from "./event-selection.ts";
 import {
   EventWindow,
@@ -16,6 +16,7 @@ import {
   WINDOW_REVISIONS_MAX,
 } from "./event-window.ts";
 import { LargeRevision } from "./large-revision.ts";
+import type { PinnedHistory } from "./pinned-history.ts";
 import { ChunkCache, RevisionReader } from "./revision-reader.ts";
 import type { Telling } from "./telling.ts";
 import { WATCHER_UNITS, type Watcher } from "./watcher.ts";
@@ -44,7 +45,7 @@ interface History {
 }
 
 export class CatchUp {
-  readonly #source: ChangeSource;
+  readonly #source: PinnedHistory;
   readonly #owner: CatchUpOwner;
   readonly #telling: Telling;
   /** Streams that may have both room and watchers that are behind. */
@@ -55,7 +56,7 @@ export class CatchUp {
   #pass: Steps<void> | null = null;
   #lowestFirst = true;
 
-  constructor(source: ChangeSource, telling: Telling, owner: CatchUpOwner) {
+  constructor(source: PinnedHistory, telling: Telling, owner: CatchUpOwner) {
     this.#source = source;
     this.#telling = telling;
     this.#owner = owner;
@@ -156,10 +157,20 @@ export class CatchUp {
     // watchers would be behind again, and under constant writes they would never become synced.
     const isLast = nextRevision > this.#telling.matchedRevision;
     if (isLast) this.#telling.hold();
-    const window = new EventWindow(this.#source, events);
+    // Only watchers with a pin receive previous values from below the compact revision.
+    let window: EventWindow | undefined;
+    let pinnedWindow: EventWindow | undefined;
+    const windowFor = ({ pin }: Watcher): EventWindow => {
+      if (pin === null) {
+        window ??= new EventWindow(this.#source.store, events);
+        return window;
+      }
+      pinnedWindow ??= new EventWindow(this.#source, events);
+      return pinnedWindow;
+    };
     const surveys = new Map<number, LargeRevision>();
     yield* this.#serve(from, nextRevision, (watcher) =>
-      this.#sendWindow(watcher, window, nextRevision, surveys),
+      this.#sendWindow(watcher, windowFor(watcher), nextRevision, surveys),
     );
     if (isLast) this.#telling.release();
   }
@@ -174,6 +185,8 @@ export class CatchUp {
     const selection = window.select(watcher, watcher.nextRevision, 0, watcher.withPrevious);
     while (selection !== null && !selection.encode()) yield;
     if (!canReceive(watcher) || !watcher.owner.admits(selection?.byteCount ?? 0)) return;
+    // If the pin was lost meanwhile, previous values may be missing. `#serve` cancels the watcher.
+    if (watcher.pin !== null && this.#source.isCompactedFor(watcher)) return;
     const rest = selection?.rest ?? null;
     if (selection !== null && selection.eventCount > 0) this.#owner.deliver(watcher, selection);
     else if (rest !== null && rest.revision === watcher.nextRevision) {
@@ -230,9 +243,8 @@ export class CatchUp {
         const watcher = set.isWritable ? set.behind.firstIn(from, to) : undefined;
         if (watcher === undefined) break;
         budget.spend(WATCHER_UNITS);
-        const compactRevision = this.#source.compactRevision();
-        if (send === null || watcher.nextRevision < compactRevision) {
-          this.#owner.compacted(watcher, compactRevision);
+        if (send === null || this.#source.isCompactedFor(watcher)) {
+          this.#owner.compacted(watcher, this.#source.store.compactRevision());
           continue;
         }
         const steps = send(watcher);

@@ -4,9 +4,10 @@
  */
 import { budget, type Steps } from "../../base/budget.ts";
 import { concatBytes, latin1Text } from "../../base/bytes.ts";
-import type { ChangeEvent, ChangeSource } from "../types.ts";
+import type { ChangeEvent } from "../types.ts";
 import { EventWindow } from "./event-window.ts";
 import { CHUNK_BYTES_MAX, type Chunk, type LargeRevision } from "./large-revision.ts";
+import type { PinnedHistory } from "./pinned-history.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** Size of each of the caches. */
@@ -74,7 +75,7 @@ export class ChunkCache {
 }
 
 export class RevisionReader {
-  readonly #source: ChangeSource;
+  readonly #source: PinnedHistory;
   readonly #cache: ChunkCache;
   readonly #large: LargeRevision;
   readonly #watcher: Watcher;
@@ -82,18 +83,27 @@ export class RevisionReader {
   #chunkIndex = 0;
   #sub = 0;
 
-  constructor(source: ChangeSource, cache: ChunkCache, large: LargeRevision, watcher: Watcher) {
+  constructor(source: PinnedHistory, cache: ChunkCache, large: LargeRevision, watcher: Watcher) {
     this.#source = source;
     this.#cache = cache;
     cache.readerCount++;
     this.#large = large;
     this.#watcher = watcher;
-    this.#withPrevious = watcher.withPrevious && large.revision > source.compactRevision();
+    this.#withPrevious =
+      watcher.withPrevious &&
+      (watcher.pin !== null || large.revision > source.store.compactRevision());
   }
 
-  /** True once a compaction has removed the previous values. Later parts may lack `prev_kv`. */
-  get hasLostPrevious(): boolean {
-    return this.#withPrevious && this.#large.revision <= this.#source.compactRevision();
+  /** True if a compaction has removed the previous values, but left the events. */
+  get hasLostOnlyPrevious(): boolean {
+    return (
+      this.#withPrevious && this.#large.revision === this.#source.compactRevisionFor(this.#watcher)
+    );
+  }
+
+  get #isCompacted(): boolean {
+    const oldestNeeded = this.#large.revision - Number(this.#withPrevious);
+    return oldestNeeded < this.#source.compactRevisionFor(this.#watcher);
   }
 
   rewind(): void {
@@ -101,15 +111,15 @@ export class RevisionReader {
     this.#sub = 0;
   }
 
-  /** Returns the next part, which has at least one event. */
+  /** Returns the next part, which has at least one event and lacks no previous value. */
   *next(): Steps<EventPart | "end" | "compacted"> {
     for (;;) {
-      if (this.#large.revision < this.#source.compactRevision()) return "compacted";
       const index = this.#large.findChunk(this.#chunkIndex, this.#watcher);
       if (index < 0) return "end";
+      if (this.#isCompacted) return "compacted";
       const chunk = this.#large.chunks[index]!;
       const part = yield* this.#part(chunk, Math.max(this.#sub, chunk.firstSub));
-      if (part === null) return "compacted";
+      if (part === null || this.#isCompacted) return "compacted";
       this.#sub = part.nextSub;
       this.#chunkIndex = part.nextSub > chunk.lastSub ? index + 1 : index;
       budget.spend(1);

@@ -3,12 +3,13 @@
  * in steps.
  *
  * Transactions that are committed meanwhile wait, and are then sent together. If too many wait,
- * they are dropped, and the watchers read them from history.
+ * they are dropped, and the watchers read them from history. History is pinned for whatever is not
+ * told at once, because previous values and large revisions are read from it.
  */
 import { assert } from "../../base/assert.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Text } from "../../base/bytes.ts";
-import type { ChangeBatch, ChangeEvent, ChangeSource, KeySpan } from "../types.ts";
+import type { ChangeBatch, ChangeEvent, KeySpan } from "../types.ts";
 import type { EventSelection } from "./event-selection.ts";
 import {
   EventWindow,
@@ -17,6 +18,7 @@ import {
   WINDOW_REVISIONS_MAX,
 } from "./event-window.ts";
 import { OPEN_END } from "./interval-map.ts";
+import type { PinnedHistory, SharedPin } from "./pinned-history.ts";
 import { WATCHER_UNITS, type Watcher } from "./watcher.ts";
 import type { WatcherGroup } from "./watcher-group.ts";
 
@@ -38,6 +40,7 @@ interface Waiting {
   bytes: number;
   /** If this is set, only watchers of these keys must read history. */
   readonly span?: KeySpan;
+  pin: SharedPin | null;
 }
 
 export class Telling {
@@ -47,22 +50,24 @@ export class Telling {
   matchedRevision: number;
   /** Newest transaction that was added. */
   newestRevision: number;
-  readonly #source: ChangeSource;
+  readonly #history: PinnedHistory;
   readonly #group: WatcherGroup;
   readonly #owner: TellingOwner;
   /** Steps that tell the revisions up to `matchedRevision`, or null if that is done. */
   #steps: Steps<void> | null = null;
+  /** Revisions that these steps tell. */
+  #current: Waiting | null = null;
   readonly #waiting: Waiting[] = [];
   #waitingEvents = 0;
   #waitingBytes = 0;
   #isHeld = false;
 
   /** `group` holds the synced watchers. */
-  constructor(source: ChangeSource, group: WatcherGroup, owner: TellingOwner) {
-    this.#source = source;
+  constructor(history: PinnedHistory, group: WatcherGroup, owner: TellingOwner) {
+    this.#history = history;
     this.#group = group;
     this.#owner = owner;
-    const revision = source.revision();
+    const revision = history.revision();
     this.toldRevision = revision;
     this.matchedRevision = revision;
     this.newestRevision = revision;
@@ -87,7 +92,14 @@ export class Telling {
     if (this.#waitingEvents > WAITING_EVENTS_MAX || this.#waitingBytes > WAITING_BYTES_MAX) {
       this.#addHistory();
     }
+    if (this.#waiting.at(-1)!.events === null) this.pinUntold();
     this.#startNext();
+  }
+
+  /** Pins the history that the latest transaction needs, unless it has been told already. */
+  pinUntold(): void {
+    const last = this.#waiting.at(-1) ?? this.#current;
+    if (last !== null) last.pin ??= this.#history.pin();
   }
 
   /** Adds all revisions up to this one, whose events must be read from history. */
@@ -112,6 +124,8 @@ export class Telling {
   step(): void {
     if (!this.#steps!.next().done) return;
     this.#steps = null;
+    this.#current!.pin?.leave();
+    this.#current = null;
     this.toldRevision = this.matchedRevision;
     this.#startNext();
   }
@@ -133,7 +147,8 @@ export class Telling {
       last.revisionCount++;
       last.events.push(...events);
       last.bytes += bytes;
-    } else this.#waiting.push({ revision, revisionCount: 1, events: events.slice(), bytes });
+    } else
+      this.#waiting.push({ revision, revisionCount: 1, events: events.slice(), bytes, pin: null });
   }
 
   /**
@@ -150,15 +165,28 @@ export class Telling {
       events: null,
       bytes,
       span,
+      pin: null,
     });
   }
 
   /** Replaces everything that waits, because all watchers will have to read history anyway. */
   #addHistory(): void {
+    // The oldest pin covers all of these revisions.
+    let pin: SharedPin | null = null;
+    for (const waiting of this.#waiting) {
+      if (pin === null) pin = waiting.pin;
+      else waiting.pin?.leave();
+    }
     this.#waiting.length = 0;
     this.#waitingEvents = 0;
     this.#waitingBytes = 0;
-    this.#waiting.push({ revision: this.newestRevision, revisionCount: 0, events: null, bytes: 0 });
+    this.#waiting.push({
+      revision: this.newestRevision,
+      revisionCount: 0,
+      events: null,
+      bytes: 0,
+      pin,
+    });
   }
 
   #startNext(): void {
@@ -168,11 +196,12 @@ export class Telling {
     this.#waitingEvents -= next.events?.length ?? 0;
     this.#waitingBytes -= next.bytes;
     this.matchedRevision = next.revision;
+    this.#current = next;
     this.#steps = next.events === null ? this.#sendToHistory(next.span) : this.#tell(next.events);
   }
 
   *#tell(events: readonly ChangeEvent[]): Steps<void> {
-    const window = new EventWindow(this.#source, events);
+    const window = new EventWindow(this.#history, events);
     let previousKey = "";
     for (const key of window.sortedKeys) {
       if (key === previousKey) continue;
@@ -197,8 +226,13 @@ export class Telling {
 
   /** Sends the selection, which is encoded unless the watcher's stream is full. */
   #send(watcher: Watcher, selection: EventSelection): void {
+    const first = selection.firstEvent;
+    if (watcher.withPrevious && first && first.revision <= this.#history.compactRevision()) {
+      // The pin is gone, so the selection may lack previous values.
+      this.#advancePinned(watcher, first.revision);
+      return;
+    }
     if (!watcher.owner.admits(selection.byteCount)) {
-      const first = selection.firstEvent;
       if (first !== undefined) this.#owner.advance(watcher, first.revision);
       return;
     }
@@ -206,7 +240,10 @@ export class Telling {
     // The sink may have closed the stream while it received the events.
     if (watcher.state !== "synced") return;
     if (selection.rest === null) watcher.nextRevision = this.matchedRevision + 1;
-    else this.#owner.advance(watcher, selection.rest.revision);
+    else {
+      this.#current!.pin ??= this.#history.pin();
+      this.#advancePinned(watcher, selection.rest.revision);
+    }
   }
 
   *#sendToHistory(span: KeySpan | undefined): Steps<void> {
@@ -219,9 +256,16 @@ export class Telling {
         const { start, end } = watcher;
         const isOutside = start > highest || (end === null ? start < lowest : end <= lowest);
         if (isOutside || !this.#isDue(watcher)) continue;
-        this.#owner.advance(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));
+        this.#advancePinned(watcher, Math.max(watcher.nextRevision, this.toldRevision + 1));
       }
     }
+  }
+
+  /** Sends a watcher to history with the current pin. Revisions of a received snapshot have none. */
+  #advancePinned(watcher: Watcher, revision: number): void {
+    const { pin } = this.#current!;
+    if (pin !== null) this.#history.attach(watcher, pin, revision);
+    this.#owner.advance(watcher, revision);
   }
 
   #isDue(watcher: Watcher): boolean {

@@ -5,7 +5,7 @@ import { runs } from "../../io/testing/test-seed.ts";
 import { Store } from "../store.ts";
 import { type MemoryChange, MemoryChangeSource } from "../testing/change-source-model.ts";
 import { ModelStream } from "../testing/watch-model.ts";
-import type { ChangeBatch, ChangeSource } from "../types.ts";
+import type { ChangeBatch, PinnableChangeSource } from "../types.ts";
 import { WatchHub } from "./watch-hub.ts";
 
 const STREAMS = 3;
@@ -87,7 +87,7 @@ type Command = typeof commandArbitrary extends fc.Arbitrary<infer Value> ? Value
 
 /** The source under test; the model of the history is always kept beside it. */
 interface Backend {
-  readonly source: ChangeSource;
+  readonly source: PinnableChangeSource;
   commit(changes: readonly MemoryChange[]): ChangeBatch | null;
   compact(revision: number): void;
   /** A little of whatever goes on behind: the steps of a compaction. */
@@ -116,6 +116,7 @@ class World {
     } else if ("transactions" in command) {
       for (const transaction of command.transactions) this.backend.commit(transaction);
       if (command.compactBack !== null) this.#compact(command.compactBack);
+      this.model.replacedCount++;
       this.hub.onStoreReplaced();
     } else if ("back" in command) this.#compact(command.back);
     else if ("units" in command) {
@@ -156,6 +157,7 @@ class World {
     }
     const left = this.streams.reduce((sum, stream) => sum + stream.watchers.size, 0);
     expect(this.hub.statistics()).toMatchObject({ watchers: left, slowWatchers: 0 });
+    expect(this.model.pinCount).toBe(0);
     for (const stream of this.streams) stream.stream.close();
     expect(this.hub.statistics()).toMatchObject({ streams: 0, watchers: 0 });
   }
@@ -219,7 +221,7 @@ test("WatchHub keeps W1-W9 over the real store", () => {
         return batch;
       },
       compact: (revision) => {
-        while (store.isCompacting()) store.compactionStep(100);
+        while (store.isCompacting() && !store.isCompactionPinned()) store.compactionStep(100);
         model.compact(revision);
         expect(store.scheduleCompaction(revision)).toBeUndefined();
       },

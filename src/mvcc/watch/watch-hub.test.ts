@@ -291,12 +291,17 @@ describe("WatchHub", () => {
   });
 });
 
-test("a compaction right after a large revision cancels only watchers of its keys", () => {
+test("a compaction after a large revision waits, and then cancels only watchers of its keys", () => {
   const store = Store.open({
     database: openTestDatabase(),
     onChanges: (batch) => hub.notify(batch),
   });
   const hub = new WatchHub(store);
+  let expirePin = (): void => {};
+  hub.limitPins((expire) => {
+    expirePin = expire;
+    return { cancel: () => {} };
+  });
   const cancelled: string[] = [];
   const set = hub.openSet({
     writable: true,
@@ -321,6 +326,9 @@ test("a compaction right after a large revision cancels only watchers of its key
     transaction.end();
   }
   store.scheduleCompaction(store.revision());
+  expect(store.isCompactionPinned()).toBeTrue();
+  expirePin();
+  expect(store.isCompactionPinned()).toBeFalse();
   while (hub.pump());
   expect(cancelled.sort()).toEqual(["b", "k0", "k999"]);
 });

@@ -7,9 +7,10 @@
  * history was compacted. No watcher misses an event (etcd#17529).
  */
 import { budget, STEP_UNITS } from "../../base/budget.ts";
-import type { ChangeBatch, ChangeSource } from "../types.ts";
+import type { ChangeBatch, ChangeSource, PinnableChangeSource } from "../types.ts";
 import { CatchUp, type CatchUpOwner } from "./catch-up.ts";
 import type { EventSelection } from "./event-selection.ts";
+import { PinnedHistory, type PinTimer } from "./pinned-history.ts";
 import type { RevisionReader } from "./revision-reader.ts";
 import { Telling, type TellingOwner } from "./telling.ts";
 import { WATCHER_UNITS, type Watcher, type WatchSink } from "./watcher.ts";
@@ -32,6 +33,7 @@ export interface WatchStatistics {
 
 export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
   readonly #source: ChangeSource;
+  readonly #history: PinnedHistory;
   readonly #synced = new WatcherGroup();
   readonly #telling: Telling;
   readonly #catchUp: CatchUp;
@@ -43,10 +45,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
   #eventsTotal = 0;
   #onWork: () => void = () => {};
 
-  constructor(source: ChangeSource) {
+  constructor(source: PinnableChangeSource) {
     this.#source = source;
-    this.#telling = new Telling(source, this.#synced, this);
-    this.#catchUp = new CatchUp(source, this.#telling, this);
+    this.#history = new PinnedHistory(source);
+    this.#telling = new Telling(this.#history, this.#synced, this);
+    this.#catchUp = new CatchUp(this.#history, this.#telling, this);
   }
 
   /** Revision up to which all synced watchers have their events. */
@@ -69,6 +72,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     this.#onWork = listener;
   }
 
+  /** Sets the timer that limits how long slow watchers may delay a compaction. */
+  limitPins(startTimer: PinTimer): void {
+    this.#history.startTimer = startTimer;
+  }
+
   openSet(sink: WatchSink): WatcherSet {
     this.#streamCount++;
     return new WatcherSet(this, sink);
@@ -82,6 +90,7 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     const wasBusy = this.#telling.isBusy;
     this.#telling.add(batch);
     if (!wasBusy) this.#startTelling();
+    this.#telling.pinUntold();
   }
 
   /** Works for about `units` of the budget. Returns whether work remains. */
@@ -129,11 +138,13 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
 
   admit(watcher: Watcher): void {
     this.#watcherCount++;
+    watcher.initialCompactRevision = this.#source.compactRevision();
     this.#place(watcher);
   }
 
   dismiss(watcher: Watcher): void {
     this.#withdraw(watcher, "closed");
+    this.#history.detach(watcher);
     this.#watcherCount--;
   }
 
@@ -181,6 +192,7 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
 
   compacted(watcher: Watcher, compactRevision: number): void {
     this.#withdraw(watcher, "compacted");
+    this.#history.detach(watcher);
     watcher.owner.sink.compacted(watcher, compactRevision);
   }
 
@@ -196,6 +208,7 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     const { owner } = watcher;
     if (watcher.nextRevision > this.matchedRevision) {
       watcher.state = "synced";
+      this.#history.detach(watcher);
       owner.syncedCount++;
       this.#synced.add(watcher);
     } else {

@@ -1,5 +1,6 @@
 /** Watcher of a stream, and the interface through which its stream gets events. */
 import type { EventSelection } from "./event-selection.ts";
+import type { SharedPin } from "./pinned-history.ts";
 import type { RevisionReader } from "./revision-reader.ts";
 import type { WatcherSet } from "./watcher-set.ts";
 
@@ -66,6 +67,10 @@ export class Watcher {
    * be higher.
    */
   nextRevision: number;
+  /** Compact revision of the store when the watcher was created. */
+  initialCompactRevision = -1;
+  /** Pin that the watcher holds until it is synced again. It stays here after it has expired. */
+  pin: SharedPin | null = null;
   /** Bucket of the watcher while it is synced. */
   bucket: WatcherBucket | null = null;
   /** Position in its bucket, or in the queue of watchers that are behind. */

@@ -243,6 +243,8 @@ function scenario(seed: number): void {
     follower.apply(entry);
     if (random.chance(0.3)) follower.commit();
   }
+  // Revisions that watchers have not been told yet pin their history.
+  while (follower.state.hub.pump());
   sweep(follower);
   expect(follower.view()).toEqual(leader.view());
   checkWatches(follower, watches, allEvents(entries));

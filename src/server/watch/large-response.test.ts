@@ -1,10 +1,11 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { errMemoryLimit, errPermissionDenied } from "../../api/index.ts";
+import { errCompacted, errMemoryLimit, errPermissionDenied } from "../../api/index.ts";
 import { STEP_UNITS } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { WatchFixture } from "./testing/watch-fixture.ts";
+import { HISTORY_PIN_MS_MAX } from "./watch-limits.ts";
 
 const text = (index) => `k${String(index).padStart(6, "0")}`;
 const name = (index) => utf8(text(index));
@@ -82,31 +83,88 @@ describe.each([
     expect(call.messages.every((message) => message.length < 250_000)).toBeTrue();
   });
 
-  test.each([3, 4])("ends the call if revision %d is compacted in the middle", (revision) => {
-    const { fixture, call } = stalled();
-    fixture.commit([{ key: utf8("a"), value: utf8("1") }]);
-    fixture.source.compact(revision);
-    readSlowly(fixture, call);
-    expect(call.take()).toEqual([]);
-    expect(call.error).toMatchObject({ code: 14 });
-    expect(fixture.server.statistics()).toMatchObject({ watchers: 0, slowWatchers: 0 });
-  });
+  const eventsOf = (call) => call.take().flatMap(({ events }) => events);
+  const countPrevious = (events) => events.filter((event) => event.prev_kv).length;
+  const compactions = [
+    [3, false],
+    [3, true],
+    [4, false],
+    [5, true],
+  ];
 
-  test.each([3, 4])("survives a compaction at %d before anything is sent", (revision) => {
+  /** Commits revisions 4 and 5, of which the second has a previous value, and compacts. */
+  function compactAt(fixture, revision) {
+    for (const value of ["1", "2"]) fixture.commit([{ key: name(0), value: utf8(value) }]);
+    fixture.source.compact(revision);
+  }
+
+  test.each(compactions)(
+    "arrives whole if %d is compacted in the middle (fragment: %p)",
+    (revision, fragment) => {
+      const { fixture, call } = stalled({ fragment });
+      compactAt(fixture, revision);
+      fixture.advance(HISTORY_PIN_MS_MAX - 1);
+      readSlowly(fixture, call);
+      const events = eventsOf(call);
+      expect([call.error, events.length, countPrevious(events)]).toEqual([
+        null,
+        count + 2,
+        count + 1,
+      ]);
+      expect(fixture.source.pinCount).toBe(0);
+    },
+  );
+
+  test.each([3, 5])(
+    "arrives whole after a compaction at %d that new watchers observe",
+    (revision) => {
+      const fixture = filled(count, valueBytes);
+      const request = { ...everything, prev_kv: true };
+      const synced = watch(fixture, request);
+      deleteAll(fixture, count);
+      compactAt(fixture, revision);
+      const created = watch(fixture, { ...request, start_revision: 3 });
+      fixture.settle();
+      expect(countPrevious(eventsOf(synced))).toBe(count + 1);
+      if (revision === 3) expect(countPrevious(eventsOf(created))).toBe(1);
+      else expect(created.take()).toMatchObject([{ canceled: true, compact_revision: 5 }]);
+      expect(fixture.source.pinCount).toBe(0);
+    },
+  );
+
+  test.each(compactions)(
+    "ends the call if %d is compacted and the pin expires (fragment: %p)",
+    (revision, fragment) => {
+      const { fixture, call } = stalled({ fragment });
+      compactAt(fixture, revision);
+      fixture.advance(HISTORY_PIN_MS_MAX);
+      expect(fixture.source.pinCount).toBe(0);
+      readSlowly(fixture, call);
+      const responses = call.take();
+      expect(responses.every((response) => response.fragment)).toBeTrue();
+      expect(responses.every(({ events }) => countPrevious(events) === events.length)).toBeTrue();
+      expect(call.error).toMatchObject({ code: revision === 3 ? errCompacted.code : 14 });
+      expect(fixture.server.statistics()).toMatchObject({ watchers: 0, slowWatchers: 0 });
+    },
+  );
+
+  test.each([3, 4])("cancels the watcher if a snapshot compacted at %d comes first", (revision) => {
     const fixture = filled(count, valueBytes);
     const call = watch(fixture, { ...everything, prev_kv: true });
     deleteAll(fixture, count);
-    fixture.commit([{ key: utf8("a"), value: utf8("1") }]);
-    const deliverLarge = fixture.hub.deliverLarge.bind(fixture.hub);
-    fixture.hub.deliverLarge = (watcher, reader) => {
-      deliverLarge(watcher, reader);
-      if (fixture.source.compactRevision() < 0) fixture.source.compact(revision);
-    };
+    compactAt(fixture, revision);
+    fixture.source.replacedCount++;
+    fixture.hub.onStoreReplaced();
     fixture.settle();
-    const responses = call.take();
-    expect([call.error, responses.length]).toEqual([null, 1]);
-    if (revision === 4) expect(responses[0]).toMatchObject({ canceled: true, compact_revision: 4 });
-    else expect(responses[0].events.filter((event) => !event.prev_kv).length).toBe(count);
+    expect(call.take()).toMatchObject([{ canceled: true, compact_revision: revision }]);
+    expect(fixture.source.pinCount).toBe(0);
+  });
+
+  test("releases its pin when the client goes away", () => {
+    const { fixture } = stalled();
+    expect(fixture.source.pinCount).toBe(1);
+    fixture.server.stop();
+    expect(fixture.source.pinCount).toBe(0);
   });
 
   test("is completed before a cancellation is confirmed", () => {

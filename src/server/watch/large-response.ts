@@ -62,6 +62,10 @@ export class LargeResponse {
     this.steps = watcher.fragment ? this.#sendFragments(fragmentBytesMax) : this.#sendWhole();
   }
 
+  get hasLostOnlyPrevious(): boolean {
+    return this.#reader.hasLostOnlyPrevious;
+  }
+
   *#sendFragments(bytesMax: number): Steps<LargeOutcome> {
     const output = this.#output;
     const limit = output.takesParts ? FRAGMENT_BYTES_MAX : LOCAL_FRAGMENT_BYTES_MAX;
@@ -88,7 +92,7 @@ export class LargeResponse {
     let byteCount = 0;
     for (;;) {
       const part = yield* this.#reader.next();
-      if (part === "compacted" || this.#reader.hasLostPrevious) return "compacted";
+      if (part === "compacted") return part;
       if (part === "end") break;
       this.eventCount += part.eventCount;
       byteCount += part.byteCount;
@@ -137,7 +141,7 @@ export class LargeResponse {
   /** Returns the next part, or null if the events are no longer those that were measured. */
   *#readAgain(restBytes: number): Steps<EventPart | null> {
     const part = yield* this.#reader.next();
-    if (typeof part === "string" || this.#reader.hasLostPrevious) return null;
+    if (typeof part === "string") return null;
     return part.byteCount <= restBytes ? part : null;
   }
 }

@@ -13,7 +13,7 @@ import {
 import { assert } from "../../base/assert.ts";
 import type { WatchStatistics } from "../../mvcc/watch/index.ts";
 import { SharedTask } from "./shared-task.ts";
-import type { WatchServiceParts } from "./watch-limits.ts";
+import { HISTORY_PIN_MS_MAX, type WatchServiceParts } from "./watch-limits.ts";
 import { WatchResponseEncoder } from "./watch-response-encoder.ts";
 import { WatchSession } from "./watch-session.ts";
 import type { WatchStreamUse } from "./watch-stream-use.ts";
@@ -39,6 +39,7 @@ export class MemberWatches implements WatchService {
     this.#task = new SharedTask(parts.background);
     const pump = () => parts.hub.pump();
     parts.hub.onWork(() => parts.background.add(pump));
+    parts.hub.limitPins((expire) => parts.clock.setTimer(HISTORY_PIN_MS_MAX, expire));
   }
 
   watch(requests: RequestStream<WatchRequest>, call: StreamCall<WatchResponseInit>): void {

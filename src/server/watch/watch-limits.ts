@@ -15,6 +15,12 @@ export const PROGRESS_NOTIFY_INTERVAL_MS_MIN = 100;
  */
 export const WATCHERS_PER_STREAM_MAX = 100_000;
 
+/**
+ * Maximum time for which watchers keep a compaction from removing a large revision, in milliseconds.
+ * Without it, a client that does not read could keep a full member from freeing memory.
+ */
+export const HISTORY_PIN_MS_MAX = 30_000;
+
 /** Checks the permissions of watchers. */
 export interface WatchAccess {
   /** Returns the caller's identity, or an error for a token that is no longer valid. */

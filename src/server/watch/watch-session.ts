@@ -312,11 +312,13 @@ export class WatchSession implements WatchSink, ResponseOutput {
     return false;
   }
 
-  #finishLarge({ watcher, hasBegun, eventCount }: LargeResponse, outcome: LargeOutcome): void {
+  #finishLarge(large: LargeResponse, outcome: LargeOutcome): void {
+    const { watcher, hasBegun, eventCount } = large;
     if (this.#closed) return;
     if (outcome !== "sent" && hasBegun) {
-      // A message that has begun can be neither completed nor taken back.
-      this.fail(errResponseInterrupted);
+      // A message that has begun can be neither completed nor taken back. Clients resume after
+      // Unavailable, which at the compact revision would give them events without previous values.
+      this.fail(large.hasLostOnlyPrevious ? errCompacted : errResponseInterrupted);
       return;
     }
     this.#large = null;
