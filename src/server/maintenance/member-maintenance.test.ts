@@ -54,7 +54,7 @@ function openMaintenance() {
   };
   const defragmenter = new Defragmenter(parts as unknown as MaintenanceParts);
   const server = new MemberMaintenance({ ...parts, defragmenter } as unknown as MaintenanceParts);
-  return { database, tasks, server };
+  return { database, store, tasks, server };
 }
 
 class HeldCall {
@@ -111,6 +111,21 @@ test.each(STARTS)("%s: a call that is given up holds no state of the database", 
   call.abort();
   expect(database.openReadTransactions()).toBe(0);
   expect(task()).toBe(false);
+  database.close();
+});
+
+test.each([0, 100])("HashKV at revision %d reports the revision at which it began", (revision) => {
+  const { database, store, tasks, server } = openMaintenance();
+  const call = new HeldCall();
+  const before = store.revision();
+  server.hashKV({ revision }, call as unknown as UnaryCall<HashKVResponseInit>);
+  const transaction = store.beginTransaction();
+  transaction.put(utf8("later"), utf8("v"), 0n);
+  transaction.end();
+  for (const task = tasks.pop()!; task(); );
+  expect(call.answers).toMatchObject([
+    { header: { revision: before }, hash_revision: revision || before },
+  ]);
   database.close();
 });
 

@@ -154,13 +154,15 @@ export class MemberMaintenance implements MaintenanceService {
 
   hashKV(request: HashKVRequest, call: UnaryCall<HashKVResponseInit>): void {
     const { store, instruments } = this.#parts;
+    // As in etcd, the header holds the revision at which the hash began, however long it takes.
+    const revision = store.revision();
     const hashing = store.beginHash(request.revision);
     if (typeof hashing === "string") {
       call.fail(errorOfRevision(hashing));
       return;
     }
     if (!(hashing instanceof KeyValueHashTask)) {
-      this.#answerHash(hashing, call);
+      this.#answerHash(hashing, revision, call);
       return;
     }
     this.#startHash(call, instruments.hashRevisionSeconds, {
@@ -168,7 +170,7 @@ export class MemberMaintenance implements MaintenanceService {
         const done = hashing.step();
         if (done === false) return true;
         if (done === "compacted") call.fail(errorOfRevision(done));
-        else this.#answerHash(hashing.result(), call);
+        else this.#answerHash(hashing.result(), revision, call);
         return false;
       },
       close: () => hashing.close(),
@@ -197,10 +199,9 @@ export class MemberMaintenance implements MaintenanceService {
     });
   }
 
-  #answerHash(result: KeyValueHash, call: UnaryCall<HashKVResponseInit>): void {
-    const { store, headers } = this.#parts;
+  #answerHash(result: KeyValueHash, revision: number, call: UnaryCall<HashKVResponseInit>): void {
     call.succeed({
-      header: headers.header(store.revision()),
+      header: this.#parts.headers.header(revision),
       hash: result.hash,
       compact_revision: result.compactRevision,
       hash_revision: result.hashRevision,
