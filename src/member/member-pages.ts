@@ -64,7 +64,7 @@ export function memberPages(parts: PageParts): MemberPages {
     const view: MemberView = {
       isSettled: () => member.state.store.isSettled(),
       whenSettled: (callback) => member.state.store.whenSettled(callback),
-      bytesOfRange: (key, end) => member.state.store.survey().estimateBytes(key, end),
+      bytesOfRange: (...asked) => member.state.store.survey().estimateBytes(...asked),
       prepareCounts: (...asked) => member.state.store.survey().prepareCounts(...asked),
       findKeys: (...asked) => member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>

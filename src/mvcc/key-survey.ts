@@ -1,11 +1,14 @@
 /** Answers questions about many keys from the index, without reading records. */
-import { budget } from "../base/budget.ts";
+import { budget, type Steps } from "../base/budget.ts";
 import { equalBytes, prefixRangeEnd } from "../base/bytes.ts";
 import { MemorySearch } from "./key-index/index.ts";
 import type { StoreCore } from "./store-core.ts";
+import { StoreView } from "./store-view.ts";
 
 /** Number of keys from which the size of a range is estimated. */
 const SAMPLED_KEYS = 100;
+/** Share by which the number of keys may differ before the latest keys no longer stand for older ones. */
+const COUNT_DRIFT_MAX = 0.1;
 
 /** Budget units for finding a sampled key by its rank, and for searching one short key. */
 const SAMPLE_UNITS = 0.5;
@@ -49,10 +52,38 @@ export class KeySurvey {
   }
 
   /**
-   * Bytes of the living keys of [key, rangeEnd) and their values, estimated where there are many.
-   * The store must be settled.
+   * Returns the size of the `count` keys that [key, rangeEnd) had at a recent revision and of their
+   * values, estimated where there are many. Returns undefined if that revision can no longer be
+   * read. The store must be settled during each step.
    */
-  estimateBytes(key: Uint8Array, rangeEnd: Uint8Array): number {
+  *estimateBytes(
+    key: Uint8Array,
+    rangeEnd: Uint8Array,
+    revision: number,
+    count: number,
+  ): Steps<number | undefined> {
+    const core = this.#core;
+    if (revision === core.revision) return this.#estimateLatestBytes(key, rangeEnd);
+    const latestCount = this.estimateCount(key, rangeEnd);
+    // Only the latest keys can be sampled evenly, which gives the better estimate of a large range.
+    if (count > SAMPLED_KEYS && Math.abs(latestCount - count) <= count * COUNT_DRIFT_MAX) {
+      return Math.round((this.#estimateLatestBytes(key, rangeEnd) * count) / latestCount);
+    }
+    const view = new StoreView(core, revision);
+    let bytes = 0;
+    let samples = 0;
+    const scan = view.scan(key, rangeEnd, (id): boolean => {
+      bytes += core.index.keyLength(id) + view.valueBytes();
+      return ++samples < Math.min(count, SAMPLED_KEYS);
+    });
+    while (!core.isReplaced && revision >= core.compactRevision) {
+      if (scan.next().done) return Math.round((bytes * count) / Math.max(1, samples));
+      yield;
+    }
+    return undefined;
+  }
+
+  #estimateLatestBytes(key: Uint8Array, rangeEnd: Uint8Array): number {
     const { index, totals } = this.#core;
     const total = totals.get(key);
     const isKnown = total?.isCounted() === true && equalBytes(prefixRangeEnd(key), rangeEnd);

@@ -110,6 +110,12 @@ export class StoreView {
     return this.readRecord(this.record()).version;
   }
 
+  valueBytes(): number {
+    if (this.#isLatestChange) return this.#index.valueBytes(this.#id);
+    const { valueStart, valueEnd } = this.readRecord(this.record());
+    return valueEnd - valueStart;
+  }
+
   /** Returns a lower bound for the size of the located key's record, without reading it. */
   recordBytesMin(keysOnly: boolean): number {
     const keyBytes = this.#index.keyLength(this.#id);

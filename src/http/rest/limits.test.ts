@@ -83,7 +83,7 @@ test("a list of a member that answers alone is spread over turns", async () => {
   expect((await done(tree)).entries).toHaveLength(600);
 });
 
-test("the sizes in a tree wait until an entry is applied completely", async () => {
+test("the sizes in a tree include nothing of an entry that is being applied", async () => {
   const { world, send, done } = setup();
   world.put("k/a", "12345");
   world.run();
@@ -93,7 +93,7 @@ test("the sizes in a tree wait until an entry is applied completely", async () =
   await new Promise((resolve) => setImmediate(resolve));
   transaction.put(utf8("k/b"), utf8("1234567"), 0n, false);
   transaction.end();
-  expect((await done(tree)).entries[0].bytes).toBe(20);
+  expect((await done(tree)).entries[0]).toMatchObject({ count: 1, bytes: 8 });
 });
 
 test("a history pauses between records that come from a slow disk", async () => {

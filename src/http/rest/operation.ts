@@ -1,4 +1,5 @@
 /** One operation of the API for people: where it is found, what it takes, and what it does. */
+
 import * as z from "zod/mini";
 import {
   type ArchiveOverview,
@@ -6,6 +7,7 @@ import {
   textOrBytes,
 } from "../../api/answers/index.ts";
 import type { EtcdError, RequestPolicy } from "../../api/index.ts";
+import type { Steps } from "../../base/budget.ts";
 import { base64Bytes, utf8 } from "../../base/bytes.ts";
 import { parseDurationMs } from "../../base/go-duration.ts";
 import type { EtcdClient } from "../../client/index.ts";
@@ -46,10 +48,15 @@ export interface MemberView {
   /** Calls back as soon as `isSettled` is true. */
   whenSettled(callback: () => void): void;
   /**
-   * Size of the current keys of a range with their values, estimated where there are many. The caller has found out
-   * whether the user may read them.
+   * Size of the `count` keys that a range had at a recent revision, with their values. It is estimated where there are
+   * many, and undefined if the revision was compacted. The caller has found out whether the user may read them.
    */
-  bytesOfRange(key: Uint8Array, rangeEnd: Uint8Array): number;
+  bytesOfRange(
+    key: Uint8Array,
+    rangeEnd: Uint8Array,
+    revision: number,
+    count: number,
+  ): Steps<number | undefined>;
   /**
    * Prepares fast counts inside of a range at an older revision. Each call of the returned function
    * does a step, and returns whether more is left.

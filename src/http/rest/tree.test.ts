@@ -32,6 +32,37 @@ test("a large level comes in pages, with the number and size of the keys below",
   );
 });
 
+test.each([
+  ["deleted", false, [20, 3000]],
+  ["compacted", true, [undefined, undefined]],
+])(
+  "sizes belong to the revision of a tree whose keys are %s meanwhile",
+  async (_, compacts, sizes) => {
+    const { text, world } = setup();
+    const { store } = world.member.state;
+    const filling = store.beginTransaction();
+    for (const key of ["a/1", "a/2"]) filling.put(utf8(key), utf8("1234567"), 0n);
+    for (let i = 100; i < 400; i++) filling.put(utf8(`b/${i}`), utf8("12345"), 0n);
+    filling.end();
+    const survey = store.survey.bind(store);
+    // The keys are deleted after they were counted, and before their sizes are read.
+    store.survey = () => {
+      store.survey = survey;
+      const deletion = store.beginTransaction();
+      deletion.deleteRange(utf8("a"), utf8("c"));
+      deletion.end();
+      if (compacts) store.scheduleCompaction(store.revision());
+      return survey();
+    };
+    const page = JSON.parse((await text("GET /kv/?tree")).slice(4));
+    expect([page.revision, store.revision()]).toEqual([2, 3]);
+    expect(page.entries).toEqual([
+      { name: "a/", count: 2, bytes: sizes[0], isKey: false },
+      { name: "b/", count: 300, bytes: sizes[1], isKey: false },
+    ]);
+  },
+);
+
 test("trees and searches show users the part that they may read", async () => {
   const world = secured();
   const { text } = setup(world);

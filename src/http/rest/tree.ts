@@ -42,8 +42,9 @@ export async function answerTree(call: Call<TreeQuery>): Promise<Response> {
     children.push({ ...child, name: copyBytes(child.name) });
   }
   const { revision, count, isWhole } = part;
-  // Only the current sizes of whole children are known.
-  const sizes = query.revision || !isWhole ? [] : await runSettled(call, sizesOf(call, children));
+  // Only recent sizes of whole children are known.
+  const sizes =
+    query.revision || !isWhole ? [] : await runSettled(call, sizesOf(call, children, revision));
   function* entries(): Generator<object, void> {
     for (const [i, { name, count, isKey }] of children.entries()) {
       yield { name, count, bytes: sizes[i], isKey };
@@ -53,10 +54,14 @@ export async function answerTree(call: Call<TreeQuery>): Promise<Response> {
   return largeJsonResponse(call, page);
 }
 
-function* sizesOf({ member }: Call, children: readonly KeyChild[]): Steps<number[]> {
-  const sizes: number[] = [];
-  for (const { name, rangeEnd } of children) {
-    sizes.push(member.bytesOfRange(name, rangeEnd));
+function* sizesOf(
+  { member }: Call,
+  children: readonly KeyChild[],
+  revision: number,
+): Steps<(number | undefined)[]> {
+  const sizes: (number | undefined)[] = [];
+  for (const { name, rangeEnd, count } of children) {
+    sizes.push(yield* member.bytesOfRange(name, rangeEnd, revision, count));
     if (budget.isSpent()) yield;
   }
   return sizes;

@@ -35,7 +35,7 @@ export function setup(world: MemberWorld = new MemberWorld().start(), messageByt
     member: {
       isSettled: () => world.member.state.store.isSettled(),
       whenSettled: (callback) => world.member.state.store.whenSettled(callback),
-      bytesOfRange: (key, end) => world.member.state.store.survey().estimateBytes(key, end),
+      bytesOfRange: (...asked) => world.member.state.store.survey().estimateBytes(...asked),
       prepareCounts: (...asked) => world.member.state.store.survey().prepareCounts(...asked),
       findKeys: (...asked) => world.member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>
