@@ -231,7 +231,7 @@ test("Store reads a lone tombstone row and a put over it", () => {
   database.appendRevision(5, 0, true, encodeTombstone(utf8("a")));
   database.appendRevision(7, 2, false, encodeRecord(utf8("a"), 7, 7, 1, utf8("x"), 3n));
   const store = openStore(database);
-  expect(store.keyRevisions(utf8("a"))).toEqual({ create: 7, mod: 7, version: 1 });
+  expect(store.keyRevisions(utf8("a"))).toMatchObject({ create: 7, mod: 7, version: 1 });
   expect(store.recordAt(utf8("a"), 6)).toBeUndefined();
   expect(store.count(ALL, ALL, 0)).toBe(1);
   expect(store.revision()).toBe(7);

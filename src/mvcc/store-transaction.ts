@@ -59,15 +59,22 @@ export class StoreTransaction {
     this.putPart(key, value, 0, value.length, lease);
   }
 
-  /** Puts a key with the value bytes[start, end). Both are copied. */
-  putPart(key: Uint8Array, bytes: Uint8Array, start: number, end: number, lease: bigint): void {
+  /** Puts a key with the value bytes[start, end). Both are copied. `entry` is that of the key if it is known, or 0. */
+  putPart(
+    key: Uint8Array,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    lease: bigint,
+    entry: number = 0,
+  ): void {
     assert(this.#open && key.length > 0, "put of a key in an open transaction");
     const valueBytes = end - start;
     const core = this.#core;
     const { index } = core;
     const main = this.#main;
     const sub = this.changeCount;
-    const id = index.find(key);
+    const id = entry !== 0 ? entry : index.find(key);
     const lives = id !== 0 && index.isLive(id);
     const create = lives ? index.create(id) : main;
     const version = lives ? index.version(id) + 1 : 1;

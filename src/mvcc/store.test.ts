@@ -207,7 +207,7 @@ class Bench {
     for (const { key } of model.range("\0", "\0", model.revision)) {
       const { create, mod, version, ...rest } = decoded(store.getRecord(utf8(key))!);
       expect({ create, mod, version, ...rest }).toEqual(plain(model.at(key, model.revision)!));
-      expect(store.keyRevisions(utf8(key))).toEqual({ create, mod, version });
+      expect(store.keyRevisions(utf8(key))).toMatchObject({ create, mod, version });
     }
     this.checkHistory();
   }

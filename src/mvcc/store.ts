@@ -220,7 +220,7 @@ export class Store implements PinnableChangeSource {
     assert(!hasOpenChanges, "the index holds only whole revisions");
     const id = index.find(key);
     if (id === 0 || !index.isLive(id)) return undefined;
-    return { create: index.create(id), mod: index.mod(id), version: index.version(id) };
+    return { entry: id, create: index.create(id), mod: index.mod(id), version: index.version(id) };
   }
 
   /** Visits changes of a key, see store-reads.ts. */

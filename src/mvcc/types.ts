@@ -39,6 +39,8 @@ export type RevisionProblem = "compacted" | "future";
 
 /** Revisions of a living key. */
 export interface KeyRevisions {
+  /** The key's entry in the index, with which a put that follows at once need not find it again. */
+  readonly entry: number;
   readonly create: number;
   readonly mod: number;
   readonly version: number;

@@ -22,7 +22,8 @@ export function applyPlainPut(
   counters: ApplyCounters,
 ): number {
   if (!plainPut.read(bytes, requestStart, bytes.length)) return 0;
-  return applyPut(plainPut, bytes, store, lessor, counters);
+  const key = copyPart(bytes, plainPut.key.start, plainPut.key.end);
+  return applyPut(plainPut, key, 0, bytes, store, lessor, counters);
 }
 
 /**
@@ -38,8 +39,13 @@ export function applyGuardedPut(
   if (!guardedPut.read(bytes, requestStart, bytes.length)) return null;
   const { comparedKey, target, result, number } = guardedPut;
   const key = copyPart(bytes, comparedKey.start, comparedKey.end);
-  if (!isAsAsked(result, numberOf(store, key, target) - number)) return null;
-  const revision = applyPut(guardedPut.put, bytes, store, lessor, counters);
+  const known = store.keyRevisions(key);
+  if (!isAsAsked(result, numberOf(known, target) - number)) return null;
+  // Nearly all such transactions put the key that they compare.
+  const { put } = guardedPut;
+  const revision = isAt(key, bytes, put.key.start, put.key.end)
+    ? applyPut(put, key, known?.entry ?? 0, bytes, store, lessor, counters)
+    : applyPut(put, copyPart(bytes, put.key.start, put.key.end), 0, bytes, store, lessor, counters);
   if (revision === 0) return null;
   const header = { revision };
   counters.txns++;
@@ -51,6 +57,8 @@ export function applyGuardedPut(
  */
 function applyPut(
   put: PlainPut,
+  key: Uint8Array,
+  entry: number,
   bytes: Uint8Array,
   store: Store,
   lessor: Lessor,
@@ -58,10 +66,16 @@ function applyPut(
 ): number {
   const { value, lease } = put;
   if (lease !== 0n && !lessor.has(lease)) return 0;
-  const key = copyPart(bytes, put.key.start, put.key.end);
   const transaction = store.beginTransaction();
-  transaction.putPart(key, bytes, value.start, value.end, lease);
+  transaction.putPart(key, bytes, value.start, value.end, lease, entry);
   lessor.attach(key, lease);
   counters.notePut(key.length + value.end - value.start);
   return transaction.end();
+}
+
+/** Returns whether bytes[start, end) equal `key`. */
+function isAt(key: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
+  if (key.length !== end - start) return false;
+  for (let i = 0; i < key.length; i++) if (key[i] !== bytes[start + i]) return false;
+  return true;
 }

@@ -10,7 +10,7 @@ import {
 } from "../api/index.ts";
 import type { Steps } from "../base/budget.ts";
 import { compareBytes, EMPTY_BYTES } from "../base/bytes.ts";
-import type { Store, StoreView } from "../mvcc/index.ts";
+import type { KeyRevisions, StoreView } from "../mvcc/index.ts";
 
 /** Evaluates a compare of a single key. */
 export function holdsForKey(view: StoreView, compare: Compare): boolean {
@@ -63,9 +63,8 @@ function differenceOfLocated(view: StoreView, compare: Compare): number {
   }
 }
 
-/** Returns a number of the key from the index, or 0 if the key does not exist. */
-export function numberOf(store: Store, key: Uint8Array, target: number): number {
-  const known = store.keyRevisions(key);
+/** Returns a number of a key, or 0 if the key does not exist. */
+export function numberOf(known: KeyRevisions | undefined, target: number): number {
   if (known === undefined) return 0;
   if (target === CompareTarget.VERSION) return known.version;
   return target === CompareTarget.CREATE ? known.create : known.mod;

@@ -252,7 +252,7 @@ export class CheckpointWriter {
   /** Writes older revisions, the latest first, until none is left or the budget is spent. */
   #writeOlder(block: BlockWriter): void {
     const { index } = this.#core;
-    while (this.#locateBefore(this.#olderId, this.#olderMain)) {
+    for (let isFound = this.#locateBefore(this.#olderId, this.#olderMain); isFound; ) {
       const { foundMain, foundSub } = index;
       block.number(this.#olderMain - foundMain);
       block.number((foundSub % TOMBSTONE_BIT) * 2 + (foundSub >= TOMBSTONE_BIT ? 1 : 0));
@@ -260,6 +260,10 @@ export class CheckpointWriter {
       this.#olderCount++;
       budget.spend(OLDER_REVISION_UNITS);
       if (budget.isSpent()) return;
+      isFound =
+        foundMain > this.#compactRevision &&
+        index.locatePrevious(this.#olderId) &&
+        index.foundMain > this.#since;
     }
     block.endCount(this.#olderCountAt, this.#olderCount);
     this.#olderId = 0;

@@ -244,6 +244,15 @@ export class KeyIndex {
     return true;
   }
 
+  /** Like `locate` for the revision before `foundMain`, right after it has found an older revision of `id`. */
+  locatePrevious(id: number): boolean {
+    const history = this.#history;
+    if (!history.stepBack()) return this.locate(id, this.foundMain - 1);
+    this.foundMain = history.foundMain;
+    this.foundSub = history.foundSub;
+    return true;
+  }
+
   /** Finds a revision like `locate`, and returns whether the key existed then. */
   locateLive(id: number, revision: number): boolean {
     return this.locate(id, revision) && this.foundSub < TOMBSTONE_BIT;

@@ -32,6 +32,10 @@ export class RevisionHistory {
   #lastListId = 0;
   #segmentBytes = 0;
   #revisions = 0;
+  /** Where the last search ended, for `stepBack`. */
+  #foundWords: Uint32Array = new Uint32Array(0);
+  #foundSlot = 0;
+  #foundStart = 0;
   /** Results of the last successful `findAtOrBefore`. */
   foundMain = 0;
   foundSub = 0;
@@ -50,6 +54,21 @@ export class RevisionHistory {
     chunk[at] = count + 1;
     this.#revisions++;
     return block;
+  }
+
+  /**
+   * Moves from the revision that was just found to the one before it, without a search. Returns false
+   * if that needs a search. Nothing may have changed since the last one.
+   */
+  stepBack(): boolean {
+    const slot = this.#foundSlot - REVISION_WORDS;
+    if (slot < this.#foundStart) return false;
+    const main = mainAt(this.#foundWords, slot);
+    if (main === this.foundMain) return false;
+    this.#foundSlot = slot;
+    this.foundMain = main;
+    this.foundSub = this.#foundWords[slot + 2]!;
+    return true;
   }
 
   /** Finds the newest revision at or before `revision`, and sets `foundMain` and `foundSub`. */
@@ -164,6 +183,9 @@ export class RevisionHistory {
     }
     if (low === 0) return -1;
     const slot = start + (low - 1) * REVISION_WORDS;
+    this.#foundWords = words;
+    this.#foundSlot = slot;
+    this.#foundStart = start;
     this.foundMain = mainAt(words, slot);
     this.foundSub = words[slot + 2]!;
     return low - 1;
