@@ -33,7 +33,7 @@ function unitsOf(work: () => void): number {
   return budget.total - before;
 }
 
-test("a role that is changed in place has the bytes of one that is sorted and encoded anew", () => {
+test("a role that is changed in place has the bytes of one that is sorted and encoded from scratch", () => {
   const changes = fc.array(fc.tuple(fc.boolean(), permission(4)), { maxLength: 40 });
   fc.assert(
     fc.property(fc.array(permission(4), { maxLength: 4 }), changes, (first, changes) => {

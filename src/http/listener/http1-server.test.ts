@@ -160,7 +160,7 @@ test("a refused request of 2 MB ends with the answer, not with a reset", async (
   expect(answer).toStartWith("HTTP/1.1 431 Request Header");
 });
 
-test("a large body that nobody reads is discarded on the budget, and the connection goes on", async () => {
+test("a large body that nobody reads is discarded on the budget, and the connection stays open", async () => {
   const { listener, port } = await startFixture({}, { fetch: () => new Response("rejected") });
   const socket = connect(port, "127.0.0.1");
   let received = "";

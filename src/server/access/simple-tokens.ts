@@ -63,7 +63,7 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
   /** Tokens of each user, oldest first. */
   readonly #tokensOf = new Map<string, Set<string>>();
   #waiting: Waiter[] = [];
-  /** Least index that a waiter needs. */
+  /** Lowest index that a waiter needs. */
   #awaitedIndex = Number.POSITIVE_INFINITY;
   /** Tokens that the current sweep has yet to visit, or null between sweeps. */
   #unswept: Iterator<[string, Token]> | null = null;

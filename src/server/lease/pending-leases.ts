@@ -22,9 +22,9 @@ export interface PendingChanges {
    * client's uncommitted one is concurrent with the renewal, and the client may lack the permission.
    */
   readonly isRevoked: boolean;
-  /** Least time to live in the grants, any of which may fail. Null if none is committed. */
+  /** Shortest time to live in the grants, any of which may fail. Null if none is committed. */
   readonly grantSeconds: number | null;
-  /** Least remaining time in a checkpoint, or Infinity. */
+  /** Shortest remaining time in a checkpoint, or Infinity. */
   readonly checkpointSeconds: number;
 }
 

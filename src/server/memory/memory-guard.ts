@@ -135,7 +135,7 @@ export class MemoryGuard {
   #responseMs = Number.NEGATIVE_INFINITY;
   /** Least memory in use since the last collection. */
   #leftBytes = 0;
-  /** Least memory in use since the last collection of young garbage. */
+  /** Lowest memory use since the last collection of young garbage. */
   #youngBytes = 0;
   #deletionBytes = 0;
   #seenBytes = 0;
