@@ -24,7 +24,7 @@ export function bumpRevision(
  * Returns the latest revision. Its row may have been compacted away, so the compaction marks count,
  * too.
  */
-function latestRevision(database: Database): number {
+export function latestRevision(database: Database): number {
   const rows = database.cursor("key");
   let latest = rows.last() ? revisionKeyMain(rows.key()) : 0;
   for (const key of [META_SCHEDULED_COMPACTION, META_FINISHED_COMPACTION]) {

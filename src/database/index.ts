@@ -11,7 +11,7 @@ export {
   META_TERM,
   META_WRITE_TIMES,
 } from "./buckets.ts";
-export { bumpRevision } from "./bump-revision.ts";
+export { bumpRevision, latestRevision } from "./bump-revision.ts";
 export { CheckpointFile } from "./checkpoint-file.ts";
 export type { DatabaseOptions } from "./database.ts";
 export { Database } from "./database.ts";

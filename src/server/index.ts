@@ -21,6 +21,7 @@ export { fetchedPath, installDatabase, placeOf, replaceLog } from "./start/insta
 export { writeJoinRecord } from "./start/join-record.ts";
 export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.ts";
 export { waitForDatabase } from "./start/open-database.ts";
+export { recordRestoredRevision } from "./start/restored-revision.ts";
 export { DamagedFiles, RemovedMember, StartProblem } from "./start/start-problem.ts";
 export { takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
 export { refuseUnfinishedRepair, UNFINISHED_REPAIR_FILE } from "./start/unfinished-repair.ts";

@@ -12,6 +12,7 @@ import { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/member-options.ts";
 import { newWorld, testMemberOptions } from "../testing/stand-ins.ts";
 import { bootstrap } from "./bootstrap.ts";
+import { recordRestoredRevision } from "./restored-revision.ts";
 import { StartProblem } from "./start-problem.ts";
 
 const DATABASE = "/data/member/snap/db";
@@ -120,6 +121,12 @@ test("bootstrap refuses a new database in the place of one that had applied entr
   disk.remove(DATABASE);
   openTestDatabase(disk, DATABASE).close();
   expect(() => start(disk, clock)).toThrow(DatabaseDamage);
+});
+
+test("bootstrap refuses a database that is older than the restored snapshot", () => {
+  const { disk, clock } = ranBefore();
+  recordRestoredRevision(disk, "/data/member/wal", 300);
+  expect(() => start(disk, clock)).toThrow("the member was restored at 300");
 });
 
 test("bootstrap refuses the database of another cluster", () => {

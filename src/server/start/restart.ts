@@ -15,6 +15,7 @@ import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstra
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { readJoinRecord, removeJoinRecord } from "./join-record.ts";
 import { refuseNewerEntries } from "./older-and-newer.ts";
+import { checkRestoredRevision } from "./restored-revision.ts";
 import { DamagedFiles, RemovedMember } from "./start-problem.ts";
 
 /** Entries before the applied index that are loaded for followers (etcd's number). */
@@ -48,6 +49,13 @@ export function restart(
   if (membership.isRemoved(memberId)) {
     opened.log.close();
     throw new RemovedMember(memberId);
+  }
+  try {
+    // This comes after the members are checked, because a repair would turn to those in the database.
+    checkRestoredRevision(disk, walDirectory, database);
+  } catch (error) {
+    opened.log.close();
+    throw error;
   }
   const { log, recovered } = options.forceNewCluster ? forced(options, database, opened) : opened;
   const configuration = configurationOf(membership.members());

@@ -19,13 +19,19 @@ import {
   type BucketName,
   bumpRevision,
   Database,
+  latestRevision,
   META_CONSISTENT_INDEX,
   META_TERM,
   uint64Bytes,
 } from "../../../database/index.ts";
 import { attempt, type Disk } from "../../../io/index.ts";
 import { REVISION_LIMIT } from "../../../mvcc/index.ts";
-import { keepOutFirstRelease, newClusterLog, refuseNewerState } from "../../../server/index.ts";
+import {
+  keepOutFirstRelease,
+  newClusterLog,
+  recordRestoredRevision,
+  refuseNewerState,
+} from "../../../server/index.ts";
 import { WriteAheadLog } from "../../../wal/index.ts";
 import type { LogLine } from "../../output/index.ts";
 import { RestoreProblem } from "./restore-problem.ts";
@@ -57,7 +63,7 @@ export function restoreMember(parts: RestoreParts): void {
     disk.makeDirectory(paths.snapshotDirectory);
     placeDatabase();
     refuseNewerState(disk, paths.databasePath);
-    const needed = changeDatabase(parts);
+    const { needed, revision } = changeDatabase(parts);
     for (const directory of [paths.snapshotDirectory, paths.memberDirectory]) {
       disk.syncDirectory(directory);
     }
@@ -69,6 +75,7 @@ export function restoreMember(parts: RestoreParts): void {
     // The mark tells this log from that of a new cluster, which may start with an empty database.
     wal.saveSnapshotMark(members.length, FIRST_TERM);
     wal.close();
+    recordRestoredRevision(disk, paths.walDirectory, revision);
     keepOutFirstRelease(disk, paths.walDirectory, needed);
   } catch (error) {
     attempt(() => disk.remove(paths.memberDirectory));
@@ -76,8 +83,8 @@ export function restoreMember(parts: RestoreParts): void {
   }
 }
 
-/** Updates the copied database. Returns the release that the restored state needs. */
-function changeDatabase(parts: RestoreParts): Release {
+/** Updates the copied database. Returns its revision, and the release that its state needs. */
+function changeDatabase(parts: RestoreParts): { needed: Release; revision: number } {
   const { disk, paths, cluster, revisionBump, log } = parts;
   const file = disk.open(paths.databasePath);
   try {
@@ -96,8 +103,9 @@ function changeDatabase(parts: RestoreParts): Release {
     database.put("meta", META_TERM, uint64Bytes(FIRST_TERM));
     database.commitNow();
     const needed = neededRelease(database);
+    const revision = latestRevision(database);
     database.close();
-    return needed;
+    return { needed, revision };
   } catch (error) {
     if (!(error instanceof TreeDamage)) throw error;
     throw new RestoreProblem(`invalid database: ${error.message}`);
