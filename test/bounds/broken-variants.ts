@@ -37,7 +37,7 @@ export const BROKEN_VARIANTS: readonly BrokenVariant[] = [
   {
     name: "an entry that keeps all its writes in memory",
     file: "state-machine/state-machine.ts",
-    from: "if (!database.areCommitsHeld()) return false;",
+    from: "return database.heldBytes() >= SPILL_BYTES || database.heldWrites() >= SPILL_WRITES;",
     to: "return false;",
     rule: "memory",
     subject: "/etcdserverpb.KV/Txn: rewrite of large values",

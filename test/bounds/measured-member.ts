@@ -84,7 +84,8 @@ export class MeasuredMember {
         return { update, finish: () => hash.digest() };
       },
       walSegmentBytes: MIB,
-      pageCacheBytes: MIB,
+      // The cache fills at any time, so it must be smaller than the growth that is tolerated.
+      pageCacheBytes: MIB / 8,
       memoryLimitBytes: MEMORY_LIMIT_BYTES,
       responseBytesMax: RESPONSE_BYTES_MAX,
       batchIntervalMs: BATCH_INTERVAL_MS,

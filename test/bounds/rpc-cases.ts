@@ -553,8 +553,6 @@ export const MAINTENANCE_CASES: Record<string, readonly RpcCase[]> = {
         await deleteScratch(member);
         const { header } = await member.call("Put", { key: HOT });
         await member.call("Compact", { revision: header.revision, physical: true });
-        // This fills the page cache again, whose growth would count as memory of the request.
-        await member.call("Hash");
         return {};
       },
     },

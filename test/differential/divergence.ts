@@ -103,9 +103,14 @@ export const divergences: readonly Divergence[] = [
     topic: "A revision with thousands of events, or more than 4 MiB of them",
     etcd: "Is held in memory as a whole",
     cairn:
-      "Is read from disk as the client reads it. If a compaction removes its events or their `prev_kv` meanwhile, " +
-      "the stream ends with Unavailable, and the client resumes its watches. Without `fragment`, a response " +
-      "above 2 GiB cancels the watcher, with the reason",
+      "Is read from disk as the client reads it. Watchers that were synced receive it whole, with " +
+      "`prev_kv`, even if a compaction follows: the compaction takes effect at once, but frees space (and " +
+      "answers, with `physical`) only when they have caught up, or after 30 seconds. After that time or a " +
+      "received snapshot, a watcher that needs compacted events or `prev_kv` is canceled as compacted. If " +
+      "its response has begun, the stream ends instead: with the compaction error if only `prev_kv` is " +
+      "gone, and otherwise with Unavailable. A client that reconnects creates a new watcher, which gets no " +
+      "`prev_kv` at the compact revision, as in etcd. Without `fragment`, a response above 2 GiB cancels " +
+      "the watcher, with the reason",
   },
   {
     id: "watch-id-range",

@@ -30,17 +30,22 @@ try {
   // Only root may raise its priority.
 }
 for (let i = 0; i < WARM_UP_READS; i++) await call(session, "KV/Range", request);
-let isRunning = true;
+const longest = { cpuMs: 0, wallMs: 0 };
+/** Start of the read that is waiting, or null. */
+let sentMs: number | null = null;
 void Bun.stdin.text().then(() => {
-  isRunning = false;
+  if (sentMs !== null) longest.wallMs = Math.max(longest.wallMs, performance.now() - sentMs);
+  console.log(JSON.stringify(longest));
+  process.exit(0);
 });
 console.log("ready");
-const longest = { cpuMs: 0, wallMs: 0 };
 try {
-  while (isRunning) {
-    const [cpuBefore, wallBefore] = [cpuMs(), performance.now()];
+  for (;;) {
+    const cpuBefore = cpuMs();
+    sentMs = performance.now();
     const { error } = await call(session, "KV/Range", request);
-    longest.wallMs = Math.max(longest.wallMs, performance.now() - wallBefore);
+    longest.wallMs = Math.max(longest.wallMs, performance.now() - sentMs);
+    sentMs = null;
     if (error !== null) break;
     longest.cpuMs = Math.max(longest.cpuMs, cpuMs() - cpuBefore);
     await Bun.sleep(1);
@@ -48,5 +53,3 @@ try {
 } catch {
   // The member has exited, which the caller notices by itself.
 }
-console.log(JSON.stringify(longest));
-process.exit(0);
