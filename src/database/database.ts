@@ -334,6 +334,11 @@ export class Database {
     return this.#tree.sizeBytes();
   }
 
+  /** Returns the memory that the page cache holds. */
+  cachedBytes(): number {
+    return this.#tree.cachedBytes();
+  }
+
   inUseBytes(): number {
     return this.#tree.sizeBytes() - this.#tree.freeBytes();
   }

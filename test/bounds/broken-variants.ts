@@ -36,9 +36,9 @@ export const BROKEN_VARIANTS: readonly BrokenVariant[] = [
   },
   {
     name: "an entry that keeps all its writes in memory",
-    file: "state-machine/state-machine.ts",
-    from: "return database.heldBytes() >= SPILL_BYTES || database.heldWrites() >= SPILL_WRITES;",
-    to: "return false;",
+    file: "server/background/database-committer.ts",
+    from: "this.#database.pendingBytes() >= this.bytesMax || this.#options.needsSpill?.() === true",
+    to: "false",
     rule: "memory",
     subject: "/etcdserverpb.KV/Txn: rewrite of large values",
   },

@@ -26,6 +26,8 @@ export interface Case<Sent> {
     readonly total?: string;
     readonly memory?: string;
   };
+  /** Additional memory that is permitted for a bounded buffer that the small store does not fill. */
+  readonly bufferBytes?: number;
 }
 
 /** The exception of cases in which a member needs the permissions of the user `wide` after a change. */

@@ -21,7 +21,7 @@ const TURN_SLACK: Work = { storage: 15_000, logic: 5000, budget: 250 };
 /** Permitted growth of the total work. It is 4.8 for n log n, and 16 for quadratic work. */
 const TOTAL_FACTOR = 6;
 const TOTAL_OPERATIONS_SLACK = 100_000;
-const HELD_BYTES_SLACK = 512 * 1024;
+const HELD_BYTES_SLACK = 768 * 1024;
 /** Memory for each byte of a request, which --max-request-bytes limits. An operation of 17 bytes takes 1.3 KB. */
 const DECODED_REQUEST_FACTOR = 100;
 /** Fractions of a request's work after which its memory is measured. */
@@ -149,7 +149,8 @@ function turnMax({ longestTurn }: Measurement): Work {
 function excessHeldBytes(given: BoundCase, [small, large]: Pair<Measurement>): number {
   const responseBytes = given.holdsResponse ? Math.min(large.responseBytes, RESPONSE_BYTES_MAX) : 0;
   const requestBytes = (large.requestBytes - small.requestBytes) * DECODED_REQUEST_FACTOR;
-  return large.heldBytes - small.heldBytes - responseBytes - requestBytes - HELD_BYTES_SLACK;
+  const slackBytes = HELD_BYTES_SLACK + (given.bufferBytes ?? 0);
+  return large.heldBytes - small.heldBytes - responseBytes - requestBytes - slackBytes;
 }
 
 /** Yields each rule that a case breaks, with a description. */

@@ -83,9 +83,11 @@ export class Measurement implements TurnObserver {
   }
 
   #liveBytes(collect: () => number): number {
-    // The key index is stored data, and grows with every write.
+    // The key index is stored data, and grows with every write. The page cache has a fixed limit, but
+    // can fill during any request.
     const { disk, member } = this.#member;
-    return collect() - disk.heapBytes() - member.state.store.indexBytes();
+    const { store, storage } = member.state;
+    return collect() - disk.heapBytes() - store.indexBytes() - storage.database.cachedBytes();
   }
 }
 

@@ -84,8 +84,7 @@ export class MeasuredMember {
         return { update, finish: () => hash.digest() };
       },
       walSegmentBytes: MIB,
-      // The cache fills at any time, so it must be smaller than the growth that is tolerated.
-      pageCacheBytes: MIB / 8,
+      pageCacheBytes: MIB,
       memoryLimitBytes: MEMORY_LIMIT_BYTES,
       responseBytesMax: RESPONSE_BYTES_MAX,
       batchIntervalMs: BATCH_INTERVAL_MS,

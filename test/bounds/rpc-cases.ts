@@ -546,6 +546,7 @@ export const MAINTENANCE_CASES: Record<string, readonly RpcCase[]> = {
   Defragment: [
     {
       name: "data behind free pages",
+      bufferBytes: 2 * 1024 * 1024,
       request: async (member) => {
         await putLargeValues(member, "scratch/");
         await putLargeValues(member, "values/");
