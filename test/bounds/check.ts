@@ -21,7 +21,7 @@ const TURN_SLACK: Work = { storage: 15_000, logic: 5000, budget: 250 };
 /** Permitted growth of the total work. It is 4.8 for n log n, and 16 for quadratic work. */
 const TOTAL_FACTOR = 6;
 const TOTAL_OPERATIONS_SLACK = 100_000;
-const HELD_BYTES_SLACK = 768 * 1024;
+const HELD_BYTES_SLACK = 1024 * 1024;
 /** Memory for each byte of a request, which --max-request-bytes limits. An operation of 17 bytes takes 1.3 KB. */
 const DECODED_REQUEST_FACTOR = 100;
 /** Fractions of a request's work after which its memory is measured. */

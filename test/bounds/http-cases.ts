@@ -89,7 +89,7 @@ export const HTTP_CASES: Record<string, readonly HttpCase[]> = {
     },
   ],
   "GET /watch/*": [
-    at("/watch/keys/?revision=1", { staysOpen: true, bufferBytes: 512 * 1024, ...GROWS }),
+    at("/watch/keys/?revision=1", { staysOpen: true, ...GROWS }),
     {
       name: "one revision that deletes many keys",
       request: async (member) => {

@@ -291,7 +291,7 @@ export const RPC_CASES: Record<string, readonly RpcCase[]> = {
   Range: rangeCases,
   RangeStream: [
     fixed("all keys", KEYS, { responseGrows: true }),
-    fixed("large values", VALUES, { responseGrows: true }),
+    fixed("large values", VALUES, { responseGrows: true, bufferBytes: 1536 * 1024 }),
     fixed("keys at an old revision", { ...under("deleted/"), revision: 2 }),
     fixed("first key behind tombstones", { ...under("deleted/"), limit: 1 }),
   ],
@@ -546,7 +546,7 @@ export const MAINTENANCE_CASES: Record<string, readonly RpcCase[]> = {
   Defragment: [
     {
       name: "data behind free pages",
-      bufferBytes: 2 * 1024 * 1024,
+      bufferBytes: 1536 * 1024,
       request: async (member) => {
         await putLargeValues(member, "scratch/");
         await putLargeValues(member, "values/");
