@@ -133,7 +133,7 @@ export class MemoryGuard {
   #collectionMs = 0;
   /** Time when a response last grew. */
   #responseMs = Number.NEGATIVE_INFINITY;
-  /** Least memory in use since the last collection. */
+  /** Lowest memory use since the last garbage collection. */
   #leftBytes = 0;
   /** Lowest memory use since the last collection of young garbage. */
   #youngBytes = 0;
