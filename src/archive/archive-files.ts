@@ -51,9 +51,12 @@ export class ArchiveFiles {
    */
   async prepare(): Promise<void> {
     await this.isPrepared();
-    const { bytes } = await sealObject(this.tools, ObjectKind.archive, encodeCbor([]));
-    if (!(await this.store.create(ARCHIVE, bytes))) return;
-    if (!(await this.store.create(ARCHIVE, bytes))) return;
+    for (let round = 0; round < 2; round++) {
+      // The content is unique, because a retried create takes an identical object for its own.
+      const content = encodeCbor([this.tools.random.uint32()]);
+      const { bytes } = await sealObject(this.tools, ObjectKind.archive, content);
+      if (!(await this.store.create(ARCHIVE, bytes))) return;
+    }
     throw new ArchiveProblem(
       `${this.store.url} overwrites objects although it is told not to (If-None-Match), so it ` +
         "cannot hold an archive",

@@ -143,7 +143,7 @@ export class TimelineWriter {
     const name = logName(timeline, number + 1);
     const bytes = await this.#archive.store.read(name);
     if (bytes === null) return null;
-    const file = { name, first: number + 1, last: number + 1, bytes: bytes.length };
+    const file = { name, first: number + 1, last: number + 1, bytes: bytes.length, modifiedMs: 0 };
     for await (const object of this.#archive.logObjects(file, bytes)) {
       if (object.takeover !== null) throw new TakenOver(object.takeover);
       const end = endAfter(timeline, object);
@@ -180,7 +180,13 @@ export class TimelineWriter {
   }
 
   async #takeoverOf(timeline: string, epoch: number): Promise<Takeover | null> {
-    const file = { name: logName(timeline, epoch), first: epoch, last: epoch, bytes: 0 };
+    const file = {
+      name: logName(timeline, epoch),
+      first: epoch,
+      last: epoch,
+      bytes: 0,
+      modifiedMs: 0,
+    };
     try {
       const [object] = await this.#archive.log(file);
       return object!.takeover;

@@ -1,5 +1,6 @@
 export { attempt } from "./attempt.ts";
 export { Background, type BackgroundTask } from "./background.ts";
+export { Backoff } from "./backoff.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { Compression } from "./compression.ts";
 export type { Digest, NewDigest } from "./digest.ts";
@@ -12,10 +13,10 @@ export type { ObjectKey, ObjectKeys } from "./object-keys.ts";
 export { type ObjectStore, ObjectStoreError, type StoredObject } from "./object-store.ts";
 export { type Pacing, paced } from "./paced.ts";
 export type { PasswordHasher } from "./password-hasher.ts";
-export { PatientStore } from "./patient-store.ts";
 export type { ProcessMemory } from "./process-memory.ts";
 export type { Random } from "./random.ts";
 export { ResponsiveClock } from "./responsive-clock.ts";
+export { RetryingStore } from "./retrying-store.ts";
 export { askAfterSilence } from "./silence.ts";
 export { SystemClock } from "./system-clock.ts";
 export { every, pause } from "./timers.ts";

@@ -1,7 +1,7 @@
 /**
  * Port to a store of named objects, such as a bucket or a directory. Objects are stored completely
  * or not at all, and never change. A failed call throws ObjectStoreError, but may have taken
- * effect.
+ * effect, or may still take effect later.
  */
 export interface ObjectStore {
   /** Address without credentials, for messages. */
@@ -19,8 +19,60 @@ export interface ObjectStore {
 export interface StoredObject {
   readonly name: string;
   readonly bytes: number;
+  /** Time of creation by the store's own clock, in milliseconds since 1970. May be in whole seconds. */
+  readonly modifiedMs: number;
+}
+
+/**
+ * A store that makes one attempt per call and has no timeout. RetryingStore turns it into an
+ * ObjectStore. Every ObjectStore is also a StoreBackend whose listings have a single page.
+ */
+export interface StoreBackend {
+  readonly url: string;
+  /** Set for a file system, whose calls cannot be aborted and do not get lost. */
+  readonly isLocal?: boolean;
+  create(name: string, bytes: Uint8Array, attempt: StoreAttempt): Promise<boolean>;
+  read(name: string, attempt: StoreAttempt): Promise<Uint8Array | null>;
+  /** Returns the page that `token` names, or the first page if it is empty. */
+  list(prefix: string, attempt: StoreAttempt, token: string): Promise<ListPage | StoredObject[]>;
+  remove(name: string, attempt: StoreAttempt): Promise<void>;
+}
+
+export interface StoreAttempt {
+  /** Aborts when the result is no longer needed. */
+  readonly signal: AbortSignal;
+  /** Reports the size of the response body, so that a large one gets more time. */
+  expectBytes(bytes: number): void;
+}
+
+export interface ListPage {
+  readonly objects: readonly StoredObject[];
+  /** Token of the next page; empty for the last page. */
+  readonly nextToken: string;
+}
+
+/** Error code for a request that could not be sent, because no connection could be opened. */
+export const UNREACHABLE = "Unreachable";
+
+export interface StoreErrorDetails {
+  /** HTTP status; 0 if there was no response. */
+  readonly status?: number;
+  /** The store's error code, such as `SlowDown` or `ENOSPC`; empty if there is none. */
+  readonly code?: string;
+  /** Whether the same request may succeed if it is retried. */
+  readonly isTransient?: boolean;
 }
 
 export class ObjectStoreError extends Error {
   override name = "ObjectStoreError";
+  readonly status: number;
+  readonly code: string;
+  readonly isTransient: boolean;
+
+  constructor(message: string, details: StoreErrorDetails = {}) {
+    super(message);
+    this.status = details.status ?? 0;
+    this.code = details.code ?? "";
+    this.isTransient = details.isTransient ?? false;
+  }
 }

@@ -5,13 +5,14 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { awsSettings } from "../../src/io/bun/aws-settings.ts";
 import { openObjectStore } from "../../src/io/bun/index.ts";
-import { S3Store } from "../../src/io/bun/s3-store.ts";
+import { awsSettings } from "../../src/io/bun/stores/aws-settings.ts";
+import { S3Store } from "../../src/io/bun/stores/s3-store.ts";
 import { type ObjectStore, ObjectStoreError } from "../../src/io/index.ts";
 import { FaultStore } from "../../src/io/testing/fault-store.ts";
 import { describeWithProgram } from "../other-program.ts";
 import { BUCKET, type S3Program, startS3 } from "./s3-server.ts";
+import { withRetries } from "./with-retries.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-store-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -33,7 +34,7 @@ async function holdsTheRules(store: ObjectStore): Promise<void> {
     false,
   ]);
   await store.remove("a/none");
-  expect(await store.list("a/l")).toEqual([
+  expect(await store.list("a/l")).toMatchObject([
     { name: "a/log/1", bytes: bytes.length - winner },
     { name: "a/log/2", bytes: 1 },
     { name: "a/log/3", bytes: 1 },
@@ -65,7 +66,7 @@ describe("stores of objects", () => {
     symlinkSync("gone", `${directory}/y/a/log/2`);
     const closed = `${directory}/y/lost+found`;
     mkdirSync(closed, { mode: 0 });
-    expect(await store.list("a")).toEqual([{ name: "a/log/1", bytes: 1 }]);
+    expect(await store.list("a")).toMatchObject([{ name: "a/log/1", bytes: 1 }]);
     chmodSync(closed, 0o700);
   });
   test("the store for tests", () => holdsTheRules(new FaultStore()));
@@ -81,8 +82,8 @@ describe("stores of objects", () => {
       prefix: "",
       settings: settings("http://127.0.0.1:1"),
     });
-    await expect(store.list("a/")).rejects.toThrow(
-      /a\/: http:\/\/127\.0\.0\.1:1: Connection refused$/,
+    await expect(withRetries(store).list("a/")).rejects.toThrow(
+      /a\/: http:\/\/127\.0\.0\.1:1: cannot connect/,
     );
   });
   test("an address must name one", () => {
@@ -100,10 +101,12 @@ for (const program of ["minio", "weed"] as const satisfies S3Program[]) {
         const settings = (environment: Record<string, string>) => () =>
           awsSettings({ ...environment, AWS_ENDPOINT_URL: server.endpoint });
         const own = { bucket: BUCKET, settings: settings(server.environment) };
-        await holdsTheRulesSoon((prefix) => new S3Store({ ...own, prefix }));
+        await holdsTheRulesSoon((prefix) => withRetries(new S3Store({ ...own, prefix })));
         const stranger = { ...server.environment, AWS_SECRET_ACCESS_KEY: "wrong" };
         const refused = new S3Store({ ...own, prefix: "", settings: settings(stranger) });
-        const failure = await refused.read("a/log/1").catch((error: unknown) => error);
+        const failure = await withRetries(refused)
+          .read("a/log/1")
+          .catch((error: unknown) => error);
         expect(failure).toBeInstanceOf(ObjectStoreError);
         expect(String(failure)).toContain("403");
       } finally {

@@ -1,14 +1,16 @@
 // A store with S3's API that answers in every way that real ones do.
 
 import { afterEach, beforeEach, expect, test } from "bun:test";
-import { awsSettings } from "../../src/io/bun/aws-settings.ts";
-import { S3Store } from "../../src/io/bun/s3-store.ts";
+import { awsSettings } from "../../src/io/bun/stores/aws-settings.ts";
+import { S3Store } from "../../src/io/bun/stores/s3-store.ts";
+import { withRetries } from "./with-retries.ts";
 
 type Answer = (request: Request) => Response | Promise<Response>;
 
 let server: Bun.Server<undefined>;
 let answer: Answer;
-let store: S3Store;
+let backend: S3Store;
+let store;
 
 beforeEach(() => {
   server = Bun.serve({
@@ -22,7 +24,8 @@ beforeEach(() => {
     AWS_ENDPOINT_URL: server.url.origin,
   };
   const place = { bucket: "test-bucket", prefix: "some/prefix/" };
-  store = new S3Store({ ...place, settings: () => awsSettings(settings) });
+  backend = new S3Store({ ...place, settings: () => awsSettings(settings) });
+  store = withRetries(backend);
 });
 
 afterEach(() => server.stop(true));
@@ -63,5 +66,7 @@ test("a list is in order, and never ends in the middle", async () => {
   answer = () => listOf([`${prefix}b`, `${prefix}a`]);
   expect((await store.list("")).map(({ name }) => name)).toEqual(["a", "b"]);
   answer = () => listOf([`${prefix}a`], "<IsTruncated>true</IsTruncated>");
-  await expect(store.list("")).rejects.toThrow("ends in the middle");
+  await expect(backend.list("", { expectBytes() {} }, "")).rejects.toThrow(
+    "not a complete listing",
+  );
 });

@@ -2,7 +2,7 @@
 import { ArchiveFiles, Archiver, EncryptedStore, type LogSource } from "../../src/archive/index.ts";
 import { TEST_TOOLS } from "../../src/archive/testing/archived-log.ts";
 import { AesKey } from "../../src/io/bun/aes-key.ts";
-import { type Clock, type ObjectKeys, PatientStore, silentLogger } from "../../src/io/index.ts";
+import { type Clock, type ObjectKeys, RetryingStore, silentLogger } from "../../src/io/index.ts";
 import { readEpoch, writeEpoch } from "../../src/member/epoch-file.ts";
 import { takeOver } from "../../src/member/take-over.ts";
 import type { Member, MemberOptions } from "../../src/server/index.ts";
@@ -44,10 +44,14 @@ export class SimArchive {
     return new ArchiveFiles(encrypted, this.#tools);
   }
 
+  #storeOf(process: SimProcess, life: Life): RetryingStore {
+    return new RetryingStore(this.store.portOf(process), life.clock, this.#tools.random);
+  }
+
   /** Takes the cluster over if the disk is empty, and then calls `ready`. */
   prepare(process: SimProcess, options: MemberOptions, ready: () => void): void {
     const life = new Life(process);
-    const files = this.filesIn(new PatientStore(this.store.portOf(process), life.clock));
+    const files = this.filesIn(this.#storeOf(process, life));
     takeOver(files, { ...options, clock: life.clock }, this.#settings.isSynced).then(
       () => life.soon(ready),
       (error: Error) =>
@@ -64,7 +68,7 @@ export class SimArchive {
     const { disk } = member.options;
     const feed = member.openFeed();
     const archiver = new Archiver({
-      archive: this.filesIn(new PatientStore(this.store.portOf(process), life.clock)),
+      archive: this.filesIn(this.#storeOf(process, life)),
       source: life.sourceOf(feed),
       clock: life.clock,
       logger: silentLogger,

@@ -24,7 +24,7 @@ const TIMEOUT_MS = 2000;
 export class SimStore {
   quality: StoreQuality;
   /** The objects themselves, without faults. */
-  readonly inner = new FaultStore();
+  readonly inner = new FaultStore({ wallMs: () => 1_700_000_000_000 + this.#world.nowMs });
   readonly #world: SimWorld;
   readonly #random: SeededRandom;
 
@@ -60,7 +60,9 @@ export class SimStore {
       };
       const fail = (delayMs: number, why: string): void => {
         this.#world.note(`store ${process.name} ${what}: ${why}`);
-        answer(delayMs, () => reject(new ObjectStoreError(`${what}: ${why}`)));
+        answer(delayMs, () =>
+          reject(new ObjectStoreError(`${what}: ${why}`, { isTransient: true })),
+        );
       };
       this.#world.after(this.#delayMs(), () => {
         if (this.#random.chance(this.quality.refused)) {

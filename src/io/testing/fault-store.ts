@@ -3,7 +3,11 @@
  * or after it, when the answer is lost. It can also ignore the condition of a write, or return half
  * an object.
  */
+import type { Clock } from "../clock.ts";
 import { type ObjectStore, ObjectStoreError, type StoredObject } from "../object-store.ts";
+
+const THROTTLED = { status: 503, code: "SlowDown", isTransient: true };
+const RESET = { code: "ECONNRESET", isTransient: true };
 
 export interface StoreFaults {
   /** Decides about each call; absent: none fails. */
@@ -20,12 +24,22 @@ export class FaultStore implements ObjectStore {
   faults: StoreFaults = {};
   /** Number of calls so far, by kind. */
   readonly calls = { create: 0, read: 0, list: 0, remove: 0 };
+  /** Timestamps of the objects. An object that a test put into `objects` itself has the timestamp 0. */
+  readonly modifiedMs = new Map<string, number>();
+  readonly #clock: Pick<Clock, "wallMs">;
+
+  /** `clock` is the store's own clock. Without one, every timestamp is 0. */
+  constructor(clock: Pick<Clock, "wallMs"> = { wallMs: () => 0 }) {
+    this.#clock = clock;
+  }
 
   async create(name: string, bytes: Uint8Array): Promise<boolean> {
     return this.#call("create", () => {
       const isFree = !this.objects.has(name) || this.faults.ignoresConditions === true;
-      if (isFree) this.objects.set(name, bytes.slice());
-      return isFree;
+      if (!isFree) return false;
+      this.objects.set(name, bytes.slice());
+      this.modifiedMs.set(name, Math.floor(this.#clock.wallMs()));
+      return true;
     });
   }
 
@@ -41,7 +55,11 @@ export class FaultStore implements ObjectStore {
     return this.#call("list", () =>
       [...this.objects]
         .filter(([name]) => name.startsWith(prefix))
-        .map(([name, { length: bytes }]) => ({ name, bytes }))
+        .map(([name, { length: bytes }]) => ({
+          name,
+          bytes,
+          modifiedMs: this.modifiedMs.get(name) ?? 0,
+        }))
         .sort((one, other) => (one.name < other.name ? -1 : 1)),
     );
   }
@@ -54,9 +72,10 @@ export class FaultStore implements ObjectStore {
     this.calls[kind]++;
     await this.faults.delay?.();
     const fault = this.faults.next?.() ?? "none";
-    if (fault === "refused") throw new ObjectStoreError(`${kind}: 503 SlowDown`);
+    if (fault === "refused") throw new ObjectStoreError(`${kind}: 503 SlowDown`, THROTTLED);
     const result = run();
-    if (fault === "answer-lost") throw new ObjectStoreError(`${kind}: the connection was closed`);
+    if (fault === "answer-lost")
+      throw new ObjectStoreError(`${kind}: the connection was closed`, RESET);
     return result;
   }
 }

@@ -8,7 +8,7 @@ import {
   openObjectStore,
   zstd,
 } from "../../io/bun/index.ts";
-import { type Clock, type Logger, PatientStore } from "../../io/index.ts";
+import { type Clock, type Logger, RetryingStore } from "../../io/index.ts";
 
 /** Values of the flags; empty if they are not given. */
 export interface ArchivePlace {
@@ -39,6 +39,6 @@ export async function openArchiveAt(
   if (typeof keys === "string") return `--archive-key-${source!.kind}: ${keys}`;
   const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const tools = { compression: zstd, newDigest: newBunDigest, random: new BunRandom(), nextTurn };
-  const store = new EncryptedStore(new PatientStore(plain, clock), keys, tools);
+  const store = new EncryptedStore(new RetryingStore(plain, clock, tools.random), keys, tools);
   return { files: new ArchiveFiles(store, tools), store, keyId: keys?.ids().at(-1) ?? null };
 }

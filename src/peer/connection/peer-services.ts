@@ -1,7 +1,9 @@
 /** Services and limits that the parts of one transport share. */
+
 import type { Clock, Logger, Random } from "../../io/index.ts";
 import type { ChannelKind, Hello } from "../wire/hello.ts";
 import type { LeaseSettings } from "../wire/lease-settings.ts";
+import type { FailureKind } from "./open-channel.ts";
 import type { ConnectionServices } from "./peer-connection.ts";
 import type { Dial } from "./peer-socket.ts";
 
@@ -93,4 +95,9 @@ export interface PeerServices {
    */
   noteUnreachable(member: bigint): void;
   noteRemoved(): void;
+}
+
+/** Returns the maximum delay before the next dial after a failure of this kind. */
+export function backoffMsMaxAfter(kind: FailureKind, limits: PeerLimits): number {
+  return kind === "broken" ? limits.brokenBackoffMsMax : limits.backoffMsMax;
 }

@@ -8,12 +8,12 @@
  */
 import { budget } from "../../base/budget.ts";
 import { crc32c } from "../../base/crc32c.ts";
-import { DiskError, type Timer } from "../../io/index.ts";
-import { Backoff } from "../connection/backoff.ts";
+import { Backoff, DiskError, type Timer } from "../../io/index.ts";
 import { ChannelRace } from "../connection/channel-race.ts";
 import { ChannelFailure, type FailureKind } from "../connection/open-channel.ts";
 import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
+import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { Dialing } from "../connection/peer-socket.ts";
 import type { SnapshotSource, SnapshotTransfer } from "../port.ts";
 import { FRAME_ACKNOWLEDGE, FRAME_REFUSE, FRAME_RESULT, FRAME_RESUME } from "../wire/frame.ts";
@@ -78,7 +78,7 @@ export class SnapshotSending implements ConnectionOwner {
     this.#services = services;
     this.#rate = rate;
     this.#onEnd = onEnd;
-    this.#backoff = new Backoff(limits, random);
+    this.#backoff = new Backoff(limits.backoffMsMin, random);
     this.#movedAtMs = clock.monotonicMs();
   }
 
@@ -189,7 +189,7 @@ export class SnapshotSending implements ConnectionOwner {
 
   #retry(reason: string, kind: FailureKind): void {
     this.#lastFailure = reason;
-    const pauseMs = this.#backoff.nextMs(kind);
+    const pauseMs = this.#backoff.nextMs(backoffMsMaxAfter(kind, this.#services.options.limits));
     this.#timer?.cancel();
     this.#timer = this.#services.options.clock.setTimer(pauseMs, () => this.#dial());
   }

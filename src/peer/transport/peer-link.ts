@@ -6,8 +6,8 @@
  *   idle -> dialing -> connected -> waiting -> dialing ...    and `end` from every state
  */
 import type { Logger, Timer } from "../../io/index.ts";
+import { Backoff } from "../../io/index.ts";
 import type { Message } from "../../raft/index.ts";
-import { Backoff } from "../connection/backoff.ts";
 import { ChannelRace, type WonChannel } from "../connection/channel-race.ts";
 import { ChannelFailure, type FailureKind } from "../connection/open-channel.ts";
 import {
@@ -18,6 +18,7 @@ import {
 import { type ConnectionOwner, PeerConnection } from "../connection/peer-connection.ts";
 import { PeerCounters } from "../connection/peer-counters.ts";
 import type { PeerServices } from "../connection/peer-services.ts";
+import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { PeerAnswer } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
 import { type LeaseSettings, leaseObstacle, NEVER_MET } from "../wire/lease-settings.ts";
@@ -67,7 +68,7 @@ export class PeerLink implements ConnectionOwner {
     this.#services = services;
     this.#logger = services.options.logger;
     this.requests = new OutstandingRequests(limits.requestsMax);
-    this.#backoff = new Backoff(limits, random);
+    this.#backoff = new Backoff(limits.backoffMsMin, random);
   }
 
   get urls(): readonly string[] {
@@ -260,7 +261,7 @@ export class PeerLink implements ConnectionOwner {
 
   #retryLater(kind: FailureKind): void {
     if (this.#isEnded) return;
-    const pauseMs = this.#backoff.nextMs(kind);
+    const pauseMs = this.#backoff.nextMs(backoffMsMaxAfter(kind, this.#services.options.limits));
     this.#timer?.cancel();
     this.#timer = this.#services.options.clock.setTimer(pauseMs, () => this.connect());
   }

@@ -2,8 +2,8 @@ import { afterAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { platformFiles } from "../platform/own-platform.ts";
 import { DirectoryStore } from "./directory-store.ts";
-import { platformFiles } from "./platform/own-platform.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-directory-store-"));
 afterAll(() => rmSync(directory, { recursive: true }));

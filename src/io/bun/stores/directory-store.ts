@@ -1,15 +1,18 @@
 /** Stores objects as files in a directory, which may be on a network mount with hard links. */
 import { link, mkdir, open, readdir, readFile, stat, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { type ObjectStore, ObjectStoreError, type StoredObject } from "../object-store.ts";
-import { directoriesBetween } from "./bun-disk.ts";
-import { platformFiles, syncFile } from "./platform/own-platform.ts";
+import { type ObjectStore, ObjectStoreError, type StoredObject } from "../../object-store.ts";
+import { directoriesBetween } from "../bun-disk.ts";
+import { platformFiles, syncFile } from "../platform/own-platform.ts";
 
 /** Names of unfinished files, which a listing leaves out. */
 const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
+/** Errors that a network mount or a busy process recovers from. */
+const TRANSIENT_CODES = ["EAGAIN", "EBUSY", "EINTR", "EMFILE", "ENFILE", "ESTALE", "ETIMEDOUT"];
 
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
+  readonly isLocal = true;
   readonly #directory: string;
   /** Settles when the directories that earlier writes created are durable. */
   #lastMkdir: Promise<unknown> = Promise.resolve();
@@ -76,7 +79,8 @@ export class DirectoryStore implements ObjectStore {
         if (isAsked) await this.#collect(`${name}/`, prefix, found);
       } else if (name.startsWith(prefix) && !UNFINISHED.test(name)) {
         const file = await stat(join(this.#directory, name)).catch(nullIfGone);
-        if (file !== null) found.push({ name, bytes: file.size });
+        if (file !== null)
+          found.push({ name, bytes: file.size, modifiedMs: Math.floor(file.mtimeMs) });
       }
     }
   }
@@ -91,7 +95,9 @@ export class DirectoryStore implements ObjectStore {
     try {
       return await run();
     } catch (error) {
-      throw new ObjectStoreError(`${what} ${this.url}/${name}: ${(error as Error).message}`);
+      const code = codeOf(error) ?? "";
+      const message = `${what} ${this.url}/${name}: ${(error as Error).message}`;
+      throw new ObjectStoreError(message, { code, isTransient: TRANSIENT_CODES.includes(code) });
     }
   }
 }

@@ -1,0 +1,135 @@
+/** HTTP requests to object stores, and the errors that they end with. */
+import { setImmediate } from "node:timers/promises";
+import { ObjectStoreError, type StoreAttempt, UNREACHABLE } from "../../object-store.ts";
+
+/** Bytes hashed in one turn of the event loop. */
+const SLICE_BYTES = 256 << 10;
+/** Time allowance for a response of unknown length, such as a page of a listing. */
+const UNKNOWN_LENGTH_BYTES = 32 << 10;
+const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504];
+const UNREACHABLE_CODES =
+  /^(ConnectionRefused|FailedToOpenSocket|E(CONNREFUSED|NOTFOUND|AI_AGAIN|HOSTUNREACH|NETUNREACH))$/;
+
+export interface HttpRequest {
+  readonly method: string;
+  readonly url: string;
+  /** Names are in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array | undefined;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly ok: boolean;
+  readonly headers: Headers;
+  readonly body: Uint8Array;
+}
+
+/** Sends a request and reads the whole response. `label` names the operation in errors. */
+export async function sendRequest(
+  label: string,
+  { method, url, headers, body }: HttpRequest,
+  attempt: StoreAttempt,
+): Promise<HttpResponse> {
+  try {
+    const response = await fetch(url, {
+      method,
+      headers: { "accept-encoding": "identity", ...headers },
+      signal: attempt.signal,
+      // A redirect would carry credentials and data to another host.
+      redirect: "manual",
+      ...(body && { body: new Blob([body as Uint8Array<ArrayBuffer>]) }),
+    });
+    const length = response.headers.get("content-length");
+    if (response.ok) attempt.expectBytes(Number(length ?? UNKNOWN_LENGTH_BYTES));
+    const received = await response.bytes();
+    const isEncoded = response.headers.has("content-encoding");
+    if (length !== null && !isEncoded && Number(length) !== received.length) {
+      throw new Error(`received ${received.length} of ${length} bytes`);
+    }
+    return { status: response.status, ok: response.ok, headers: response.headers, body: received };
+  } catch (error) {
+    throw networkError(`${label}: ${new URL(url).origin}`, error as NodeJS.ErrnoException);
+  }
+}
+
+function networkError(label: string, error: NodeJS.ErrnoException): ObjectStoreError {
+  const code = typeof error.code === "string" ? error.code : "";
+  if (UNREACHABLE_CODES.test(code)) {
+    const message = `${label}: cannot connect (${code}); check the endpoint and the network`;
+    return new ObjectStoreError(message, { code: UNREACHABLE, isTransient: true });
+  }
+  // These codes come from OpenSSL, such as UNABLE_TO_VERIFY_LEAF_SIGNATURE.
+  if (/CERT|VERIFY/.test(code)) {
+    const hint = "NODE_EXTRA_CA_CERTS=FILE adds a certificate authority";
+    return new ObjectStoreError(`${label}: ${error.message} (${code}); ${hint}`, { code });
+  }
+  // The runtime appends advice for programmers, and may quote the URL with its signature.
+  const reason = error.message.replace(/\. For more information.*| fetching ".*/s, "");
+  return new ObjectStoreError(`${label}: ${reason}`, { code, isTransient: true });
+}
+
+/** What a store says about a request that it has rejected. */
+export interface Rejection {
+  readonly status: number;
+  readonly code: string;
+  readonly message: string;
+  /** Likely cause, or what to do about it. */
+  readonly hint: string | undefined;
+  /** Undefined if the code is unknown, in which case the status decides. */
+  readonly isTransient: boolean | undefined;
+}
+
+export function rejectionError(label: string, rejection: Rejection): ObjectStoreError {
+  const { status, code, hint } = rejection;
+  const detail = rejection.message
+    .split("\n")[0]!
+    .replace(/\p{Cc}/gu, "")
+    .slice(0, 400);
+  const summary = [status, code, detail && `(${detail})`].filter(Boolean).join(" ");
+  const isTransient = rejection.isTransient ?? TRANSIENT_STATUSES.includes(status);
+  const message = `${label}: ${summary}${hint === undefined ? "" : `; ${hint}`}`;
+  return new ObjectStoreError(message, { status, code, isTransient });
+}
+
+/** Returns the error for a listing that is truncated or comes from something other than the store. */
+export function malformedListing(label: string): ObjectStoreError {
+  const details = { status: 200, code: "MalformedListing", isTransient: true };
+  return new ObjectStoreError(`${label}: the response is not a complete listing`, details);
+}
+
+/** Parses the timestamp of a listed object. An object without one counts as just written. */
+export function modifiedMsOf(timestamp: string, response: HttpResponse): number {
+  return Date.parse(timestamp) || Date.parse(response.headers.get("date") ?? "") || Date.now();
+}
+
+/** Percent-encodes everything except the unreserved characters of RFC 3986. */
+function encodeComponent(text: string): string {
+  return encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+export function encodePath(path: string): string {
+  return path.split("/").map(encodeComponent).join("/");
+}
+
+/** Returns a query string that is sorted by name, without the parameters that are empty. */
+export function encodeQuery(parameters: Readonly<Record<string, string>>): string {
+  return Object.keys(parameters)
+    .filter((name) => parameters[name] !== "")
+    .sort()
+    .map((name) => `${name}=${encodeComponent(parameters[name]!)}`)
+    .join("&");
+}
+
+/** Returns the value of the Content-MD5 header, without blocking the event loop. */
+export async function md5Of(bytes: Uint8Array): Promise<string> {
+  const hash = new Bun.CryptoHasher("md5");
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+    if (at > 0) await setImmediate();
+    hash.update(bytes.subarray(at, at + SLICE_BYTES));
+  }
+  return hash.digest("base64");
+}

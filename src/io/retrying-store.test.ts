@@ -1,0 +1,127 @@
+import { expect, test } from "bun:test";
+import { setImmediate } from "node:timers/promises";
+import { ObjectStoreError, UNREACHABLE } from "./object-store.ts";
+import { RetryingStore } from "./retrying-store.ts";
+import { FaultStore } from "./testing/fault-store.ts";
+import { SeededRandom } from "./testing/seeded-random.ts";
+import { SimClock } from "./testing/sim-clock.ts";
+import { pause } from "./timers.ts";
+
+const BYTES = new Uint8Array([1, 2, 3, 4]);
+const never = () => new Promise(() => {});
+
+function setUp(backend) {
+  const clock = new SimClock(0);
+  const store = new RetryingStore(backend, clock, new SeededRandom(1));
+  /** Runs the clock until the call settles, and returns its result or error. */
+  const settle = async (call) => {
+    const outcome = [];
+    void call.catch((error) => error).then((value) => outcome.push(value));
+    for (await setImmediate(); outcome.length === 0; await setImmediate()) {
+      expect(clock.runNext(clock.monotonicMs() + 3_600_000)).toBe(true);
+    }
+    return outcome[0];
+  };
+  return { clock, store, settle };
+}
+
+function failWith(inner, ...faults) {
+  inner.faults = { next: () => faults.shift() ?? "none" };
+}
+
+test("every operation is retried, from the first request on", async () => {
+  const inner = new FaultStore();
+  const { store, settle, clock } = setUp(inner);
+  const calls = [
+    [() => store.create("a", BYTES), true],
+    [() => store.read("a"), BYTES],
+    [async () => (await store.list("")).length, 1],
+    [() => store.remove("a"), undefined],
+  ];
+  for (const [call, expected] of calls) {
+    failWith(inner, "refused", "refused");
+    expect(await settle(call())).toEqual(expected);
+  }
+  expect(inner.calls).toEqual({ create: 3, read: 3, list: 3, remove: 3 });
+  expect(clock.pendingCount).toBe(0);
+});
+
+test.each([
+  ["a permanent error", { status: 403 }, 0, 0],
+  ["an unreachable address", { code: UNREACHABLE, isTransient: true }, 300, 1000],
+  ["a transient error", { status: 503, isTransient: true }, 8000, 10_000],
+])("%s is reported in bounded time", async (_name, details, minMs, maxMs) => {
+  const error = new ObjectStoreError("failed", details);
+  const { store, settle, clock } = setUp({ read: () => Promise.reject(error) });
+  expect(await settle(store.read("a"))).toBe(error);
+  expect(clock.monotonicMs()).toBeWithin(minMs, maxMs + 1);
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("a request without a response is hedged after two seconds and then aborted", async () => {
+  const signals = [];
+  const create = async (_name, _bytes, { signal }) => signals.push(signal) > 1 || never();
+  const { store, settle, clock } = setUp({ create });
+  expect(await settle(store.create("a", BYTES))).toBe(true);
+  expect(clock.monotonicMs()).toBeWithin(2000, 2001);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
+});
+
+test("a store that never responds times out, and all attempts are aborted", async () => {
+  const signals = [];
+  const remove = (_name, { signal }) => signals.push(signal) && never();
+  const { store, settle, clock } = setUp({ url: "s3://b", remove });
+  const error = await settle(store.remove("a"));
+  expect(error).toMatchObject({ message: "remove s3://b/a: no response within 10 s" });
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("large transfers on a slow link complete, and are not hedged once the rate is known", async () => {
+  let attempts = 0;
+  const read = async (_name, { expectBytes }) => {
+    attempts++;
+    expectBytes(1 << 20);
+    await pause(clock, 30_000);
+    return BYTES;
+  };
+  const { store, settle, clock } = setUp({ read });
+  expect(await settle(store.read("a"))).toBe(BYTES);
+  attempts = 0;
+  expect(await settle(store.read("a"))).toBe(BYTES);
+  expect(attempts).toBe(1);
+});
+
+test("a slow file system is neither hedged nor timed out", async () => {
+  let attempts = 0;
+  const remove = () => ++attempts && pause(clock, 60_000);
+  const { store, settle, clock } = setUp({ isLocal: true, remove });
+  expect([await settle(store.remove("a")), attempts]).toEqual([undefined, 1]);
+});
+
+test("create recognizes the object of an attempt whose response was lost", async () => {
+  const inner = new FaultStore();
+  const { store, settle } = setUp(inner);
+  failWith(inner, "answer-lost");
+  expect(await settle(store.create("a", BYTES))).toBe(true);
+  failWith(inner, "answer-lost");
+  expect(await settle(store.create("a", BYTES.toReversed()))).toBe(false);
+  // Without an earlier attempt, an identical object belongs to somebody else.
+  expect(await settle(store.create("a", BYTES))).toBe(false);
+  failWith(inner, "answer-lost");
+  inner.faults.halvesReads = true;
+  expect(await settle(store.create("b", BYTES))).toMatchObject({ code: "IncompleteBody" });
+});
+
+test("a listing retries only the page that failed, and is sorted", async () => {
+  const tokens = [];
+  const list = async (_prefix, _attempt, token) => {
+    if (tokens.push(token) === 2) throw new ObjectStoreError("reset", { isTransient: true });
+    return token === ""
+      ? { objects: [{ name: "b" }], nextToken: "2" }
+      : { objects: [{ name: "a" }], nextToken: "" };
+  };
+  const { store, settle } = setUp({ list });
+  expect(await settle(store.list(""))).toEqual([{ name: "a" }, { name: "b" }]);
+  expect(tokens).toEqual(["", "2", "2"]);
+});

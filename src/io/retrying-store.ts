@@ -1,0 +1,251 @@
+/**
+ * Adds retries and timeouts to a store. Transient errors are retried with backoff. An attempt that
+ * takes much longer than usual is hedged: another one runs in parallel, and the first result wins.
+ *
+ * An abandoned attempt is aborted, but the store may still execute it, even after the call has
+ * returned. A late `create` can bring back a removed object, and a late `remove` can remove a new one.
+ */
+import { equalBytes } from "../base/bytes.ts";
+import { Backoff } from "./backoff.ts";
+import type { Clock, Timer } from "./clock.ts";
+import {
+  type ObjectStore,
+  ObjectStoreError,
+  type StoreAttempt,
+  type StoreBackend,
+  type StoredObject,
+  UNREACHABLE,
+} from "./object-store.ts";
+import type { Random } from "./random.ts";
+
+const BACKOFF_MS_MIN = 50;
+const BACKOFF_MS_MAX = 2000;
+/** Time limit of a request with all its attempts, not counting the transfer of its body. */
+const REQUEST_MS_MAX = 10_000;
+/** Time for which a store that has never responded is dialed. Its address is probably wrong. */
+const FIRST_CONTACT_MS_MAX = 1000;
+/** Time after which a small request is hedged. It doubles with each further attempt. */
+const HEDGE_MS = 2000;
+/** Slowest transfer rate that does not time out. */
+const BYTES_PER_MS_MIN = 10;
+/** Transfer rate that is assumed until a slower one has been measured. */
+const BYTES_PER_MS_MAX = 8000;
+/** Minimum size of a transfer whose duration reflects the bandwidth rather than the latency. */
+const MEASURED_BYTES_MIN = 64 << 10;
+
+/** What the requests to one store share. */
+interface Link {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly isLocal: boolean;
+  hasResponded: boolean;
+  bytesPerMs: number;
+}
+
+export class RetryingStore implements ObjectStore {
+  readonly url: string;
+  readonly #backend: StoreBackend;
+  readonly #link: Link;
+
+  constructor(backend: StoreBackend, clock: Clock, random: Random) {
+    this.url = backend.url;
+    this.#backend = backend;
+    const isLocal = backend.isLocal === true;
+    this.#link = { clock, random, isLocal, hasResponded: false, bytesPerMs: BYTES_PER_MS_MAX };
+  }
+
+  /**
+   * If the name is taken after more than one attempt, another of these attempts may have stored the
+   * object, so identical content counts as success. Callers that must tell their own object from an
+   * identical one of somebody else have to make its content unique.
+   */
+  async create(name: string, bytes: Uint8Array): Promise<boolean> {
+    let attempts = 0;
+    const isCreated = await this.#request("write", name, bytes.length, (attempt) => {
+      attempts++;
+      return this.#backend.create(name, bytes, attempt);
+    });
+    return isCreated || (attempts > 1 && this.#hasContent(name, bytes));
+  }
+
+  read(name: string): Promise<Uint8Array | null> {
+    return this.#request("read", name, 0, (attempt) => this.#backend.read(name, attempt));
+  }
+
+  /** Each page is a request of its own, so an error does not restart a long listing. */
+  async list(prefix: string): Promise<StoredObject[]> {
+    const objects: StoredObject[] = [];
+    let token = "";
+    do {
+      const current = token;
+      const page = await this.#request("list", prefix, 0, (attempt) =>
+        this.#backend.list(prefix, attempt, current),
+      );
+      if (Array.isArray(page)) return page;
+      if (page.nextToken !== "" && page.nextToken === token) {
+        throw new ObjectStoreError(`list ${this.url}/${prefix}: the store repeats the same page`);
+      }
+      for (const object of page.objects) objects.push(object);
+      token = page.nextToken;
+    } while (token !== "");
+    // Not every store lists in order.
+    return objects.sort((one, other) => (one.name < other.name ? -1 : 1));
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#request("remove", name, 0, (attempt) => this.#backend.remove(name, attempt));
+  }
+
+  #hasContent(name: string, bytes: Uint8Array): Promise<boolean> {
+    return this.#request("read", name, bytes.length, async (attempt) => {
+      const stored = await this.#backend.read(name, attempt);
+      if (stored === null || !equalBytes(stored, bytes.subarray(0, stored.length))) return false;
+      if (stored.length === bytes.length) return true;
+      if (stored.length === 0) return false;
+      const message = `read ${this.url}/${name}: received ${stored.length} of ${bytes.length} bytes`;
+      throw new ObjectStoreError(message, { code: "IncompleteBody", isTransient: true });
+    });
+  }
+
+  #request<Result>(
+    operation: string,
+    name: string,
+    bytes: number,
+    send: (attempt: StoreAttempt) => Promise<Result>,
+  ): Promise<Result> {
+    return new RetriedRequest(this.#link, `${operation} ${this.url}/${name}`, bytes, send).run();
+  }
+}
+
+/** One request with all its attempts. */
+class RetriedRequest<Result> {
+  readonly #link: Link;
+  readonly #label: string;
+  readonly #send: (attempt: StoreAttempt) => Promise<Result>;
+  readonly #backoff: Backoff;
+  readonly #startMs: number;
+  readonly #outcome = Promise.withResolvers<Result>();
+  readonly #running = new Set<AbortController>();
+  /** Size of the request body or the response body, as far as it is known. */
+  #bytes: number;
+  #attempts = 0;
+  #hedges = 0;
+  #isDone = false;
+  #lastError: ObjectStoreError | null = null;
+  #nextAttempt: Timer | null = null;
+  #deadline: Timer | null = null;
+
+  constructor(
+    link: Link,
+    label: string,
+    bytes: number,
+    send: (attempt: StoreAttempt) => Promise<Result>,
+  ) {
+    this.#link = link;
+    this.#label = label;
+    this.#bytes = bytes;
+    this.#send = send;
+    this.#backoff = new Backoff(BACKOFF_MS_MIN, link.random);
+    this.#startMs = link.clock.monotonicMs();
+  }
+
+  run(): Promise<Result> {
+    this.#setDeadline();
+    void this.#attempt();
+    return this.#outcome.promise;
+  }
+
+  async #attempt(): Promise<void> {
+    const link = this.#link;
+    const sentMs = link.clock.monotonicMs();
+    const abort = new AbortController();
+    this.#attempts++;
+    this.#running.add(abort);
+    this.#scheduleHedge();
+    try {
+      const expectBytes = (bytes: number): void => this.#expectBytes(bytes);
+      const result = await this.#send({ signal: abort.signal, expectBytes });
+      this.#running.delete(abort);
+      if (this.#isDone) return;
+      link.hasResponded = true;
+      if (this.#bytes >= MEASURED_BYTES_MIN) {
+        const tookMs = link.clock.monotonicMs() - sentMs;
+        link.bytesPerMs = Math.min(BYTES_PER_MS_MAX, this.#bytes / tookMs);
+      }
+      this.#finish();
+      this.#outcome.resolve(result);
+    } catch (error) {
+      this.#running.delete(abort);
+      if (!this.#isDone) this.#onError(error);
+    }
+  }
+
+  #onError(error: unknown): void {
+    if (!(error instanceof ObjectStoreError && error.isTransient)) {
+      this.#fail(error);
+      return;
+    }
+    const link = this.#link;
+    this.#lastError = error;
+    if (error.status !== 0) link.hasResponded = true;
+    const isFirstContact = error.code === UNREACHABLE && !link.hasResponded;
+    const limitMs = isFirstContact ? FIRST_CONTACT_MS_MAX : REQUEST_MS_MAX + this.#transferMs();
+    const delayMs = this.#backoff.nextMs(BACKOFF_MS_MAX);
+    this.#nextAttempt?.cancel();
+    if (this.#attempts === 1 || this.#elapsedMs() + delayMs < limitMs) {
+      this.#nextAttempt = link.clock.setTimer(delayMs, () => void this.#attempt());
+    } else if (this.#running.size === 0) {
+      this.#fail(error);
+    }
+  }
+
+  #expectBytes(bytes: number): void {
+    if (this.#isDone || bytes <= this.#bytes) return;
+    this.#bytes = bytes;
+    this.#setDeadline();
+    this.#scheduleHedge();
+  }
+
+  #scheduleHedge(): void {
+    if (this.#link.isLocal) return;
+    this.#nextAttempt?.cancel();
+    const delayMs = (HEDGE_MS + this.#transferMs()) * 2 ** this.#hedges;
+    this.#nextAttempt = this.#link.clock.setTimer(delayMs, () => {
+      this.#hedges++;
+      void this.#attempt();
+    });
+  }
+
+  #setDeadline(): void {
+    if (this.#link.isLocal) return;
+    this.#deadline?.cancel();
+    const leftMs = REQUEST_MS_MAX + this.#bytes / BYTES_PER_MS_MIN - this.#elapsedMs();
+    this.#deadline = this.#link.clock.setTimer(leftMs, () => {
+      const seconds = Math.round(this.#elapsedMs() / 1000);
+      const earlier = this.#lastError === null ? "" : `; last error: ${this.#lastError.message}`;
+      const message = `${this.#label}: no response within ${seconds} s${earlier}`;
+      this.#fail(new ObjectStoreError(message, { code: "Timeout", isTransient: true }));
+    });
+  }
+
+  /** Returns twice the time that the body takes at the measured rate. */
+  #transferMs(): number {
+    return (2 * this.#bytes) / this.#link.bytesPerMs;
+  }
+
+  #elapsedMs(): number {
+    return this.#link.clock.monotonicMs() - this.#startMs;
+  }
+
+  #fail(error: unknown): void {
+    this.#finish();
+    this.#outcome.reject(error);
+  }
+
+  #finish(): void {
+    this.#isDone = true;
+    this.#nextAttempt?.cancel();
+    this.#deadline?.cancel();
+    for (const abort of this.#running) abort.abort();
+  }
+}
