@@ -11,7 +11,7 @@ import { DiskError, ObjectStoreError } from "../../io/index.ts";
 import type { OpenedArchive } from "../../member/archive/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { byteSizeText, tableText } from "../output/index.ts";
-import { timeOf } from "../util/restore/moment-of.ts";
+import { keepFromOf } from "../util/restore/moment-of.ts";
 import type { ArchiveContext } from "./context.ts";
 import { openArchiveOf } from "./open-archive-of.ts";
 
@@ -116,7 +116,7 @@ export function rehearseRestore(context: ArchiveContext, flags: FlagSet): Promis
 
 export function pruneArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
   const { io, clock } = context;
-  const keepFromMs = timeOf("--keep", flags.text("keep"), clock.wallMs());
+  const keepFromMs = keepFromOf(flags.text("keep"), clock.wallMs());
   return withArchive(context, flags, async ({ files }, timelines) => {
     const byCluster = Map.groupBy(timelines, (timeline) => timeline.split("-")[0]);
     let count = 0;

@@ -1,11 +1,9 @@
 /** Entry point of `cairn archive`: shows, checks and prunes the archive of a cluster. */
 import { BunClock } from "../../io/bun/index.ts";
 import {
-  boolFlag,
   type Command,
   cobraHelp,
   helpCommand,
-  int64Flag,
   type Program,
   runCommand,
   stringFlag,
@@ -14,6 +12,7 @@ import type { CommandIo } from "../output/index.ts";
 import { ACCESS_FLAGS } from "./access-flags.ts";
 import { listArchive, pruneArchive, rehearseRestore, verifyArchive } from "./commands.ts";
 import type { ArchiveContext } from "./context.ts";
+import { rehearseCommand } from "./rehearse-command.ts";
 
 const root: Command<ArchiveContext> = {
   name: "cairn archive",
@@ -34,28 +33,7 @@ const root: Command<ArchiveContext> = {
       wordCount: 1,
       run: verifyArchive,
     },
-    {
-      name: "rehearse",
-      usage: "<archive> [options]",
-      short: "Restores a moment into a temporary directory, and prints its hash",
-      long:
-        "Restores the newest moment, or another one, into a temporary directory and prints its hash. Then the\n" +
-        "directory is removed. A running cluster has the same hash at that revision:\n" +
-        "cairn ctl endpoint hashkv --rev=REVISION",
-      wordCount: 1,
-      flags: [
-        stringFlag("directory", "directory to make for the copy (default: among temporary files)"),
-        stringFlag(
-          "timeline",
-          "timeline of the archive (default: the youngest that has the moment)",
-        ),
-        int64Flag("revision", "restore and hash this revision (0: the newest)"),
-        int64Flag("entry", "restore the state after this entry of the log"),
-        boolFlag("background", "take at most a quarter of a core; ends with its standard input"),
-        boolFlag("json", "print the hash in JSON"),
-      ],
-      run: rehearseRestore,
-    },
+    { ...rehearseCommand, run: rehearseRestore },
     {
       name: "prune",
       usage: "<archive> --keep {duration}",

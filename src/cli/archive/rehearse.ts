@@ -2,13 +2,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { constants, setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
-import { type ArchiveFiles, type Moment, restoreDatabase } from "../../archive/index.ts";
+import { type ArchiveFiles, restoreDatabase } from "../../archive/index.ts";
 import { budget } from "../../base/budget.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { type Clock, pause } from "../../io/index.ts";
 import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
 import { badArguments, type FlagSet } from "../args/index.ts";
 import { openFileStore } from "../util/database/file-store.ts";
+import { momentOf } from "../util/restore/moment-of.ts";
 import type { ArchiveContext } from "./context.ts";
 
 /** Work between two pauses, in units of the budget. */
@@ -26,11 +27,10 @@ export async function rehearse(
   const pause = isBackground ? restsOf(clock) : async () => {};
   if (isBackground) stayBehind();
   const revision = flags.number("revision");
-  const moment: Moment = flags.changed("entry")
-    ? { kind: "entry", index: flags.number("entry") }
-    : revision > 0
-      ? { kind: "revision", revision }
-      : { kind: "newest" };
+  if (revision < 0) badArguments("--revision must not be negative");
+  // With --entry, the revision only selects what is hashed.
+  const selectsState = revision > 0 && !flags.changed("entry");
+  const moment = momentOf(flags, clock.wallMs(), selectsState ? undefined : ["at", "entry"]);
   const startMs = clock.monotonicMs();
   const disk = new BunDisk();
   const given = flags.text("directory");

@@ -51,6 +51,11 @@ test("a key tells how it changed and when, and reads as it was", async () => {
   expect(await text(`GET /kv/co?list=ndjson&${before(2)}`)).toContain('"red"');
   expect(await text(`GET /kv/color?${before(3)}`)).toStartWith("404 ");
   expect((await history(`/kv/color?history&${before(1)}`)).entries).toEqual(entries.slice(2));
+  const east = new Date(Date.parse(entries[1]!.time) + 7_200_000).toISOString().slice(0, 19);
+  for (const at of [`${east}+02:00`, `${east.replace("T", "%20")}.0+0200`, `${east}%20+02`]) {
+    expect(await text(`GET /kv/color?at=${at}`)).toBe("200 blue");
+  }
+  expect(await text("GET /kv/color?at=2020-02-30T10:00Z")).toMatch(/^400 .*between 1 and 29/);
   expect(await text("GET /kv/color?at=soon")).toContain("neither a time");
   expect(await text("GET /kv/color?at=1m&revision=2")).toStartWith("400 ");
 

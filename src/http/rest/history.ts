@@ -33,8 +33,9 @@ export async function revisionOf({ query, client, signal }: PastCall): Promise<n
   const { revision: given, at } = query;
   if (at === undefined) return given ?? 0;
   if (given !== undefined) throw new Refusal(400, "at and revision exclude each other");
-  // A plus sign in a query is a space.
-  const time = parsePointInTime(at.replace(/(T.*) /, "$1+"), client.clock.wallMs());
+  // The plus sign of an offset arrives as a space unless the client has escaped it.
+  const text = at.replace(/(:[\d.,]+ ?) (?=\d\d(?::?\d\d)?$)/, "$1+");
+  const time = parsePointInTime(text, client.clock.wallMs());
   if (typeof time === "string") throw new Refusal(400, `at: ${time}`);
   const request = revisionAtRequest(time, query.stale !== undefined);
   const answer = await client.history.revisionAt(request, { signal });

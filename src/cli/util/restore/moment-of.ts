@@ -1,6 +1,6 @@
 /** Reads the flags that name a moment of an archive. */
 import type { Moment } from "../../../archive/index.ts";
-import { parsePointInTime } from "../../../base/point-in-time.ts";
+import { parseAgeMs, parsePointInTime } from "../../../base/point-in-time.ts";
 import { badArguments, type FlagSet, stringFlag, uint64Flag } from "../../args/index.ts";
 
 export const MOMENT_FLAGS = [
@@ -12,9 +12,16 @@ export const MOMENT_FLAGS = [
   uint64Flag("entry", "entry of the log to restore, as an earlier restore named it"),
 ];
 
-export function momentOf(flags: FlagSet, nowMs: number): Moment {
-  const given = MOMENT_FLAGS.map(({ name }) => name).filter((name) => flags.changed(name));
+/** Returns the state that the flags select. At most one of the flags in `names` may be set. */
+export function momentOf(
+  flags: FlagSet,
+  nowMs: number,
+  names: readonly string[] = MOMENT_FLAGS.map(({ name }) => name),
+): Moment {
+  const given = names.filter((name) => flags.changed(name));
   if (given.length > 1) badArguments(`--${given.join(" and --")} exclude each other`);
+  if (given[0] === "entry" && flags.number("entry") < 0)
+    badArguments("--entry must not be negative");
   switch (given[0]) {
     case "revision":
       return { kind: "revision", revision: flags.number("revision") };
@@ -27,8 +34,14 @@ export function momentOf(flags: FlagSet, nowMs: number): Moment {
   }
 }
 
+/** Returns the start of the period that `prune --keep` retains. A duration of any length is valid. */
+export function keepFromOf(text: string, nowMs: number): number {
+  const ageMs = parseAgeMs(text);
+  return ageMs !== null && ageMs > nowMs ? 0 : timeOf("--keep", text, nowMs);
+}
+
 /** Reads a point in time. Without a zone it is local time. */
-export function timeOf(flag: string, text: string, nowMs: number): number {
+function timeOf(flag: string, text: string, nowMs: number): number {
   const time = parsePointInTime(text, nowMs);
   if (typeof time === "string") badArguments(`${flag} ${time}`);
   return time;
