@@ -20,7 +20,7 @@ export function liveThroughSignals(): void {
  * Calls `stop` at each SIGINT or SIGTERM instead of ending the process. The returned function
  * removes the handlers.
  */
-export function onInterrupt(stop: () => void): () => void {
+export function onInterrupt(stop: (signal: "SIGINT" | "SIGTERM") => void): () => void {
   process.on("SIGINT", stop);
   process.on("SIGTERM", stop);
   return () => {

@@ -158,6 +158,7 @@ function restore(): void {
       if (machine !== first) first.do(`scp -q etcd.db ${machine.address}:`);
       const own = {
         "name m1": `name ${machine.name}`,
+        BUMP: "1000000000",
         "urls https://10.0.0.1": `urls https://${machine.address}`,
       };
       machine.do(pages.take(OPERATING, "cluster=m1", own));

@@ -12,6 +12,7 @@ import type { OpenedArchive } from "../../member/archive/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { byteSizeText, tableText } from "../output/index.ts";
 import { keepFromOf } from "../util/restore/moment-of.ts";
+import { warnOfUnusedEndpoint } from "./access-flags.ts";
 import type { ArchiveContext } from "./context.ts";
 import { openArchiveOf } from "./open-archive-of.ts";
 
@@ -19,11 +20,12 @@ import { openArchiveOf } from "./open-archive-of.ts";
 const GIGABYTE_PRICE = 0.023;
 
 async function withArchive(
-  { clock }: ArchiveContext,
+  { clock, io }: ArchiveContext,
   flags: FlagSet,
   run: (opened: OpenedArchive, timelines: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const opened = await openArchiveOf(flags, flags.words[0]!, clock);
+  warnOfUnusedEndpoint(flags, flags.words[0]!, io);
   const { files, store } = opened;
   try {
     const timelines = await files.timelines();

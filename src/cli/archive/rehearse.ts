@@ -1,5 +1,5 @@
 /** `rehearse`: restores a moment into a temporary directory, to see that it works. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { constants, setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ArchiveFiles, restoreDatabase } from "../../archive/index.ts";
@@ -7,9 +7,10 @@ import { budget } from "../../base/budget.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { type Clock, pause } from "../../io/index.ts";
 import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
-import { badArguments, type FlagSet } from "../args/index.ts";
+import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { openFileStore } from "../util/database/file-store.ts";
 import { momentOf } from "../util/restore/moment-of.ts";
+import { handleSignals, removeUnlessFinished } from "../util/restore/unfinished-output.ts";
 import type { ArchiveContext } from "./context.ts";
 
 /** Work between two pauses, in units of the budget. */
@@ -24,7 +25,7 @@ export async function rehearse(
   archive: ArchiveFiles,
 ): Promise<void> {
   const isBackground = flags.flag("background");
-  const pause = isBackground ? restsOf(clock) : async () => {};
+  const pause = isBackground ? restsOf(clock) : () => handleSignals(clock);
   if (isBackground) stayBehind();
   const revision = flags.number("revision");
   if (revision < 0) badArguments("--revision must not be negative");
@@ -35,9 +36,10 @@ export async function rehearse(
   const disk = new BunDisk();
   const given = flags.text("directory");
   if (given !== "" && disk.exists(given)) badArguments(`${given} exists`);
-  if (given !== "") disk.makeDirectory(given);
-  const directory = given === "" ? mkdtempSync(join(tmpdir(), "cairn-rehearsal-")) : given;
-  try {
+  await removeUnlessFinished(disk, async (output) => {
+    if (given !== "") output.makeDirectory(given);
+    const directory = given === "" ? makeTemporaryDirectory() : given;
+    output.add(directory);
     const path = join(directory, "db");
     const { mark } = await restoreDatabase(archive, {
       disk,
@@ -51,6 +53,7 @@ export async function rehearse(
       ...(isBackground ? BACKGROUND : {}),
     });
     const found = await hashOf(disk, path, revision, pause);
+    output.remove();
     const { hash, hashRevision, compactRevision } = found;
     if (flags.flag("json")) {
       io.stdout.write(`${JSON.stringify({ hash, revision: hashRevision, compactRevision })}\n`);
@@ -62,8 +65,14 @@ export async function rehearse(
       `restored the state of ${time} in ${seconds} s: revision ${hashRevision}, hash ${hash}, ` +
         `compacted at ${Math.max(0, compactRevision)}\n`,
     );
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  });
+}
+
+function makeTemporaryDirectory(): string {
+  try {
+    return mkdtempSync(join(tmpdir(), "cairn-rehearsal-"));
+  } catch (error) {
+    throw new ExitError(ExitCode.error, `${(error as Error).message}; set --directory`);
   }
 }
 
@@ -76,7 +85,10 @@ async function hashOf(
   const file = disk.open(path, { readOnly: true });
   try {
     const hashing = openFileStore(file).beginHash(revision, true);
-    if (!(hashing instanceof KeyValueHashTask)) throw new Error(`revision ${revision}: ${hashing}`);
+    if (!(hashing instanceof KeyValueHashTask)) {
+      const why = hashing === "future" ? "is later than the restored state" : "was compacted";
+      throw new ExitError(ExitCode.error, `revision ${revision} ${why}`);
+    }
     while (hashing.step() !== true) {
       await pause();
       budget.renew(UNITS_PER_PAUSE);

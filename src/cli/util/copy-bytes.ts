@@ -16,7 +16,19 @@ export interface ByteCopy {
 }
 
 /** Copies the file. Throws DiskError. */
-export function copyBytes({ clock, log, from, to, sizeBytes, onChunk }: ByteCopy): void {
+export function copyBytes(copy: ByteCopy): void {
+  for (const _ of copyChunks(copy));
+}
+
+/** Copies the file and yields after each chunk. Throws DiskError. */
+export function* copyChunks({
+  clock,
+  log,
+  from,
+  to,
+  sizeBytes,
+  onChunk,
+}: ByteCopy): Generator<void> {
   const chunk = new Uint8Array(CHUNK_BYTES);
   let saidMs = clock.monotonicMs();
   for (let position = 0; position < sizeBytes; ) {
@@ -26,6 +38,7 @@ export function copyBytes({ clock, log, from, to, sizeBytes, onChunk }: ByteCopy
     onChunk(chunk.subarray(0, count));
     to.writeAt(chunk, 0, count, position);
     position += count;
+    yield;
     if (clock.monotonicMs() - saidMs < PROGRESS_MS) continue;
     saidMs = clock.monotonicMs();
     log("copying", [

@@ -59,6 +59,12 @@ function archiveProblem(config: Config): ConfigProblem | null {
   }
   const store = openObjectStore(config.archive, config["archive-endpoint"]);
   if (typeof store === "string") return verify(`--archive: ${store}`);
+  if (config["archive-retention"] < 0) {
+    return verify("--archive-retention must not be negative; 0 keeps everything");
+  }
+  if (config["archive-proof-interval"] < 0) {
+    return verify("--archive-proof-interval must not be negative; 0 disables restore tests");
+  }
   return config["archive-interval"] > 0 ? null : verify("--archive-interval must be above 0");
 }
 

@@ -1,6 +1,7 @@
 /** Builds the checked configuration from the given flags, with etcd's errors. */
 import { withoutEndSlash } from "../../base/directory-path.ts";
 import { adoptDefaultHost, type DefaultHost } from "./adopt-default-host.ts";
+import { archiveWarnings } from "./archive-warnings.ts";
 import { configProblem } from "./config-checks.ts";
 import { ConfigProblem } from "./config-problem.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
@@ -52,6 +53,7 @@ function warnOfSettings(config: Config, given: GivenFlags): void {
   if (config["unsafe-no-fsync"]) {
     warnOf(given, "--unsafe-no-fsync is set: a power cut loses acknowledged writes, or all data");
   }
+  for (const warning of archiveWarnings(config)) warnOf(given, warning);
   if (config.name === "default") {
     const why = "Members whose names are the same are taken for one when they are added";
     const text = `it isn't recommended to use default name, please set a value for --name. ${why}`;

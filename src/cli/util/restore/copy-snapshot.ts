@@ -4,7 +4,6 @@
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import { fileErrorText } from "../../../base/file-error-text.ts";
-import type { MemberPaths } from "../../../base/member-paths.ts";
 import {
   type Clock,
   type Disk,
@@ -13,9 +12,10 @@ import {
   type NewDigest,
 } from "../../../io/index.ts";
 import type { LogLine } from "../../output/index.ts";
-import { copyBytes } from "../copy-bytes.ts";
+import { copyChunks } from "../copy-bytes.ts";
 import { checkDatabase } from "../repair/check-database.ts";
 import { RestoreProblem } from "./restore-problem.ts";
+import { handleSignals } from "./unfinished-output.ts";
 
 const DIGEST_BYTES = 32;
 /** Database sizes are a multiple of this; the rest of a snapshot file is its checksum. */
@@ -28,14 +28,14 @@ export interface CopyParts {
   readonly log: (message: string, fields?: LogLine["fields"]) => void;
   /** Path of the snapshot file. */
   readonly path: string;
-  /** Paths of the new member's files, which must not exist. */
-  readonly paths: MemberPaths;
+  /** Path of the copy. The file must exist and is overwritten. */
+  readonly databasePath: string;
   readonly isCheckSkipped: boolean;
 }
 
 /** Copies the database. Throws RestoreProblem, DiskError. */
-export function copySnapshot(parts: CopyParts): void {
-  const { disk, clock, newDigest, log, path, paths, isCheckSkipped } = parts;
+export async function copySnapshot(parts: CopyParts): Promise<void> {
+  const { disk, clock, newDigest, log, path, databasePath, isCheckSkipped } = parts;
   const source = openSource(parts);
   try {
     const sizeBytes = source.sizeBytes();
@@ -44,11 +44,13 @@ export function copySnapshot(parts: CopyParts): void {
       throw new RestoreProblem("snapshot missing hash but --skip-hash-check=false");
     }
     const contentBytes = hasDigest ? sizeBytes - DIGEST_BYTES : sizeBytes;
-    const target = disk.open(paths.databasePath, { create: true, exclusive: true });
+    const target = disk.open(databasePath);
     try {
+      target.truncate(0);
       const digest = isCheckSkipped ? null : newDigest("sha256");
       const onChunk = (bytes: Uint8Array): void => digest?.update(bytes);
-      copyBytes({ clock, log, from: source, to: target, sizeBytes: contentBytes, onChunk });
+      const copy = { clock, log, from: source, to: target, sizeBytes: contentBytes, onChunk };
+      for (const _ of copyChunks(copy)) await handleSignals(clock);
       target.syncNow();
       if (digest !== null) compareDigest(source, contentBytes, digest.finish());
     } finally {
@@ -58,7 +60,7 @@ export function copySnapshot(parts: CopyParts): void {
     source.close();
   }
   if (!isCheckSkipped) return;
-  const state = checkDatabase(disk, paths.databasePath);
+  const state = checkDatabase(disk, databasePath);
   if (state.kind === "whole") return;
   const problem = state.kind === "damaged" ? state.problem : "it is empty";
   throw new RestoreProblem(`invalid database ${path}: ${problem}`);

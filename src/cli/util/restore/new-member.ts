@@ -1,5 +1,6 @@
 /** Reads the flags that say which member of which new cluster a restore creates. */
-import { withoutEndSlash } from "../../../base/directory-path.ts";
+import { ArchiveProblem, indexPathOf } from "../../../archive/index.ts";
+import { parentDirectory, withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import {
@@ -7,17 +8,28 @@ import {
   initialClusterOf,
   parseInitialCluster,
 } from "../../../cluster/index.ts";
-import { DiskError } from "../../../io/index.ts";
+import { DiskError, ObjectStoreError } from "../../../io/index.ts";
 import { newClusterProblem } from "../../../member/cluster/index.ts";
 import { parseFlagUrl } from "../../../member/settings/index.ts";
 import { StartProblem } from "../../../server/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { consoleLine, goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
-import { type RestoreLog, type RestoreParts, restoreMember } from "./restore-member.ts";
+import { type RestoreLog, restoreMember } from "./restore-member.ts";
 import { RestoreProblem } from "./restore-problem.ts";
+import { handleSignals, removeUnlessFinished, type UnfinishedOutput } from "./unfinished-output.ts";
 
 const CALLER = "util/restore";
+/** Database of an unfinished restore, in the data directory. It remains only if the process is killed. */
+const UNFINISHED = "restore.partial";
+const EXPECTED_ERRORS = [
+  ArchiveProblem,
+  DiskError,
+  NewerFormat,
+  ObjectStoreError,
+  RestoreProblem,
+  StartProblem,
+];
 
 export interface NewMember {
   readonly name: string;
@@ -26,19 +38,15 @@ export interface NewMember {
   readonly paths: MemberPaths;
 }
 
-/** Throws ExitError. The data directory may hold only the files in `allowed`. */
-export async function newMemberOf(
-  context: UtilityContext,
-  flags: FlagSet,
-  allowed: readonly string[] = [],
-): Promise<NewMember> {
+/** Throws ExitError. */
+export async function newMemberOf(context: UtilityContext, flags: FlagSet): Promise<NewMember> {
   const name = flags.text("name");
   const byName = await initialCluster(flags, name);
   const token = flags.text("initial-cluster-token");
   const cluster = initialClusterOf(byName, token, context.newDigest);
   const dataDirectory = withoutEndSlash(flags.text("data-dir")) || `${name}.etcd`;
   const walDirectory = withoutEndSlash(flags.text("wal-dir"));
-  refuseExisting(context, dataDirectory, walDirectory, allowed);
+  refuseExisting(context, dataDirectory, walDirectory);
   return { name, cluster, dataDirectory, paths: memberPaths(dataDirectory, walDirectory) };
 }
 
@@ -50,16 +58,47 @@ export function restoreLogOf(context: UtilityContext): RestoreLog {
   };
 }
 
-/** Creates the member's files. Throws ExitError for problems that the user can mend. */
-export function createMember(parts: RestoreParts): void {
+/**
+ * Creates the member's files, or none of them. `writeDatabase` fills the given file and returns the amount
+ * by which its revision is raised. Throws ExitError.
+ */
+export function createMember(
+  context: UtilityContext,
+  member: NewMember,
+  writeDatabase: (path: string) => Promise<number>,
+): Promise<void> {
+  const { disk, clock } = context;
+  const { dataDirectory, paths } = member;
+  const path = `${dataDirectory}/${UNFINISHED}`;
+  return writeRestored(context, async (output) => {
+    output.makeDirectory(dataDirectory);
+    output.claim(path);
+    output.add(indexPathOf(path));
+    const revisionBump = await writeDatabase(path);
+    await handleSignals(clock);
+    if (disk.exists(indexPathOf(path))) disk.remove(indexPathOf(path));
+    // Another restore may have finished between the first check and the lock.
+    for (const each of [paths.memberDirectory, paths.walDirectory]) {
+      if (disk.exists(each)) fail(`${goQuoteText(each)} exists`);
+    }
+    output.add(paths.memberDirectory, paths.walDirectory, `${paths.walDirectory}.tmp`);
+    output.makeDirectory(parentDirectory(paths.walDirectory));
+    const placeDatabase = (): void => disk.rename(path, paths.databasePath);
+    restoreMember({ ...member, disk, log: restoreLogOf(context), revisionBump, placeDatabase });
+  });
+}
+
+/** Runs `write`, and removes its output unless it succeeds. Throws ExitError for expected errors. */
+export async function writeRestored(
+  { disk }: UtilityContext,
+  write: (output: UnfinishedOutput) => Promise<void>,
+): Promise<void> {
   try {
-    restoreMember(parts);
+    await removeUnlessFinished(disk, write);
   } catch (error) {
-    const isExpected = [DiskError, NewerFormat, RestoreProblem, StartProblem].some(
-      (kind) => error instanceof kind,
-    );
+    const isExpected = EXPECTED_ERRORS.some((kind) => error instanceof kind);
     if (!(error instanceof Error && isExpected)) throw error;
-    throw new ExitError(ExitCode.error, error.message);
+    fail(error.message);
   }
 }
 
@@ -81,8 +120,8 @@ function refuseExisting(
   { disk }: UtilityContext,
   dataDirectory: string,
   walDirectory: string,
-  allowed: readonly string[],
 ): void {
+  const allowed = [UNFINISHED, indexPathOf(UNFINISHED)];
   const isFree =
     !disk.exists(dataDirectory) ||
     (disk.isDirectory(dataDirectory) &&

@@ -3,7 +3,7 @@ import { ACCESS_FLAGS } from "../../archive/access-flags.ts";
 import { boolFlag, type Command, stringFlag } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { MOMENT_FLAGS } from "./moment-of.ts";
-import { RESTORE_FLAGS } from "./restore-command.ts";
+import { MEMBER_FLAG_NAMES, RESTORE_FLAGS } from "./restore-command.ts";
 import { runArchiveRestore } from "./run-archive-restore.ts";
 
 const LONG = `Restores the cluster from an archive, as of any moment: keys with their history, leases, users, roles
@@ -11,21 +11,16 @@ and settings. Without --at, --revision or --entry it is the newest moment. The r
 of a member of a new cluster, or with --to-snapshot a snapshot for etcd or cairn.
 
 The revision is raised above all that clients of the old cluster may have seen, and older ones are marked
-as compacted, so that watchers start over; --keep-revision leaves both as they were. A restore that was
-interrupted goes on when the command is repeated.
+as compacted, so that watchers start over; --keep-revision leaves both as they were. A snapshot keeps its
+revision, and the command prints the --bump-revision that "snapshot restore" needs.
+
+A restore that fails or is interrupted removes its files. If it is killed, repeating the command reuses
+the data that was already fetched.
 
 For a cluster of several members, run the command for each of them with the --timeline and --entry that
 the first one prints, and start none before all are restored.`;
 
-const SHARED = new Set([
-  "data-dir",
-  "wal-dir",
-  "name",
-  "initial-cluster",
-  "initial-cluster-token",
-  "initial-advertise-peer-urls",
-  "bump-revision",
-]);
+const SHARED = new Set(["data-dir", ...MEMBER_FLAG_NAMES, "bump-revision"]);
 
 export const restoreArchiveCommand: Command<UtilityContext> = {
   name: "restore",

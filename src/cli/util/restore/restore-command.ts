@@ -38,6 +38,15 @@ export const RESTORE_FLAGS = [
   uint64Flag("initial-memory-map-size", "accepted for compatibility with etcd, without effect"),
 ];
 
+/** Flags that describe the new member and its cluster, other than --data-dir. */
+export const MEMBER_FLAG_NAMES = [
+  "wal-dir",
+  "name",
+  "initial-cluster",
+  "initial-cluster-token",
+  "initial-advertise-peer-urls",
+];
+
 /** Flags whose defaults in etcdutl's help differ from etcdctl's. */
 const OWN: Readonly<Record<string, Partial<FlagSpec>>> = {
   "initial-memory-map-size": { default: String(10 * 1024 ** 3) },

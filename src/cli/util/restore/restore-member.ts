@@ -1,10 +1,9 @@
 /**
  * Creates a member's data directory from a restored database: the database with new members, and a log
  * that starts with them. The log is created last and appears atomically, so no member can start
- * from an interrupted restore. A failed restore removes its files.
+ * from an interrupted restore.
  */
 import { utf8 } from "../../../base/bytes.ts";
-import { parentDirectory } from "../../../base/directory-path.ts";
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import type { Release } from "../../../base/releases.ts";
 import { TreeDamage } from "../../../bbolt/index.ts";
@@ -24,7 +23,7 @@ import {
   META_TERM,
   uint64Bytes,
 } from "../../../database/index.ts";
-import { attempt, type Disk } from "../../../io/index.ts";
+import type { Disk } from "../../../io/index.ts";
 import { REVISION_LIMIT } from "../../../mvcc/index.ts";
 import {
   keepOutFirstRelease,
@@ -40,7 +39,7 @@ export type RestoreLog = (message: string, fields?: LogLine["fields"]) => void;
 
 export interface RestoreParts {
   readonly disk: Disk;
-  /** Paths of the new member's files, which must not exist. */
+  /** Paths of the new member's files, which must not exist. The parent of the log's directory must. */
   readonly paths: MemberPaths;
   readonly log: RestoreLog;
   /** Puts the database in its place. */
@@ -59,28 +58,22 @@ const FIRST_TERM = 1;
 export function restoreMember(parts: RestoreParts): void {
   const { disk, paths, cluster, name, placeDatabase } = parts;
   const { members, clusterId } = cluster;
-  try {
-    disk.makeDirectory(paths.snapshotDirectory);
-    placeDatabase();
-    refuseNewerState(disk, paths.databasePath);
-    const { needed, revision } = changeDatabase(parts);
-    for (const directory of [paths.snapshotDirectory, paths.memberDirectory]) {
-      disk.syncDirectory(directory);
-    }
-    disk.syncDirectory(paths.dataDirectory);
-    disk.makeDirectory(parentDirectory(paths.walDirectory));
-    const memberId = members.find((member) => member.name === name)!.id;
-    const options = { disk, directory: paths.walDirectory };
-    const wal = WriteAheadLog.create(options, { memberId, clusterId }, newClusterLog(members));
-    // The mark tells this log from that of a new cluster, which may start with an empty database.
-    wal.saveSnapshotMark(members.length, FIRST_TERM);
-    wal.close();
-    recordRestoredRevision(disk, paths.walDirectory, revision);
-    keepOutFirstRelease(disk, paths.walDirectory, needed);
-  } catch (error) {
-    attempt(() => disk.remove(paths.memberDirectory));
-    throw error;
+  disk.makeDirectory(paths.snapshotDirectory);
+  placeDatabase();
+  refuseNewerState(disk, paths.databasePath);
+  const { needed, revision } = changeDatabase(parts);
+  for (const directory of [paths.snapshotDirectory, paths.memberDirectory]) {
+    disk.syncDirectory(directory);
   }
+  disk.syncDirectory(paths.dataDirectory);
+  const memberId = members.find((member) => member.name === name)!.id;
+  const options = { disk, directory: paths.walDirectory };
+  const wal = WriteAheadLog.create(options, { memberId, clusterId }, newClusterLog(members));
+  // The mark tells this log from that of a new cluster, which may start with an empty database.
+  wal.saveSnapshotMark(members.length, FIRST_TERM);
+  wal.close();
+  recordRestoredRevision(disk, paths.walDirectory, revision);
+  keepOutFirstRelease(disk, paths.walDirectory, needed);
 }
 
 /** Updates the copied database. Returns its revision, and the release that its state needs. */

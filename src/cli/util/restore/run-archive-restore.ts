@@ -1,7 +1,8 @@
 /** Runs `restore`: database of the moment first, then a snapshot or a member around it. */
 import {
-  ArchiveProblem,
+  type ArchiveProblem,
   indexPathOf,
+  type Moment,
   newestRevision,
   type Restored,
   restoreDatabase,
@@ -9,17 +10,16 @@ import {
   type TimelineSurvey,
 } from "../../../archive/index.ts";
 import { parentDirectory } from "../../../base/directory-path.ts";
-import { NewerFormat } from "../../../base/newer-format.ts";
-import { DiskError, ObjectStoreError } from "../../../io/index.ts";
+import type { OpenedArchive } from "../../../member/archive/index.ts";
+import { warnOfUnusedEndpoint } from "../../archive/access-flags.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { momentOf } from "./moment-of.ts";
-import { createMember, newMemberOf, restoreLogOf } from "./new-member.ts";
-import type { RestoreLog } from "./restore-member.ts";
+import { createMember, newMemberOf, restoreLogOf, writeRestored } from "./new-member.ts";
+import { MEMBER_FLAG_NAMES } from "./restore-command.ts";
+import { handleSignals } from "./unfinished-output.ts";
 
-/** Database of an unfinished restore, in the data directory. */
-const UNFINISHED = "restore.partial";
 /**
  * Revisions beyond the newest archived one. The old cluster may have given out some that never
  * reached the archive.
@@ -33,6 +33,13 @@ const BUMP_STEP = 1_000_000_000;
 const PROGRESS_MS = 1000;
 const CHUNK_BYTES = 4 << 20;
 
+/** The archive, and the state in it that is restored. */
+interface Source extends OpenedArchive {
+  readonly moment: Moment;
+  /** Empty unless --timeline is set. */
+  readonly timeline: string;
+}
+
 interface RestoredWithSurveys extends Restored {
   /** All timelines of the archive. */
   readonly surveys: readonly TimelineSurvey[];
@@ -42,16 +49,36 @@ export async function runArchiveRestore(context: UtilityContext, flags: FlagSet)
   if (!flags.changed("from") && flags.words.length > 0) refuseAsBefore(context);
   if (!flags.changed("from")) badArguments("restore needs --from with the archive");
   if (flags.words.length > 0) badArguments("restore takes flags only");
-  const snapshot = flags.text("to-snapshot");
-  if (snapshot !== "" && flags.changed("data-dir")) {
-    badArguments("--to-snapshot and --data-dir exclude each other");
+  const isSnapshot = flags.text("to-snapshot") !== "";
+  if (isSnapshot) checkSnapshotFlags(context, flags);
+  else if (flags.changed("to-snapshot") && !flags.changed("data-dir")) {
+    badArguments("--to-snapshot needs a file name");
   }
   if (flags.flag("keep-revision") && flags.changed("bump-revision")) {
     badArguments("--keep-revision and --bump-revision exclude each other");
   }
-  const log = restoreLogOf(context);
-  if (snapshot !== "") await restoreToSnapshot(context, flags, snapshot, log);
-  else await restoreToMember(context, flags, log);
+  const { clock, io } = context;
+  const moment = momentOf(flags, clock.wallMs());
+  const opened = await openArchiveOf(flags, flags.text("from"), clock);
+  warnOfUnusedEndpoint(flags, flags.text("from"), io);
+  const source = { ...opened, moment, timeline: flags.text("timeline") };
+  await (isSnapshot ? restoreToSnapshot : restoreToMember)(context, flags, source);
+}
+
+/** A snapshot has no members, and its revision is raised only when a member is created from it. */
+function checkSnapshotFlags({ io }: UtilityContext, flags: FlagSet): void {
+  if (flags.changed("data-dir")) badArguments("--to-snapshot and --data-dir exclude each other");
+  if (flags.number("bump-revision") > 0) {
+    badArguments(
+      "--to-snapshot and --bump-revision exclude each other: a snapshot keeps its revision, and this " +
+        'command prints the --bump-revision to pass to "snapshot restore"',
+    );
+  }
+  for (const name of MEMBER_FLAG_NAMES.filter((each) => flags.changed(each))) {
+    io.stderr.write(
+      `Warning: --${name} has no effect with --to-snapshot; pass it to "snapshot restore"\n`,
+    );
+  }
 }
 
 /** etcdutl has no such command: its users mean `snapshot restore`, and get its answer. */
@@ -64,36 +91,43 @@ function refuseAsBefore({ io }: UtilityContext): never {
 async function restoreToMember(
   context: UtilityContext,
   flags: FlagSet,
-  log: RestoreLog,
+  source: Source,
 ): Promise<void> {
-  const { disk } = context;
-  const member = await newMemberOf(context, flags, [UNFINISHED, indexPathOf(UNFINISHED)]);
-  const { dataDirectory } = member;
-  const isNew = !disk.exists(dataDirectory);
-  disk.makeDirectory(dataDirectory);
-  const path = `${dataDirectory}/${UNFINISHED}`;
-  const restored = await restoreTo(context, flags, path, log).catch((error) => {
-    if (isNew && disk.list(dataDirectory).length === 0) disk.remove(dataDirectory);
-    throw error;
-  });
-  const revisionBump = bumpOf(flags, restored);
-  const placeDatabase = (): void => disk.rename(path, member.paths.databasePath);
-  createMember({ ...member, disk, log, revisionBump, placeDatabase });
-  log("restored the member", [["data-dir", dataDirectory]]);
+  const member = await newMemberOf(context, flags);
+  await createMember(context, member, async (path) =>
+    bumpOf(context, flags, await restoreTo(context, source, path)),
+  );
+  restoreLogOf(context)("restored the member", [["data-dir", member.dataDirectory]]);
+}
+
+/** Returns a bump that raises `revision` above every revision that clients of these timelines have seen. */
+function bumpAbove(surveys: readonly TimelineSurvey[], revision: number): number {
+  const missing = Math.max(0, newestRevision(surveys) - revision);
+  return Math.ceil((missing + UNSEEN_REVISIONS) / BUMP_STEP) * BUMP_STEP;
 }
 
 /** Returns the amount by which the revision is raised. It must be the same for all members of a new cluster. */
-function bumpOf(flags: FlagSet, { mark, timeline, surveys }: RestoredWithSurveys): number {
+function bumpOf(
+  { io }: UtilityContext,
+  flags: FlagSet,
+  { mark, timeline, surveys }: RestoredWithSurveys,
+): number {
   if (flags.flag("keep-revision")) return 0;
-  if (flags.changed("bump-revision")) return flags.number("bump-revision");
-  const bumpAbove = (some: readonly TimelineSurvey[]): number =>
-    Math.ceil((newestRevision(some) - mark.revision + UNSEEN_REVISIONS) / BUMP_STEP) * BUMP_STEP;
   // An earlier restore may have gone on from this timeline, and clients saw its revisions.
-  const bump = bumpAbove(surveys);
-  const isFirst = !flags.changed("entry");
-  if (isFirst || bump === bumpAbove(surveys.filter((survey) => survey.timeline === timeline))) {
-    return bump;
+  const bump = bumpAbove(surveys, mark.revision);
+  if (flags.changed("bump-revision")) {
+    const given = flags.number("bump-revision");
+    const latest = newestRevision(surveys);
+    if (mark.revision + given < latest) {
+      io.stderr.write(
+        `Warning: with --bump-revision=${given} the cluster continues at revision ${mark.revision + given}, ` +
+          `but clients may have seen revision ${latest}; ${bump} avoids repeating revisions\n`,
+      );
+    }
+    return given;
   }
+  const own = surveys.filter((survey) => survey.timeline === timeline);
+  if (!flags.changed("entry") || bump === bumpAbove(own, mark.revision)) return bump;
   throw new ExitError(
     ExitCode.error,
     "this cluster was restored before, and all its members need the same revisions: add --bump-revision with the " +
@@ -101,18 +135,38 @@ function bumpOf(flags: FlagSet, { mark, timeline, surveys }: RestoredWithSurveys
   );
 }
 
-/** Writes the file as a member sends it: the database, then its SHA-256. */
 async function restoreToSnapshot(
   context: UtilityContext,
   flags: FlagSet,
-  path: string,
-  log: RestoreLog,
+  source: Source,
 ): Promise<void> {
-  const { disk, newDigest } = context;
+  const { disk, io } = context;
+  const path = flags.text("to-snapshot");
   if (disk.exists(path)) throw new ExitError(ExitCode.error, `${path} exists`);
   const unfinished = `${path}.partial`;
-  await restoreTo(context, flags, unfinished, log);
-  const file = disk.open(unfinished);
+  await writeRestored(context, async (output) => {
+    output.claim(unfinished);
+    output.add(indexPathOf(unfinished));
+    const { mark, surveys } = await restoreTo(context, source, unfinished);
+    await appendDigest(context, unfinished);
+    disk.rename(unfinished, path);
+    output.add(path);
+    disk.syncDirectory(parentDirectory(path));
+    restoreLogOf(context)("saved the snapshot", [["path", path]]);
+    if (flags.flag("keep-revision") || flags.changed("bump-revision")) return;
+    io.stderr.write(
+      'So that clients never see a revision twice, run "snapshot restore" for every member with: ' +
+        `--bump-revision=${bumpAbove(surveys, mark.revision)} --mark-compacted\n`,
+    );
+  });
+}
+
+/** Turns a database into a snapshot as a member sends it: the database, then its SHA-256. */
+async function appendDigest(
+  { disk, clock, newDigest }: UtilityContext,
+  path: string,
+): Promise<void> {
+  const file = disk.open(path);
   try {
     const digest = newDigest("sha256");
     const chunk = new Uint8Array(CHUNK_BYTES);
@@ -121,6 +175,7 @@ async function restoreToSnapshot(
       const count = file.readAt(chunk, 0, chunk.length, at);
       digest.update(chunk.subarray(0, count));
       at += count;
+      await handleSignals(clock);
     }
     const trailer = digest.finish();
     file.writeAt(trailer, 0, trailer.length, sizeBytes);
@@ -128,20 +183,15 @@ async function restoreToSnapshot(
   } finally {
     file.close();
   }
-  disk.rename(unfinished, path);
-  disk.syncDirectory(parentDirectory(path));
-  log("saved the snapshot", [["path", path]]);
 }
 
 async function restoreTo(
   context: UtilityContext,
-  flags: FlagSet,
+  { files, store, moment, timeline }: Source,
   path: string,
-  log: RestoreLog,
 ): Promise<RestoredWithSurveys> {
   const { disk, clock } = context;
-  const moment = momentOf(flags, clock.wallMs());
-  const { files, store } = await openArchiveOf(flags, flags.text("from"), clock);
+  const log = restoreLogOf(context);
   let saidMs = clock.monotonicMs();
   const onProgress = (step: "base" | "log", fraction: number): void => {
     if (clock.monotonicMs() - saidMs < PROGRESS_MS) return;
@@ -150,35 +200,26 @@ async function restoreTo(
     log(message, [["done", `${Math.floor(fraction * 100)}%`]]);
   };
   log("restoring from the archive", [["from", store.url]]);
-  try {
-    const timeline = flags.text("timeline");
-    const onDamage = ({ message }: ArchiveProblem): void => {
-      log("a copy of the database is damaged; using an older one", [["error", message]]);
-    };
-    const options = { disk, path, moment, timeline, onProgress, onDamage };
-    const restored = await restoreDatabase(files, options);
-    const surveys = await surveyArchive(files);
-    const others = besides(restored.timeline, surveys).join();
-    if (timeline === "" && others !== "") {
-      log("another cluster was archived there at the same time: is this the right one?", [
-        ["others", others],
-      ]);
-    }
-    const { mark } = restored;
-    log("restored the database", [
-      ["time", new Date(mark.wallMs).toISOString()],
-      ["revision", mark.revision],
-      ["timeline", restored.timeline],
-      ["entry", mark.index],
+  const onDamage = ({ message }: ArchiveProblem): void => {
+    log("a copy of the database is damaged; using an older one", [["error", message]]);
+  };
+  const options = { disk, path, moment, timeline, onProgress, onDamage };
+  const restored = await restoreDatabase(files, options);
+  const surveys = await surveyArchive(files);
+  const others = besides(restored.timeline, surveys).join();
+  if (timeline === "" && others !== "") {
+    log("another cluster was archived there at the same time: is this the right one?", [
+      ["others", others],
     ]);
-    return { ...restored, surveys };
-  } catch (error) {
-    const isExpected = [ArchiveProblem, ObjectStoreError, DiskError, NewerFormat].some(
-      (kind) => error instanceof kind,
-    );
-    if (!(error instanceof Error && isExpected)) throw error;
-    throw new ExitError(ExitCode.error, error.message);
   }
+  const { mark } = restored;
+  log("restored the database", [
+    ["time", new Date(mark.wallMs).toISOString()],
+    ["revision", mark.revision],
+    ["timeline", restored.timeline],
+    ["entry", mark.index],
+  ]);
+  return { ...restored, surveys };
 }
 
 /** Returns the timelines that went on beside one. That of a restored cluster begins after the old one. */

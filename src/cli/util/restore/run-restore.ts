@@ -25,7 +25,9 @@ export async function runRestore(context: UtilityContext, flags: FlagSet): Promi
   ] as const;
   log("restoring snapshot", fields);
   const isCheckSkipped = flags.flag("skip-hash-check");
-  const placeDatabase = (): void => copySnapshot({ ...context, log, path, paths, isCheckSkipped });
-  createMember({ ...member, disk: context.disk, log, revisionBump, placeDatabase });
+  await createMember(context, member, async (databasePath) => {
+    await copySnapshot({ ...context, log, path, databasePath, isCheckSkipped });
+    return revisionBump;
+  });
   log("restored snapshot", fields);
 }

@@ -1,0 +1,102 @@
+/** Removes the files of a command that fails or is interrupted by SIGINT or SIGTERM. */
+import { constants } from "node:os";
+import { parentDirectory } from "../../../base/directory-path.ts";
+import { attempt, type Clock, type Disk, DiskError, type DiskFile } from "../../../io/index.ts";
+import { onInterrupt } from "../../signals.ts";
+import { RestoreProblem } from "./restore-problem.ts";
+
+/** The files and directories that a command has created so far. */
+export class UnfinishedOutput {
+  readonly #disk: Disk;
+  readonly #paths: string[] = [];
+  /** Parents come before their children. Other commands may use them too. */
+  readonly #directories: string[] = [];
+  readonly #locks: DiskFile[] = [];
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  /** Registers files or directories that are removed with all their contents. */
+  add(...paths: string[]): void {
+    this.#paths.push(...paths);
+  }
+
+  /** Creates a directory and its parents. Those that are new are removed if they are empty. */
+  makeDirectory(path: string): void {
+    const missing: string[] = [];
+    for (let at = path; !this.#disk.exists(at) && at !== missing[0]; at = parentDirectory(at)) {
+      missing.unshift(at);
+    }
+    this.#directories.push(...missing);
+    this.#disk.makeDirectory(path);
+  }
+
+  /**
+   * Creates and registers a file, or adopts the one that a killed command left behind. The file stays
+   * locked, so that a concurrent command can neither overwrite nor remove it.
+   */
+  claim(path: string): void {
+    const file = this.#disk.open(path, { create: true });
+    this.#locks.push(file);
+    if (isLockedByOther(file)) throw new RestoreProblem(`another restore is writing to ${path}`);
+    this.add(path);
+  }
+
+  remove(): void {
+    const disk = this.#disk;
+    for (const path of this.#paths.splice(0)) attempt(() => disk.remove(path));
+    for (const path of this.#directories.splice(0).reverse()) {
+      attempt(() => disk.list(path).length === 0 && disk.remove(path));
+    }
+  }
+
+  unlock(): void {
+    for (const file of this.#locks.splice(0)) file.close();
+  }
+}
+
+function isLockedByOther(file: DiskFile): boolean {
+  try {
+    return !file.tryLock() || !file.isCurrent();
+  } catch (error) {
+    // A restore also works on a file system without locks.
+    if (error instanceof DiskError) return false;
+    throw error;
+  }
+}
+
+/**
+ * Runs `write` and removes its output unless it succeeds. After SIGINT or SIGTERM the process then dies
+ * of that signal. Signals are handled only while `write` waits for the event loop.
+ */
+export async function removeUnlessFinished(
+  disk: Disk,
+  write: (output: UnfinishedOutput) => Promise<void>,
+): Promise<void> {
+  const output = new UnfinishedOutput(disk);
+  const remove = (): void => output.remove();
+  const stopListening = onInterrupt((signal) => {
+    remove();
+    stopListening();
+    process.kill(process.pid, signal);
+    // A signal cannot kill the first process of a container.
+    process.exit(128 + constants.signals[signal]);
+  });
+  process.on("exit", remove);
+  try {
+    await write(output);
+  } catch (error) {
+    remove();
+    throw error;
+  } finally {
+    process.off("exit", remove);
+    stopListening();
+    output.unlock();
+  }
+}
+
+/** Yields to the event loop, so that a pending signal can interrupt long synchronous work. */
+export function handleSignals(clock: Clock): Promise<void> {
+  return new Promise((resolve) => clock.soon(resolve));
+}

@@ -1,0 +1,66 @@
+/** Finds settings of the archive that are valid, but have no effect or defeat their own purpose. */
+import { resolve, sep } from "node:path";
+import { parseInitialCluster } from "../../cluster/index.ts";
+import { type Config, FLAGS } from "./flag-table.ts";
+import { readValue } from "./flag-values.ts";
+
+const ARCHIVE_FLAGS = [...FLAGS.keys()].filter((name) => name.startsWith("archive-"));
+
+export function archiveWarnings(config: Config): string[] {
+  const warnings = config.archive === "" ? unusedFlagWarnings(config) : placeWarnings(config);
+  return [...warnings, ...idleExitWarnings(config)];
+}
+
+function unusedFlagWarnings(config: Config): string[] {
+  const unused = ARCHIVE_FLAGS.filter((name) => !isDefault(config, name));
+  return unused.map((name) => `--${name} has no effect without --archive`);
+}
+
+function placeWarnings(config: Config): string[] {
+  const warnings: string[] = [];
+  const directory = /^file:\/\/(.*)$/.exec(config.archive)?.[1];
+  if (directory !== undefined && config["archive-endpoint"] !== "") {
+    warnings.push("--archive-endpoint has no effect with a file:// archive");
+  }
+  if (config["in-memory"]) {
+    if (config["archive-proof-interval"] > 0 && !isDefault(config, "archive-proof-interval")) {
+      warnings.push(
+        "--archive-proof-interval has no effect with --in-memory, because a restore test needs a disk",
+      );
+    }
+    return warnings;
+  }
+  if (directory !== undefined && isInside(directory, config["data-dir"])) {
+    warnings.push("--archive is inside --data-dir, so both are lost together");
+  }
+  if (config["archive-sync"] && config["wal-dir"] !== `${config["data-dir"]}/member/wal`) {
+    warnings.push(
+      "a member with --wal-dir cannot take over from its archive, even with --archive-sync: " +
+        "after the loss of its disk it needs cairn util restore",
+    );
+  }
+  return warnings;
+}
+
+function idleExitWarnings(config: Config): string[] {
+  const idleMs = config["idle-exit"];
+  if (idleMs < 0) return ["--idle-exit has no effect, because it is negative"];
+  if (idleMs === 0) return [];
+  if (parseInitialCluster(config["initial-cluster"]).size > 1) {
+    return [
+      "--idle-exit stops each member that has no clients, which can cost the cluster its quorum",
+    ];
+  }
+  const isVolatile = config["in-memory"] && config.archive === "";
+  return isVolatile ? ["--idle-exit discards all data of --in-memory without --archive"] : [];
+}
+
+function isDefault(config: Config, name: string): boolean {
+  const flag = FLAGS.get(name)!;
+  const fallback = readValue(flag, flag.fallback);
+  return "value" in fallback && Bun.deepEquals(fallback.value, config[name as keyof Config]);
+}
+
+function isInside(path: string, directory: string): boolean {
+  return `${resolve(path)}${sep}`.startsWith(`${resolve(directory)}${sep}`);
+}
