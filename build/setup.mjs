@@ -1,13 +1,15 @@
 // Brings a fresh clone to a working state on a machine that has only Node and npm: installs the pinned packages (Bun
 // among them) when they are missing or not those of the lock file, and checks that Bun runs.
 //
-//   --member    only what a member runs with and is compiled from, half of all
+//   --member    only what a member runs with, half of all
+//   --build     also the credential libraries of the clouds, which the executable contains
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const OF_MEMBER = ["bun", "cbor-x", "hono", "pino", "yaml", "zod"];
+const CREDENTIAL_LIBRARY = /^(@aws-sdk\/|@smithy\/|@azure\/|google-auth-library$)/;
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const modules = join(root, "node_modules");
@@ -26,13 +28,16 @@ function isFresh() {
   return installed.every(([path, { version }]) => (locked[path]?.version ?? version) === version);
 }
 
+const libraries = all.filter((name) => CREDENTIAL_LIBRARY.test(name));
+const isBuild = process.argv.includes("--build");
 // Installing less would take away what is there.
-const onlyMember = process.argv.includes("--member") && !all.every(isThere);
+const onlyMember = (isBuild || process.argv.includes("--member")) && !all.every(isThere);
+const ofMember = isBuild || libraries.every(isThere) ? [...OF_MEMBER, ...libraries] : OF_MEMBER;
 
-if (!isFresh() || !(onlyMember ? OF_MEMBER : all).every(isThere)) {
+if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
   const npm = process.env.npm_execpath;
   const [command, lead] = npm ? [process.execPath, [npm]] : ["npm", []];
-  const wanted = OF_MEMBER.map((name) => `${name}@${devDependencies[name]}`);
+  const wanted = ofMember.map((name) => `${name}@${devDependencies[name]}`);
   const args = onlyMember
     ? ["install", "--no-save", "--omit=dev", "--save-prod", ...wanted]
     : [existsSync(modules) ? "install" : "ci"];

@@ -5,7 +5,9 @@ import fc from "fast-check";
 import { enableVerify } from "../src/base/assert.ts";
 import { testSeed } from "../src/io/testing/test-seed.ts";
 import { TEST_MS } from "./limits.ts";
+import { NO_METADATA_SERVICES } from "./no-metadata-services.ts";
 
+Object.assign(process.env, NO_METADATA_SERVICES);
 enableVerify(true);
 fc.configureGlobal({ seed: testSeed });
 setDefaultTimeout(TEST_MS);

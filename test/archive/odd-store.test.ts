@@ -1,72 +1,180 @@
-// A store with S3's API that answers in every way that real ones do.
+// The requests that are sent to each kind of bucket, and the handling of every kind of response.
 
-import { afterEach, beforeEach, expect, test } from "bun:test";
-import { awsSettings } from "../../src/io/bun/stores/aws-settings.ts";
-import { S3Store } from "../../src/io/bun/stores/s3-store.ts";
-import { withRetries } from "./with-retries.ts";
+import { afterAll, describe, expect, test } from "bun:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ATTEMPT, openBackend, openStore } from "./open-store.ts";
 
-type Answer = (request: Request) => Response | Promise<Response>;
+const BYTES = new Uint8Array(1);
+let respond = () => new Response();
+const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: (request) => respond(request) });
+afterAll(() => server.stop(true));
 
-let server: Bun.Server<undefined>;
-let answer: Answer;
-let backend: S3Store;
-let store;
+const ENVIRONMENT = {
+  AWS_ACCESS_KEY_ID: "a",
+  AWS_SECRET_ACCESS_KEY: "b",
+  AWS_ENDPOINT_URL: server.url.origin,
+  STORAGE_EMULATOR_HOST: server.url.origin,
+  AZURE_STORAGE_CONNECTION_STRING: `BlobEndpoint=${server.url};SharedAccessSignature=sig=secret`,
+};
 
-beforeEach(() => {
-  server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    fetch: (request) => answer(request),
-  });
-  const settings = {
-    AWS_ACCESS_KEY_ID: "a",
-    AWS_SECRET_ACCESS_KEY: "b",
-    AWS_ENDPOINT_URL: server.url.origin,
-  };
-  const place = { bucket: "test-bucket", prefix: "some/prefix/" };
-  backend = new S3Store({ ...place, settings: () => awsSettings(settings) });
-  store = withRetries(backend);
-});
-
-afterEach(() => server.stop(true));
-
-function problem(status: number, code: string, message: string): Response {
-  return new Response(`<Error><Code>${code}</Code><Message>${message}</Message></Error>`, {
-    status,
-  });
+function xmlError(status, code, headers = {}) {
+  const body = `<Error><Code>${code}</Code><Message>It&apos;s wrong\nRequestId: 1</Message></Error>`;
+  return new Response(body, { status, headers });
 }
 
-function listOf(keys: readonly string[], more = ""): Response {
-  const contents = keys.map((key) => `<Contents><Key>${key}</Key><Size>3</Size></Contents>`);
-  const xml = `<?xml version="1.0" encoding="UTF-8"?>\n<ListBucketResult>${contents.join("")}${more}</ListBucketResult>`;
-  return new Response(xml, { headers: { "content-type": "application/xml" } });
+function jsonError(status, reason) {
+  return Response.json({ error: { message: "It's wrong", errors: [{ reason }] } }, { status });
 }
 
-test("an error says what the store says", async () => {
-  answer = () => problem(403, "AccessDenied", "Request has expired");
-  await expect(store.read("a")).rejects.toThrow("403 AccessDenied (Request has expired)");
-  await expect(store.create("a", new Uint8Array(1))).rejects.toThrow("(Request has expired)");
-  await expect(store.remove("a")).rejects.toThrow("(Request has expired)");
-});
+/** Returns the result of a write that gets this response, or its error. */
+function createWith(scheme, response) {
+  respond = () => response;
+  const backend = openBackend(`${scheme}://bucket/prefix`, ENVIRONMENT);
+  return backend.create("a", BYTES, ATTEMPT).catch((error) => error);
+}
 
-test("an object is written with its hash, for stores that lock objects", async () => {
-  const bytes = new Uint8Array(600_000).fill(7);
-  let hash: string | null = null;
-  answer = async (request) => {
-    hash = request.headers.get("content-md5");
-    expect((await request.bytes()).length).toBe(bytes.length);
+/** Returns the request for a write. */
+async function createRequest(address, bytes = BYTES) {
+  const seen = Promise.withResolvers();
+  respond = async (request) => {
+    const headers = Object.fromEntries(request.headers);
+    seen.resolve({ url: new URL(request.url), headers, body: await request.bytes() });
     return new Response();
   };
-  expect(await store.create("a", bytes)).toBe(true);
-  expect(hash!).toBe(new Bun.CryptoHasher("md5").update(bytes).digest("base64"));
+  await openStore(address, ENVIRONMENT).create("a", bytes);
+  return seen.promise;
+}
+
+describe("an error is classified by its code", () => {
+  test.each([
+    ["s3", 412, "PreconditionFailed"],
+    ["gs", 412, "conditionNotMet"],
+    ["azblob", 409, "BlobAlreadyExists"],
+    ["azblob", 412, "ConditionNotMet"],
+  ])("%s %d %s means that the object exists", async (scheme, status, code) => {
+    const response = (scheme === "gs" ? jsonError : xmlError)(status, code);
+    expect(await createWith(scheme, response)).toBe(false);
+  });
+
+  test.each([
+    ["s3", 409, "ConditionalRequestConflict", true, ""],
+    ["s3", 400, "RequestTimeout", true, ""],
+    ["s3", 503, "SlowDown", true, "throttling"],
+    ["s3", 403, "AccessDenied", false, "s3:PutObject"],
+    ["s3", 403, "RequestTimeTooSkewed", false, "clock"],
+    ["s3", 400, "ExpiredToken", false, "expired"],
+    ["s3", 501, "NotImplemented", false, "conditional writes"],
+    ["gs", 403, "rateLimitExceeded", true, "throttling"],
+    ["gs", 403, "forbidden", false, "roles/storage.objectUser"],
+    ["gs", 412, "orgPolicyConstraintFailed", false, ""],
+    ["azblob", 400, "Md5Mismatch", true, ""],
+    ["azblob", 503, "ServerBusy", true, "throttling"],
+    ["azblob", 409, "ContainerBeingDeleted", false, ""],
+    ["azblob", 403, "AuthorizationPermissionMismatch", false, "Storage Blob Data Contributor"],
+  ])("%s %d %s", async (scheme, status, code, isTransient, hint) => {
+    const error = await createWith(scheme, (scheme === "gs" ? jsonError : xmlError)(status, code));
+    expect(error).toMatchObject({ status, code, isTransient });
+    expect(error.message).toStartWith(
+      `write ${scheme}://bucket/prefix/a: ${status} ${code} (It's wrong)`,
+    );
+    expect(error.message).toContain(hint);
+  });
 });
 
-test("a list is in order, and never ends in the middle", async () => {
-  const prefix = "some/prefix/";
-  answer = () => listOf([`${prefix}b`, `${prefix}a`]);
-  expect((await store.list("")).map(({ name }) => name)).toEqual(["a", "b"]);
-  answer = () => listOf([`${prefix}a`], "<IsTruncated>true</IsTruncated>");
-  await expect(backend.list("", { expectBytes() {} }, "")).rejects.toThrow(
-    "not a complete listing",
+describe.each(["s3", "gs", "azblob"])("%s", (scheme) => {
+  test("the error page of a gateway is transient", async () => {
+    const error = await createWith(scheme, new Response("<html>", { status: 502 }));
+    expect(error).toMatchObject({ status: 502, isTransient: true });
+  });
+
+  test("a response that is not a listing never counts as an empty one", async () => {
+    respond = () => new Response("{}");
+    const listing = openBackend(`${scheme}://bucket`, ENVIRONMENT).list("", ATTEMPT, "");
+    await expect(listing).rejects.toThrow("not a complete listing");
+  });
+
+  test("a closed port is named, and a secret is not", async () => {
+    const closed = JSON.stringify(ENVIRONMENT).replaceAll(server.url.host, "127.0.0.1:1");
+    const backend = openBackend(`${scheme}://bucket`, JSON.parse(closed));
+    const error = await backend.read("a", ATTEMPT).catch((error) => error);
+    expect(error.code).toBe("Unreachable");
+    expect(error.message).toContain("http://127.0.0.1:1: cannot connect");
+    expect(error.message).not.toContain("secret");
+  });
+});
+
+test("a listing in the wrong region names the region of the bucket", async () => {
+  respond = () => xmlError(301, "PermanentRedirect", { "x-amz-bucket-region": "eu-west-1" });
+  await expect(openStore("s3://bucket", ENVIRONMENT).list("")).rejects.toThrow(
+    /301 PermanentRedirect .*is in eu-west-1, not in us-east-1/,
   );
+});
+
+test("a truncated S3 listing without a continuation token is an error", async () => {
+  respond = () =>
+    new Response("<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>");
+  const listing = openBackend("s3://bucket", ENVIRONMENT).list("", ATTEMPT, "");
+  await expect(listing).rejects.toThrow("not a complete listing");
+});
+
+test("the directories of a hierarchical namespace in Azure are not listed", async () => {
+  const blob = (name, type) =>
+    `<Blob><Name>${name}</Name><ResourceType>${type}</ResourceType></Blob>`;
+  const blobs = blob("log", "directory") + blob("log/1", "file");
+  respond = () => new Response(`<EnumerationResults>${blobs}<NextMarker /></EnumerationResults>`);
+  expect(await openStore("azblob://bucket", ENVIRONMENT).list("")).toMatchObject([
+    { name: "log/1" },
+  ]);
+});
+
+test("an object is written with its checksum", async () => {
+  const bytes = new Uint8Array(600_000).fill(7);
+  const md5 = new Bun.CryptoHasher("md5").update(bytes).digest("base64");
+  const s3 = await createRequest("s3://bucket", bytes);
+  expect(s3).toMatchObject({ body: bytes, headers: { "content-md5": md5 } });
+  expect((await createRequest("gs://bucket", bytes)).headers["x-goog-hash"]).toBe(`md5=${md5}`);
+  expect((await createRequest("azblob://bucket", bytes)).headers["content-md5"]).toBe(md5);
+});
+
+test("server-side encryption is requested as the address says", async () => {
+  const key = "arn:aws:kms:us-east-1:1:key/2";
+  const { headers, url } = await createRequest(`s3://bucket/prefix?kms-key=${key}`);
+  expect(url.pathname).toBe("/bucket/prefix/a");
+  expect(headers["x-amz-server-side-encryption"]).toBe("aws:kms");
+  expect(headers["x-amz-server-side-encryption-aws-kms-key-id"]).toBe(key);
+  expect(headers.authorization).toContain(";x-amz-server-side-encryption-aws-kms-key-id");
+  const managed = await createRequest("s3://bucket?sse=AES256");
+  expect(managed.headers["x-amz-server-side-encryption"]).toBe("AES256");
+  const google = await createRequest("gs://bucket?kms-key=projects/p/cryptoKeys/k");
+  expect(google.url.searchParams.get("kmsKeyName")).toBe("projects/p/cryptoKeys/k");
+  const azure = await createRequest("azblob://bucket?encryption-scope=etcd");
+  expect(azure.headers["x-ms-encryption-scope"]).toBe("etcd");
+});
+
+test("keys that stop working are read again, and the request is retried once", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "cairn-aws-"));
+  const path = join(directory, "credentials");
+  const writeKey = (id) =>
+    writeFileSync(path, `[default]\naws_access_key_id=${id}\naws_secret_access_key=s`);
+  const store = openStore("s3://bucket", {
+    AWS_SHARED_CREDENTIALS_FILE: path,
+    AWS_ENDPOINT_URL: server.url.origin,
+  });
+  const used = [];
+  let valid = "one";
+  respond = (request) => {
+    used.push(/Credential=(\w+)/.exec(request.headers.get("authorization"))[1]);
+    return used.at(-1) === valid ? new Response() : xmlError(400, "ExpiredToken");
+  };
+  writeKey(valid);
+  await store.read("a");
+  valid = "two";
+  writeKey(valid);
+  await store.read("a");
+  valid = "three";
+  await expect(store.read("a")).rejects.toThrow("ExpiredToken");
+  rmSync(directory, { recursive: true });
+  expect(used).toEqual(["one", "one", "two", "two", "two"]);
 });

@@ -33,6 +33,7 @@ export async function startS3(program: S3Program): Promise<S3Server> {
       MINIO_ROOT_USER: USER,
       MINIO_ROOT_PASSWORD: PASSWORD,
       MINIO_BROWSER: "off",
+      MINIO_UPDATE: "off",
     },
     stdio: ["ignore", "ignore", "ignore"],
   });
@@ -53,6 +54,7 @@ export async function startS3(program: S3Program): Promise<S3Server> {
     AWS_ACCESS_KEY_ID: USER,
     AWS_SECRET_ACCESS_KEY: PASSWORD,
     AWS_REGION: "us-east-1",
+    AWS_ENDPOINT_URL: endpoint,
   };
   return { endpoint, environment, stop };
 }

@@ -2,6 +2,8 @@
 //
 // Invariant: it gets no more of this process's environment than the path, and is ended when it takes too long.
 
+import { NO_METADATA_SERVICES } from "../no-metadata-services.ts";
+
 export interface Ended {
   readonly code: number;
   readonly signal: number | string | null;
@@ -21,7 +23,7 @@ export async function runProgram(options: ProgramOptions): Promise<Ended> {
   const child = Bun.spawn({
     cmd: [...cmd],
     ...(cwd === undefined ? {} : { cwd }),
-    env: { PATH: process.env.PATH ?? "", ...environment },
+    env: { PATH: process.env.PATH ?? "", ...NO_METADATA_SERVICES, ...environment },
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",

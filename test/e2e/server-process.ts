@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../cluster/ports.ts";
 import { WAIT_MS } from "../limits.ts";
+import { NO_METADATA_SERVICES } from "../no-metadata-services.ts";
 import { type MemberKind, serverCommand } from "../reference-etcd.ts";
 import { type Ended, runProgram } from "./run-program.ts";
 
@@ -65,7 +66,7 @@ export async function start(
   const child = Bun.spawn({
     cmd: [...serverCommand("cairn"), ...args],
     cwd: directory,
-    env: { PATH: process.env.PATH ?? "", ...environment },
+    env: { PATH: process.env.PATH ?? "", ...NO_METADATA_SERVICES, ...environment },
     stdin: "ignore",
     stdout: "ignore",
     stderr: "pipe",

@@ -141,6 +141,11 @@ export const exceptions: readonly Exception[] = [
     reason: "the one place that touches the platform",
   },
   {
+    path: /^src\/io\/bun\/stores\//,
+    imports: /^(@aws-sdk\/|@smithy\/|@azure\/identity$|google-auth-library$)/,
+    reason: "the credential libraries of the clouds, which are loaded on first use",
+  },
+  {
     path: /^src\/cli\//,
     imports: /^(bun|bun:.*|node:.*)$/,
     reason: "composition roots read flags, files and terminals",

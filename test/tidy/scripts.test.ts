@@ -10,7 +10,7 @@ test("a script that needs installed packages installs them first", () => {
   const { scripts } = JSON.parse(readFileSync(join(repositoryDirectory, "package.json"), "utf8"));
   const wrong = Object.values<string>(scripts).filter((script) => {
     const needsNodeOnly = /^node [^&|;]+$/.test(script);
-    return !needsNodeOnly && !/^node build\/setup.mjs (--member )?&& /.test(script);
+    return !needsNodeOnly && !/^node build\/setup.mjs (--member |--build )?&& /.test(script);
   });
   expect(wrong).toEqual([]);
 });

@@ -131,6 +131,11 @@ export function archivePlace(
 ): ArchivePlace {
   const url = flags.text("archive") || (known?.archive ?? "");
   const endpoint = flags.text("archive-endpoint") || (known?.archive_endpoint ?? "");
+  // Google and Azure use bearer tokens, with which whoever runs the endpoint could act as the user.
+  if (/^(gs|azblob):/.test(url) && endpoint !== flags.text("archive-endpoint")) {
+    const remedy = "pass --archive-endpoint to send your credentials there";
+    throw new ExitError(ExitCode.error, `the member's archive is at ${endpoint}; ${remedy}`);
+  }
   if (url !== "") return { url, endpoint, isOwn: url === known?.archive };
   const text = problem.message.replace(/^etcdserver: (?:mvcc: )?/, "");
   throw new ExitError(ExitCode.error, `${text} (--archive names an archive that may have it)`);

@@ -1,5 +1,5 @@
 import { afterAll, expect, spyOn, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { platformFiles } from "../platform/own-platform.ts";
@@ -23,4 +23,35 @@ test("an object is created only when its data and every new directory above it a
     "archive/timeline/log",
   ];
   expect(directorySyncs.mock.calls.flat()).toEqual(synced.map((name) => join(directory, name)));
+});
+
+test("a listing skips the folders of others, and a file that was just removed", async () => {
+  const root = join(directory, "shared");
+  const store = new DirectoryStore(root);
+  await store.create("a/log/1", new Uint8Array(1));
+  symlinkSync("gone", join(root, "a/log/2"));
+  mkdirSync(join(root, "lost+found"), { mode: 0 });
+  expect(await store.list("a")).toMatchObject([{ name: "a/log/1", bytes: 1 }]);
+  chmodSync(join(root, "lost+found"), 0o700);
+});
+
+test("removing the last object of a directory removes it, except for the root", async () => {
+  const root = join(directory, "emptied");
+  const store = new DirectoryStore(root);
+  for (const name of ["a/part/1/x", "a/log/1"]) await store.create(name, new Uint8Array(1));
+  await store.remove("a/part/1/x");
+  expect(readdirSync(join(root, "a"))).toEqual(["log"]);
+  await store.remove("a/log/1");
+  expect(readdirSync(root)).toEqual([]);
+});
+
+test("a write succeeds if another process removes its new directory in between", async () => {
+  const root = join(directory, "raced");
+  const store = new DirectoryStore(root);
+  using syncs = spyOn(platformFiles, "syncDirectoryAsync");
+  syncs.mockImplementationOnce(() => new DirectoryStore(root).remove("a/log/0"));
+  expect(await store.create("a/log/1", new Uint8Array(1))).toBe(true);
+  expect(await store.list("")).toMatchObject([{ name: "a/log/1" }]);
+  const synced = ["a", "a/log"].map((name) => join(root, name));
+  expect(syncs.mock.calls.flat().slice(-3)).toEqual([root, ...synced]);
 });

@@ -1,5 +1,15 @@
 /** Stores objects as files in a directory, which may be on a network mount with hard links. */
-import { link, mkdir, open, readdir, readFile, stat, unlink } from "node:fs/promises";
+import {
+  type FileHandle,
+  link,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rmdir,
+  stat,
+  unlink,
+} from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { type ObjectStore, ObjectStoreError, type StoredObject } from "../../object-store.ts";
 import { directoriesBetween } from "../bun-disk.ts";
@@ -9,6 +19,7 @@ import { platformFiles, syncFile } from "../platform/own-platform.ts";
 const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
 /** Errors that a network mount or a busy process recovers from. */
 const TRANSIENT_CODES = ["EAGAIN", "EBUSY", "EINTR", "EMFILE", "ENFILE", "ESTALE", "ETIMEDOUT"];
+const CREATE_ATTEMPTS_MAX = 100;
 
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
@@ -27,8 +38,7 @@ export class DirectoryStore implements ObjectStore {
     const path = join(this.#directory, name);
     const unfinished = `${path}.unfinished-${crypto.randomUUID()}`;
     return this.#call("write", name, async () => {
-      await this.#makeDirectory(dirname(path));
-      const file = await open(unfinished, "wx", 0o600);
+      const file = await this.#createFile(unfinished);
       try {
         await file
           .writeFile(bytes)
@@ -41,9 +51,22 @@ export class DirectoryStore implements ObjectStore {
       } finally {
         await unlink(unfinished);
       }
-      await platformFiles.syncDirectoryAsync(dirname(path));
+      // The directory is gone if somebody has already removed the object.
+      await platformFiles.syncDirectoryAsync(dirname(path)).catch(nullIfGone);
       return true;
     });
+  }
+
+  /** Until the file exists, its directory is empty, and a concurrent `remove` may delete it again. */
+  async #createFile(path: string): Promise<FileHandle> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.#makeDirectory(dirname(path));
+        return await open(path, "wx", 0o600);
+      } catch (error) {
+        if (codeOf(error) !== "ENOENT" || attempt === CREATE_ATTEMPTS_MAX) throw error;
+      }
+    }
   }
 
   /** Runs one call at a time, so that no write relies on a directory that another is still syncing. */
@@ -88,7 +111,19 @@ export class DirectoryStore implements ObjectStore {
   remove(name: string): Promise<void> {
     return this.#call("remove", name, async () => {
       await unlink(join(this.#directory, name)).catch(nullIfGone);
+      await this.#removeEmptyParents(name);
     });
+  }
+
+  /** Stops at the first directory that is not empty or cannot be removed, and below the root. */
+  async #removeEmptyParents(name: string): Promise<void> {
+    for (let end = name.lastIndexOf("/"); end > 0; end = name.lastIndexOf("/", end - 1)) {
+      try {
+        await rmdir(join(this.#directory, name.slice(0, end)));
+      } catch {
+        return;
+      }
+    }
   }
 
   async #call<Result>(what: string, name: string, run: () => Promise<Result>): Promise<Result> {

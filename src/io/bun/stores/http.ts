@@ -7,14 +7,14 @@ const SLICE_BYTES = 256 << 10;
 /** Time allowance for a response of unknown length, such as a page of a listing. */
 const UNKNOWN_LENGTH_BYTES = 32 << 10;
 const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504];
-const UNREACHABLE_CODES =
-  /^(ConnectionRefused|FailedToOpenSocket|E(CONNREFUSED|NOTFOUND|AI_AGAIN|HOSTUNREACH|NETUNREACH))$/;
+export const UNREACHABLE_CODES =
+  /\b(ConnectionRefused|FailedToOpenSocket|E(CONNREFUSED|NOTFOUND|AI_AGAIN|HOSTUNREACH|NETUNREACH))\b/;
 
 export interface HttpRequest {
   readonly method: string;
   readonly url: string;
   /** Names are in lower case. */
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | undefined;
 }
 
@@ -69,27 +69,12 @@ function networkError(label: string, error: NodeJS.ErrnoException): ObjectStoreE
   return new ObjectStoreError(`${label}: ${reason}`, { code, isTransient: true });
 }
 
-/** What a store says about a request that it has rejected. */
-export interface Rejection {
-  readonly status: number;
-  readonly code: string;
-  readonly message: string;
-  /** Likely cause, or what to do about it. */
-  readonly hint: string | undefined;
-  /** Undefined if the code is unknown, in which case the status decides. */
-  readonly isTransient: boolean | undefined;
+export function isTransientStatus(status: number): boolean {
+  return TRANSIENT_STATUSES.includes(status);
 }
 
-export function rejectionError(label: string, rejection: Rejection): ObjectStoreError {
-  const { status, code, hint } = rejection;
-  const detail = rejection.message
-    .split("\n")[0]!
-    .replace(/\p{Cc}/gu, "")
-    .slice(0, 400);
-  const summary = [status, code, detail && `(${detail})`].filter(Boolean).join(" ");
-  const isTransient = rejection.isTransient ?? TRANSIENT_STATUSES.includes(status);
-  const message = `${label}: ${summary}${hint === undefined ? "" : `; ${hint}`}`;
-  return new ObjectStoreError(message, { status, code, isTransient });
+export function withHeaders(request: HttpRequest, headers: Record<string, string>): HttpRequest {
+  return { ...request, headers: { ...request.headers, ...headers } };
 }
 
 /** Returns the error for a listing that is truncated or comes from something other than the store. */
@@ -104,7 +89,7 @@ export function modifiedMsOf(timestamp: string, response: HttpResponse): number 
 }
 
 /** Percent-encodes everything except the unreserved characters of RFC 3986. */
-function encodeComponent(text: string): string {
+export function encodeComponent(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,
     (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,

@@ -1,24 +1,41 @@
-/** Opens the object store at an address: `file:///directory` or `s3://bucket/prefix`. */
+/** Opens the object store at an address. No request is sent, and no credentials are fetched yet. */
 import type { StoreBackend } from "../../object-store.ts";
-import { awsSettings } from "./aws-settings.ts";
+import { azureSettings } from "./azure/azure-settings.ts";
+import { AzureStore } from "./azure/azure-store.ts";
+import { type Environment, parseBucketAddress } from "./bucket-address.ts";
 import { DirectoryStore } from "./directory-store.ts";
-import { S3Store } from "./s3-store.ts";
+import { openGcsStore } from "./gcs/gcs-store.ts";
+import { s3Settings } from "./s3/s3-settings.ts";
+import { S3Store } from "./s3/s3-store.ts";
 
-/** Returns a text that says what is wrong with the address. `endpoint` may be empty. */
-export function openObjectStore(address: string, endpoint: string): StoreBackend | string {
-  const directory = /^file:\/\/(\/.*)$/.exec(address)?.[1];
+/**
+ * Returns a message if the address or a setting is invalid. `endpoint` may be empty. The vendors'
+ * credential libraries read the environment of the process, whatever `environment` is.
+ */
+export function openObjectStore(
+  url: string,
+  endpoint: string,
+  environment: Environment = process.env,
+): StoreBackend | string {
+  const directory = /^file:\/\/(\/.*)$/.exec(url)?.[1];
   if (directory !== undefined) return new DirectoryStore(directory.replace(/(?<=.)\/+$/, ""));
-  const [, bucket, path = ""] = /^s3:\/\/([A-Za-z0-9][\w.-]{2,62})(?:\/(.*))?$/.exec(address) ?? [];
-  if (bucket === undefined) {
-    return `${address} is neither file:///directory nor s3://bucket/prefix`;
+  const address = parseBucketAddress(url);
+  if (address === null) {
+    return `${url} is neither file:///directory nor a bucket (s3://, gs:// or azblob://bucket/prefix)`;
   }
-  const name = path.replace(/^\/+|\/+$/g, "");
-  return new S3Store({
-    bucket,
-    prefix: name === "" ? "" : `${name}/`,
-    settings: () => {
-      const found = awsSettings(process.env);
-      return typeof found === "string" || endpoint === "" ? found : { ...found, endpoint };
-    },
-  });
+  if (typeof address === "string") return address;
+  switch (address.scheme) {
+    case "s3": {
+      const settings = s3Settings(address, endpoint, environment);
+      return typeof settings === "string" ? settings : new S3Store(address, settings, environment);
+    }
+    case "gs":
+      return openGcsStore(address, endpoint, environment);
+    case "azblob": {
+      const settings = azureSettings(address, endpoint, environment);
+      return typeof settings === "string"
+        ? settings
+        : new AzureStore(address, settings, environment);
+    }
+  }
 }

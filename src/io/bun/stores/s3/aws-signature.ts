@@ -1,5 +1,5 @@
 /** Signs requests to S3 with AWS Signature Version 4. */
-import type { HttpRequest } from "./http.ts";
+import type { HttpRequest } from "../http.ts";
 
 /** The body is covered by the signed Content-MD5 header, which saves a second pass over it. */
 const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";

@@ -1,7 +1,8 @@
 /** Classifies the error responses of S3 and compatible stores. */
-import { utf8Text } from "../../../base/bytes.ts";
-import type { HttpResponse, Rejection } from "./http.ts";
-import { xmlText } from "./xml.ts";
+import { utf8Text } from "../../../../base/bytes.ts";
+import type { Rejection } from "../bucket-client.ts";
+import type { HttpResponse } from "../http.ts";
+import { xmlText } from "../xml.ts";
 
 /** Codes that call for a retry whatever their status is. */
 const TRANSIENT_CODES = new Set([
@@ -18,6 +19,15 @@ const TRANSIENT_CODES = new Set([
   "ThrottlingException",
 ]);
 
+const UNAUTHENTICATED_CODES = [
+  "ExpiredToken",
+  "InvalidAccessKeyId",
+  "InvalidToken",
+  "InvalidTokenId",
+  "SignatureDoesNotMatch",
+  "TokenRefreshRequired",
+];
+
 const EXPIRED = "the credentials have expired";
 const WRONG_REGION = "the bucket is in another region; set AWS_REGION";
 const HINTS: Readonly<Record<string, string>> = {
@@ -30,7 +40,10 @@ const HINTS: Readonly<Record<string, string>> = {
   InvalidAccessKeyId: "the store does not know this access key",
   InvalidToken: "the session token is not valid",
   NoSuchBucket: "the bucket does not exist at this endpoint",
-  NotImplemented: "the store may not support conditional writes (If-None-Match)",
+  // A missing object is not an error, so this is the response to a listing.
+  NoSuchKey: "if the host name of the endpoint contains the bucket, add ?addressing=virtual",
+  NotImplemented:
+    "the store may not support conditional writes (If-None-Match) or the sse parameter",
   PermanentRedirect: WRONG_REGION,
   RequestTimeTooSkewed: "the clock of this machine differs too much from the store's",
   SignatureDoesNotMatch: "the secret access key is wrong, or a proxy modifies the request",
@@ -40,18 +53,18 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** `region` is the region for which the request was signed. */
-export function s3Rejection(response: HttpResponse, region: string): Rejection {
+export function parseS3Rejection(response: HttpResponse, region: string): Rejection {
   const xml = utf8Text(response.body);
   const code = /^[\w.]{1,64}$/.exec(xmlText(xml, "Code"))?.[0] ?? "";
   const actual = response.headers.get("x-amz-bucket-region") ?? xmlText(xml, "Region");
   const isElsewhere = HINTS[code] === WRONG_REGION && actual !== "" && actual !== region;
   return {
-    status: response.status,
     code,
     message: xmlText(xml, "Message"),
     hint: isElsewhere
-      ? `the bucket is in ${actual}, not in ${region}; set AWS_REGION=${actual}`
+      ? `the bucket is in ${actual}, not in ${region}; set AWS_REGION=${actual} or add ?region=${actual}`
       : HINTS[code],
-    isTransient: TRANSIENT_CODES.has(code) || undefined,
+    isTransient: TRANSIENT_CODES.has(code),
+    isUnauthenticated: UNAUTHENTICATED_CODES.includes(code),
   };
 }

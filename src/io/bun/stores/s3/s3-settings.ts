@@ -1,0 +1,88 @@
+/** Resolves the region, the URL and the encryption headers of an S3 bucket. */
+import {
+  type BucketAddress,
+  baseUrlOf,
+  type Environment,
+  parseEndpoint,
+} from "../bucket-address.ts";
+import { readAwsProfile } from "./aws-profile.ts";
+
+/** Domains of the partitions by the prefix of their regions. GovCloud uses the default domain. */
+const DOMAINS = [
+  ["cn-", "amazonaws.com.cn"],
+  ["eusc-", "amazonaws.eu"],
+  ["us-iso-", "c2s.ic.gov"],
+  ["us-isob-", "sc2s.sgov.gov"],
+  ["us-isof-", "csp.hci.ic.gov"],
+  ["eu-isoe-", "cloud.adc-e.uk"],
+  ["", "amazonaws.com"],
+] as const;
+const ENCRYPTION_MODES = ["AES256", "aws:kms", "aws:kms:dsse"];
+
+export interface S3Settings {
+  readonly region: string;
+  /** URL of the bucket, without a trailing slash. */
+  readonly bucketUrl: string;
+  /** Headers that request server-side encryption of a new object. */
+  readonly encryptionHeaders: Readonly<Record<string, string>>;
+}
+
+/** Returns a message if a setting is invalid. `endpointFlag` may be empty. */
+export function s3Settings(
+  { bucket, parameters }: BucketAddress,
+  endpointFlag: string,
+  environment: Environment,
+): S3Settings | string {
+  const { config } = readAwsProfile(environment);
+  const region =
+    parameters.region ||
+    environment.AWS_REGION ||
+    environment.AWS_DEFAULT_REGION ||
+    config.get("region") ||
+    "us-east-1";
+  const custom =
+    endpointFlag ||
+    environment.AWS_ENDPOINT_URL_S3 ||
+    environment.AWS_ENDPOINT_URL ||
+    config.get("endpoint_url") ||
+    // Release 0.2.0 accepted these two variables of the runtime's S3 client.
+    environment.S3_ENDPOINT ||
+    environment.AWS_ENDPOINT;
+  if (!custom && !/^[a-z0-9-]+$/.test(region)) return `"${region}" is not a region of AWS`;
+  const [, domain] = DOMAINS.find(([prefix]) => region.startsWith(prefix))!;
+  const endpoint = parseEndpoint(custom || `s3.${region}.${domain}`);
+  if (typeof endpoint === "string") return endpoint;
+
+  // AWS's wildcard certificate does not cover a bucket name that contains a dot.
+  const isVirtualByDefault = !custom && /^[a-z0-9-]+$/.test(bucket);
+  const { addressing = isVirtualByDefault ? "virtual" : "path" } = parameters;
+  if (addressing === "path") {
+    endpoint.pathname = `${endpoint.pathname.replace(/\/+$/, "")}/${bucket}`;
+  } else if (addressing !== "virtual") {
+    return 'the parameter "addressing" must be path or virtual';
+  } else if (/^(\[.*\]|[\d.]+)$/.test(endpoint.hostname)) {
+    return "addressing=virtual requires an endpoint with a host name, not an IP address";
+  } else if (!endpoint.hostname.startsWith(`${bucket}.`)) {
+    endpoint.hostname = `${bucket}.${endpoint.hostname}`;
+  }
+
+  const encryptionHeaders = encryptionHeadersOf(parameters);
+  if (typeof encryptionHeaders === "string") return encryptionHeaders;
+  return { region, bucketUrl: baseUrlOf(endpoint), encryptionHeaders };
+}
+
+function encryptionHeadersOf(
+  parameters: BucketAddress["parameters"],
+): Record<string, string> | string {
+  const key = parameters["kms-key"];
+  const mode = parameters.sse ?? (key && "aws:kms");
+  if (mode === undefined) return {};
+  if (!ENCRYPTION_MODES.includes(mode)) {
+    return `the parameter "sse" must be one of ${ENCRYPTION_MODES.join(", ")}`;
+  }
+  if (key && mode === "AES256") return 'the parameter "kms-key" cannot be used with sse=AES256';
+  return {
+    "x-amz-server-side-encryption": mode,
+    ...(key && { "x-amz-server-side-encryption-aws-kms-key-id": key }),
+  };
+}
