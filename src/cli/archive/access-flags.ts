@@ -3,7 +3,7 @@ import { type FlagSet, stringFlag } from "../args/index.ts";
 import type { CommandIo } from "../output/index.ts";
 
 export const ACCESS_FLAGS = [
-  stringFlag("archive-endpoint", "URL of the archive's store with S3's API, if it is not AWS"),
+  stringFlag("archive-endpoint", "URL of the archive's store, if not the cloud's default"),
   stringFlag("archive-key-file", "file with the keys of an encrypted archive"),
   stringFlag("archive-key-command", "command that prints the keys of an encrypted archive"),
 ];

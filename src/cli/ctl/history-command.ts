@@ -33,7 +33,7 @@ export const historyCommand: Command<ControlContext> = {
     boolFlag("oneline", "print one line for each change"),
     stringFlag(
       "archive",
-      "also read what was compacted, from file:///directory or s3://bucket/prefix",
+      "also read what was compacted, from a file://, s3://, gs:// or azblob:// address",
     ),
     ...TIMELINE_FLAGS,
   ],

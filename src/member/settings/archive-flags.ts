@@ -6,13 +6,13 @@ export const archive = [
     "archive",
     "string",
     "",
-    "cairn: archive the cluster continuously to file:///directory or s3://bucket/prefix.",
+    "cairn: archive the cluster continuously to a file://, s3://, gs:// or azblob:// address.",
   ),
   row(
     "archive-endpoint",
     "string",
     "",
-    "cairn: URL of a store with S3's API; empty for AWS or AWS_ENDPOINT_URL.",
+    "cairn: URL of the archive's store, if it is not the default endpoint of its cloud.",
   ),
   row(
     "archive-key-file",

@@ -38,7 +38,7 @@ export const TIMELINE_FLAGS = [
 export const ARCHIVE_FLAGS = [
   stringFlag(
     "archive",
-    "where to read what was compacted: file:///directory or s3://bucket/prefix (default: as the member says)",
+    "address of the archive from which compacted revisions are read (default: as the member says)",
   ),
   ...TIMELINE_FLAGS,
 ];

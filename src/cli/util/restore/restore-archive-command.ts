@@ -28,7 +28,7 @@ export const restoreArchiveCommand: Command<UtilityContext> = {
   short: "Creates a member's data directory from an archive, as of any moment",
   long: LONG,
   flags: [
-    stringFlag("from", "the archive: file:///directory or s3://bucket/prefix"),
+    stringFlag("from", "the archive: a file://, s3://, gs:// or azblob:// address"),
     ...ACCESS_FLAGS,
     ...MOMENT_FLAGS,
     stringFlag("timeline", "timeline of the archive (default: the youngest that has the moment)"),
