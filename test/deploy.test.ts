@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { START_ENVIRONMENT } from "../src/base/start-environment.ts";
 import { parseArguments } from "../src/cli/member/parse-arguments.ts";
 import { runs } from "../src/io/testing/test-seed.ts";
+import { makeConfig } from "../src/member/settings/config.ts";
 import { ConfigProblem } from "../src/member/settings/config-problem.ts";
 import { newDirectory, removeServerDirectories, start } from "./e2e/server-process.ts";
 import { complaints, testWithProgram } from "./other-program.ts";
@@ -19,6 +20,8 @@ const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 interface Container {
   readonly image: string;
   readonly command: readonly string[];
+  readonly resources?: { readonly limits: { readonly memory: string } };
+  readonly livenessProbe?: { readonly httpGet: { readonly path: string } };
 }
 interface Manifest {
   readonly apiVersion: string;
@@ -41,13 +44,11 @@ function containersOf(file: string): Container[] {
   );
 }
 
+const FLY = Bun.TOML.parse(readFileSync(join(root, "deploy", "cloud", "fly.toml"), "utf8"));
+
 function flyContainer(): Container {
-  const text = readFileSync(join(root, "deploy", "cloud", "fly.toml"), "utf8");
-  const { build, processes } = Bun.TOML.parse(text) as {
-    readonly build: { readonly image: string };
-    readonly processes: { readonly app: string };
-  };
-  return { image: build.image, command: processes.app.split(" ") };
+  const resources = { limits: { memory: FLY.vm[0].memory } };
+  return { image: FLY.build.image, command: FLY.processes.app.split(" "), resources };
 }
 
 const WITH_DISK = ["kubernetes/static-pod.yaml", "kubernetes/statefulset.yaml"];
@@ -70,6 +71,30 @@ test.each(CONTAINERS)("%s starts this version with its flags", (_file, container
   expect(parseArguments(flags)).not.toBeInstanceOf(ConfigProblem);
 });
 
+test.each(Object.entries(WITHOUT_DISK))("the limits of %s fit each other", (_file, container) => {
+  const config = makeConfig(parseArguments(container.command.slice(1)).given).config;
+  const memoryBytes =
+    Number(/^(\d+)(?:Gi|gb)$/.exec(container.resources!.limits.memory)![1]) * 2 ** 30;
+  expect(config["memory-limit"]).toBeWithin(1, memoryBytes);
+  expect(config["quota-backend-bytes"]).toBeWithin(1, memoryBytes / 4 + 1);
+  expect(config["auto-compaction-retention"]).toBe("1m");
+  expect([config["archive-sync"], config["auto-disarm"]]).toEqual([true, true]);
+  // A replaced instance fails the other checks, and must not be restarted.
+  expect(container.livenessProbe?.httpGet.path ?? "/livez").toBe("/livez");
+});
+
+test("every service of fly.toml names a process, as flyctl requires", () => {
+  expect(FLY.services.map(({ processes }) => processes)).toEqual([Object.keys(FLY.processes)]);
+});
+
+test("the on-demand unit has limits, and compacts before it exits", () => {
+  const unit = readFileSync(join(systemd, "etcd-on-demand.service"), "utf8");
+  const numberOf = (name: string, suffix = "") =>
+    Number(new RegExp(`${name}=(\\d+)${suffix}\\s`).exec(unit)![1]);
+  expect(numberOf("COMPACTION_RETENTION", "m")).toBeLessThan(numberOf("IDLE_EXIT", "m"));
+  expect(numberOf("QUOTA_BACKEND_BYTES")).toBeLessThanOrEqual(numberOf("MemoryMax", "G") * 2 ** 28);
+});
+
 afterAll(removeServerDirectories);
 
 // They differ in flags alone, so one does while working.
@@ -82,7 +107,7 @@ for (const [at, [file, { command }]] of Object.entries(WITHOUT_DISK).entries()) 
         const url = `127.0.0.1:${await freePort()}`;
         const own = command
           .slice(1)
-          .map((flag) => flag.replace(/s3:.*/, archive).replace("0.0.0.0:2379", url))
+          .map((flag) => flag.replace(/(?:s3|gs):.*/, archive).replace("0.0.0.0:2379", url))
           .map((flag) => flag.replace("0.0.0.0:2381", "127.0.0.1:0"));
         const member = await start([
           ...own,

@@ -1,5 +1,5 @@
-# One member on Cloud Run. No instance runs while nobody asks: the state is in the archive.
-# Replace the words in capitals, make the secrets, then: gcloud run services replace cloud-run.yaml
+# One member on Cloud Run. It scales to zero, because its state is in a Cloud Storage bucket.
+# Replace the words in capitals and follow README.md.
 apiVersion: serving.knative.dev/v1
 kind: Service
 metadata:
@@ -7,12 +7,17 @@ metadata:
   annotations:
     # Only from the project's own networks.
     run.googleapis.com/ingress: internal
+    # Limits the whole service. The annotation of the template limits only each revision.
+    run.googleapis.com/maxScale: "1"
 spec:
   template:
     metadata:
       annotations:
         autoscaling.knative.dev/maxScale: "1"
+        run.googleapis.com/execution-environment: gen2
     spec:
+      # The member reaches the bucket with the credentials of this account.
+      serviceAccountName: cairn@PROJECT.iam.gserviceaccount.com
       containerConcurrency: 1000
       # A watch ends after an hour, and clients begin it again.
       timeoutSeconds: 3600
@@ -23,17 +28,16 @@ spec:
             - --in-memory
             - --listen-client-urls=http://0.0.0.0:2379
             - --advertise-client-urls=http://127.0.0.1:2379
-            - --archive=s3://BUCKET/cairn
+            - --archive=gs://BUCKET/cairn
             # Between requests an instance has no processor, so a write must be archived when it is acknowledged.
             - --archive-sync
+            # These limits fit 1 GiB of memory. Change them together: see deploy/cloud/README.md.
+            - --quota-backend-bytes=268435456
+            - --memory-limit=900M
+            - --auto-compaction-retention=1m
+            - --auto-disarm
           ports:
             # gRPC needs HTTP/2 as far as the member.
             - { name: h2c, containerPort: 2379 }
-          env:
-            - { name: AWS_REGION, value: eu-central-1 }
-            - name: AWS_ACCESS_KEY_ID
-              valueFrom: { secretKeyRef: { name: cairn-access-key-id, key: latest } }
-            - name: AWS_SECRET_ACCESS_KEY
-              valueFrom: { secretKeyRef: { name: cairn-secret-access-key, key: latest } }
           resources:
             limits: { cpu: "1", memory: 1Gi }

@@ -18,7 +18,7 @@ metadata:
   labels: { app: cairn }
 spec:
   replicas: 1
-  # The next member takes the cluster over, so the one before it must have ended.
+  # Overlapping pods are safe, but a takeover is immediate only after a clean stop.
   strategy: { type: Recreate }
   selector:
     matchLabels: { app: cairn }
@@ -43,6 +43,11 @@ spec:
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --archive=s3://BUCKET/cairn
             - --archive-sync
+            # These limits fit 1 GiB of memory. Change them together: see deploy/cloud/README.md.
+            - --quota-backend-bytes=268435456
+            - --memory-limit=900M
+            - --auto-compaction-retention=1m
+            - --auto-disarm
           envFrom:
             - secretRef: { name: cairn-archive }
           securityContext:
@@ -53,12 +58,13 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: http-metrics, containerPort: 2381 }
           resources:
-            requests: { cpu: 100m, memory: 256Mi }
+            requests: { cpu: 100m, memory: 1Gi }
             limits: { memory: 1Gi }
           startupProbe:
             httpGet: { path: /livez, port: http-metrics }
             periodSeconds: 1
             failureThreshold: 300
+          # A replaced pod fails /readyz on purpose. If it were restarted, it would take the cluster back.
           livenessProbe:
             httpGet: { path: /livez, port: http-metrics }
             periodSeconds: 10
