@@ -59,13 +59,19 @@ export async function startS3(program: S3Program): Promise<S3Server> {
   return { endpoint, environment, stop };
 }
 
-/** SeaweedFS makes a bucket for its first object. */
+/**
+ * Returns whether a conditional write succeeds. SeaweedFS creates a bucket for its first object, and delays conditional
+ * writes for about twenty seconds after its start.
+ */
 async function hasBucket(endpoint: string): Promise<boolean> {
   const credentials = { accessKeyId: USER, secretAccessKey: PASSWORD, region: "us-east-1" };
   const client = new Bun.S3Client({ ...credentials, endpoint, bucket: BUCKET });
   const written = await client.write("ready", "1").catch(() => 0);
-  if (written === 0) await Bun.sleep(100);
-  return written > 0;
+  const url = client.presign(`ready-${crypto.randomUUID()}`, { method: "PUT" });
+  const request = { method: "PUT", headers: { "if-none-match": "*" }, body: "1" };
+  const isReady = written > 0 && (await fetch(url, request).catch(() => null))?.ok === true;
+  if (!isReady) await Bun.sleep(100);
+  return isReady;
 }
 
 /** A directory is a bucket. */
