@@ -89,6 +89,11 @@ export class Node {
     return this.#count > 1 && (this.#count > ENTRIES_MAX || this.#payloadBytes > PAYLOAD_BYTES_MAX);
   }
 
+  /** Returns whether the node can take another entry of this size without becoming too large. */
+  hasRoom(entryBytes: number): boolean {
+    return this.#count < ENTRIES_MAX && this.#payloadBytes + entryBytes <= PAYLOAD_BYTES_MAX;
+  }
+
   keyAt(index: number): number {
     return this.#table[index * STRIDE + KEY_AT]!;
   }
@@ -221,14 +226,21 @@ export class Node {
   }
 
   /**
-   * Moves the entries from `index` on into a new node. If that will be filled up like this one, it
-   * gets its memory at once.
+   * Returns a new leaf with an entry that follows this full one. It will probably be filled in the
+   * same way, so it gets its memory at once. A large value gets exactly the memory that it needs.
    */
-  splitAt(index: number, willFill: boolean): Node {
+  nextLeaf(flags: number, key: Uint8Array, value: Uint8Array): Node {
+    const filledBytes = Math.min(this.#payloadBytes + (this.#payloadBytes >> 4), PAYLOAD_BYTES_MAX);
+    const heapBytes = Math.max(key.length + value.length, filledBytes);
+    const leaf = new Node(true, this.#count + FIRST_ENTRIES, heapBytes);
+    leaf.insertLeaf(0, flags, key, value);
+    return leaf;
+  }
+
+  /** Moves the entries from `index` on into a new node. */
+  splitAt(index: number): Node {
     assert(index > 0 && index < this.#count, "both halves of a split have entries");
-    const entries = (willFill ? index : this.#count - index) + FIRST_ENTRIES;
-    const heapBytes = willFill ? this.#payloadBytes + this.#payloadBytes / 16 : FIRST_HEAP_BYTES;
-    const right = new Node(this.isLeaf, entries, Math.min(heapBytes, 2 * PAYLOAD_BYTES_MAX) | 0);
+    const right = new Node(this.isLeaf, this.#count - index + FIRST_ENTRIES);
     right.absorb(this, index, this.#count);
     this.#payloadBytes -= right.#payloadBytes;
     this.#count = index;

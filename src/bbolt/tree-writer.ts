@@ -231,7 +231,8 @@ export class TreeWriter implements BucketWriter, TreeView {
   #put(key: Uint8Array, value: Uint8Array, flags: number): void {
     this.changes++;
     const tail = this.#tail;
-    if (tail !== null && tail.count > 0 && !tail.isTooLarge) {
+    const entryBytes = key.length + value.length;
+    if (tail !== null && tail.count > 0 && tail.hasRoom(entryBytes)) {
       if (tail.compareKey(key, tail.count - 1) > 0) {
         tail.insertLeaf(tail.count, flags, key, value);
         return;
@@ -242,10 +243,14 @@ export class TreeWriter implements BucketWriter, TreeView {
     if (index >= 0) {
       assert((flags !== 0) === leaf.isBucket(index), "a bucket's name and a key do not mix");
       leaf.replaceValue(index, flags, value);
+    } else if (leaf.count > 0 && ~index === leaf.count && !leaf.hasRoom(entryBytes)) {
+      // Ascending keys leave full leaves behind. The last one of the tree will hardly change again.
+      this.#addSibling(leaf, leaf.nextLeaf(flags, key, value), leaf === this.#tail);
+      return;
     } else {
       leaf.insertLeaf(~index, flags, key, value);
     }
-    if (leaf.isTooLarge) this.#split(leaf, ~index === leaf.count - 1);
+    if (leaf.isTooLarge) this.#addSibling(leaf, leaf.splitAt(leaf.count >> 1), false);
   }
 
   #remove(key: Uint8Array): void {
@@ -331,18 +336,15 @@ export class TreeWriter implements BucketWriter, TreeView {
   }
 
   /**
-   * Splits a node that has become too large, and then its parents if necessary. A full node at the
-   * end of the tree will hardly change again, so it is written at once, because the commit would
-   * otherwise have to write all of them in one turn.
+   * Adds a leaf after the one that the last `#locate` found, and splits parents that become too large.
+   * A finished leaf is written at once, because the commit would otherwise have to write all of them
+   * in one turn.
    */
-  #split(leaf: Node, appended: boolean): void {
-    const isFinished = appended && leaf === this.#tail;
+  #addSibling(leaf: Node, sibling: Node, isFinished: boolean): void {
     this.#tail = null;
     let node = leaf;
-    // Ascending keys leave full nodes behind. Otherwise both halves get room.
-    let at = appended ? node.count - 1 : node.count >> 1;
+    let right = sibling;
     for (;;) {
-      const right = node.splitAt(at, appended && node === leaf);
       let parent = this.#pathNodes.pop();
       let index = this.#pathIndexes.pop();
       if (parent === undefined || index === undefined) {
@@ -364,7 +366,7 @@ export class TreeWriter implements BucketWriter, TreeView {
       parent.insertBranch(index + 1, right.key(0), 0, right);
       if (!parent.isTooLarge) return;
       node = parent;
-      at = node.count >> 1;
+      right = node.splitAt(node.count >> 1);
     }
   }
 

@@ -43,6 +43,8 @@ export interface DatabaseOptions {
 
 /** Rows are passed to the tree in groups of this size, so that a commit finds only a few left. */
 const FEED_ROWS = 64;
+/** A row of this size is passed on at once, because copying several of them would make one step long. */
+const FEED_BYTES = 16 * 1024;
 const KEY_BUCKET_FILL_PERCENT = 0.9;
 /** Number of changed pages that a commit encodes in a few milliseconds. */
 const CHANGED_PAGES_MAX = 256;
@@ -142,7 +144,7 @@ export class Database {
   appendRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     this.#pendingWrites++;
     this.#rows.append(main, sub, tombstone, value);
-    if (this.#rows.count - this.#fedRows >= FEED_ROWS) this.#feed();
+    if (this.#rows.count - this.#fedRows >= FEED_ROWS || value.length >= FEED_BYTES) this.#feed();
   }
 
   /** Returns the value of a row, unless it is a deletion. */
