@@ -1,13 +1,28 @@
 import { edenGC } from "bun:jsc";
 import type { ProcessMemory } from "../process-memory.ts";
 
+/** Growth of the heap after which a full collection is requested: a fraction, with a minimum. */
+const OLD_GROWTH_PART = 1 / 4;
+const OLD_GROWTH_BYTES_MIN = 16 * 1024 * 1024;
+
 export class BunProcessMemory implements ProcessMemory {
+  /** Smallest size of the heap since the last request for a full collection. */
+  #lowestHeapBytes = Number.POSITIVE_INFINITY;
+
   residentBytes(): number {
     return process.memoryUsage.rss();
   }
 
   collectYoung(): void {
-    edenGC();
+    const heapBytes = edenGC();
+    const lowestBytes = Math.min(this.#lowestHeapBytes, heapBytes);
+    this.#lowestHeapBytes = lowestBytes;
+    const growthBytesMax = Math.max(lowestBytes * OLD_GROWTH_PART, OLD_GROWTH_BYTES_MIN);
+    if (heapBytes - lowestBytes < growthBytesMax) return;
+    // Frequent young collections keep the runtime from starting any of its own, so old garbage would
+    // pile up. This one runs concurrently, and the runtime makes it a full one if the heap has grown.
+    this.#lowestHeapBytes = Number.POSITIVE_INFINITY;
+    Bun.gc(false);
   }
 
   collect(): void {

@@ -101,7 +101,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     store.limitRecordCache(recordCacheBytes);
     database.scalePageCache(pageCachePart);
   });
-  const background = new Background(clock, () => memory.note());
+  const background = new Background(clock, (units) => memory.noteSlice(units));
   parts.add(background);
   if (options.isInMemory !== true) node.storage.loading = { background, onLoaded: wake };
   const corruption = new CorruptionGuard({

@@ -65,6 +65,19 @@ test("young garbage is collected while the process grows towards the first mark"
   expect([state.youngCollections, state.collections]).toEqual([2, 0]);
 });
 
+test("young garbage is collected during long work, even if the process does not grow", () => {
+  const { guard, hold, state } = setup();
+  const work = () => {
+    for (let slice = 0; slice < 100; slice++) guard.noteSlice(1024);
+  };
+  hold(300);
+  work();
+  expect([state.youngCollections, state.collections]).toEqual([3, 0]);
+  hold(200);
+  work();
+  expect(state.youngCollections).toBe(3);
+});
+
 test("writes are accepted again soon after a large response has left", () => {
   const { guard, hold, state, clock } = setup();
   hold(870);

@@ -73,6 +73,13 @@ const GARBAGE_BYTES_MAX = 16 * MIB;
 const GARBAGE_PAUSE = 4;
 /** Fraction of the limit from which young garbage is collected whenever the process grows. */
 const YOUNG_START_PART = 0.4;
+/**
+ * During long work, young garbage is collected whenever it may have reached SLICE_GARBAGE_PART of the
+ * limit. This starts at the fraction of the limit from which every second collection of the runtime
+ * would be a full one (`base/start-environment.ts`).
+ */
+const SLICE_GARBAGE_PART = 1 / 16;
+const SLICE_START_PART = 0.25;
 /** Delay of the collection after a release, so that the work that follows a compaction is covered, too. */
 const RELEASE_DELAY_MS = 3000;
 /** Above the last mark, garbage may fill this fraction of the remaining memory before it is collected. */
@@ -137,6 +144,8 @@ export class MemoryGuard {
   #leftBytes = 0;
   /** Lowest memory use since the last collection of young garbage. */
   #youngBytes = 0;
+  /** Garbage that long work may have left since the last such collection. */
+  #sliceGarbageBytes = 0;
   #deletionBytes = 0;
   #seenBytes = 0;
   #timer: Timer | null = null;
@@ -258,6 +267,15 @@ export class MemoryGuard {
     }
   }
 
+  /** Notes a slice of long work that has spent these units of the budget. */
+  noteSlice(units: number): void {
+    this.#sliceGarbageBytes += units * GARBAGE_BYTES_PER_UNIT;
+    const { limitBytes } = this;
+    const isDue = this.#sliceGarbageBytes >= limitBytes * SLICE_GARBAGE_PART;
+    if (isDue && this.#seenBytes >= limitBytes * SLICE_START_PART) this.#collectYoung();
+    else this.note();
+  }
+
   #followLimit(nowMs: number): void {
     this.#nextLimitMs = nowMs + LIMIT_INTERVAL_MS;
     const limitBytes = this.#parts.readLimit!();
@@ -284,7 +302,7 @@ export class MemoryGuard {
     let bytes = memory.residentBytes();
     this.#leftBytes = Math.min(this.#leftBytes, bytes);
     if (this.#shouldCollect(bytes, nowMs)) bytes = this.#collect();
-    else this.#collectYoung(bytes);
+    else if (this.#hasGrown(bytes)) this.#collectYoung();
     // What came since the last collection may be garbage, which is no reason to reject requests.
     const pressure = this.#pressureOf(this.#leftBytes);
     if (this.#pressureOf(bytes) > 0 && bytes > this.#seenBytes) this.#lookSoon();
@@ -298,11 +316,16 @@ export class MemoryGuard {
    * The runtime lets garbage grow with the size of the key index. Well before the first mark, short
    * collections keep it from growing the process, which would need a full one that takes long.
    */
-  #collectYoung(bytes: number): void {
+  #hasGrown(bytes: number): boolean {
     this.#youngBytes = Math.min(this.#youngBytes, bytes);
-    if (bytes < this.limitBytes * YOUNG_START_PART) return;
-    if (bytes - this.#youngBytes < this.limitBytes * LOOK_GROWTH_PART) return;
+    if (bytes < this.limitBytes * YOUNG_START_PART) return false;
+    if (bytes - this.#youngBytes < this.limitBytes * LOOK_GROWTH_PART) return false;
     this.#youngBytes = bytes;
+    return true;
+  }
+
+  #collectYoung(): void {
+    this.#sliceGarbageBytes = 0;
     this.#parts.memory.collectYoung?.();
   }
 
