@@ -44,10 +44,13 @@ try {
     const cpuBefore = cpuMs();
     sentMs = performance.now();
     const { error } = await call(session, "KV/Range", request);
-    longest.wallMs = Math.max(longest.wallMs, performance.now() - sentMs);
+    const wallMs = performance.now() - sentMs;
+    longest.wallMs = Math.max(longest.wallMs, wallMs);
     sentMs = null;
     if (error !== null) break;
-    longest.cpuMs = Math.max(longest.cpuMs, cpuMs() - cpuBefore);
+    // The kernel updates the CPU time of a running thread only at each tick, so the difference may
+    // include a tick from before the read. One thread cannot use more CPU time than has passed.
+    longest.cpuMs = Math.max(longest.cpuMs, Math.min(wallMs, cpuMs() - cpuBefore));
     await Bun.sleep(1);
   }
 } catch {
