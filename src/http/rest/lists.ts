@@ -160,8 +160,10 @@ async function* allOf(call: ListCall, range: Span, keys_only: boolean): Parts {
     if (end !== null) return;
     key = behind(kvs.at(-1)!.key);
     const bytes = answer.byteCount;
-    if (bytes < PART_BYTES / 2) partCount = Math.min(partCount * 2, partCountMax);
-    else if (bytes > PART_BYTES) partCount = Math.ceil((partCount * PART_BYTES) / bytes / 2);
+    // Each part costs a read and a write to the socket, so the next one gets its full size at once.
+    if (bytes < PART_BYTES / 2 || bytes > PART_BYTES) {
+      partCount = Math.min(Math.ceil((partCount * PART_BYTES) / bytes / 2), partCountMax);
+    }
   }
 }
 

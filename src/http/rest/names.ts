@@ -40,7 +40,8 @@ export function urlOfField(key: Uint8Array): string {
 /** Yields a key of any length in pieces, as `urlOfKey` or `urlOfField` encodes it. */
 export function* urlTexts(key: Uint8Array, encode: typeof urlOfKey): Generator<string, void> {
   for (let at = 0; at < key.length; at += URL_PIECE_BYTES) {
-    const text = encode(key.subarray(at, at + URL_PIECE_BYTES));
+    const isShort = key.length <= URL_PIECE_BYTES;
+    const text = encode(isShort ? key : key.subarray(at, at + URL_PIECE_BYTES));
     budget.spend(text.length / 16);
     yield text;
   }

@@ -132,7 +132,7 @@ test("a list with values reads few at a time, and one that cannot be written end
   expect(await text("GET /kv/k/?list=json")).toContain('"count":70');
   expect(largestPart()).toBe(16);
   await text("GET /kv/k/?list");
-  expect(largestPart()).toBe(64);
+  expect(largestPart()).toBe(500);
   const stringify = spyOn(JSON, "stringify").mockImplementationOnce(() => {
     throw new RangeError("Out of memory");
   });
