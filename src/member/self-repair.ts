@@ -20,7 +20,7 @@ import {
   RemovedMember,
   storedMembersOf,
 } from "../server/index.ts";
-import { verifyLog, type WalReport } from "../wal/index.ts";
+import { logLockPath, verifyLog, type WalReport } from "../wal/index.ts";
 import { remoteClusterOf } from "./cluster/remote-cluster.ts";
 import { DatabaseLock } from "./database-lock.ts";
 import type { PeerSide } from "./peer-side.ts";
@@ -64,7 +64,7 @@ export class SelfRepair {
   readonly #paths: MemberPaths;
   readonly #startMs: number;
   readonly #found = Promise.withResolvers<Corruption>();
-  #locked: DiskFile | null = null;
+  readonly #locked: DiskFile[] = [];
 
   constructor(parts: SelfRepairParts) {
     const { dataDirectory, walDirectory, clock } = parts.options;
@@ -201,7 +201,7 @@ export class SelfRepair {
     });
     lock.hold();
     if (refusal === null) {
-      lock.abandonReplaced();
+      lock.abandonReplaced(this.#paths.databasePath);
       this.#lock(cause);
     }
     if (refusal === null) logger.info("replaced the corrupt database; restarting the member");
@@ -219,23 +219,25 @@ export class SelfRepair {
     return options.clock.monotonicMs() - this.#startMs < RELAPSE_MS ? history.backoffMs : 0;
   }
 
-  /** Takes the lock of the data directory. Throws `cause` if another process has it. */
+  /** Takes the locks of the database and the log. Throws `cause` if another process has one. */
   #lock(cause: Corruption): void {
-    this.#locked = this.#parts.options.disk.open(this.#paths.databasePath);
-    if (this.#locked.tryLock()) return;
+    const { disk } = this.#parts.options;
+    const { databasePath, walDirectory } = this.#paths;
+    if (!disk.exists(walDirectory)) throw cause;
+    this.#locked.push(disk.open(databasePath));
+    this.#locked.push(disk.open(logLockPath(walDirectory), { create: true }));
+    if (this.#locked.every((file) => file.tryLock())) return;
     this.#unlock();
     throw cause;
   }
 
   #unlock(): void {
-    this.#locked?.close();
-    this.#locked = null;
+    for (const file of this.#locked.splice(0)) file.close();
   }
 
   /** Throws `cause` unless the log is intact, because only then are this member's promises kept. */
   #wholeLog(cause: Corruption): WalReport {
     const { disk, walDirectory } = this.#parts.options;
-    if (!disk.exists(walDirectory)) throw cause;
     const report = verifyLog(disk, walDirectory);
     if (report.verdict === "damaged" || report.metadata === null) throw cause;
     return report;

@@ -90,11 +90,11 @@ export async function startWithPeers(
       onRemoved: () => running.onRemoved(),
     }),
   );
-  const { databasePath } = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const options = { ...plain, disk: history.lock.guard(plain.disk, databasePath) };
+  const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
+  const options = { ...plain, disk: history.lock.guard(plain.disk, paths) };
   log.info("starting an etcd server", startFields(config, options));
   warnOfPlatform(process.platform, log);
-  waitForDatabase(options, databasePath);
+  waitForDatabase(options, paths.databasePath);
   await takeOverEtcd(options);
   const restart: SelfRepairParts["restart"] = (nextHost, repairs) =>
     startWithPeers({ ...given, "force-new-cluster": false }, nextHost, findPeers, repairs);

@@ -1,5 +1,6 @@
 export { membershipEntriesAfter } from "./entries-after.ts";
 export { DEFAULT_SEGMENT_BYTES } from "./format.ts";
+export { LOCK_FILE, logLockPath } from "./log-lock.ts";
 export { LogReader } from "./log-reader.ts";
 export { seemsWithoutMembershipChange } from "./membership-look.ts";
 export { makeLogDurable, newestSnapshotMark } from "./recovery.ts";

@@ -59,6 +59,9 @@ export class WriteAheadLog {
     throw error;
   };
 
+  /** Called after the log was closed, so that the owner can release its lock. */
+  onClosed: () => void = () => {};
+
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #clock: Clock | null;
@@ -270,6 +273,7 @@ export class WriteAheadLog {
       this.#restartPoint.noteClosed(writer.file, writer.chain);
     }
     if (before !== "syncing") writer.file.close();
+    this.onClosed();
   }
 
   /** Starts the next write if possible. It is a loop, because a disk may finish a sync at once. */

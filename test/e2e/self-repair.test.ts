@@ -104,18 +104,27 @@ describeLong("a member with a flipped bit", () => {
 
   // Windows cannot replace a file that another process has open.
   test.skipIf(process.platform === "win32")(
-    "keeps the data directory locked during the repair",
+    "keeps the data directory and the log locked during the repair",
     async () => {
       await start(3, [FAST_SCRUB]);
       const member = await follower();
       // Like a waiting etcd, this handle keeps referring to the corrupt file.
       const waiting = new BunDisk().open(pathOf(member));
+      const log = new BunDisk().open(join(member.dataDirectory, "member", "wal", "lock"));
       try {
-        await expectRepair(member, async () => flipBalance(member));
+        await expectRepair(member, async () => {
+          flipBalance(member);
+          await cluster.wait("the restart", async () => {
+            expect(log.tryLock()).toBe(false);
+            return member.log().includes("replaced the corrupt database");
+          });
+        });
+        expect(log.tryLock()).toBe(false);
         expect(waiting.isCurrent()).toBe(false);
         expect(waiting.tryLock()).toBe(false);
       } finally {
         waiting.close();
+        log.close();
       }
     },
     TEST_MS,

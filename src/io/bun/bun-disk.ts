@@ -149,6 +149,7 @@ const CACHED_READ_MS_MAX = 0.05;
 class BunDiskFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
+  #isLocked = false;
   readonly #withoutSync: boolean;
 
   constructor(path: string, descriptor: number, withoutSync: boolean) {
@@ -266,7 +267,9 @@ class BunDiskFile implements DiskFile {
   }
 
   tryLock(): boolean {
-    return attempt("lock", this.path, () => platformFiles.tryLock(this.#descriptor));
+    // On Windows a second attempt would conflict with this file's own lock.
+    this.#isLocked ||= attempt("lock", this.path, () => platformFiles.tryLock(this.#descriptor));
+    return this.#isLocked;
   }
 
   isCurrent(): boolean {

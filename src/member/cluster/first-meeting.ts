@@ -11,7 +11,7 @@ import { type Member, parseInitialCluster } from "../../cluster/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
 import { alreadyBootstrapped } from "../../server/index.ts";
-import { RESTART_POINT } from "../../wal/index.ts";
+import { LOCK_FILE, RESTART_POINT } from "../../wal/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { readCluster } from "./remote-cluster.ts";
@@ -73,7 +73,7 @@ async function membersOf(
 export function removeBeginning(config: Config): void {
   const { memberDirectory, walDirectory } = memberPaths(config["data-dir"], config["wal-dir"]);
   for (const name of readdirSync(walDirectory)) {
-    const isOurs = name.endsWith(".wal") || name === RESTART_POINT;
+    const isOurs = name.endsWith(".wal") || name === RESTART_POINT || name === LOCK_FILE;
     // The restart point may be a directory.
     if (isOurs) rmSync(join(walDirectory, name), { recursive: true });
   }

@@ -150,6 +150,17 @@ test("bootstrap takes an empty database without a log: a first start that was cu
   expect(start(disk, clock).isNew).toBe(true);
 });
 
+function copyFile(disk, from, to, targetDisk = disk) {
+  const source = disk.open(from, { readOnly: true });
+  const bytes = new Uint8Array(source.sizeBytes());
+  source.readAt(bytes, 0, bytes.length, 0);
+  source.close();
+  const target = targetDisk.open(to, { create: true });
+  target.truncate(0);
+  target.writeAt(bytes, 0, bytes.length, 0);
+  target.close();
+}
+
 /** Changes the database of a stopped member. */
 function change(disk: FaultDisk, work: (database: Database) => void): void {
   const database = openTestDatabase(disk, DATABASE);
@@ -238,6 +249,25 @@ test("bootstrap refuses a data directory that cannot be locked", () => {
     `cannot lock the data directory: lock ${DATABASE}: no locks available.`,
   );
   expect(disk.exists("/data/member/wal")).toBe(false);
+});
+
+test("bootstrap refuses a copy of a data directory whose log another member has open", () => {
+  const { disk, clock } = ranBefore();
+  disk.makeDirectory("/copy/member/snap");
+  copyFile(disk, DATABASE, "/copy/member/snap/db");
+  const original = start(disk, clock);
+  expect(refusal(() => start(disk, clock, { dataDirectory: "/copy" }))).toStartWith(
+    "the write-ahead log in /data/member/wal is in use by another process.",
+  );
+  original.wal.close();
+  original.database.close();
+  expect(start(disk, clock).isNew).toBe(false);
+});
+
+test("bootstrap locks a log that it has created", () => {
+  const { disk, clock } = newWorld();
+  start(disk, clock);
+  expect(disk.open("/data/member/wal/lock").tryLock()).toBe(false);
 });
 
 test("bootstrap continues the log that another member created while it waited for the lock", () => {

@@ -6,11 +6,13 @@
 import { type MemberPaths, memberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
 import { isEtcdLog } from "../../etcd/index.ts";
+import type { DiskFile } from "../../io/index.ts";
 import { NO_MEMBERS } from "../../raft/index.ts";
 import { WriteAheadLog } from "../../wal/index.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
 import { type FirstStart, firstStart } from "./first-start.ts";
 import { writeJoinRecord } from "./join-record.ts";
+import { lockLog } from "./lock-log.ts";
 import { openDatabase, openLocked } from "./open-database.ts";
 import { restart } from "./restart.ts";
 import { DamagedFiles, StartProblem } from "./start-problem.ts";
@@ -41,14 +43,27 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
     file.close();
     return bootstrap(options);
   }
-  const database = openDatabase(options, paths, file, hasLog);
-  // The database's name must not be lost while the log survives.
-  disk.syncDirectory(snapshotDirectory);
+  let logLock: DiskFile | null = null;
   try {
-    if (first === null) return restart(options, database, paths);
-    return start(options, database, paths, first);
+    if (hasLog) logLock = lockLog(disk, options.walDirectory);
   } catch (error) {
-    database.close();
+    file.close();
+    throw error;
+  }
+  let database: Database | undefined;
+  try {
+    database = openDatabase(options, paths, file, hasLog);
+    // The database's name must not be lost while the log survives.
+    disk.syncDirectory(snapshotDirectory);
+    const started =
+      first === null ? restart(options, database, paths) : start(options, database, paths, first);
+    // A new log gets its directory by a rename, so it cannot be locked earlier.
+    logLock ??= lockLog(disk, options.walDirectory);
+    started.wal.onClosed = logLock.close.bind(logLock);
+    return started;
+  } catch (error) {
+    logLock?.close();
+    database?.close();
     throw error;
   }
 }

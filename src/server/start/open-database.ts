@@ -98,6 +98,6 @@ function lock({ logger, clock }: LockOptions, file: DiskFile, path: string): voi
 }
 
 /** Blocks the thread, because nothing else may run at a start before the database is locked. */
-function sleepBlocking(ms: number): void {
+export function sleepBlocking(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

@@ -4,7 +4,7 @@
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
-import { attempt, type Disk } from "../../../io/index.ts";
+import { attempt, type Disk, type DiskFile } from "../../../io/index.ts";
 import {
   badArguments,
   boolFlag,
@@ -17,6 +17,8 @@ import {
 import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { copyBytes } from "../copy-bytes.ts";
+import { holdLog } from "../repair/hold-database.ts";
+import { RepairProblem } from "../repair/repair-problem.ts";
 import { openWhenFree, withExpectedErrors } from "./database-command.ts";
 import { toolLog } from "./tool-log.ts";
 
@@ -47,13 +49,16 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
   const pairs = directoryPairs(source, target);
   for (const [, to] of pairs) refuseFull(disk, to);
   const held = await openWhenFree(context, source.databasePath, flags.number("timeout"));
+  let heldLog: DiskFile | null = null;
   try {
+    heldLog = holdLog(disk, source.walDirectory);
     for (const [from, to] of pairs) copyDirectory(context, from, to);
     disk.syncDirectory(target.memberDirectory);
   } catch (error) {
     for (const [, to] of pairs) attempt(() => disk.remove(to));
-    throw error;
+    throw error instanceof RepairProblem ? new ExitError(ExitCode.error, error.message) : error;
   } finally {
+    heldLog?.close();
     held.close();
   }
 }
