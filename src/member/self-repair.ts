@@ -18,6 +18,7 @@ import {
   installDatabase,
   type MemberOptions,
   RemovedMember,
+  repairPeers,
   storedMembersOf,
 } from "../server/index.ts";
 import { logLockPath, verifyLog, type WalReport } from "../wal/index.ts";
@@ -103,7 +104,7 @@ export class SelfRepair {
       const log = this.#wholeLog(cause);
       const { memberId, clusterId } = log.metadata!;
       const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
-      const others = members.filter(({ id }) => id !== memberId);
+      const others = repairPeers(members, memberId);
       if (others.length === 0) throw cause;
       let isRemoved = false;
       peers.identify!(memberId, clusterId);
@@ -271,6 +272,5 @@ export class SelfRepair {
 }
 
 function peersOf({ member }: RunningMember): bigint[] {
-  const ids = member.state.membership.members().map(({ id }) => id);
-  return ids.filter((id) => id !== member.memberId);
+  return repairPeers(member.state.membership.members(), member.memberId).map(({ id }) => id);
 }

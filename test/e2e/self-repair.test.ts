@@ -10,6 +10,7 @@ import { cairnCommand } from "../cairn-command.ts";
 import { checkSameState } from "../cluster/cluster-checks.ts";
 import type { ClusterMember } from "../cluster/cluster-member.ts";
 import { ClusterProcesses, quickCluster } from "../cluster/cluster-processes.ts";
+import { freePort } from "../cluster/ports.ts";
 import { method } from "../differential/grpc-client.ts";
 import { TEST_MS } from "../limits.ts";
 import { describeLong } from "../long-test.ts";
@@ -265,6 +266,28 @@ describeLong("a member with a flipped bit", () => {
       cluster.restart(member);
       expect(await member.waitForEnd()).toBe(true);
       expect(member.logTail()).toMatch(/member is damaged.*backend is missing.*cairn util repair/);
+    },
+    TEST_MS,
+  );
+
+  test(
+    "has no peers if the only other member is a learner that never started",
+    async () => {
+      await start(1, [NO_SCRUB]);
+      const member = cluster.members[0]!;
+      const learner = { peerURLs: [`http://127.0.0.1:${await freePort()}`], isLearner: true };
+      await cluster.ask(method("Cluster", "MemberAdd"), learner);
+      flipBalance(member);
+      const rejected = { error: { code: 15, details: expect.stringContaining("restore") } };
+      expect(await member.client.unary(RANGE, { key: "account" })).toMatchObject(rejected);
+      const other = await member.client.unary(RANGE, { key: "filler-20" });
+      expect(other).toMatchObject({ ok: { count: "1" } });
+      expect(await page(member, "/health")).toMatch(/^503 .*CORRUPT.*restore/);
+      expect(await member.terminate()).toBe(true);
+
+      cluster.restart(member);
+      expect(await member.waitForEnd()).toBe(true);
+      expect(member.log()).not.toContain("repairing the database from a peer");
     },
     TEST_MS,
   );

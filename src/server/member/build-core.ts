@@ -10,6 +10,7 @@ import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { Access } from "../access/access.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { CorruptionGuard } from "../corruption/corruption-guard.ts";
+import { repairPeers } from "../corruption/repair-peers.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";
@@ -108,7 +109,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     database,
     clock,
     logger,
-    hasPeers: () => membership.members().some(({ id }) => id !== memberId),
+    hasPeers: () => repairPeers(membership.members(), memberId).length > 0,
     isApplying: () => appliedIndex() < node.commit(),
   });
   background.onError = (error) => corruption.contain(error);

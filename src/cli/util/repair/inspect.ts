@@ -14,6 +14,7 @@ import type { Disk } from "../../../io/index.ts";
 import {
   ReceivedSnapshots,
   refuseNewerState,
+  repairPeers,
   StartProblem,
   storedMembersOf,
 } from "../../../server/index.ts";
@@ -87,17 +88,19 @@ function inspectKnown(disk: Disk, paths: MemberPaths): Inspection {
     received,
     snapshotFiles,
     owner,
-    memberCount: storedMemberCount(disk, paths.databasePath) || memberCountOf(snapshotFiles),
+    memberCount: storedMemberCount(disk, paths.databasePath, owner) || memberCountOf(snapshotFiles),
     ...judge(database, log, received),
   };
 }
 
 /** Returns 0 if the list of members cannot be read. The rest of the file may be corrupt. */
-function storedMemberCount(disk: Disk, path: string): number {
+function storedMemberCount(disk: Disk, path: string, owner: WalMetadata | null): number {
   const image = DatabaseImage.open(disk, path);
   if (typeof image === "string") return 0;
   try {
-    return storedMembersOf(image).members.length;
+    const { members } = storedMembersOf(image);
+    const isAlone = owner !== null && repairPeers(members, owner.memberId).length === 0;
+    return isAlone ? Math.min(members.length, 1) : members.length;
   } catch (error) {
     if (!isCorruption(error)) throw error;
     return 0;
