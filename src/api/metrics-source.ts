@@ -162,6 +162,10 @@ export interface ArchiveState {
   proof(): ArchiveProof | null;
   /** Whether the leader writes another archive than this member has. */
   isApart(): boolean;
+  /** Returns whether no object of the latest state is missing; null if this member does not know. */
+  isRestorable(): boolean | null;
+  /** Returns whether the cluster writes the current timeline; null if this member does not know. */
+  isCurrent(): boolean | null;
 }
 
 export interface ArchiveProof {

@@ -1,8 +1,8 @@
 /** Reads and writes the objects of an archive. Throws ArchiveProblem for damage. */
-import { equalBytes } from "../base/bytes.ts";
+import { bytesToHex, equalBytes } from "../base/bytes.ts";
 import { encodeCbor } from "../base/cbor.ts";
-import { type ObjectStore, paced, type StoredObject } from "../io/index.ts";
-import { ArchiveProblem, MissingObject } from "./archive-problem.ts";
+import { type Clock, type ObjectStore, paced, type StoredObject } from "../io/index.ts";
+import { ArchiveProblem, MissingObject, UnsuitableStore } from "./archive-problem.ts";
 import {
   digestOf,
   ObjectKind,
@@ -31,6 +31,8 @@ import {
   timelineObject,
 } from "./names.ts";
 
+const ID_BYTES = 12;
+
 export interface ReadLogObject extends LogObject {
   readonly digest: Uint8Array;
 }
@@ -38,8 +40,10 @@ export interface ReadLogObject extends LogObject {
 export class ArchiveFiles {
   readonly store: ObjectStore;
   readonly tools: ObjectTools;
+  readonly clock: Clock;
 
-  constructor(store: ObjectStore, tools: ObjectTools) {
+  constructor(store: ObjectStore, tools: ObjectTools, clock: Clock) {
+    this.clock = clock;
     this.store = store;
     this.tools = tools;
   }
@@ -57,7 +61,7 @@ export class ArchiveFiles {
       const { bytes } = await sealObject(this.tools, ObjectKind.archive, content);
       if (!(await this.store.create(ARCHIVE, bytes))) return;
     }
-    throw new ArchiveProblem(
+    throw new UnsuitableStore(
       `${this.store.url} overwrites objects although it is told not to (If-None-Match), so it ` +
         "cannot hold an archive",
     );
@@ -73,10 +77,7 @@ export class ArchiveFiles {
   /** Returns the names of timelines, oldest first: all, or those of one cluster. */
   async timelines(prefix = TIMELINES): Promise<string[]> {
     const objects = await this.store.list(prefix);
-    const isOfOne = prefix !== TIMELINES;
-    if (objects.length > 0 || !isOfOne) {
-      return objects.map(({ name }) => name.slice(TIMELINES.length));
-    }
+    if (objects.length > 0) return objects.map(({ name }) => name.slice(TIMELINES.length));
     // A rule of the bucket may have removed the first object of each, and left what can be restored.
     const left = await this.store.list(prefix.slice(TIMELINES.length));
     const names = left.flatMap(
@@ -151,6 +152,13 @@ export class ArchiveFiles {
       yield { ...object, digest };
     }
     if (next !== last + 1) throw new ArchiveProblem(`${name} is cut off: it ends with ${next - 1}`);
+  }
+
+  /** Returns a random id in hex digits. */
+  randomId(): string {
+    const bytes = new Uint8Array(ID_BYTES);
+    this.tools.random.fill(bytes);
+    return bytesToHex(bytes);
   }
 
   /** Reads the bytes of an object that must be there. */

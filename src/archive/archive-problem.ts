@@ -1,3 +1,6 @@
+import { NewerFormat } from "../base/newer-format.ts";
+import { ObjectStoreError } from "../io/index.ts";
+
 /** An archive cannot be used as asked: it is damaged, belongs to others, or does not reach so far. */
 export class ArchiveProblem extends Error {
   override name = "ArchiveProblem";
@@ -16,6 +19,16 @@ export class MissingKey extends ArchiveProblem {
 /** An object that a listing names is gone. */
 export class MissingObject extends ArchiveProblem {
   override name = "MissingObject";
+}
+
+/** The store does not implement conditional writes. */
+export class UnsuitableStore extends ArchiveProblem {
+  override name = "UnsuitableStore";
+}
+
+/** Returns whether an error comes from the archive or its store, rather than from a bug. */
+export function isArchiveError(error: unknown): error is Error {
+  return [ArchiveProblem, NewerFormat, ObjectStoreError].some((kind) => error instanceof kind);
 }
 
 /** Whether an object cannot be used, so that others have to make up for it. */

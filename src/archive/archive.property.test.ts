@@ -4,14 +4,16 @@ import { expect, test } from "bun:test";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { FaultStore } from "../io/testing/fault-store.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
+import { SimClock } from "../io/testing/sim-clock.ts";
 import { testSeed } from "../io/testing/test-seed.ts";
 import { RandomEntries } from "../server/testing/random-entries.ts";
 import { MachineFixture } from "../state-machine/testing/machine-fixture.ts";
 import type { Moment } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
+import { pruneTimelines } from "./prune-archive.ts";
+import { basesOf } from "./pruning.ts";
 import { restoreDatabase } from "./restore-database.ts";
 import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
-import { basesOf, pruneAll } from "./upkeep.ts";
 import { verifyTimeline } from "./verify.ts";
 
 const SEEDS = Number(process.env.CAIRN_ARCHIVE_SEEDS ?? 2);
@@ -19,8 +21,9 @@ const ROUNDS = 100;
 
 class Cluster {
   readonly random: SeededRandom;
-  readonly store = new FaultStore();
-  readonly log = new ArchivedLog(this.store);
+  readonly clock = new SimClock();
+  readonly store = new FaultStore(this.clock);
+  readonly log = new ArchivedLog(this.store, this.clock);
   readonly members: ArchivingMember[];
   readonly #entries: RandomEntries;
 
@@ -134,7 +137,7 @@ async function runSeed(seed: number): Promise<void> {
   }
 }
 
-test("pruneAll removes timelines that ended before the kept time, and keeps one that grows", async () => {
+test("pruning removes timelines that ended before the kept time, and keeps one that grows", async () => {
   const cluster = new Cluster(testSeed);
   const { log, members } = cluster;
   cluster.store.faults = {};
@@ -148,8 +151,10 @@ test("pruneAll removes timelines that ended before the kept time, and keeps one 
   await log.advance(60_000);
   const timelines = await log.files.timelines();
   expect(timelines).toHaveLength(2);
-  expect(await pruneAll(log.files, timelines, log.moments[0]!.wallMs)).toBe(0);
-  expect(await pruneAll(log.files, timelines, log.clock.wallMs())).toBeGreaterThan(0);
+  const prune = async (cutoffMs: number) =>
+    (await pruneTimelines(log.files, { id: "", host: "", isSynced: false }, cutoffMs)).count;
+  expect(await prune(log.moments[0]!.wallMs)).toBe(0);
+  expect(await prune(log.clock.wallMs())).toBeGreaterThan(0);
   expect(await log.files.timelines()).toEqual([timelines[1]!]);
   const { restored, original } = await cluster.restore({ kind: "newest" });
   expect(restored).toEqual(original);

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
-import { beginEpoch } from "./begin-epoch.ts";
 import { logAfter, readLog } from "./log-files.ts";
 import { surveyTimeline } from "./survey.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
@@ -43,7 +42,8 @@ test("a write that is acknowledged while the last object is written is archived 
   fixture.write(member);
   const stopped = member.archiver.stop(10_000);
   resolve();
-  await stopped;
+  await log.advance(1000);
+  expect(await stopped).toBeNull();
   expect(await fixture.archived()).toBe(log.entries.length);
 });
 
@@ -58,7 +58,7 @@ test("an instance without writes learns that it was replaced", async () => {
   await log.advance(5000);
   const requests = store.calls.read;
   const [timeline] = await log.files.timelines();
-  await beginEpoch(log.files, timeline!, "next", log.clock.wallMs(), false);
+  await fixture.takeOver(timeline!);
   await log.advance(601_000);
   expect(member.takenOver?.message).toContain("next took this cluster over");
   expect(store.calls.read - requests).toBeLessThan(10);
@@ -154,7 +154,7 @@ test("the database of an instance that is replaced meanwhile does not count", as
     // This write never reaches the archive.
     fixture.write(member);
     const image = await openDatabase();
-    await beginEpoch(log.files, await timelineOf(), "next", log.clock.wallMs(), false);
+    await fixture.takeOver(await timelineOf());
     return image;
   };
   fixture.write(member);
@@ -173,10 +173,11 @@ test("an instance that slept looks at once whether it was replaced", async () =>
   fixture.write(member);
   await log.advance(5000);
   const [timeline] = await log.files.timelines();
-  await beginEpoch(log.files, timeline!, "next", log.clock.wallMs(), false);
+  await fixture.takeOver(timeline!);
   const { wallMs } = log.clock;
   log.clock.wallMs = () => wallMs.call(log.clock) + 3_600_000;
-  await log.advance(5000);
+  expect(member.archiver.isOwner()).toBe(false);
+  await log.advance(100);
   expect(member.takenOver).not.toBeNull();
 });
 
@@ -189,16 +190,16 @@ test("only an instance that cannot start without the archive says that nothing i
   });
   fixture.write(first);
   await log.advance(5000);
-  await first.archiver.stop(1000);
+  await Promise.all([first.archiver.stop(1000), log.advance(1000)]);
   const [timeline] = await log.files.timelines();
   const end = await endOfTimeline(log.files, timeline!);
   expect(end).toMatchObject({ isComplete: false, last: { index: 1 } });
-  const { epoch } = await beginEpoch(log.files, timeline!, "next", log.clock.wallMs(), false);
-  const second = new ArchivingMember(log, { timeline: timeline!, epoch });
+  const { epoch } = (await fixture.takeOver(timeline!)).end;
+  const second = new ArchivingMember(log, { timeline: timeline!, epoch }, { needsArchive: true });
   Object.assign(second, { isLeading: true, isAloneInCluster: true });
   fixture.write(second);
   await log.advance(5000);
-  await second.archiver.stop(1000);
+  await Promise.all([second.archiver.stop(1000), log.advance(1000)]);
   expect(await endOfTimeline(log.files, timeline!)).toMatchObject({ isComplete: true });
 });
 

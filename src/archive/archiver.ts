@@ -1,121 +1,162 @@
 /**
  * Archives the log of a running member in the background, for as long as it leads. Other members
- * only look how far the archive is, and keep the log after that.
+ * only check how far the archive is, and keep the log after that. For a single member, the archiver
+ * also decides when it may acknowledge writes and serve reads.
  */
-import { NewerFormat } from "../base/newer-format.ts";
-import { ObjectStoreError, pause, type Timer } from "../io/index.ts";
-import { ArchiveProblem } from "./archive-problem.ts";
-import { BaseWriter } from "./base-writer.ts";
+import { Backoff, type Timer } from "../io/index.ts";
+import { isArchiveError } from "./archive-problem.ts";
+import type { Acquired, Instance } from "./begin-epoch.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
-import type { Mark } from "./log-object.ts";
-import { timelinesOf } from "./names.ts";
+import { WriterState } from "./log-object.ts";
+import { Maintenance } from "./maintenance.ts";
+import { MarkSampler } from "./mark-sampler.ts";
+import type { Listing } from "./names.ts";
+import { Ownership } from "./ownership.ts";
 import { Prover, type ProverParts } from "./prover.ts";
-import { newestRevision, surveyArchive } from "./survey.ts";
-import type { Position } from "./timeline-end.ts";
-import { type Epoch, NoLeader, TakenOver, TimelineWriter } from "./timeline-writer.ts";
-import { Upkeep } from "./upkeep.ts";
+import { TakenOver } from "./taken-over.ts";
+import { type Epoch, NoLeader, TimelineWriter } from "./timeline-writer.ts";
+
+/** A timeline that this instance began or took over before its member was opened. */
+export interface StartedTimeline extends Acquired {
+  /** See `Timeline.creator`; null if the timeline's first object cannot be read. */
+  readonly creator: string | null;
+  /** Files of the log, and the number of the object after which the latest base continues. */
+  readonly log: { readonly listing: Listing; readonly after: number } | null;
+}
 
 export interface ArchiverOptions extends ProverParts {
-  /** Time between two objects while there are writes. */
+  readonly instance: Instance;
+  /** Time between two objects while there are writes. A synced instance writes them at once. */
   readonly intervalMs: number;
-  /** Whether nothing is acknowledged before it is archived. Objects then follow one another at once. */
-  readonly isSynced: boolean;
-  /** Called when more of the log is archived. */
-  readonly onArchived: () => void;
   /** Time for which the archive must reach back; 0 keeps everything. */
   readonly retentionMs: number;
-  /** Small log objects from which a large one is made. */
+  /** Small log objects from which the leader of several members makes a large one. */
   readonly objectsPerMerge: number;
   /** The member's memory limit, which bounds the buffers. */
   readonly memoryLimitBytes?: number;
-  /** Epoch in which this instance archived before; null if it never did. */
+  /** Epoch of the member's files; null if it never archived. */
   readonly epoch: Epoch | null;
-  /** End of the archived log, if this instance wrote it just now. */
-  readonly end?: Position | undefined;
-  /** Called with the epoch in which this instance archives from now on. */
+  readonly started?: StartedTimeline | undefined;
+  /**
+   * Whether these files never serve before the archive knows of it. Only such a member can promise
+   * at a stop that nothing more will be acknowledged.
+   */
+  readonly needsArchive: boolean;
+  /** Whether the member was started with --force-new-cluster. */
+  readonly isForced: boolean;
+  /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */
+  readonly onProgress: () => void;
+  /** Must store the epoch durably before it returns. */
   readonly onEpoch: (epoch: Epoch) => void;
-  /** Called when another instance took this cluster over. The process must end. */
+  /** Called once when another instance took this cluster over. The member must stop serving. */
   readonly onTakenOver: (error: TakenOver) => void;
-  /** Whether clients are connected, who must not stay with an instance that was replaced. */
-  readonly hasClients: () => boolean;
 }
 
-/** Time between two marks, and so the precision of a restore to a moment. */
-const MARK_MS = 1000;
-/** Time between looks whether this member leads, until it archives. */
+const POLL_MS = 1000;
+/** Time between two checks whether this member leads, until it archives. */
 const FIRST_MS = 100;
+const RETRY_MS_MIN = 500;
 const RETRY_MS_MAX = 30_000;
-/** Entries after which a member that does not lead looks how far the archive is. */
-const ENTRIES_PER_LOOK = 10_000;
-const LOOK_MS = 30_000;
-/**
- * Time without an object after which a member with clients looks whether it was replaced. That is
- * six requests an hour.
- */
-const TAKEOVER_LOOK_MS = 600_000;
-/** Pause after a failed upkeep. It doubles with each further failure. */
-const UPKEEP_PAUSE_MS = 1000;
-const UPKEEP_PAUSE_MS_MAX = 3_600_000;
-/** Runs of the upkeep while the log objects for a merge are written. */
-const LOOKS_PER_MERGE = 4;
-/** Marks of three days, for a store that does not answer over a weekend. */
-const MARKS_MAX = 250_000;
+/** Maximum delay of a retry while clients or a stop wait for it. */
+const URGENT_RETRY_MS_MAX = 1000;
+/** Entries after which a member that does not lead checks how far the archive is. */
+const ENTRIES_PER_CHECK = 10_000;
+/** Time between two checks of a follower, and between two checks of an idle writer. */
+const CHECK_MS = 30_000;
+
+interface Stop {
+  /** Last entry that may have been acknowledged. */
+  readonly index: number;
+  readonly state: number;
+  readonly startMs: number;
+}
 
 export class Archiver {
   readonly #options: ArchiverOptions;
+  readonly #marks: MarkSampler;
   readonly #writer: TimelineWriter;
-  readonly #bases: BaseWriter;
-  readonly #upkeep: Upkeep;
+  readonly #ownership: Ownership;
+  readonly #maintenance: Maintenance;
   readonly #prover: Prover;
-  #marks: Mark[] = [];
-  /** Index of the newest mark that was dropped. */
-  #markedIndex = 0;
+  readonly #backoff: Backoff;
   #timer: Timer | null = null;
-  #wake: () => void = () => {};
-  #isStopped = false;
+  #resume: (() => void) | null = null;
+  /** Whether something changed while a step was running. */
+  #isWoken = false;
+  #stop: Stop | null = null;
+  #isSealed = false;
+  #isTakenOver = false;
   /** True once no further step may begin. */
   #isOver = false;
   #isPrepared = false;
   /** Whether other members may have written since this one last did. */
   #hasFollowed = false;
+  #isObjectRequired = false;
   /** Last time at which this member did not lead. */
   #followedMs: number;
-  #retryMs = 0;
-  #lastLookMs = Number.NEGATIVE_INFINITY;
-  /** Time at which the archive last showed that nobody took over, by both clocks. */
-  #ownedMs = 0;
-  #ownedWallMs: number;
-  /** Number of the log object at the last upkeep; -1 if one is due. */
-  #lookedAt = -1;
-  /** Earliest time of the next upkeep, after one that failed. */
-  #upkeepMs = 0;
-  #upkeepPauseMs = UPKEEP_PAUSE_MS;
+  #locatedMs = Number.NEGATIVE_INFINITY;
+  #writeDueMs = 0;
+  #retryAtMs = 0;
+  /** Error of the latest step; null if it succeeded. */
+  lastError: Error | null = null;
   #running: Promise<void> = Promise.resolve();
-  #upkeepRun: Promise<void> | null = null;
 
   constructor(options: ArchiverOptions) {
+    const { archive, source, clock, started } = options;
+    const sizes = bufferSizes(options.memoryLimitBytes);
+    const position = () => this.#writer.position;
     this.#options = options;
-    this.#ownedWallMs = options.clock.wallMs();
-    this.#followedMs = options.clock.monotonicMs();
-    const { objectBytes, mergedBytes, uploads } = bufferSizes(options.memoryLimitBytes);
-    this.#writer = new TimelineWriter(
-      options.archive,
-      options.source,
-      options.epoch,
-      options.isSynced,
-      objectBytes,
-    );
-    const { archive, source, clock } = options;
-    this.#bases = new BaseWriter(archive, source, clock, uploads);
-    this.#upkeep = new Upkeep({ ...options, mergedBytes, bases: this.#bases });
+    this.#followedMs = clock.monotonicMs();
+    this.#backoff = new Backoff(RETRY_MS_MIN, archive.tools.random);
+    this.#marks = new MarkSampler(source, clock);
     this.#prover = new Prover(options);
-    if (options.end === undefined) return;
-    this.#writer.position = options.end;
-    this.#markedIndex = options.end.last.index;
+    this.#ownership = new Ownership({
+      ...options,
+      position,
+      isAlone: () => source.isAlone(),
+      onRenewed: () => this.#notify(),
+      onSurprise: () => this.#maintenance.requestAudit(),
+      onError: (error) => this.#contain(error),
+    });
+    this.#maintenance = new Maintenance({
+      ...options,
+      sizes,
+      position,
+      isOwner: () => this.#writer.isOwner && source.isAlone(),
+      requireObject: () => {
+        this.#isObjectRequired = true;
+      },
+      onOvertaken: () => {
+        this.#hasFollowed = true;
+      },
+      onChange: () => this.#notify(),
+      onTakenOver: (error) => this.#contain(error),
+    });
+    this.#writer = new TimelineWriter(
+      {
+        ...options,
+        marks: this.#marks,
+        objectBytes: sizes.objectBytes,
+        saveEpoch: options.onEpoch,
+        onAcquired: ({ exclusiveMs }, begun) =>
+          this.#ownership.reset(begun?.creator ?? null, exclusiveMs),
+        onWritten: (file, sent) => {
+          this.#ownership.noteWrite(sent);
+          this.#maintenance.noteWrite(this.#writer.position!.timeline, file);
+        },
+      },
+      options.epoch,
+    );
+    if (started === undefined) return;
+    this.#writer.position = started.end;
+    this.#writer.isOwner = true;
     this.#isPrepared = true;
+    this.#ownership.reset(started.creator, started.exclusiveMs);
+    this.#maintenance.adopt(started.end, started.log);
   }
 
   start(): void {
+    this.#marks.start();
     this.#running = this.#run();
   }
 
@@ -130,17 +171,42 @@ export class Archiver {
     return (this.#writer.position?.last.index ?? 1) - 1;
   }
 
+  /** Returns whether this member may serve linearizable reads and renew leases right now. */
+  isOwner(): boolean {
+    const { source, needsArchive } = this.#options;
+    if (this.#isTakenOver || this.#isSealed) return false;
+    if (!source.isAlone()) return true;
+    return this.#writer.isOwner ? this.#ownership.isHeld() : !needsArchive;
+  }
+
   /**
-   * Returns the last index that a synced archive lets a member apply, and learns here that more is
-   * wanted. After a restart, the member's own log may have entries that the archive lacks. Clients
-   * would see them, although the next instance may never have them.
+   * Returns the last index that the member may apply, and learns here that more is wanted. After a
+   * restart, the log of a synced member may have entries that the archive lacks. Clients would see
+   * them, although the next instance may never have them.
    */
   applyLimit(): number {
-    const { source } = this.#options;
-    const index = this.#writer.position?.last.index ?? 0;
-    if (!this.#isWriter()) return Number.POSITIVE_INFINITY;
-    if (source.committed() > index && this.#retryMs === 0) this.#wake();
-    return index;
+    const { source, instance } = this.#options;
+    if (this.#isTakenOver) return 0;
+    if (!source.isAlone()) return Number.POSITIVE_INFINITY;
+    const committed = source.committed();
+    const archived = instance.isSynced ? (this.#writer.position?.last.index ?? 0) : committed;
+    if (committed > archived) this.#wake();
+    const limit = Math.min(archived, this.#stop?.index ?? Number.POSITIVE_INFINITY);
+    const applied = source.applied().index;
+    return limit <= applied || this.isOwner() ? limit : applied;
+  }
+
+  /** Returns whether the archive knows of this instance, and lets it serve. */
+  isReady(): boolean {
+    return this.#writer.position !== null && !this.#ownership.isWaiting() && !this.#isHeld();
+  }
+
+  /** Returns whether a stop right now would leave nothing to archive. */
+  isCaughtUp(): boolean {
+    if (this.#isTakenOver) return false;
+    if (!this.#isWriter()) return true;
+    const archived = this.#writer.position?.last.index ?? 0;
+    return archived >= this.#options.source.committed() && this.isRestorable() === true;
   }
 
   /** Returns the age of the oldest write that the archive lacks; 0 if this member does not lead. */
@@ -150,12 +216,22 @@ export class Archiver {
     const isKnown = position !== null && !this.#hasFollowed;
     const archived = isKnown ? position.last.index : 0;
     if (!source.leads() || source.committed() <= archived) return 0;
-    const oldest = this.#marks.find(({ index }) => index > archived);
+    const oldest = this.#marks.firstAfter(archived);
     if (oldest === undefined) return 0;
     const ageMs = clock.wallMs() - oldest.wallMs;
     // The leaders before may have archived all of it, which this one is still to find out.
     const ledMs = clock.monotonicMs() - this.#followedMs;
     return Math.max(0, isKnown ? ageMs : Math.min(ageMs, ledMs)) / 1000;
+  }
+
+  /** Returns whether no object of the latest state is missing; null if this member does not know. */
+  isRestorable(): boolean | null {
+    return this.#isWriter() ? this.#maintenance.isRestorable : null;
+  }
+
+  /** Returns whether this member writes the current timeline; null if it does not know. */
+  isCurrent(): boolean | null {
+    return this.#isWriter() ? this.#maintenance.isCurrent : null;
   }
 
   /** Result of the last restore that was tried; null if this member does not know. */
@@ -164,226 +240,264 @@ export class Archiver {
   }
 
   /**
-   * Archives the rest if this member leads, and ends. Leaves to the next leader what takes longer
-   * than `limitMs`.
+   * Archives what this member knows to be committed, whether it leads or not, and ends. It retries
+   * for `limitMs`. Returns null if no acknowledged write is missing in the archive, or else a message
+   * that says which are. `isIdle` makes the downtime count against leases.
    */
-  async stop(limitMs: number): Promise<void> {
-    this.#isStopped = true;
+  async stop(limitMs: number, isIdle: boolean = false): Promise<string | null> {
+    const { source, clock } = this.#options;
+    const state = isIdle ? WriterState.idle : WriterState.stopped;
+    this.#marks.sample();
+    this.#stop = { index: source.committed(), state, startMs: clock.monotonicMs() };
+    this.#retryAtMs = 0;
+    this.#backoff.reset();
     this.#prover.stop();
-    this.#timer?.cancel();
+    this.#maintenance.requestAudit();
     this.#wake();
-    const { clock } = this.#options;
-    const late = pause(clock, limitMs);
-    const ended = this.#running.then(() => this.#upkeepRun);
-    await Promise.race([ended, late]);
+    const deadline = Promise.withResolvers<void>();
+    const timer = clock.setTimer(limitMs, deadline.resolve);
+    await Promise.race([this.#running, deadline.promise]);
+    timer.cancel();
+    this.#finish();
+    return this.#describeLoss(this.#stop.index);
+  }
+
+  #finish(): void {
     this.#isOver = true;
-    this.#bases.stop();
+    this.#wake();
+    this.#marks.stop();
+    this.#prover.stop();
+    this.#maintenance.bases.stop();
+  }
+
+  #describeLoss(index: number): string | null {
+    const { source, instance, archive } = this.#options;
+    const { position, archivedRevision } = this.#writer;
+    // The replacement was reported when it happened, and a synced member that never served lost nothing.
+    if (this.#isTakenOver || (instance.isSynced && source.isAlone() && position === null))
+      return null;
+    const { revision } = source.applied();
+    const cause = this.lastError === null ? "" : `: ${this.lastError.message}`;
+    if (this.#maintenance.isRestorable === false) {
+      return `${archive.store.url} has no complete copy of the database at revision ${revision}${cause}`;
+    }
+    if (position !== null && (position.last.index >= index || this.#isSyncedAndComplete()))
+      return null;
+    const first = archivedRevision > 0 ? `${Math.min(archivedRevision + 1, revision)} to` : "up to";
+    return `revisions ${first} ${revision} may be missing in ${archive.store.url}${cause}`;
+  }
+
+  #isSyncedAndComplete(): boolean {
+    return this.#options.instance.isSynced && this.#writer.position?.isComplete === true;
   }
 
   async #run(): Promise<void> {
-    const { clock, intervalMs } = this.#options;
-    let dueMs = 0;
-    let isLast = false;
-    while (!isLast && !this.#isOver) {
-      const waitMs = Math.min(dueMs - clock.monotonicMs(), MARK_MS);
-      await this.#pause(Math.max(0, waitMs, this.#retryMs));
-      this.#mark();
-      const leads = this.#options.source.leads();
+    const { source, clock } = this.#options;
+    while (!this.#isOver && !this.#isStopDone()) {
+      await this.#pause();
+      if (this.#isOver) return;
+      const leads = source.leads();
       if (!leads) this.#followedMs = clock.monotonicMs();
-      if (!leads && !this.#options.source.isAlone()) this.#hasFollowed = true;
-      this.#prover.look(leads ? this.#writer.position : null);
-      const startMs = clock.monotonicMs();
-      if (startMs < dueMs && !this.#isLate() && !this.#isStopped) continue;
-      // A step that began before the stop knows nothing of the writes since.
-      isLast = this.#isStopped;
-      await this.#tryStep();
-      // The next object begins early enough to be there when its oldest write is one interval old.
-      const tookMs = clock.monotonicMs() - startMs;
-      const isNew = this.#writer.position === null;
-      dueMs = startMs + (isNew ? FIRST_MS : Math.max(intervalMs / 4, intervalMs - tookMs));
+      if (!this.#isWriter() && !source.isAlone() && this.#stop === null) this.#hasFollowed = true;
+      if (!source.isAlone() && leads) this.#writer.isOwner = false;
+      this.#prover.look(leads && this.#stop === null ? this.#writer.position : null);
+      if (this.#isStepDue()) await this.#tryStep();
+      if (this.#isWriter() && !this.#hasFollowed) this.#maintain();
     }
   }
 
-  #pause(delayMs: number): Promise<void> {
+  #maintain(): void {
+    const { clock } = this.#options;
+    const ownership = this.#ownership;
+    if (this.#isOver || this.#isSealed) return;
+    const intervalMs = ownership.isYielding() ? POLL_MS : CHECK_MS;
+    if (clock.monotonicMs() - ownership.checkedMs() >= intervalMs) ownership.check();
+    this.#maintenance.poll();
+  }
+
+  #pause(): Promise<void> {
+    const { clock } = this.#options;
+    const isWoken = this.#isWoken;
+    this.#isWoken = false;
+    if (isWoken) return Promise.resolve();
+    const nowMs = clock.monotonicMs();
+    const dueMs = Math.max(this.#writeDueMs, this.#retryAtMs);
+    const pollMs = this.#stop === null ? POLL_MS : FIRST_MS;
+    const delayMs = dueMs > nowMs ? Math.min(dueMs - nowMs, pollMs) : FIRST_MS;
     return new Promise((resolve) => {
-      this.#wake = () => {
-        this.#timer?.cancel();
-        resolve();
-      };
-      if (this.#isStopped || this.#isLate()) resolve();
-      else this.#timer = this.#options.clock.setTimer(delayMs, resolve);
+      this.#resume = resolve;
+      this.#timer = clock.setTimer(delayMs, () => this.#wake());
     });
   }
 
+  #wake(): void {
+    const resume = this.#resume;
+    this.#resume = null;
+    this.#timer?.cancel();
+    if (resume === null) this.#isWoken = true;
+    else resume();
+  }
+
+  #notify(): void {
+    if (this.#isOver) return;
+    this.#options.onProgress();
+    this.#wake();
+  }
+
   /**
-   * Whether this member archives. One that is the whole cluster and applies nothing before it is archived
-   * does so before it leads: it cannot lead while a change of members waits to be applied.
+   * Whether this member archives. One that is the whole cluster and applies nothing before the archive
+   * allows it does so before it leads: it cannot lead while a change of members waits to be applied.
    */
   #isWriter(): boolean {
-    const { source, isSynced } = this.#options;
-    return source.leads() || (isSynced && source.isAlone());
+    const { source, needsArchive } = this.#options;
+    return source.leads() || (needsArchive && source.isAlone());
   }
 
-  /** Whether writes or a base wait for the log right now. */
-  #isLate(): boolean {
-    const { isSynced, source } = this.#options;
-    const { position } = this.#writer;
-    const wanted = isSynced ? source.committed() : this.#bases.index;
-    const isReady = this.#retryMs === 0 && position !== null && this.#isWriter();
-    return isReady && wanted > position.last.index;
+  /** Whether synced writes must wait, because they could not be restored or would be lost in a switch. */
+  #isHeld(): boolean {
+    const { source, instance, started } = this.#options;
+    const { isRestorable, isCurrent } = this.#maintenance;
+    if (!instance.isSynced || !source.isAlone()) return false;
+    return isRestorable !== true || (isCurrent === null && started === undefined);
   }
 
-  /** Notes the time of the newest entry. Time never goes back here, whatever the clock does. */
-  #mark(): void {
-    const { index, revision } = this.#options.source.applied();
-    const newest = this.#marks.at(-1);
-    if (index === newest?.index || index === this.#markedIndex) return;
-    const wallMs = Math.max(this.#options.clock.wallMs(), newest?.wallMs ?? 0);
-    this.#marks.push({ wallMs, index, revision });
-    if (this.#marks.length > MARKS_MAX) this.#marks.shift();
+  #isStepDue(): boolean {
+    const { source, clock, instance } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#retryAtMs) return false;
+    if (nowMs >= this.#writeDueMs || this.#stop !== null || this.#isObjectRequired) return true;
+    // Synced writes and bases wait for the log.
+    const wanted = instance.isSynced ? source.committed() : this.#maintenance.bases.index;
+    return wanted > (this.#writer.position?.last.index ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Forgets marks that an object holds, or that were made before this member led. */
-  #dropMarks(index: number): void {
-    const later = this.#marks.findIndex((mark) => mark.index > index);
-    const count = later < 0 ? this.#marks.length : later;
-    this.#markedIndex = this.#marks.splice(0, count).at(-1)?.index ?? this.#markedIndex;
+  #isStopDone(): boolean {
+    const stop = this.#stop;
+    const { position, isOwner } = this.#writer;
+    if (stop === null) return false;
+    const { source, instance } = this.#options;
+    if (position === null) return stop.index === 0 || (instance.isSynced && source.isAlone());
+    if (position.last.index < stop.index || this.#maintenance.isRunning()) return false;
+    if (!this.#isWriter()) return true;
+    const maySeal = isOwner && source.isAlone() && !this.#ownership.isWaiting();
+    return this.#isAuditedSince(stop) && (this.#isSealed || !maySeal);
+  }
+
+  #isAuditedSince({ startMs }: Stop): boolean {
+    const { isRestorable, auditedMs } = this.#maintenance;
+    return isRestorable === true && (auditedMs >= startMs || this.#isSealed);
   }
 
   async #tryStep(): Promise<void> {
-    const { logger, archive } = this.#options;
+    const { logger, archive, clock, intervalMs, instance } = this.#options;
+    const startMs = clock.monotonicMs();
     try {
-      await this.#step();
-      if (this.#retryMs > 0 && this.#isWriter()) {
+      await (this.#isWriter() ? this.#lead() : this.#follow());
+      if (this.lastError !== null && this.#isWriter()) {
         logger.info("the archive works again", { archive: archive.store.url });
       }
-      this.#retryMs = 0;
+      this.lastError = null;
+      this.#backoff.reset();
     } catch (error) {
-      if (error instanceof NoLeader) return;
-      if (error instanceof TakenOver) {
-        this.#isOver = true;
-        this.#options.onTakenOver(error);
-        return;
+      if (error instanceof NoLeader) this.#retryAtMs = clock.monotonicMs() + FIRST_MS;
+      else if (this.#contain(error)) {
+        const isUrgent = instance.isSynced || this.#stop !== null;
+        const delayMs = this.#backoff.nextMs(isUrgent ? URGENT_RETRY_MS_MAX : RETRY_MS_MAX);
+        this.#retryAtMs = clock.monotonicMs() + delayMs;
+        this.lastError = error;
+        const fields = { error: error.message, "retry-ms": Math.round(delayMs) };
+        logger.warn("failed to archive; trying again", fields);
       }
-      if (!isExpected(error)) throw error;
-      const { message } = error as Error;
-      const retryMsMax = this.#options.isSynced ? MARK_MS : RETRY_MS_MAX;
-      this.#retryMs = Math.min(retryMsMax, Math.max(MARK_MS, this.#retryMs * 2));
-      logger.warn("failed to archive; trying again", { error: message, "retry-ms": this.#retryMs });
     }
+    // The next object begins early enough to be there when its oldest write is one interval old.
+    const tookMs = clock.monotonicMs() - startMs;
+    const isNew = this.#writer.position === null || !this.#isWriter();
+    this.#writeDueMs = startMs + (isNew ? FIRST_MS : Math.max(intervalMs / 4, intervalMs - tookMs));
+    if (isNew && this.#writer.position !== null) this.#writeDueMs = startMs + POLL_MS / 2;
   }
 
-  async #step(): Promise<void> {
-    const { source, archive } = this.#options;
-    if (!this.#isWriter()) {
-      await this.#look();
-      return;
-    }
+  /** Returns true for an error that a retry may overcome. Handles a takeover, and rethrows bugs. */
+  #contain(error: unknown): error is Error {
+    if (isArchiveError(error)) return true;
+    if (!(error instanceof TakenOver)) throw error;
+    // The successor of a clean stop is no surprise.
+    if (this.#isOver || this.#isSealed) return false;
+    this.#isTakenOver = true;
+    this.#finish();
+    this.#options.onTakenOver(error);
+    return false;
+  }
+
+  async #lead(): Promise<void> {
+    const { source, archive, onProgress } = this.#options;
+    const writer = this.#writer;
+    if (this.#isSealed) return;
     // The object after the old position may be merged and removed by now, so its name may be free.
-    if (this.#hasFollowed) this.#writer.position = null;
+    if (this.#hasFollowed) writer.position = null;
     this.#hasFollowed = false;
     if (!this.#isPrepared) await archive.prepare();
     this.#isPrepared = true;
-    if (this.#writer.position === null) await this.#findTimeline();
-    const target = source.committed();
-    const isLast = this.#isStopped && source.isAlone();
-    let archived = 0;
-    while (archived < target && (await this.#writer.write(this.#marks, isLast))) {
-      archived = this.#writer.position!.last.index;
-      this.#dropMarks(archived);
-      this.#options.onArchived();
+    if (writer.position === null) await this.#acquire();
+    const target = Math.min(source.committed(), this.#stop?.index ?? Number.POSITIVE_INFINITY);
+    while (!this.#isOver && !this.#ownership.isYielding()) {
+      const isRequired = this.#isObjectRequired;
+      const limit = this.#isHeld() ? 0 : target;
+      if (!(await writer.write({ limit, isRequired, isWaiting: this.#ownership.isWaiting() })))
+        break;
+      if (isRequired) this.#isObjectRequired = false;
+      this.#marks.dropTo(writer.position!.last.index);
+      onProgress();
     }
-    await this.#checkOwner(archived > 0);
-    this.#lookAfter();
+    if (this.#stop !== null) await this.#seal(this.#stop);
   }
 
-  /** Lets an instance without writes learn that it was replaced, as long as clients may ask it. */
-  async #checkOwner(hasWritten: boolean): Promise<void> {
-    const { source, clock, hasClients } = this.#options;
-    const nowMs = clock.monotonicMs();
-    const wallMs = clock.wallMs();
-    // Only the wall clock goes on while a machine sleeps.
-    const sinceMs = Math.max(nowMs - this.#ownedMs, wallMs - this.#ownedWallMs);
-    const isDue = sinceMs >= TAKEOVER_LOOK_MS && source.isAlone() && hasClients();
-    if (!hasWritten && !isDue) return;
-    if (!hasWritten) await this.#writer.look();
-    this.#ownedMs = nowMs;
-    this.#ownedWallMs = wallMs;
-  }
-
-  /** Continues this cluster's timeline, or begins one. */
-  async #findTimeline(): Promise<void> {
-    const { clock, logger, archive } = this.#options;
-    const found = await this.#writer.locate();
-    const position = found ?? (await this.#writer.begin(clock.wallMs()));
-    if (position === null) return;
-    this.#lookedAt = -1;
-    const { timeline, number, epoch } = position;
-    this.#dropMarks(position.last.index);
-    this.#options.onEpoch({ timeline, epoch });
-    this.#options.onArchived();
+  async #acquire(): Promise<void> {
+    const { logger, archive, onProgress } = this.#options;
+    const isNew = await this.#writer.acquire();
+    if (this.#writer.position === null) return;
+    const { timeline, number, last } = this.#writer.position;
+    this.#maintenance.forget();
+    this.#marks.dropTo(last.index);
     const fields = { archive: archive.store.url, timeline, number };
-    logger.info(found === null ? "began a timeline in the archive" : "archiving", fields);
-    if (found === null) await this.#compareRevisions();
+    logger.info(isNew ? "began a timeline in the archive" : "archiving", fields);
+    onProgress();
   }
 
-  /**
-   * Members whose disks were all replaced begin an empty cluster, although the archive has their data. Clusters
-   * from one template have the same id, and may have the same archive by mistake.
-   */
-  async #compareRevisions(): Promise<void> {
-    const { source, logger, archive } = this.#options;
-    const surveys = await surveyArchive(archive, timelinesOf(source.clusterId));
-    const archived = newestRevision(surveys);
-    const { revision } = source.applied();
-    if (archived <= revision) return;
-    const fields = { archive: archive.store.url, revision, "archived-revision": archived };
-    const remedy = "restore it (cairn util restore), or give this cluster an archive of its own";
-    logger.warn(`the archive has newer data of a cluster with this id: ${remedy}`, fields);
+  /** Records a clean stop, after which the next instance needs neither to wait nor to skip revisions. */
+  async #seal(stop: Stop): Promise<void> {
+    const { source, needsArchive } = this.#options;
+    const writer = this.#writer;
+    const maintenance = this.#maintenance;
+    const isDrained = (writer.position?.last.index ?? -1) >= stop.index;
+    if (!isDrained || !writer.isOwner || !source.isAlone() || this.#ownership.isWaiting()) return;
+    // A long upload does not delay the seal.
+    const isUploading = maintenance.isRestorable === true && maintenance.bases.index > 0;
+    if (this.#isOver || !(this.#isAuditedSince(stop) || isUploading)) return;
+    const seal = { state: stop.state, isComplete: needsArchive };
+    this.#ownership.release();
+    await writer.write({ limit: 0, isRequired: true, isWaiting: false, seal });
+    this.#isSealed = writer.position?.state === stop.state;
   }
 
-  /** Finds out how far the leader has archived, so that the log before that can be removed. */
-  async #look(): Promise<void> {
+  /** Finds out how far the leader has archived. At a stop, writes what the leader has not. */
+  async #follow(): Promise<void> {
     const { source, clock } = this.#options;
+    const writer = this.#writer;
+    const stop = this.#stop;
     const nowMs = clock.monotonicMs();
+    if (stop !== null) {
+      if (this.#hasFollowed) writer.position = null;
+      this.#hasFollowed = false;
+      if (writer.position === null) await writer.locate(true);
+      while (!this.#isOver && (await writer.write({ limit: stop.index, isWaiting: false })));
+      return;
+    }
     const entries = source.applied().index - this.neededAfter();
-    if (entries < ENTRIES_PER_LOOK || nowMs - this.#lastLookMs < LOOK_MS) return;
-    this.#lastLookMs = nowMs;
-    await this.#writer.locate();
+    const isDue = writer.position === null || entries >= ENTRIES_PER_CHECK;
+    if (!isDue || source.isAlone() || !source.hasLeader() || nowMs - this.#locatedMs < CHECK_MS)
+      return;
+    this.#locatedMs = nowMs;
+    await writer.locate(false);
+    this.#marks.dropTo(writer.position?.last.index ?? 0);
   }
-
-  /** Runs the upkeep beside the log, after some objects. */
-  #lookAfter(): void {
-    const { logger, clock, objectsPerMerge } = this.#options;
-    const { position } = this.#writer;
-    if (position === null || this.#upkeepRun !== null) return;
-    const { timeline, number } = position;
-    const written = number - this.#lookedAt;
-    const isDue = this.#lookedAt < 0 || written * LOOKS_PER_MERGE >= objectsPerMerge;
-    if (!isDue || clock.monotonicMs() < this.#upkeepMs) return;
-    this.#lookedAt = number;
-    this.#upkeepRun = this.#upkeep
-      .run(position)
-      .then(
-        (done) => {
-          for (const message of done) logger.info(message, { timeline });
-          this.#upkeepPauseMs = UPKEEP_PAUSE_MS;
-        },
-        (error: unknown) => {
-          if (!isExpected(error)) throw error;
-          this.#lookedAt = -1;
-          this.#upkeepMs = clock.monotonicMs() + this.#upkeepPauseMs;
-          const fields = { error: (error as Error).message, "retry-ms": this.#upkeepPauseMs };
-          logger.warn("failed to maintain the archive; trying again", fields);
-          this.#upkeepPauseMs = Math.min(2 * this.#upkeepPauseMs, UPKEEP_PAUSE_MS_MAX);
-        },
-      )
-      .finally(() => {
-        this.#upkeepRun = null;
-      });
-  }
-}
-
-function isExpected(error: unknown): boolean {
-  return [ArchiveProblem, NewerFormat, ObjectStoreError].some((kind) => error instanceof kind);
 }

@@ -2,10 +2,18 @@
  * Writes bases: the database file in parts, and at last the manifest that makes them count. A restore
  * begins with one, so a base is due when the log since the last one is longer than the database.
  */
-import { type Clock, ObjectStoreError, paced, pause, type StoredObject } from "../io/index.ts";
+import {
+  Backoff,
+  type Clock,
+  ObjectStoreError,
+  paced,
+  pause,
+  type StoredObject,
+} from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
 import { ObjectKind, pacedDigestOf, sealObject } from "./envelope.ts";
+import { logAfter } from "./log-files.ts";
 import type { FileImage, LogSource } from "./log-source.ts";
 import { type Base, encodeBase, NO_FILE, type StoredFile } from "./manifests.ts";
 import { baseName, type Listing, partName } from "./names.ts";
@@ -23,6 +31,7 @@ const LOG_MS = 500;
 const LOG_MS_MAX = 600_000;
 const RETRY_MS = 250;
 const RETRY_MS_MAX = 10_000;
+const ATTEMPTS_MAX = 6;
 
 const DAY_MS = 86_400_000;
 
@@ -37,7 +46,7 @@ const BYTES_PER_ENTRY = 500;
  * the base is a day old. `lastIndex` is the end of the archived log, `tookMs` the duration of the last base.
  */
 export function isBaseDue(
-  { parts, logs, merged }: Listing,
+  listing: Listing,
   newest: Base | null,
   lastIndex: number,
   nowMs: number,
@@ -51,8 +60,9 @@ export function isBaseDue(
   if (ageMs < Math.max(REST_MS, RESTS_PER_WORK * tookMs) || entries <= 0) return false;
   const sizeOf = (files: readonly StoredObject[]): number =>
     files.reduce((sum, { bytes }) => sum + bytes, 0);
-  const baseBytes = sizeOf(parts.filter(({ index }) => index === mark.index));
-  const logBytes = sizeOf([...merged, ...logs].filter(({ first }) => first > logNumber));
+  const baseBytes = sizeOf(listing.parts.filter(({ index }) => index === mark.index));
+  const { files } = logAfter(listing, logNumber);
+  const logBytes = sizeOf(files);
   return (
     ageMs > DAY_MS ||
     logBytes > Math.max(baseBytes, LOG_BYTES_MIN) ||
@@ -60,9 +70,11 @@ export function isBaseDue(
   );
 }
 
+export type BaseSource = Pick<LogSource, "applied" | "openIndex" | "openDatabase" | "replay">;
+
 export class BaseWriter {
   readonly #archive: ArchiveFiles;
-  readonly #source: LogSource;
+  readonly #source: BaseSource;
   readonly #clock: Clock;
   readonly #uploads: number;
   #images: FileImage[] = [];
@@ -74,7 +86,7 @@ export class BaseWriter {
 
   constructor(
     archive: ArchiveFiles,
-    source: LogSource,
+    source: BaseSource,
     clock: Clock,
     uploads: number = bufferSizes().uploads,
   ) {
@@ -84,12 +96,16 @@ export class BaseWriter {
     this.#clock = clock;
   }
 
-  /** Returns false if it was stopped, or replaced. `end` is the end of the archived log. */
-  async write(end: Position): Promise<boolean> {
+  /**
+   * Returns false if it was stopped, or replaced. `end` is the end of the archived log.
+   * `beforeManifest` is called with the base's entry once all parts are stored.
+   */
+  async write(end: Position, beforeManifest?: (index: number) => Promise<void>): Promise<boolean> {
     const { timeline, number: logNumber, last } = end;
     // The log after `end` must continue the database, so that has to reach as far.
     while (this.#source.applied().index < last.index && !this.#isStopped)
       await pause(this.#clock, APPLY_MS);
+    if (this.#isStopped) return false;
     const checkpoint = this.#source.openIndex();
     if (checkpoint !== null) this.#images.push(checkpoint);
     const image = await this.#source.openDatabase();
@@ -114,6 +130,7 @@ export class BaseWriter {
         replay: this.#source.replay,
       };
       if (!(await this.#isArchived(end, index))) return false;
+      await beforeManifest?.(index);
       await this.#create(ObjectKind.base, baseName(timeline, index), encodeBase(base));
       this.tookMs = this.#clock.monotonicMs() - startMs;
       return true;
@@ -170,7 +187,14 @@ export class BaseWriter {
         await this.#create(ObjectKind.part, partName(timeline, index, digest), part);
       }
     };
-    await Promise.all(Array.from({ length: this.#uploads }, upload));
+    const stopAll = (error: unknown): never => {
+      next = digests.length;
+      throw error;
+    };
+    const uploads = Array.from({ length: this.#uploads }, () => upload().catch(stopAll));
+    // All of them end before the image is closed.
+    await Promise.allSettled(uploads);
+    await Promise.all(uploads);
     return { sizeBytes, digests };
   }
 
@@ -191,14 +215,16 @@ export class BaseWriter {
     await this.#repeat(() => store.create(name, bytes));
   }
 
-  /** A busy store refuses some of many calls, and one refusal must not cost the whole base. */
+  /** A short outage must not cost the whole base, so this retries for longer than the store does. */
   async #repeat<Result>(call: () => Promise<Result>): Promise<Result> {
-    for (let pauseMs = RETRY_MS; ; pauseMs *= 2) {
+    const backoff = new Backoff(RETRY_MS, this.#archive.tools.random);
+    for (let attempt = 1; ; attempt++) {
       try {
         return await call();
       } catch (error) {
-        if (!(error instanceof ObjectStoreError) || pauseMs > RETRY_MS_MAX) throw error;
-        await pause(this.#clock, pauseMs);
+        const isTransient = error instanceof ObjectStoreError && error.isTransient;
+        if (!isTransient || attempt === ATTEMPTS_MAX || this.#isStopped) throw error;
+        await pause(this.#clock, backoff.nextMs(RETRY_MS_MAX));
       }
     }
   }

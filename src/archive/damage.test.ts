@@ -1,11 +1,11 @@
 // Objects are gone or damaged. Whatever the others still hold must come back.
 import { beforeEach, expect, test } from "bun:test";
 import { BaseWriter } from "./base-writer.ts";
+import { Pruner } from "./pruning.ts";
 import { surveyTimeline } from "./survey.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivingMember } from "./testing/archived-log.ts";
 import { endOfTimeline } from "./timeline-end.ts";
-import { pruneAll } from "./upkeep.ts";
 
 let fixture: ArchiveFixture;
 let member: ArchivingMember;
@@ -59,7 +59,7 @@ test("what was before a missing object is restored, and the error says how", asy
 test("a damaged copy of the database holds up neither the next one nor what is too old", async () => {
   const { log } = fixture;
   damage(/\/base\//);
-  await expect(pruneAll(log.files, [timeline], log.clock.wallMs())).resolves.toBe(0);
+  await expect(new Pruner(log.files, log.clock.wallMs(), 0).trim(timeline)).resolves.toBe(0);
   void member.archiver.stop(0);
   fixture.write(Object.assign(new ArchivingMember(log), { isLeading: true }));
   await log.advance(10_000);
@@ -86,14 +86,15 @@ test("a timeline whose first object expired goes on, and is found again", async 
 test("a damaged log object holds up neither merging nor what is too old", async () => {
   const { store, log } = fixture;
   const { logs } = await log.files.listing(timeline);
-  store.objects.set(logs[1]!.name, store.objects.get(logs[1]!.name)!.slice(0, 100));
+  const { name, first } = logs.at(-2)!;
+  store.objects.set(name, store.objects.get(name)!.slice(0, 100));
   for (let i = 0; i < 40; i++) {
     fixture.write(member);
     await log.advance(2000);
   }
   const { merged } = await log.files.listing(timeline);
-  expect(merged.length).toBeGreaterThan(1);
-  expect(merged[0]!.first).toBe(3);
+  expect(merged.at(-1)!.last).toBeGreaterThan(30);
+  expect(merged.filter((file) => file.first <= first && file.last >= first)).toEqual([]);
 });
 
 test("the database alone is a moment, whatever happened to the log after it", async () => {

@@ -4,6 +4,7 @@ import { AesKey } from "../io/bun/aes-key.ts";
 import type { ObjectKeys } from "../io/index.ts";
 import { FaultStore } from "../io/testing/fault-store.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
+import { SimClock } from "../io/testing/sim-clock.ts";
 import { RandomEntries } from "../server/testing/random-entries.ts";
 import { ArchiveFiles } from "./archive-files.ts";
 import { EncryptedStore } from "./encrypted-store.ts";
@@ -39,7 +40,7 @@ async function archive(store: FaultStore, log: ArchivedLog, keys: ObjectKeys | n
 }
 
 function filesOf(store: FaultStore, keys: ObjectKeys | null): ArchiveFiles {
-  return new ArchiveFiles(new EncryptedStore(store, keys, TEST_TOOLS), TEST_TOOLS);
+  return new ArchiveFiles(new EncryptedStore(store, keys, TEST_TOOLS), TEST_TOOLS, new SimClock());
 }
 
 test("an archive goes on with a first and with a newer key, and is read with both", async () => {
@@ -65,7 +66,11 @@ test("an archive goes on with a first and with a newer key, and is read with bot
   const encrypted = new EncryptedStore(store, keysOf(...KEYS), TEST_TOOLS);
   const found = new Set<string>();
   encrypted.onPlain = (name) => found.add(name);
-  await verifyTimeline(new ArchiveFiles(encrypted, TEST_TOOLS), timeline!, () => {});
+  await verifyTimeline(
+    new ArchiveFiles(encrypted, TEST_TOOLS, new SimClock()),
+    timeline!,
+    () => {},
+  );
   expect([...found].filter((name) => name.includes("/log/"))).toEqual(plain);
 });
 

@@ -25,6 +25,7 @@ export const ObjectKind = {
   part: 6,
   encrypted: 7,
   proof: 8,
+  current: 9,
 } as const;
 export const FormatVersion = { plain: 1, encrypted: 2 } as const;
 
@@ -141,11 +142,18 @@ export async function* openObjects(
   } while (at < bytes.length);
 }
 
-/** Compares the checksums of all objects in `bytes`. Throws ArchiveProblem, NewerFormat. */
-export function* checkObjects(tools: DigestTools, name: string, bytes: Uint8Array): Steps<void> {
+/** Compares the checksums of the `count` objects in `bytes`. Throws ArchiveProblem, NewerFormat. */
+export function* checkObjects(
+  tools: DigestTools,
+  name: string,
+  bytes: Uint8Array,
+  count: number,
+): Steps<void> {
   let at = 0;
-  do at += (yield* readHeader(tools, name, bytes.subarray(at), FormatVersion.plain)).length;
-  while (at < bytes.length);
+  for (let i = 0; i < count; i++) {
+    at += (yield* readHeader(tools, name, bytes.subarray(at), FormatVersion.plain)).length;
+  }
+  if (at < bytes.length) throw new ArchiveProblem(`${name} is damaged: it holds something else`);
 }
 
 async function decompressed(

@@ -1,10 +1,11 @@
 /** Finds the timeline and the base from which a moment of the past can be restored. */
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, isDamage, MissingMoment } from "./archive-problem.ts";
+import { readTimeFilter, TIME_PRECISION_MS, type TimeFilter } from "./clock-steps.ts";
 import { type LogFiles, logAfter } from "./log-files.ts";
 import type { Mark } from "./log-object.ts";
 import { type Base, emptyBase, type Timeline } from "./manifests.ts";
-import { type BaseFile, type Listing, timelinesOf } from "./names.ts";
+import type { BaseFile, Listing } from "./names.ts";
 
 export type Moment =
   | { readonly kind: "newest" }
@@ -18,6 +19,8 @@ export interface FoundMoment {
   readonly base: Base;
   /** Log from the base to the end of the timeline. */
   readonly log: LogFiles;
+  readonly begun: Timeline | null;
+  readonly isTrusted: TimeFilter;
   /** Why a newer base is not used; null if there is none. */
   readonly damage: ArchiveProblem | null;
 }
@@ -37,53 +40,82 @@ function isBefore(mark: Mark, moment: Moment): boolean {
 }
 
 /**
- * Searches the timelines from the newest to the oldest. Yields the bases of the first one that reaches back
- * so far, the newest first: an older one makes up for one that is damaged. `timeline` may be empty. Throws
- * ArchiveProblem.
+ * Searches the timelines in order. Yields the bases of the first one that reaches back so far, the
+ * newest first: an older one makes up for one that is damaged. Throws ArchiveProblem.
  */
 export async function* findMoment(
   archive: ArchiveFiles,
   moment: Moment,
-  timeline: string | readonly string[],
+  timelines: readonly string[],
 ): AsyncGenerator<FoundMoment> {
-  const names = await archive.timelines();
-  const wantedNames = [timeline].flat().filter((name) => name !== "");
-  for (const name of wantedNames) {
-    // The first object of one that was named may be gone.
-    const isThere = names.includes(name) || (await hasDatabase(archive, name));
-    if (isThere || names.length === 0) continue;
-    throw new ArchiveProblem(`there is no timeline ${name}; there are ${names.join(", ")}`);
-  }
   let oldest: Mark | null = null;
-  for (const name of wantedNames.length > 0 ? wantedNames : await youngestFirst(archive, names)) {
-    const listing = await archive.listing(name, "base", "log", "merged");
+  /** Whether the timeline searched before began after a gap, and so after unarchived writes. */
+  let followsGap = false;
+  for (const name of timelines) {
+    const [listing, begun] = await Promise.all([
+      archive.listing(name, "base", "log", "merged"),
+      timelineOf(archive, name),
+    ]);
+    if (begun === null && listing.bases.length === 0) throw await unknownTimeline(archive, name);
+    const isTrusted: TimeFilter =
+      moment.kind === "time" ? await readTimeFilter(archive, name, begun?.wallMs ?? 0) : () => true;
+    const nextBegins = followsGap ? oldest : null;
     let damage: ArchiveProblem | null = null;
     let isFound = false;
-    for await (const base of newestFirst(archive, name, listing)) {
+    for await (const base of newestFirst(archive, name, listing, begun)) {
       if (base instanceof ArchiveProblem) {
         damage ??= base;
         continue;
       }
-      oldest = base.mark;
-      if (!isBefore(base.mark, moment)) {
+      if (isTrusted(base.mark)) oldest = base.mark;
+      if (!isTrusted(base.mark) || !isBefore(base.mark, moment)) {
         damage = null;
         continue;
       }
-      const isLater =
-        moment.kind === "entry" && (await newestMark(archive, listing, base)).index < moment.index;
-      if (isLater) break;
+      if (moment.kind === "entry") {
+        if ((await newestMark(archive, listing, base)).index < moment.index) break;
+      } else if (moment.kind === "time" && nextBegins !== null) {
+        const { wallMs } = await newestMark(archive, listing, base);
+        if (moment.wallMs > wallMs + TIME_PRECISION_MS) {
+          throw missingTime("the archive has a gap", wallMs, nextBegins.wallMs);
+        }
+      }
       isFound = true;
-      yield { timeline: name, base, log: logAfter(listing, base.logNumber), damage };
+      const log = logAfter(listing, base.logNumber);
+      yield { timeline: name, base, log, begun, isTrusted, damage };
     }
     if (isFound) return;
     if (damage !== null) throw damage;
+    if (moment.kind === "newest" && begun !== null) break;
+    followsGap = begun?.origin === "gap";
   }
   const { url } = archive.store;
-  if (names.length === 0) throw new ArchiveProblem(`${url} holds no archive`);
+  if (timelines.length === 0) throw new ArchiveProblem(`${url} holds no archive`);
   if (oldest === null) throw new MissingMoment(`${url} holds no whole base yet`);
   const wanted = moment.kind === "revision" ? `revision ${moment.revision}` : "that moment";
   const begins = new Date(oldest.wallMs).toISOString();
   throw new MissingMoment(`the archive does not hold ${wanted}: it begins at ${begins}`);
+}
+
+/** Returns the error for a time between two that can be restored. `afterMs` is null if there is no later one. */
+export function missingTime(
+  cause: string,
+  beforeMs: number,
+  afterMs: number | null,
+): MissingMoment {
+  const after =
+    afterMs === null ? "" : `, and from ${new Date(Math.ceil(afterMs)).toISOString()} on`;
+  return new MissingMoment(
+    `that time cannot be restored, because ${cause}. Times up to ${new Date(beforeMs).toISOString()} ` +
+      `can be restored${after}. A restore by --revision, or of the latest state, does not depend on times`,
+  );
+}
+
+async function unknownTimeline(archive: ArchiveFiles, name: string): Promise<ArchiveProblem> {
+  const names = await archive.timelines();
+  if (names.length === 0) return new ArchiveProblem(`${archive.store.url} holds no archive`);
+  if (names.includes(name)) return new ArchiveProblem(`timeline ${name} has no readable base`);
+  return new ArchiveProblem(`there is no timeline ${name}; there are ${names.join(", ")}`);
 }
 
 /** Whether a timeline can be restored at all. */
@@ -111,11 +143,12 @@ async function* newestFirst(
   archive: ArchiveFiles,
   timeline: string,
   listing: Listing,
+  begun: Timeline | null,
 ): AsyncGenerator<Base | ArchiveProblem> {
   for (const { index } of listing.bases.toReversed()) {
     yield await archive.base(timeline, index).catch(damageOf);
   }
-  const beginning = beginningOf(await timelineOf(archive, timeline), listing);
+  const beginning = beginningOf(begun, listing);
   if (beginning !== null) yield beginning;
 }
 
@@ -145,40 +178,18 @@ export async function newestMark(
 ): Promise<Mark> {
   let { index } = mark;
   const files = [...merged, ...logs].filter(({ last }) => last > logNumber);
-  for (const file of files.sort((one, other) => other.last - one.last)) {
+  for (const file of files.sort((one, other) => other.last - one.last || other.first - one.first)) {
     const objects = await archive.log(file).catch((error) => {
       damageOf(error);
       return [];
     });
     index = Math.max(index, objects.at(-1)?.last.index ?? 0);
     const marks = objects.flatMap((object) => object.marks);
-    if (marks.length > 0) return { ...marks.at(-1)!, index };
+    const latest = marks.at(-1);
+    if (latest === undefined) continue;
+    // The revision of a mark may lag behind its entry, and a base may be later than the last mark.
+    const wallMs = latest.index > mark.index ? latest.wallMs : Math.max(latest.wallMs, mark.wallMs);
+    return { wallMs, revision: Math.max(latest.revision, mark.revision), index };
   }
   return { ...mark, index };
-}
-
-/** Within a cluster their numbers count, because the members' clocks may differ. */
-async function youngestFirst(archive: ArchiveFiles, names: readonly string[]): Promise<string[]> {
-  const byCluster = Map.groupBy(names.toSorted().reverse(), (name) => name.split("-")[0]);
-  const clusters = await Promise.all(
-    [...byCluster.values()].map(async (timelines) => {
-      const newest = await timelineOf(archive, timelines[0]!);
-      return { timelines, wallMs: newest?.wallMs ?? 0 };
-    }),
-  );
-  return clusters
-    .sort((one, other) => other.wallMs - one.wallMs)
-    .flatMap(({ timelines }) => timelines);
-}
-
-/** Returns the timelines of a cluster, the youngest first, and then those from which it was restored. */
-export async function lineageOf(archive: ArchiveFiles, clusterId: bigint): Promise<string[]> {
-  const names = new Set(await archive.timelines());
-  const lineage = (await archive.timelines(timelinesOf(clusterId))).sort().reverse();
-  for (let name = lineage.at(-1); name !== undefined; ) {
-    const parent = (await timelineOf(archive, name))?.parent ?? "";
-    name = names.has(parent) && !lineage.includes(parent) ? parent : undefined;
-    if (name !== undefined) lineage.push(name);
-  }
-  return lineage;
 }

@@ -1,27 +1,43 @@
 export { ArchiveFiles } from "./archive-files.ts";
-export { ArchiveProblem, MissingKey, MissingMoment } from "./archive-problem.ts";
-export { Archiver, type ArchiverOptions } from "./archiver.ts";
-export { beginCluster, beginEpoch, continueEpoch } from "./begin-epoch.ts";
+export {
+  ArchiveProblem,
+  isArchiveError,
+  MissingKey,
+  MissingMoment,
+  UnsuitableStore,
+} from "./archive-problem.ts";
+export { Archiver, type ArchiverOptions, type StartedTimeline } from "./archiver.ts";
+export { type BegunEpoch, beginCluster, beginEpoch, type Instance } from "./begin-epoch.ts";
+export {
+  lineageOf,
+  markCurrent,
+  promoteTimeline,
+  readCurrent,
+  successorOf,
+  timelineToContinue,
+} from "./current-timeline.ts";
 export { EncryptedStore } from "./encrypted-store.ts";
 export type { ObjectTools } from "./envelope.ts";
-export { hasDatabase, lineageOf, type Moment } from "./find-moment.ts";
-export type { Mark } from "./log-object.ts";
+export { type Moment, timelineOf } from "./find-moment.ts";
+export { type Mark, WriterState } from "./log-object.ts";
 export type { DatabaseImage, LogSource, StateHash } from "./log-source.ts";
 export { clusterOf, timelinesOf } from "./names.ts";
 export { PlaceCheck } from "./place-check.ts";
+export { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
 export {
   indexPathOf,
   type Restored,
   type RestoreOptions,
   restoreDatabase,
 } from "./restore-database.ts";
+export { rollBack } from "./rollback.ts";
 export {
   newestRevision,
   surveyArchive,
   surveyTimeline,
   type TimelineSurvey,
 } from "./survey.ts";
-export { endOfTimeline, type Position } from "./timeline-end.ts";
-export { type Epoch, TakenOver } from "./timeline-writer.ts";
-export { pruneAll } from "./upkeep.ts";
+export { TakenOver } from "./taken-over.ts";
+export { endOfTimeline, findEnd, type Position } from "./timeline-end.ts";
+export { type Epoch, isSameTimeline, isTakenOver } from "./timeline-writer.ts";
 export { verifyTimeline } from "./verify.ts";

@@ -8,12 +8,27 @@ import type { Entry } from "../raft/index.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { concatSteps } from "./slices.ts";
 
-/** State of the cluster at a moment. Everything up to the entry had been applied by then. */
+/** A timestamp in the log. Everything up to the entry had been committed by then. */
 export interface Mark {
   readonly wallMs: number;
   readonly index: number;
+  /** Revision at that time. It lags behind the entry if that was not applied yet. */
   readonly revision: number;
+  /**
+   * Time before which none of the entries since the previous mark was acknowledged; 0 if that is
+   * unknown. Absent if the mark is exact.
+   */
+  readonly sinceMs?: number;
 }
+
+/** What the writer of a log object did next. */
+export const WriterState = {
+  running: 0,
+  /** It stopped cleanly, and acknowledges nothing more. */
+  stopped: 1,
+  /** It stopped cleanly because it had no clients, so the downtime counts against leases. */
+  idle: 2,
+} as const;
 
 /** Identity of a log entry. Two logs that share one are the same up to there. */
 export interface EntryIdentity {
@@ -38,6 +53,12 @@ export interface Takeover {
    * reached the archive. 0 if there were none.
    */
   readonly revisionBump: number;
+  /** Lets a member that crashed during its takeover recognize it. Empty if it had no disk. */
+  readonly token: string;
+  /** Timeline that replaces this one, or "". If it is set, no instance continues here. */
+  readonly successor: string;
+  /** Whether the successor belongs to other members, which an operator promoted. */
+  readonly isPromotion: boolean;
 }
 
 export interface LogObject {
@@ -51,8 +72,16 @@ export interface LogObject {
   readonly previousDigest: Uint8Array;
   readonly last: EntryIdentity;
   readonly entries: readonly Entry[];
-  /** In the order of time. Empty if the object holds only a part of what was written in a second. */
+  /** The last one covers the last entry, except in objects of release 0.2.0. */
   readonly marks: readonly Mark[];
+  /** Random id of the process that wrote the object; empty for release 0.2.0. */
+  readonly instance: string;
+  /** Latest timestamp of the log up to here; undefined if release 0.2.0 stored none. */
+  readonly wallMs: number | undefined;
+  /** Time for which an instance may still serve reads after a takeover has followed this object. */
+  readonly leaseMs: number;
+  /** A value of WriterState. */
+  readonly state: number;
 }
 
 type Row = readonly CborValue[];
@@ -84,14 +113,18 @@ export function* encodeLogObject(object: LogObject): Steps<Uint8Array> {
     object.number,
     object.previousDigest,
     [last.index, last.term, last.digest],
-    marks.map(({ wallMs, index, revision }) => [wallMs, index, revision]),
+    marks.map(({ wallMs, index, revision, sinceMs }) => [wallMs, index, revision, sinceMs ?? null]),
     terms,
     kinds,
     lengths,
     yield* concatSteps(data),
     object.epoch,
     object.isComplete,
-    takeover === null ? null : [takeover.host, takeover.wallMs, takeover.revisionBump],
+    takeover === null ? null : takeoverRow(takeover),
+    object.instance,
+    object.wallMs ?? null,
+    object.leaseMs,
+    object.state,
   ]);
 }
 
@@ -106,19 +139,28 @@ export function* decodeLogObject(name: string, content: Uint8Array): Steps<LogOb
       Uint8Array,
       Uint8Array,
     ];
-    const [epoch, isComplete, takeover] = row.slice(8) as [number, boolean, Row | null];
+    const [epoch, isComplete, takeoverItems] = row.slice(8) as [number, boolean, Row | null];
+    const [instance = "", wallMs, leaseMs = 0, state = WriterState.running] = row.slice(11) as [
+      string?,
+      (number | null)?,
+      number?,
+      number?,
+    ];
     const [index, term, digest] = last as [number, number, Uint8Array];
+    const takeover = takeoverItems === null ? null : readTakeover(takeoverItems);
+    const decodedMarks = marks.map(readMark);
     return {
       number,
       previousDigest,
       epoch,
       isComplete,
-      takeover: takeover === null ? null : readTakeover(takeover),
+      takeover,
+      instance,
+      wallMs: wallMs ?? takeover?.wallMs ?? decodedMarks.at(-1)?.wallMs,
+      leaseMs,
+      state,
       last: { index, term, digest },
-      marks: marks.map((mark) => {
-        const [wallMs, markIndex, revision] = mark as [number, number, number];
-        return { wallMs, index: markIndex, revision };
-      }),
+      marks: decodedMarks,
       entries: yield* unpackEntries(index, terms, kinds, lengths, data),
     };
   } catch (error) {
@@ -127,9 +169,26 @@ export function* decodeLogObject(name: string, content: Uint8Array): Steps<LogOb
   }
 }
 
+function readMark(row: Row): Mark {
+  const [wallMs, index, revision, sinceMs = null] = row as [number, number, number, number | null];
+  return { wallMs, index, revision, ...(sinceMs === null ? {} : { sinceMs }) };
+}
+
+function takeoverRow(takeover: Takeover): CborValue[] {
+  const { host, wallMs, revisionBump, token, successor, isPromotion } = takeover;
+  return [host, wallMs, revisionBump, token, successor, isPromotion];
+}
+
 function readTakeover(row: Row): Takeover {
-  const [host, wallMs, revisionBump] = row as [string, number, number];
-  return { host, wallMs, revisionBump };
+  const [host, wallMs, revisionBump, token = "", successor = "", isPromotion = false] = row as [
+    string,
+    number,
+    number,
+    string?,
+    string?,
+    boolean?,
+  ];
+  return { host, wallMs, revisionBump, token, successor, isPromotion };
 }
 
 function* unpackEntries(

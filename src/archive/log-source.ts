@@ -7,6 +7,9 @@ export interface LogSource {
   readonly replay: ReplaySettings;
   /** Whether this member leads, so that it is the one that writes. */
   leads(): boolean;
+  hasLeader(): boolean;
+  /** Returns the index of the first entry of this leader's term. Valid while `leads` is true. */
+  termStart(): number;
   /** Whether this member is the whole cluster. */
   isAlone(): boolean;
   /** Returns the last committed index. */

@@ -11,6 +11,13 @@ export interface ReplaySettings {
   readonly previousEtcdVersion: number;
 }
 
+/**
+ * Why a timeline began. `first`: the archive had no other one. `gap`: the members of its parent could
+ * not continue there. `copy`: other members began it, for example after a restore. `rollback`: an
+ * operator made it from an earlier state. Release 0.2.0 did not record the reason.
+ */
+export type TimelineOrigin = "first" | "gap" | "copy" | "rollback" | "unknown";
+
 /** Beginning of an unbroken history. */
 export interface Timeline {
   readonly clusterId: bigint;
@@ -23,6 +30,30 @@ export interface Timeline {
   readonly replay: ReplaySettings | null;
   /** Whether nothing is acknowledged before it is archived, so that an empty log misses nothing. */
   readonly isComplete: boolean;
+  readonly origin: TimelineOrigin;
+  /** Random id that tells this timeline from one with the same name; empty for release 0.2.0. */
+  readonly id: string;
+  /** Instance that wrote this object. It differs from `id` if the object was lost and written again. */
+  readonly creator: string;
+  /** Epoch of the parent at the time of a gap. */
+  readonly parentEpoch: number;
+}
+
+/** Record that a timeline became the current one. */
+export interface TimelineSwitch {
+  readonly timeline: string;
+  readonly wallMs: number;
+}
+
+export function encodeSwitch({ timeline, wallMs }: TimelineSwitch): Uint8Array {
+  return encodeCbor([timeline, wallMs]);
+}
+
+export function decodeSwitch(name: string, content: Uint8Array): TimelineSwitch {
+  return decode(name, content, (row) => {
+    const [timeline, wallMs] = row as [string, number];
+    return { timeline, wallMs };
+  });
 }
 
 /** File in parts, named by their digests. */
@@ -84,7 +115,8 @@ export function encodeTimeline(timeline: Timeline): Uint8Array {
   const { clusterId, wallMs, parent, start, replay, isComplete } = timeline;
   const first = [start.index, start.term, start.digest];
   const settings = replay && rowOfSettings(replay);
-  return encodeCbor([clusterId, wallMs, parent, first, settings, isComplete]);
+  const identity = [timeline.origin, timeline.id, timeline.creator, timeline.parentEpoch];
+  return encodeCbor([clusterId, wallMs, parent, first, settings, isComplete, ...identity]);
 }
 
 export function decodeTimeline(name: string, content: Uint8Array): Timeline {
@@ -99,7 +131,14 @@ export function decodeTimeline(name: string, content: Uint8Array): Timeline {
     ];
     const [index, term, digest] = start;
     const replay = settings && settingsOf(settings);
-    return { clusterId, wallMs, parent, start: { index, term, digest }, replay, isComplete };
+    const [origin = "unknown", id = "", creator = "", parentEpoch = 0] = row.slice(6) as [
+      TimelineOrigin?,
+      string?,
+      string?,
+      number?,
+    ];
+    const begun = { clusterId, wallMs, parent, start: { index, term, digest }, replay, isComplete };
+    return { ...begun, origin, id, creator, parentEpoch };
   });
 }
 

@@ -3,8 +3,12 @@
  *
  *   archive                      format of the archive; written first
  *   timelines/TIMELINE           start of one unbroken history
+ *   current/NUMBER               the highest one names the current timeline
+ *   clock/ID                     empty and short-lived; its timestamp is the store's time
  *   TIMELINE/log/NUMBER          entries of the log, numbered from 1 on
  *   TIMELINE/takeover/NUMBER     tells that this log object is a takeover
+ *   TIMELINE/yield/EPOCH         asks the owner of this epoch to pause for a takeover
+ *   TIMELINE/clock/ENTRY-FROM-TO the clock went back before this entry
  *   TIMELINE/merged/FIRST-LAST   several of them in one object
  *   TIMELINE/base/ENTRY          database after an entry: its parts; written after them
  *   TIMELINE/part/ENTRY/SHA256   piece of the database file
@@ -17,6 +21,8 @@ import type { StoredObject } from "../io/index.ts";
 
 export const ARCHIVE = "archive";
 export const TIMELINES = "timelines/";
+export const CURRENT = "current/";
+export const CLOCK_PROBES = "clock/";
 const DIGITS = 16;
 
 function digits(number: number, count = DIGITS): string {
@@ -48,6 +54,22 @@ export function logName(timeline: string, number: number): string {
 
 export function takeoverName(timeline: string, number: number): string {
   return `${timeline}/takeover/${digits(number)}`;
+}
+
+export function yieldName(timeline: string, epoch: number): string {
+  return `${timeline}/yield/${digits(epoch)}`;
+}
+
+export function currentName(number: number): string {
+  return `${CURRENT}${digits(number)}`;
+}
+
+export function clockStepsPrefix(timeline: string): string {
+  return `${timeline}/clock/`;
+}
+
+export function clockStepName(timeline: string, ...numbers: readonly number[]): string {
+  return `${clockStepsPrefix(timeline)}${numbers.map((each) => digits(Math.round(each))).join("-")}`;
 }
 
 export function mergedName(timeline: string, first: number, last: number): string {

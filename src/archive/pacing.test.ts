@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { FaultStore } from "../io/testing/fault-store.ts";
+import { SimClock } from "../io/testing/sim-clock.ts";
 import { ArchiveFiles } from "./archive-files.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
 import type { ObjectTools } from "./envelope.ts";
 import { TEST_TOOLS } from "./testing/archived-log.ts";
-import { appendObject, BEGINNING, endOfTimeline } from "./timeline-end.ts";
+import { appendObject, endOfTimeline } from "./timeline-end.ts";
 
 const MIB = 1024 * 1024;
 
@@ -27,14 +28,28 @@ test("a large log object is written and read back without hashing much in one tu
       return { update, finish: () => digest.finish() };
     },
   };
-  const files = new ArchiveFiles(new FaultStore(), tools);
+  const files = new ArchiveFiles(new FaultStore(), tools, new SimClock());
   const entries = [1, 2, 3, 4].map((index) => {
     return { index, term: 1, kind: 0, data: new Uint8Array(MIB).fill(index) };
   });
   const last = { index: 4, term: 1, digest: new Uint8Array(32) };
-  const object = { epoch: 0, isComplete: false, takeover: null, last, entries, marks: [] };
-  const written = await appendObject(files, { timeline: "t", ...BEGINNING, last }, object);
-  expect((await endOfTimeline(files, "t")).digest).toEqual(written!.digest);
+  const object = {
+    epoch: 0,
+    isComplete: false,
+    takeover: null,
+    instance: "",
+    leaseMs: 0,
+    state: 0,
+    last,
+    entries,
+    marks: [],
+  };
+  const written = await appendObject(
+    files,
+    { timeline: "t", number: 0, digest: new Uint8Array(0), last },
+    object,
+  );
+  expect((await endOfTimeline(files, "t")).digest).toEqual(written!.end.digest);
   expect(hashed.all).toBeGreaterThan(8 * MIB);
   expect(hashed.mostInTurn).toBeLessThanOrEqual(MIB);
 });

@@ -2,9 +2,9 @@
  * Proves once in a while that the archive can be restored. A copy of the newest state is made from the
  * archive alone, and must have the same hash as the running member has for the same entry.
  */
-import { type Clock, type Logger, ObjectStoreError, pause } from "../io/index.ts";
+import { type Clock, type Logger, pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem } from "./archive-problem.ts";
+import { isArchiveError } from "./archive-problem.ts";
 import { hasDatabase } from "./find-moment.ts";
 import type { LogSource, StateHash } from "./log-source.ts";
 import type { Proof } from "./manifests.ts";
@@ -109,7 +109,7 @@ export class Prover {
       this.#proofs = await storeProof(archive, timeline, proof, this.#proofs);
       if (proof.problem === "") this.#dueMs = clock.monotonicMs() + proofIntervalMs;
     } catch (error) {
-      if (!isExpected(error)) throw error;
+      if (!isArchiveError(error)) throw error;
       logger.warn("failed to try a restore from the archive", { error: (error as Error).message });
     }
   }
@@ -155,8 +155,4 @@ function differenceOf(live: StateHash, copy: Omit<StateHash, "index">): string {
     return `hash ${hash} at revision ${revision}, compacted at ${compactRevision}`;
   });
   return found === expected ? "" : `the copy differs: ${found}; the running member has ${expected}`;
-}
-
-function isExpected(error: unknown): boolean {
-  return error instanceof ObjectStoreError || error instanceof ArchiveProblem;
 }

@@ -18,8 +18,9 @@ import {
 } from "../state-machine/index.ts";
 import type { ReadLogObject } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
-import type { Moment } from "./find-moment.ts";
-import type { Mark, Takeover } from "./log-object.ts";
+import { TIME_PRECISION_MS, type TimeFilter } from "./clock-steps.ts";
+import { type Moment, missingTime } from "./find-moment.ts";
+import { type Mark, type Takeover, WriterState } from "./log-object.ts";
 import type { Base } from "./manifests.ts";
 
 const PAGE_CACHE_BYTES = 256 << 20;
@@ -40,6 +41,9 @@ export interface ReplayOptions {
   readonly base: Base;
   readonly log: AsyncIterable<ReadLogObject>;
   readonly moment: Moment;
+  readonly isTrusted: TimeFilter;
+  /** Time at which the store received the last object of the log; 0 if that is unknown. */
+  readonly storedMs: number;
   /** Called after each object. The replay continues when the promise resolves. */
   readonly onObject: (object: ReadLogObject) => void | Promise<void>;
   /**
@@ -56,6 +60,8 @@ export interface Replayed {
   readonly mark: Mark;
   /** False if the log ends before the moment. */
   readonly isReached: boolean;
+  /** See `Restored.caveat`. */
+  readonly caveat: string | null;
   /** State in memory, for a member that starts from the file at once. */
   readonly state: ReplicatedState;
 }
@@ -78,7 +84,7 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
         await onObject(object);
         if (isDone) break;
       }
-      replay.applyRest();
+      replay.endLog(options.storedMs);
     };
     // The database alone may be the moment.
     replay.applyRest();
@@ -89,7 +95,7 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
     const { state } = replay;
     const revision = state.store.revision();
     const mark = { ...replay.mark, index: database.appliedIndex(), revision };
-    return { mark, isReached: replay.isDone, state };
+    return { mark, isReached: replay.isDone, caveat: replay.caveat, state };
   } finally {
     database.close();
   }
@@ -131,8 +137,22 @@ class Replay {
   #waitingBytes = 0;
   /** Whether the moment is reached. */
   isDone = false;
+  caveat: string | null = null;
+  readonly #isTrusted: TimeFilter;
+  /** Latest time by which exactly the applied entries had been acknowledged. */
+  #exactMs: number;
+  /** Whether entries are waiting whose timestamps came from a wrong clock. */
+  #hasWrongTimes = false;
+  /** Whether entries were applied before their time was known, because too many were waiting. */
+  #isAheadOfMarks = false;
+  /** Takeovers with a wrong time among the waiting entries, each after the entry with its index. */
+  readonly #bumps: { readonly index: number; readonly revisionBump: number }[] = [];
+  /** Whether the latest object says that nothing was acknowledged without being archived. */
+  #isComplete = false;
 
-  constructor(state: ReplicatedState, { base, moment, keepsHistory }: ReplayOptions) {
+  constructor(state: ReplicatedState, { base, moment, keepsHistory, isTrusted }: ReplayOptions) {
+    this.#isTrusted = isTrusted;
+    this.#exactMs = base.mark.wallMs;
     this.state = state;
     this.#moment = moment;
     this.#keepsHistory = keepsHistory;
@@ -140,7 +160,8 @@ class Replay {
   }
 
   /** Returns true when the moment is reached. */
-  add({ entries, marks, takeover }: ReadLogObject): boolean {
+  add({ entries, marks, takeover, isComplete, state }: ReadLogObject): boolean {
+    this.#isComplete = isComplete || state !== WriterState.running;
     if (takeover !== null) return this.#takeOver(takeover);
     const applied = this.state.database.appliedIndex();
     for (const entry of entries) {
@@ -149,19 +170,77 @@ class Replay {
       this.#waitingBytes += entry.data.length;
     }
     for (const mark of marks) {
-      if (this.#moment.kind === "time" && mark.wallMs > this.#moment.wallMs) {
-        this.isDone = true;
-        this.#waiting = [];
-        return true;
+      if (this.#moment.kind === "time" && !this.#isBefore(mark, this.#moment.wallMs)) {
+        if (this.isDone) return true;
+        continue;
       }
       this.#applyTo(mark.index);
       if (this.isDone) return true;
-      this.mark = mark;
+      if (mark.index > this.mark.index || mark.wallMs > this.mark.wallMs) this.mark = mark;
     }
     // Only a moment in time needs the marks.
     const isTimed = this.#moment.kind === "time";
-    if (!isTimed || this.#waitingBytes > WAITING_BYTES_MAX) this.applyRest();
+    this.#isAheadOfMarks ||= isTimed && this.#waitingBytes > WAITING_BYTES_MAX;
+    if (!isTimed || this.#isAheadOfMarks) this.applyRest();
     return this.isDone;
+  }
+
+  /**
+   * Returns whether the entries of a mark were committed by a time. Ends the replay if they were
+   * not, and throws MissingMoment if that cannot be decided.
+   */
+  #isBefore(mark: Mark, timeMs: number): boolean {
+    if (!this.#isTrusted(mark)) {
+      this.#hasWrongTimes = true;
+      return false;
+    }
+    if (mark.wallMs <= timeMs) {
+      if (mark.sinceMs === undefined) this.#exactMs = Math.max(this.#exactMs, mark.wallMs);
+      this.#hasWrongTimes = false;
+      this.#isAheadOfMarks = false;
+      return true;
+    }
+    const sinceMs = this.#hasWrongTimes ? 0 : (mark.sinceMs ?? mark.wallMs);
+    const certainMs = Math.max(sinceMs, this.#exactMs) + TIME_PRECISION_MS;
+    if (this.#isAheadOfMarks || (timeMs > certainMs && this.#hasWaitingCommand(mark.index))) {
+      throw missingTime(this.#cause(), certainMs, mark.wallMs);
+    }
+    // After a late mark of empty entries, the next one may be just as late.
+    this.isDone = timeMs <= certainMs;
+    return false;
+  }
+
+  #hasWaitingCommand(last: number): boolean {
+    return this.#waiting.some(({ index, data }) => index <= last && data.length > 0);
+  }
+
+  #cause(): string {
+    return this.#hasWrongTimes
+      ? "the member's clock was wrong around then"
+      : "the exact time of some writes is unknown (a member crashed or was paused before it archived them)";
+  }
+
+  /** Handles the entries after the last mark. Release 0.2.0 wrote a mark only with the next object. */
+  endLog(storedMs: number): void {
+    const moment = this.#moment;
+    if (moment.kind !== "time") this.applyRest();
+    if (this.isDone || moment.kind !== "time") return;
+    const certainMs = this.#exactMs + TIME_PRECISION_MS;
+    const isStoredBefore = !this.#hasWrongTimes && storedMs > 0 && storedMs <= moment.wallMs;
+    if (isStoredBefore) this.applyRest();
+    else if (
+      this.#isAheadOfMarks ||
+      (moment.wallMs > certainMs && this.#hasWaitingCommand(Infinity))
+    ) {
+      throw missingTime(
+        this.#cause(),
+        certainMs,
+        this.#hasWrongTimes || storedMs === 0 ? null : storedMs,
+      );
+    }
+    if (this.#isComplete || moment.wallMs <= certainMs) return;
+    const time = new Date(this.mark.wallMs).toISOString();
+    this.caveat = `the archive ends at ${time}; later writes are missing if there were any`;
   }
 
   finishCompactions(): void {
@@ -178,14 +257,37 @@ class Replay {
   #takeOver({ wallMs, revisionBump }: Takeover): boolean {
     const moment = this.#moment;
     const { store, database } = this.state;
-    this.isDone ||= moment.kind === "time" && wallMs > moment.wallMs;
+    const isEffective = revisionBump > 0 || this.#waiting.length > 0;
+    if (!isEffective) return false;
+    const index = (this.#waiting.at(-1)?.index ?? database.appliedIndex()) + 1;
+    const mark = { wallMs, index, revision: 0, sinceMs: 0 };
+    if (moment.kind === "time" && !this.#isBefore(mark, moment.wallMs)) {
+      if (!this.#isTrusted(mark)) {
+        if (revisionBump > 0) this.#bumps.push({ index: index - 1, revisionBump });
+        return false;
+      }
+      if (revisionBump > 0 && !this.isDone) {
+        const time = new Date(this.mark.wallMs).toISOString();
+        this.caveat = `an instance was lost after ${time}; writes that it had not archived are missing`;
+      }
+      this.isDone = true;
+      return true;
+    }
     this.applyRest();
     // Revisions in between never existed.
     this.isDone ||= moment.kind === "revision" && store.revision() + revisionBump > moment.revision;
     if (this.isDone || revisionBump === 0) return this.isDone;
     store.raise(revisionBump);
+    this.#exactMs = Math.max(this.#exactMs, wallMs);
     this.mark = { wallMs, index: database.appliedIndex(), revision: store.revision() };
     return false;
+  }
+
+  /** Raises the revision for the waiting takeovers that precede an entry. */
+  #raiseBefore(index: number): void {
+    while (this.#bumps.length > 0 && this.#bumps[0]!.index < index) {
+      this.state.store.raise(this.#bumps.shift()!.revisionBump);
+    }
   }
 
   /** Applies the entries after the last mark. */
@@ -212,6 +314,7 @@ class Replay {
       if (entry.index !== applied + 1) {
         throw new ArchiveProblem(`entries ${applied + 1} to ${entry.index - 1} are missing`);
       }
+      this.#raiseBefore(entry.index);
       const applying = this.#keepsHistory ? withoutCompaction(entry) : entry;
       stateMachine.applyNow(applying);
       if (database.pendingWrites() > COMMIT_WRITES || database.pendingBytes() > COMMIT_BYTES) {
@@ -219,6 +322,7 @@ class Replay {
       }
     }
     this.#waiting.splice(0, at);
+    this.#raiseBefore(index);
     this.isDone = this.#isReached();
   }
 }

@@ -10,12 +10,15 @@ import type { Disk, DiskFile } from "../io/index.ts";
 import type { ReplicatedState } from "../state-machine/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, isDamage, MissingMoment } from "./archive-problem.ts";
+import { chooseTimelines } from "./choose-timeline.ts";
 import { digestOf } from "./envelope.ts";
 import { type FoundMoment, findMoment, type Moment } from "./find-moment.ts";
 import { logAfter, readLog } from "./log-files.ts";
 import type { Mark } from "./log-object.ts";
-import type { StoredFile } from "./manifests.ts";
+import type { Base, ReplaySettings, StoredFile, Timeline } from "./manifests.ts";
+import type { Listing } from "./names.ts";
 import { replayLog } from "./replay-log.ts";
+import { endAfter, type Position } from "./timeline-end.ts";
 
 const FETCHES_AT_ONCE = 8;
 
@@ -23,7 +26,7 @@ export interface RestoreOptions {
   readonly disk: Disk;
   readonly path: string;
   readonly moment: Moment;
-  /** Empty to let the moment decide. Of several, the first one that holds the moment counts. */
+  /** Empty for the current one and its predecessors. Of several, the first one that holds the moment counts. */
   readonly timeline: string | readonly string[];
   /** Leaves out compactions, so that the file has the history of keys since the base. */
   readonly keepsHistory?: boolean;
@@ -35,7 +38,7 @@ export interface RestoreOptions {
    * Takes the cluster over once the end of the log is applied. What was written to the log meanwhile is
    * applied, too, and compactions are left to the member that starts from the file.
    */
-  readonly takeOver?: (members: readonly Member[]) => Promise<void>;
+  readonly takeOver?: (members: readonly Member[], log: RestoredLog) => Promise<Listing>;
   /**
    * Unpredictable number for the index, so that nobody can choose keys that collide. Set if the
    * state in memory will be used.
@@ -47,9 +50,20 @@ export interface RestoreOptions {
   readonly fetchesAtOnce?: number;
 }
 
+/** The timeline as far as a restore has read it. */
+export interface RestoredLog {
+  /** Null if no log object follows the base. */
+  readonly end: Position | null;
+  readonly base: Base;
+  readonly begun: Timeline | null;
+}
+
 export interface Restored {
   readonly timeline: string;
   readonly mark: Mark;
+  readonly replay: ReplaySettings;
+  /** Explains why a restore by time may lack writes that were acknowledged before; null if it cannot. */
+  readonly caveat: string | null;
   /** State in memory, for a member that starts from the file at once. */
   readonly state: ReplicatedState;
 }
@@ -65,7 +79,7 @@ export async function restoreDatabase(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { disk, path, moment, onProgress, takeOver, pageCacheBytes } = options;
-  const { timeline, base, log } = await fetchBase(archive, options);
+  const { timeline, base, log, begun, isTrusted } = await fetchBase(archive, options);
   const indexPath = indexPathOf(path);
   const hasIndex = disk.exists(indexPath);
   const checkpoint = hasIndex ? CheckpointFile.open(disk, indexPath) : undefined;
@@ -73,7 +87,8 @@ export async function restoreDatabase(
   let number = base.logNumber;
   let entry = base.mark.index;
   let isApplied = false;
-  const { mark, isReached, state } = await replayLog({
+  let end: Position | null = null;
+  const { mark, isReached, caveat, state } = await replayLog({
     file: disk.open(path),
     pageCacheBytes,
     hashSeed: options.hashSeed,
@@ -82,7 +97,10 @@ export async function restoreDatabase(
     base,
     log: readLog(archive, timeline, log, number),
     moment,
+    isTrusted,
+    storedMs: log.files.at(-1)?.modifiedMs ?? 0,
     onObject: (object) => {
+      end = endAfter(timeline, object);
       number = object.number;
       entry = object.last.index;
       return onProgress("log", (number - base.logNumber) / (last - base.logNumber));
@@ -91,8 +109,7 @@ export async function restoreDatabase(
       takeOver &&
       (async (members) => {
         isApplied = true;
-        await takeOver(members);
-        const listing = await archive.listing(timeline, "log", "merged");
+        const listing = await takeOver(members, { end, base, begun });
         return readLog(archive, timeline, logAfter(listing, number), number);
       }),
   })
@@ -110,7 +127,7 @@ export async function restoreDatabase(
       `the archive does not hold revision ${moment.revision}: it ends with ${mark.revision}`,
     );
   }
-  return { timeline, mark, state };
+  return { timeline, mark, replay: base.replay, caveat, state };
 }
 
 /** Fetches the newest base before the moment. If it is damaged, an older one with a longer log does as well. */
@@ -126,7 +143,8 @@ async function fetchBase(archive: ArchiveFiles, options: RestoreOptions): Promis
   };
   const indexPath = indexPathOf(path);
   let damage: ArchiveProblem | null = null;
-  for await (const found of findMoment(archive, moment, timeline)) {
+  const timelines = timeline === "" ? await chooseTimelines(archive, moment) : [timeline].flat();
+  for await (const found of findMoment(archive, moment, timelines)) {
     const { base } = found;
     if (found.damage !== null && damage === null) onDamage(found.damage);
     damage ??= found.damage;

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { runSteps } from "../base/budget.ts";
 import { isBaseDue } from "./base-writer.ts";
+import { logAfter } from "./log-files.ts";
 import type { Base } from "./manifests.ts";
 import { baseName, logName, mergedName, parseListing } from "./names.ts";
-import { crowded, mergeable, outdated, replaced } from "./retention.ts";
+import { cautiousCutoff, crowded, mergeable, outdated, replaced } from "./retention.ts";
 
 const TIMELINE = "5-0001";
 const NO_REPLAY = { leaseTtlSecondsMin: 1, previousEtcdVersion: 0 };
@@ -33,13 +34,12 @@ test("outdated keeps the newest base before the limit and the log after it", () 
   ];
   const bases = [base(10, 1000, 1), base(20, 2000, 3), base(30, 3000, 5)];
   const listing = listingOf(names);
-  const outdatedAt = (keepFromMs: number) => {
-    const found = outdated(listing, bases, keepFromMs);
+  const outdatedAt = (at: number) => {
+    const found = outdated(listing, bases, bases[at]!);
     return [...found.bases, ...found.logs.map(({ name }) => name)];
   };
-  expect(outdatedAt(999)).toEqual([]);
-  expect(outdatedAt(1999)).toEqual([logName(TIMELINE, 1)]);
-  expect(outdatedAt(2500)).toEqual([
+  expect(outdatedAt(0)).toEqual([logName(TIMELINE, 1)]);
+  expect(outdatedAt(1)).toEqual([
     baseName(TIMELINE, 10),
     ...[1, 2, 3].map((number) => logName(TIMELINE, number)),
   ]);
@@ -59,35 +59,58 @@ test("outdated keeps the log of a newer base that another leader began earlier",
       .map((index) => baseName(TIMELINE, index))
       .concat([1, 2, 3, 4, 5].map((number) => logName(TIMELINE, number))),
   );
-  const { logs } = outdated(listing, [base(10, 1000, 4), base(11, 2000, 1)], 1500);
+  const { logs } = outdated(listing, [base(10, 1000, 4), base(11, 2000, 1)], base(10, 1000, 4));
   expect(logs.map(({ first }) => first)).toEqual([1]);
 });
 
 test("outdated never names the end of the log, which tells where it goes on", () => {
   const listing = listingOf([baseName(TIMELINE, 10), logName(TIMELINE, 1)]);
-  expect(outdated(listing, [base(10, 1000, 1)], 5000)).toEqual({ bases: [], logs: [] });
+  expect(outdated(listing, [base(10, 1000, 1)], base(10, 1000, 1))).toEqual({
+    bases: [],
+    logs: [],
+  });
 });
 
-test("mergeable takes single objects after the merged ones, and replaced finds their leftovers", () => {
-  const numbers = Array.from({ length: 30 }, (_, i) => i + 1);
-  const names = numbers.map((number) => logName(TIMELINE, number));
-  const numbersOf = (files: readonly { readonly first: number }[]) =>
-    files.map((file) => file.first);
-  expect(numbersOf(mergeable(listingOf(names), 5))).toEqual([1, 2, 3, 4, 5]);
-  expect(mergeable(listingOf(names), 21)).toEqual([]);
-  const partly = listingOf([...names, mergedName(TIMELINE, 1, 5)]);
-  expect(numbersOf(mergeable(partly, 5))).toEqual([6, 7, 8, 9, 10]);
-  expect(numbersOf(replaced(partly))).toEqual([1, 2, 3, 4, 5]);
+test("a log of small objects stays a few files, and each byte is rewritten a few times", () => {
+  let files = [];
+  let [countMax, writtenBytes] = [0, 0];
+  for (let number = 1; number <= 20_000; number++) {
+    files.push({ name: "", first: number, last: number, bytes: 200 });
+    countMax = Math.max(countMax, files.length);
+    const merged = mergeable(files, 6, 16 << 20);
+    if (merged.length === 0) continue;
+    const bytes = merged.reduce((sum, file) => sum + file.bytes, 0);
+    files = [...files.slice(0, -merged.length), { first: merged[0].first, last: number, bytes }];
+    writtenBytes += bytes;
+  }
+  expect(countMax).toBeLessThanOrEqual(10);
+  expect(writtenBytes / 20_000).toBeLessThan(10_000);
+});
+
+test("replaced finds what a larger file contains, but keeps the last single objects", () => {
+  const names = Array.from({ length: 15 }, (_, i) => logName(TIMELINE, i + 1));
+  const merged = [mergedName(TIMELINE, 1, 6), mergedName(TIMELINE, 1, 12)];
+  const found = replaced(listingOf([...names, ...merged])).map(({ name }) => name);
+  expect(found).toEqual([merged[0]!, ...names.slice(0, 5)]);
 });
 
 test("mergeable passes over objects that are large already", () => {
-  const sizes = [9, 9, 20, ...Array.from({ length: 20 }, () => 0.01)];
+  const sizes = [9, 9, 20, ...Array.from({ length: 5 }, () => 0.01)];
   const listing = runSteps(
     parseListing(
       sizes.map((megabytes, i) => ({ name: logName(TIMELINE, i + 1), bytes: megabytes * 2 ** 20 })),
     ),
   );
-  expect(mergeable(listing, 5).map(({ first }) => first)).toEqual([4, 5, 6, 7, 8]);
+  const merged = mergeable(logAfter(listing, 0).files, 5, 16 << 20);
+  expect(merged.map(({ first }) => first)).toEqual([4, 5, 6, 7, 8]);
+});
+
+test("cautiousCutoff counts daily bases and the uptime in full, and a jump as a day", () => {
+  const days = (count: number): number => count * 86_400_000;
+  const daily = Array.from({ length: 100 }, (_, day) => days(day + 1));
+  expect(cautiousCutoff(daily, days(100), 0, days(30))).toBe(days(70));
+  expect(cautiousCutoff(daily, days(465), 0, days(30))).toBeWithin(days(71), days(72));
+  expect(cautiousCutoff([], days(465), days(31), days(30))).toBe(days(435));
 });
 
 test("isBaseDue when the log takes a restore longer than the database, but not at once again", () => {

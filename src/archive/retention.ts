@@ -1,7 +1,18 @@
 /** Decides what an archive no longer needs. Pure functions over its listing. */
-import { bufferSizes } from "./buffer-sizes.ts";
+import { logAfter } from "./log-files.ts";
 import type { Base } from "./manifests.ts";
 import type { Listing, LogFile } from "./names.ts";
+
+const HOUR_MS = 3_600_000;
+/** The last objects of a log stay under their own names, so that a listing always shows its end. */
+const KEPT_SINGLE_OBJECTS = 10;
+/** Longest time between two bases of a cluster that has writes. */
+const BASE_INTERVAL_MS_MAX = 26 * HOUR_MS;
+/** Merged files below this size are extended by every merge. */
+const OPEN_FILE_BYTES = 64 << 10;
+/** A merge rewrites a larger file only if that is at most this many times as large as the rest. */
+const MERGE_RATIO = 4;
+const MERGED_FILES_MAX = 1000;
 
 export interface Outdated {
   /**
@@ -12,11 +23,8 @@ export interface Outdated {
   readonly logs: readonly LogFile[];
 }
 
-/** Returns what no moment since `keepFromMs` needs. `bases` are those of the listing. */
-export function outdated(listing: Listing, bases: readonly Base[], keepFromMs: number): Outdated {
-  const oldest = bases.findLast(({ mark }) => mark.wallMs <= keepFromMs);
-  if (oldest === undefined) return { bases: [], logs: [] };
-  const { mark } = oldest;
+/** Returns what no state since the base `oldest` needs. `bases` are those of the listing. */
+export function outdated(listing: Listing, bases: readonly Base[], { mark }: Base): Outdated {
   // Two leaders can write bases at a time. Then the newer base can need more of the log.
   const kept = bases.filter((base) => base.mark.index >= mark.index);
   const logNumber = Math.min(...kept.map((base) => base.logNumber));
@@ -33,19 +41,46 @@ export function outdated(listing: Listing, bases: readonly Base[], keepFromMs: n
   };
 }
 
-const HOUR_MS = 3_600_000;
+/**
+ * Returns the start of the retention period without trusting a clock that may have jumped. The time
+ * for which this process has run counts in full. Before that, each interval between two of `timesMs`
+ * counts only up to a limit, because a long one may have been a jump.
+ */
+export function cautiousCutoff(
+  timesMs: readonly number[],
+  nowMs: number,
+  uptimeMs: number,
+  retentionMs: number,
+): number {
+  const intervalMsMax = Math.min(BASE_INTERVAL_MS_MAX, retentionMs / 10);
+  let leftMs = Math.max(0, retentionMs - uptimeMs);
+  let atMs = nowMs - retentionMs + leftMs;
+  for (const timeMs of timesMs.toSorted((one, other) => other - one)) {
+    if (timeMs >= atMs) continue;
+    const countedMs = Math.min(atMs - timeMs, intervalMsMax);
+    if (countedMs >= leftMs) break;
+    leftMs -= countedMs;
+    atMs = timeMs;
+  }
+  return atMs - leftMs;
+}
 
 /**
  * Returns the objects of bases that others make up for: one an hour is enough once they are an hour old.
- * The log leads from each to the next. `bases` are those of the listing.
+ * The log must lead from each to the next. `bases` are those of the listing.
  */
 export function crowded(listing: Listing, bases: readonly Base[], nowMs: number): string[] {
   const gone = new Set<number>();
-  let keptMs = Number.NEGATIVE_INFINITY;
-  for (const { mark } of bases.slice(0, -1)) {
+  let kept: Base | null = null;
+  let isLogIntact = false;
+  for (const base of bases.slice(0, -1)) {
+    const { mark } = base;
     if (mark.wallMs > nowMs - HOUR_MS) break;
-    if (mark.wallMs - keptMs < HOUR_MS) gone.add(mark.index);
-    else keptMs = mark.wallMs;
+    if (kept !== null && mark.wallMs - kept.mark.wallMs < HOUR_MS) {
+      isLogIntact ||= logAfter(listing, kept.logNumber).gap === null;
+      if (isLogIntact) gone.add(mark.index);
+    }
+    if (!gone.has(mark.index)) kept = base;
   }
   // Manifests go first, so that no base is there in part.
   const files = [...listing.bases, ...listing.parts].filter(({ index }) => gone.has(index));
@@ -54,46 +89,56 @@ export function crowded(listing: Listing, bases: readonly Base[], nowMs: number)
 
 /** Returns the file with the end of the log. */
 export function newestFile({ logs, merged }: Listing): LogFile | undefined {
-  const [log, others] = [logs.at(-1), merged.at(-1)];
-  return (log?.last ?? 0) >= (others?.last ?? 0) ? log : others;
+  let newest = logs.at(-1);
+  for (const file of merged) if (file.last > (newest?.last ?? 0)) newest = file;
+  return newest;
 }
 
-/** Returns `count` single files to merge, or fewer large ones. Returns an empty list if it is too early. */
+/**
+ * Returns the next files to merge from a log without overlaps, or an empty list if it is too early.
+ * A run of single objects is joined with the merged files before it as long as those are not much
+ * larger. So a log of small objects consists of a few files, and each byte is rewritten a few times.
+ */
 export function mergeable(
-  { logs, merged }: Pick<Listing, "logs" | "merged">,
-  count: number,
-  bytesMax: number = bufferSizes().mergedBytes,
+  files: readonly LogFile[],
+  countMin: number,
+  bytesMax: number,
 ): LogFile[] {
-  const after = merged.at(-1)?.last ?? 0;
-  const files: LogFile[] = [];
-  let bytes = 0;
-  // The newest ones may still be looked at by a member that was the leader a moment ago.
-  for (const file of logs.slice(0, -10)) {
-    if (file.first <= after) continue;
-    if (bytes + file.bytes > bytesMax) {
-      if (files.length > 1) return files;
-      // One alone is large enough, and those after it still count.
-      files.length = 0;
-      bytes = 0;
+  const follows = (at: number): boolean => files[at]?.first === (files[at - 1]?.last ?? -1) + 1;
+  const isSingle = ({ first, last }: LogFile): boolean => first === last;
+  for (let start = 0, end = 0; start < files.length; start = Math.max(start + 1, end)) {
+    if (!isSingle(files[start]!)) continue;
+    let bytes = files[start]!.bytes;
+    for (end = start + 1; follows(end) && end - start < MERGED_FILES_MAX; end++) {
+      if (!isSingle(files[end]!) || bytes + files[end]!.bytes > bytesMax) break;
+      bytes += files[end]!.bytes;
     }
-    // Takeovers stay for good, long after the log around them went.
-    if (files.length > 0 && file.first > files.at(-1)!.last + 1) {
-      files.length = 0;
-      bytes = 0;
+    let from = start;
+    for (; follows(from); from--) {
+      const before = files[from - 1]!;
+      const limit = Math.min(
+        bytesMax / MERGE_RATIO,
+        Math.max(OPEN_FILE_BYTES, MERGE_RATIO * bytes),
+      );
+      if (before.bytes > limit || bytes + before.bytes > bytesMax) break;
+      bytes += before.bytes;
     }
-    files.push(file);
-    bytes += file.bytes;
-    if (files.length === count) return files;
+    const canGrow = end === files.length;
+    if (end - from >= (canGrow ? countMin : 2)) return files.slice(from, end);
   }
-  return bytes > bytesMax / 2 && files.length > 1 ? files : [];
+  return [];
 }
 
-/** Returns single files whose content is in a merged one, too. */
-export function replaced({ logs, merged }: Listing): LogFile[] {
-  // Both are in order, and after a month of writes each has thousands.
-  let at = 0;
-  return logs.filter(({ first }) => {
-    while (at < merged.length && merged[at]!.last < first) at++;
-    return at < merged.length && merged[at]!.first <= first;
+/** Returns the files whose content is in a larger one, too. */
+export function replaced(listing: Listing): LogFile[] {
+  const end = newestFile(listing)?.last ?? 0;
+  const files = [...listing.merged, ...listing.logs].sort((one, other) => {
+    return one.first - other.first || other.last - one.last;
+  });
+  let covered = 0;
+  return files.filter(({ first, last }) => {
+    const isCovered = last <= covered;
+    covered = Math.max(covered, last);
+    return isCovered && (first < last || last <= end - KEPT_SINGLE_OBJECTS);
   });
 }

@@ -3,15 +3,22 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { beginningOf, damageOf, newestMark, timelineOf, wholeBase } from "./find-moment.ts";
 import type { Mark } from "./log-object.ts";
+import type { TimelineOrigin } from "./manifests.ts";
 import { type Proofs, readProofs } from "./proof.ts";
+import { findMissing } from "./restorability.ts";
 
 const NO_PROOFS: Proofs = { equal: null, newest: null };
 
 export interface TimelineSurvey {
   readonly timeline: string;
   readonly parent: string;
+  readonly origin: TimelineOrigin;
+  /** Time at which the timeline began; 0 if that is unknown. */
+  readonly begunMs: number;
   /** Null while the first base is not whole. */
   readonly moments: { readonly oldest: Mark; readonly newest: Mark } | null;
+  /** Says which objects the latest state lacks; null if the listing has all of them. */
+  readonly missing: string | null;
   readonly bases: number;
   readonly objects: number;
   readonly bytes: number;
@@ -53,7 +60,10 @@ export async function surveyTimeline(
   return {
     timeline,
     parent: begun?.parent ?? "",
+    origin: begun?.origin ?? "unknown",
+    begunMs: begun?.wallMs ?? 0,
     moments,
+    missing: findMissing(listing, newest),
     bases: bases.length,
     objects: files.length,
     bytes: files.reduce((sum, file) => sum + file.bytes, 0),

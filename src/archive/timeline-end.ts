@@ -1,57 +1,101 @@
 /** Finds the end of an archived log, and creates the object after it. */
 import { paced } from "../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
+import { MissingObject } from "./archive-problem.ts";
 import { ObjectKind, sealObject } from "./envelope.ts";
-import { type EntryIdentity, encodeLogObject, type LogObject } from "./log-object.ts";
-import { logName } from "./names.ts";
+import { encodeLogObject, type LogObject, WriterState } from "./log-object.ts";
+import type { Timeline } from "./manifests.ts";
+import { type LogFile, logName } from "./names.ts";
 import { newestFile } from "./retention.ts";
 
-/** End of the archived log. */
-export interface Position {
+/** Duration of the ownership lease of an instance that acknowledges only archived writes. */
+export const OWNERSHIP_LEASE_MS = 3000;
+/** Attempts to read the last object, which the owner may merge and remove after it was listed. */
+const READ_ATTEMPTS = 3;
+
+/** End of the archived log: the header of its last object, whose number is 0 before the first. */
+export interface Position
+  extends Omit<ReadLogObject, "entries" | "marks" | "previousDigest" | "instance"> {
   readonly timeline: string;
-  /** Number of the last object; 0 before the first. */
-  readonly number: number;
-  readonly digest: Uint8Array;
-  readonly last: EntryIdentity;
-  readonly epoch: number;
-  readonly isComplete: boolean;
-  /** Time of the last object, if it tells. */
-  readonly wallMs?: number | undefined;
 }
 
-/** Log before its first object. */
-export const BEGINNING = { number: 0, digest: new Uint8Array(0), epoch: 0, isComplete: false };
+/** Returns the position of a timeline that has no log object yet. */
+export function startOfTimeline(timeline: string, begun: Timeline): Position {
+  const { start: last, isComplete, wallMs } = begun;
+  const leaseMs = isComplete ? OWNERSHIP_LEASE_MS : 0;
+  const empty = { number: 0, digest: new Uint8Array(0), epoch: 0, takeover: null };
+  return { timeline, ...empty, last, isComplete, wallMs, leaseMs, state: WriterState.running };
+}
 
+/** Throws MissingObject if there is no such timeline. */
 export async function endOfTimeline(archive: ArchiveFiles, timeline: string): Promise<Position> {
-  const file = newestFile(await archive.listing(timeline, "log", "merged"));
+  for (let attempt = 1; ; attempt++) {
+    const file = newestFile(await archive.listing(timeline, "log", "merged"));
+    if (file === undefined) return startOfTimeline(timeline, await archive.timeline(timeline));
+    try {
+      return endAfter(timeline, await lastObject(archive, file, await archive.read(file.name)));
+    } catch (error) {
+      if (!(error instanceof MissingObject) || attempt === READ_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** Like `endOfTimeline`, but returns null if there is no such timeline. */
+export async function findEnd(archive: ArchiveFiles, timeline: string): Promise<Position | null> {
+  try {
+    return await endOfTimeline(archive, timeline);
+  } catch (error) {
+    if (!(error instanceof MissingObject)) throw error;
+    if (newestFile(await archive.listing(timeline, "log", "merged")) !== undefined) throw error;
+    return null;
+  }
+}
+
+/** Reads the log object after a position. Returns null if there is none. */
+export async function readNextObject(
+  archive: ArchiveFiles,
+  { timeline, number }: Position,
+): Promise<ReadLogObject | null> {
+  const name = logName(timeline, number + 1);
+  const bytes = await archive.store.read(name);
+  if (bytes === null) return null;
+  const file = { name, first: number + 1, last: number + 1, bytes: bytes.length, modifiedMs: 0 };
+  return lastObject(archive, file, bytes);
+}
+
+/** A merged file may unpack to far more than the memory limit, so only its last object is kept. */
+async function lastObject(
+  archive: ArchiveFiles,
+  file: LogFile,
+  bytes: Uint8Array,
+): Promise<ReadLogObject> {
   let object: ReadLogObject | undefined;
-  if (file !== undefined) {
-    // A merged file may unpack to far more than the memory limit, so only its last object is kept.
-    for await (object of archive.logObjects(file, await archive.read(file.name)));
-  }
-  if (object === undefined) {
-    const { start, isComplete, wallMs } = await archive.timeline(timeline);
-    return { timeline, ...BEGINNING, last: start, isComplete, wallMs };
-  }
-  return endAfter(timeline, object);
+  for await (object of archive.logObjects(file, bytes));
+  return object!;
 }
 
 export function endAfter(timeline: string, object: ReadLogObject): Position {
-  const { number, digest, last, epoch, isComplete, takeover, marks } = object;
-  const wallMs = takeover?.wallMs ?? marks.at(-1)?.wallMs;
-  return { timeline, number, digest, last, epoch, isComplete, wallMs };
+  const { number, digest, last, epoch, isComplete, takeover, wallMs, leaseMs, state } = object;
+  return { timeline, number, digest, last, epoch, isComplete, takeover, wallMs, leaseMs, state };
 }
 
-/** Creates the next object. Returns the new end, or null if another object has its number. */
+export interface Appended {
+  readonly end: Position;
+  readonly file: LogFile;
+}
+
+/** Creates the next object. Returns null if another object has its number. */
 export async function appendObject(
   archive: ArchiveFiles,
   { timeline, number: previous, digest: previousDigest }: Position,
   next: Omit<LogObject, "number" | "previousDigest">,
-): Promise<Position | null> {
+): Promise<Appended | null> {
   const number = previous + 1;
-  const content = await paced(archive.tools, encodeLogObject({ ...next, number, previousDigest }));
+  const object = { ...next, number, previousDigest };
+  const content = await paced(archive.tools, encodeLogObject(object));
   const { bytes, digest } = await sealObject(archive.tools, ObjectKind.log, content);
-  if (!(await archive.store.create(logName(timeline, number), bytes))) return null;
-  const { last, epoch, isComplete } = next;
-  return { timeline, number, digest, last, epoch, isComplete };
+  const name = logName(timeline, number);
+  if (!(await archive.store.create(name, bytes))) return null;
+  const file = { name, first: number, last: number, bytes: bytes.length, modifiedMs: 0 };
+  return { end: endAfter(timeline, { ...object, digest }), file };
 }

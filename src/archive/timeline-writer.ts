@@ -3,21 +3,40 @@
  * number is free. If another member was faster, its object holds the same entries, so this one goes
  * on after them: a change of leaders needs no lock.
  */
-
 import { equalBytes } from "../base/bytes.ts";
 import type { Entry } from "../raft/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem, MissingObject } from "./archive-problem.ts";
+import { ArchiveProblem } from "./archive-problem.ts";
+import { type Acquired, beginEpoch, type Instance } from "./begin-epoch.ts";
+import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
+import { gapAncestry, successorOf } from "./current-timeline.ts";
 import { digestOf } from "./envelope.ts";
-import type { EntryIdentity, Mark, Takeover } from "./log-object.ts";
+import { damageOf, timelineOf } from "./find-moment.ts";
+import { type EntryIdentity, type Mark, type Takeover, WriterState } from "./log-object.ts";
 import type { LogSource } from "./log-source.ts";
-import { logName, nextTimeline, timelinesOf } from "./names.ts";
-import { appendObject, BEGINNING, endAfter, endOfTimeline, type Position } from "./timeline-end.ts";
+import type { Timeline, TimelineOrigin } from "./manifests.ts";
+import type { MarkSampler } from "./mark-sampler.ts";
+import { clusterOf, type LogFile, logName, nextTimeline, timelinesOf } from "./names.ts";
+import { currentInstant, type Instant } from "./ownership.ts";
+import { TakenOver } from "./taken-over.ts";
+import {
+  appendObject,
+  endAfter,
+  findEnd,
+  OWNERSHIP_LEASE_MS,
+  type Position,
+  readNextObject,
+  startOfTimeline,
+} from "./timeline-end.ts";
 
-/** Part of a timeline that an instance wrote. It is kept beside the data, for the next start. */
+/** Part of a timeline that a member wrote. It is kept beside the data, for the next start. */
 export interface Epoch {
   readonly timeline: string;
   readonly epoch: number;
+  /** See `Timeline.id`; absent if it is not known. */
+  readonly timelineId?: string | undefined;
+  /** Token of a takeover by this member whose outcome is not known yet. */
+  readonly pendingToken?: string | undefined;
 }
 
 /** The cluster has no leader, or this member cannot reach it. */
@@ -25,178 +44,316 @@ export class NoLeader extends Error {
   override name = "NoLeader";
 }
 
-/** Another instance took this cluster over, so this one must acknowledge nothing more. */
-export class TakenOver extends Error {
-  override name = "TakenOver";
+/**
+ * How a member's log relates to an archived one. `trimmed`: it is the same log, but the member no
+ * longer has the entries that the archive needs next.
+ */
+type Relation = "continues" | "trimmed" | "unrelated";
 
-  /** `takeover` is null if its object is gone. */
-  constructor(takeover: Takeover | null) {
-    const who = takeover?.host ?? "another instance";
-    const time = takeover === null ? "" : ` at ${new Date(takeover.wallMs).toISOString()}`;
-    super(`${who} took this cluster over from the archive${time}`);
-  }
+export interface WriterDeps {
+  readonly archive: ArchiveFiles;
+  readonly source: LogSource;
+  readonly instance: Instance;
+  readonly marks: MarkSampler;
+  /** Maximum size of the entries in one object. */
+  readonly objectBytes: number;
+  /** Whether an operator made this member a cluster of its own, which may have lost archived entries. */
+  readonly isForced: boolean;
+  /** Stores the member's epoch durably. */
+  readonly saveEpoch: (epoch: Epoch) => void;
+  /** Called when this instance has taken over or begun a timeline. */
+  readonly onAcquired: (acquired: Acquired, begun: Timeline | null) => void;
+  readonly onWritten: (file: LogFile, sent: Instant) => void;
+}
+
+export interface WriteOptions {
+  /** Index up to which entries are written. */
+  readonly limit: number;
+  /** Writes an object even if there are no entries. */
+  readonly isRequired?: boolean;
+  /** Whether a previous instance may still serve, so that the next one must wait, too. */
+  readonly isWaiting: boolean;
+  /** Set for the last object of this instance. */
+  readonly seal?: { readonly state: number; readonly isComplete: boolean };
 }
 
 export class TimelineWriter {
-  /** Null until the archive was looked at, and after a surprise there. */
+  /** Null until the archive was read, and after a surprise there. */
   position: Position | null = null;
-  readonly #archive: ArchiveFiles;
-  readonly #source: LogSource;
+  /** Whether this instance has fenced off all earlier instances of a single member. */
+  isOwner = false;
+  /** Revision of the latest mark that this instance archived; 0 if there is none. */
+  archivedRevision = 0;
+  readonly #deps: WriterDeps;
   #own: Epoch | null;
-  readonly #isSynced: boolean;
-  readonly #objectBytes: number;
+  /** Digest of the last object that this instance created. */
+  #ownDigest: Uint8Array | null = null;
 
-  /**
-   * `own` is the epoch that this instance began or continued; null if it did neither. `isSynced`
-   * says that nothing is acknowledged before it is archived.
-   */
-  constructor(
-    archive: ArchiveFiles,
-    source: LogSource,
-    own: Epoch | null,
-    isSynced: boolean,
-    objectBytes: number,
-  ) {
-    this.#objectBytes = objectBytes;
-    this.#isSynced = isSynced;
-    this.#archive = archive;
-    this.#source = source;
+  /** `own` is the epoch of the member's files; null if it never archived. */
+  constructor(deps: WriterDeps, own: Epoch | null) {
+    this.#deps = deps;
     this.#own = own;
   }
 
-  /** Finds the end of the timeline that this member's log continues. Returns null for none. */
-  async locate(): Promise<Position | null> {
-    const timelines = await this.#archive.timelines(timelinesOf(this.#source.clusterId));
-    for (const timeline of timelines.reverse()) {
-      const end = await endOfTimeline(this.#archive, timeline);
-      if (!(await this.#continues(end))) continue;
-      this.#own = { timeline, epoch: end.epoch };
-      this.position = end;
-      return end;
+  /**
+   * Finds the end of the timeline that this member's log continues, without writing. `mayBeAhead`
+   * accepts a log that is ahead of this member without asking the leader.
+   */
+  async locate(mayBeAhead: boolean): Promise<void> {
+    const found = await this.#search(mayBeAhead);
+    if (found?.relation !== "continues") return;
+    this.position = found.end;
+    // Epochs change only while a member is alone, and then it takes over instead.
+    if (!this.#deps.source.isAlone()) this.#save(found.end, found.begun);
+  }
+
+  /** Continues this member's timeline, or begins one. Returns true if it began one. Throws TakenOver. */
+  async acquire(): Promise<boolean> {
+    const { source, instance, isForced, onAcquired } = this.#deps;
+    const found = await this.#search(false);
+    if (found === null) return this.#begin("copy", null);
+    const { begun, relation } = found;
+    let { end } = found;
+    if (relation === "unrelated" && !isForced) {
+      // The restart finds that the disk is out of date.
+      if (source.isAlone() && instance.isSynced) throw new TakenOver(null, !this.isOwner);
+      return this.#begin("copy", null);
+    }
+    if (source.isAlone() && !this.isOwner) {
+      this.#save(end, begun, this.#own?.pendingToken ?? this.#deps.archive.randomId());
+      const acquired = await beginEpoch(this.#deps.archive, instance, end, {
+        keepsRevision: true,
+        token: this.#own!.pendingToken!,
+        check: async (latest) => {
+          if (latest === found.end || (await this.#relationTo(latest, true)) === relation) return;
+          throw new TakenOver(null, true);
+        },
+      });
+      this.isOwner = true;
+      end = acquired.end;
+      onAcquired(acquired, begun);
+    }
+    this.#save(end, begun);
+    if (relation !== "continues") return this.#begin("gap", end);
+    this.position = end;
+    return false;
+  }
+
+  /**
+   * Writes the next object. Returns false if there is nothing to write, or if the log does not
+   * continue the archived one; `position` is null then. Throws TakenOver.
+   */
+  async write({ limit, isRequired = false, isWaiting, seal }: WriteOptions): Promise<boolean> {
+    const { archive, source, instance, marks, onWritten } = this.#deps;
+    const { position } = this;
+    if (position === null) return false;
+    const entries = await this.#readEntries(position.last.index, limit);
+    if (entries === null) this.position = null;
+    if (entries === null || (entries.length === 0 && !isRequired)) return false;
+    const last = entries.length === 0 ? position.last : this.#identityOf(entries.at(-1)!);
+    marks.sample();
+    const sampled = entries.length === 0 ? [] : marks.between(position.last.index, last.index);
+    if (seal !== undefined) sampled.push({ wallMs: archive.clock.wallMs(), ...source.applied() });
+    const ordered = await this.#orderMarks(position, sampled);
+    const isSynced = instance.isSynced && source.isAlone();
+    // Before this term, the member may have run without --archive-sync.
+    const isCaughtUp = position.isComplete || (source.leads() && last.index >= source.termStart());
+    const hasLease = seal === undefined && (isSynced || isWaiting);
+    const sent = currentInstant(archive.clock);
+    const appended = await appendObject(archive, position, {
+      epoch: position.epoch,
+      isComplete: seal?.isComplete ?? (isSynced && isCaughtUp),
+      takeover: null,
+      instance: instance.id,
+      wallMs: ordered.at(-1)?.wallMs ?? position.wallMs,
+      leaseMs: hasLease ? OWNERSHIP_LEASE_MS : 0,
+      state: seal?.state ?? WriterState.running,
+      last,
+      entries,
+      marks: ordered,
+    });
+    if (appended === null) return this.#adoptNext(position);
+    this.position = appended.end;
+    this.#ownDigest = appended.end.digest;
+    this.archivedRevision = ordered.at(-1)?.revision ?? this.archivedRevision;
+    onWritten(appended.file, sent);
+    return true;
+  }
+
+  async #readEntries(after: number, limit: number): Promise<readonly Entry[] | null> {
+    const { source, objectBytes } = this.#deps;
+    if (Math.min(limit, source.committed()) <= after) return [];
+    const entries = await source.read(after, objectBytes);
+    if (entries === null || entries.length <= limit - after) return entries;
+    return entries.slice(0, limit - after);
+  }
+
+  /** Keeps the timestamps from decreasing, unless the clock went back; that is recorded. */
+  async #orderMarks(position: Position, marks: readonly Mark[]): Promise<Mark[]> {
+    const { archive, instance } = this.#deps;
+    const ordered: Mark[] = [];
+    let previous = { wallMs: position.wallMs ?? 0, index: position.last.index };
+    // Another member may have learned of its entries later than this one did.
+    let isOwnClock = position.digest === this.#ownDigest;
+    // A write is not acknowledged before its object is stored, however long ago it was committed.
+    const isExact = instance.isSynced && position.isComplete;
+    for (const { sinceMs, ...mark } of marks) {
+      const limitMs = previous.wallMs - TIME_PRECISION_MS;
+      const isStep = mark.wallMs < limitMs && (isOwnClock || archive.clock.wallMs() < limitMs);
+      if (isStep) {
+        const { timeline } = position;
+        await recordClockStep(archive, timeline, previous.index + 1, previous.wallMs, mark.wallMs);
+      }
+      const wallMs = isStep ? mark.wallMs : Math.max(mark.wallMs, previous.wallMs);
+      const isLate = !isExact && sinceMs !== undefined && wallMs - sinceMs > TIME_PRECISION_MS;
+      ordered.push({ ...mark, wallMs, ...(isLate ? { sinceMs } : {}) });
+      previous = { wallMs, index: mark.index };
+      isOwnClock = wallMs === mark.wallMs;
+    }
+    return ordered;
+  }
+
+  /** Continues after an object that another member or an earlier attempt created. */
+  async #adoptNext(position: Position): Promise<boolean> {
+    const next = await readNextObject(this.#deps.archive, position);
+    if (next === null) {
+      // It was merged and removed just now.
+      this.position = null;
+      throw new ArchiveProblem(`${logName(position.timeline, position.number + 1)} is taken`);
+    }
+    const end = endAfter(position.timeline, next);
+    const continues = (await this.#relationTo(end, true)) === "continues";
+    this.position = continues ? end : null;
+    return continues;
+  }
+
+  /** Returns the latest timeline that this member's log belongs to, or else its own one, or null. */
+  async #search(
+    mayBeAhead: boolean,
+  ): Promise<{ end: Position; begun: Timeline | null; relation: Relation } | null> {
+    const { archive, source } = this.#deps;
+    const own = this.#own;
+    const isAlone = source.isAlone() && own !== null;
+    const listed = isAlone ? [] : await archive.timelines(timelinesOf(source.clusterId));
+    const isOfCluster = own !== null && clusterOf(own.timeline) === source.clusterId;
+    const names = new Set([...listed, ...(isOfCluster ? [own.timeline] : [])].sort().reverse());
+    for (const timeline of names) {
+      const begun = await timelineOf(archive, timeline);
+      const isOwn = await this.#isOwn(timeline, begun);
+      // Corruption in a timeline of other members must not keep this one from archiving.
+      const end = await findEnd(archive, timeline).catch((error: unknown) => {
+        if (isOwn) throw error;
+        damageOf(error);
+        return null;
+      });
+      if (end === null || (successorOf(end) !== "" && !source.isAlone())) continue;
+      const isAhead = end.last.index > source.committed();
+      if (mayBeAhead && isAhead && (isOwn || own === null)) {
+        return { end, begun, relation: "continues" };
+      }
+      const relation = await this.#relationTo(end, isOwn);
+      if (relation === "continues" || isOwn) return { end, begun, relation };
     }
     return null;
   }
 
-  /** Begins a timeline after the newest committed entry. Returns null if another member did so. */
-  async begin(wallMs: number): Promise<Position | null> {
-    const { clusterId } = this.#source;
-    const [entry] = (await this.#source.read(this.#source.committed() - 1, 1)) ?? [];
-    if (entry === undefined) return null;
-    const timelines = await this.#archive.timelines(timelinesOf(clusterId));
-    const parent = timelines.at(-1) ?? "";
-    const timeline = nextTimeline(clusterId, parent);
-    const start = this.#identityOf(entry);
-    const begun = { clusterId, wallMs, parent, start, replay: null, isComplete: false };
-    if (!(await this.#archive.createTimeline(timeline, begun))) return null;
-    this.position = { timeline, ...BEGINNING, last: start };
-    this.#own = { timeline, epoch: this.position.epoch };
-    return this.position;
+  /** Returns whether this member wrote a timeline, or the one that it continues after a gap. */
+  async #isOwn(timeline: string, begun: Timeline | null): Promise<boolean> {
+    const own = this.#own;
+    if (own === null) return false;
+    if (timeline === own.timeline) return isSameTimeline(own, begun);
+    if (begun?.origin !== "gap") return false;
+    return (await gapAncestry(this.#deps.archive, timeline)).includes(own.timeline);
   }
 
-  /**
-   * Writes the next object. Returns false if there is nothing to write, or the log does not
-   * continue the archived one; `position` is null then. `isLast` says that nothing more will be
-   * acknowledged. Throws TakenOver.
-   */
-  async write(marks: readonly Mark[], isLast = false): Promise<boolean> {
-    const { position } = this;
-    if (position === null) return false;
-    const isNews = this.#source.committed() > position.last.index;
-    const entries = isNews ? await this.#source.read(position.last.index, this.#objectBytes) : [];
-    if (entries === null) this.position = null;
-    if (entries === null) return false;
-    const newest = entries.at(-1);
-    const last = newest === undefined ? position.last : this.#identityOf(newest);
-    const known = marks.filter(({ index }) => index <= last.index);
-    // The first instance may start again, and serve, while the archive does not answer.
-    const mayEnd = this.#isSynced || (isLast && position.epoch > 0);
-    const isLeft = isLast && ((mayEnd && !position.isComplete) || known.length > 0);
-    if (newest === undefined && !isLeft) return false;
-    // Nothing is acknowledged before it is applied.
-    const isComplete = mayEnd && last.index >= this.#source.applied().index;
-    const end = await appendObject(this.#archive, position, {
-      epoch: position.epoch,
-      isComplete,
-      takeover: null,
-      last,
-      entries,
-      marks: known,
-    });
-    if (end === null) {
-      const found = await this.look();
-      if (found !== null || this.position === null) return found !== null;
-      const name = logName(position.timeline, position.number + 1);
-      throw new ArchiveProblem(`${name} is there and cannot be read`);
+  /** Throws TakenOver if another instance took over this member's timeline. */
+  async #relationTo(end: Position, isOwn: boolean): Promise<Relation> {
+    const { source, archive } = this.#deps;
+    const { index, term, digest } = end.last;
+    const own = this.#own;
+    // The members of a cluster keep serving from their disks after a promotion of other ones.
+    if (successorOf(end) !== "" && !(isOwn && source.isAlone())) return "unrelated";
+    if (isOwn && own?.timeline === end.timeline && isTakenOver(own, end)) {
+      throw new TakenOver(end.takeover ?? (await this.#takeoverOf(end)));
     }
-    this.position = end;
+    // The entry was committed before it was archived. So once this member is up to date, an entry
+    // that it does not have is one of another cluster.
+    const isAhead = index > source.committed();
+    if (isAhead && !(await source.catchUp())) throw new NoLeader("the leader does not respond");
+    if (index > source.committed()) return "unrelated";
+    const [entry] = index === 0 ? [] : ((await source.read(index - 1, 1)) ?? []);
+    if (entry?.index === index) {
+      const isSame = entry.term === term && equalBytes(digestOf(archive.tools, entry.data), digest);
+      return isSame ? "continues" : "unrelated";
+    }
+    if (!isOwn) return "unrelated";
+    // The log of an instance that was restored from the archive begins right after the entry.
+    return (await source.read(index, 1)) === null ? "trimmed" : "continues";
+  }
+
+  async #takeoverOf(end: Position): Promise<Takeover | null> {
+    const object = await readNextObject(this.#deps.archive, { ...end, number: end.epoch - 1 });
+    return object?.takeover ?? null;
+  }
+
+  /** Begins a timeline after the latest committed entry. Returns false if another member did so. */
+  async #begin(reason: TimelineOrigin, previous: Position | null): Promise<boolean> {
+    const { archive, source, instance, onAcquired } = this.#deps;
+    const { clusterId } = source;
+    const [entry] = (await source.read(source.committed() - 1, 1)) ?? [];
+    if (entry === undefined) return false;
+    const timelines = await archive.timelines();
+    // The name of a timeline that was removed is not used again.
+    const used = [...timelines, ...(this.#own === null ? [] : [this.#own.timeline])];
+    const latest = used.filter((name) => clusterOf(name) === clusterId).sort();
+    const timeline = nextTimeline(clusterId, latest.at(-1) ?? "");
+    const isSynced = instance.isSynced && source.isAlone();
+    const begun: Timeline = {
+      clusterId,
+      wallMs: archive.clock.wallMs(),
+      parent: previous?.timeline ?? "",
+      start: this.#identityOf(entry),
+      replay: null,
+      isComplete: isSynced && source.leads(),
+      origin: timelines.length === 0 ? "first" : reason,
+      id: archive.randomId(),
+      creator: instance.id,
+      parentEpoch: previous?.epoch ?? 0,
+    };
+    if (!(await archive.createTimeline(timeline, begun))) return false;
+    this.position = startOfTimeline(timeline, begun);
+    this.isOwner = source.isAlone();
+    this.#save(this.position, begun);
+    onAcquired({ end: this.position, exclusiveMs: Number.NEGATIVE_INFINITY }, begun);
     return true;
   }
 
-  /**
-   * Checks whether another member or instance wrote the next object, and continues after it.
-   * Returns null if there is none, or if it is of another log. Throws TakenOver.
-   */
-  async look(): Promise<Position | null> {
-    const { position } = this;
-    if (position === null) return null;
-    const { timeline, number } = position;
-    const name = logName(timeline, number + 1);
-    const bytes = await this.#archive.store.read(name);
-    if (bytes === null) return null;
-    const file = { name, first: number + 1, last: number + 1, bytes: bytes.length, modifiedMs: 0 };
-    for await (const object of this.#archive.logObjects(file, bytes)) {
-      if (object.takeover !== null) throw new TakenOver(object.takeover);
-      const end = endAfter(timeline, object);
-      this.position = (await this.#continues(end)) ? end : null;
-    }
-    return this.position;
-  }
-
-  /**
-   * Whether this member's log continues an archived one. It does if it holds the last entry, or if
-   * this instance took the cluster over and nobody else did since. Throws TakenOver if somebody did.
-   */
-  async #continues({ timeline, epoch, last }: Position): Promise<boolean> {
-    const { index, term, digest } = last;
+  #save({ timeline, epoch }: Position, begun: Timeline | null, pendingToken?: string): void {
     const own = this.#own;
-    const isOwn = own?.timeline === timeline;
-    if (isOwn && epoch > own.epoch) {
-      throw new TakenOver(await this.#takeoverOf(timeline, epoch));
-    }
-    // Nothing is archived yet of the cluster that this instance began.
-    if (index === 0) return isOwn;
-    // The entry was committed before it was archived. So once this member is up to date, an entry
-    // that it does not have is one of another cluster.
-    const isAhead = index > this.#source.committed();
-    if (isAhead && !(await this.#source.catchUp())) throw new NoLeader("no leader answers");
-    if (index > this.#source.committed()) return false;
-    const [entry] = (await this.#source.read(index - 1, 1)) ?? [];
-    if (entry?.index !== index) {
-      // The log of an instance that took over begins later, or was trimmed while the archive was away.
-      return isOwn && epoch > 0 && (await this.#source.read(index, 1)) !== null;
-    }
-    if (entry.term !== term) return false;
-    return equalBytes(digestOf(this.#archive.tools, entry.data), digest);
-  }
-
-  async #takeoverOf(timeline: string, epoch: number): Promise<Takeover | null> {
-    const file = {
-      name: logName(timeline, epoch),
-      first: epoch,
-      last: epoch,
-      bytes: 0,
-      modifiedMs: 0,
-    };
-    try {
-      const [object] = await this.#archive.log(file);
-      return object!.takeover;
-    } catch (error) {
-      if (error instanceof MissingObject) return null;
-      throw error;
-    }
+    const isSame = own?.timeline === timeline;
+    const timelineId = begun?.id ?? (isSame ? own.timelineId : undefined);
+    const isUnchanged =
+      isSame &&
+      own.epoch === epoch &&
+      own.timelineId === timelineId &&
+      own.pendingToken === pendingToken;
+    if (isUnchanged) return;
+    this.#own = { timeline, epoch, timelineId, pendingToken };
+    this.#deps.saveEpoch(this.#own);
   }
 
   #identityOf({ index, term, data }: Entry): EntryIdentity {
-    return { index, term, digest: digestOf(this.#archive.tools, data) };
+    return { index, term, digest: digestOf(this.#deps.archive.tools, data) };
   }
+}
+
+/** Returns whether another instance has taken over since a member's epoch. */
+export function isTakenOver(own: Epoch, end: Position): boolean {
+  const isOwnAttempt = own.pendingToken !== undefined && end.takeover?.token === own.pendingToken;
+  return end.epoch > own.epoch && !isOwnAttempt;
+}
+
+/** Returns false if a timeline only has the name of a member's own one, as after the archive was emptied. */
+export function isSameTimeline({ timelineId }: Epoch, begun: Timeline | null): boolean {
+  return !timelineId || !begun?.id || timelineId === begun.id;
 }

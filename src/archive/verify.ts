@@ -5,6 +5,7 @@ import type { StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
 import { ObjectKind, openObjects } from "./envelope.ts";
+import { hasDatabase } from "./find-moment.ts";
 import { logAfter, readLog } from "./log-files.ts";
 import { type Listing, partName } from "./names.ts";
 import { readProofs } from "./proof.ts";
@@ -46,6 +47,11 @@ class Verification {
       const [oldest] = listing.bases;
       const base = oldest && (await archive.base(timeline, oldest.index));
       await this.#verifyLog(listing, base?.logNumber ?? 0);
+    });
+    await this.#collect(async () => {
+      if (!(await hasDatabase(archive, timeline))) {
+        throw new ArchiveProblem("nothing can be restored, because there is no base");
+      }
     });
     await this.#verifyOthers(listing.parts, ObjectKind.part);
     await this.#verifyOthers([...listing.logs, ...listing.merged], ObjectKind.log);

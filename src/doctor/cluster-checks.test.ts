@@ -243,6 +243,16 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["archive", /restore from the archive failed/, /archive verify URL/]],
     ],
     [
+      "an archive with missing objects",
+      archive({ lacksObjects: true }),
+      [["archive", /objects are missing/, /rules that expire/]],
+    ],
+    [
+      "a cluster on a timeline that is not the current one",
+      archive({ isNotCurrent: true }),
+      [["archive", /not write the current timeline/, /archive promote/]],
+    ],
+    [
       "members with archives of their own",
       archive({ isApart: true }),
       [["archive", /m3 has another archive than the leader/, /same --archive/]],

@@ -282,6 +282,18 @@ const archive = each("archive", "Could the archive restore the newest state?", (
       "Give all members the same --archive: a bucket, or a directory that all machines share";
     return { severity: "fault", what, remedy };
   }
+  if (report.archive.lacksObjects) {
+    const what = "The archive cannot restore the latest state, because objects are missing.";
+    const remedy = `See the log of ${name}, which archives the database again. Look for rules that expire objects.`;
+    return { severity: "fault", what, remedy };
+  }
+  if (report.archive.isNotCurrent) {
+    const what =
+      "This cluster does not write the current timeline of its archive, so a restore would not use its data.";
+    const remedy =
+      "Unless it is a copy for tests, run: cairn archive promote URL --timeline NAME (its log has the name)";
+    return { severity: "fault", what, remedy };
+  }
   if (hasProofFailed) {
     const what = "The last restore from the archive failed, or gave other data.";
     const remedy =

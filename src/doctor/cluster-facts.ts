@@ -19,6 +19,10 @@ export interface ArchiveReport {
   readonly hasProofFailed: boolean;
   /** Whether the leader writes another archive than this member has. */
   readonly isApart: boolean;
+  /** Whether objects are missing that a restore of the latest state needs. */
+  readonly lacksObjects: boolean;
+  /** Whether the cluster writes another timeline than the current one. */
+  readonly isNotCurrent: boolean;
 }
 
 /** State of a member, as it tells it itself. Numbers that it does not tell are those of a healthy one. */

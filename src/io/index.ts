@@ -10,7 +10,12 @@ export type { LogFields, Logger, MakeFields } from "./logger.ts";
 export { silentLogger } from "./logger.ts";
 export { MemoryDisk } from "./memory-disk.ts";
 export type { ObjectKey, ObjectKeys } from "./object-keys.ts";
-export { type ObjectStore, ObjectStoreError, type StoredObject } from "./object-store.ts";
+export {
+  type ObjectStore,
+  ObjectStoreError,
+  type StoredObject,
+  UNREACHABLE,
+} from "./object-store.ts";
 export { type Pacing, paced } from "./paced.ts";
 export type { PasswordHasher } from "./password-hasher.ts";
 export type { ProcessMemory } from "./process-memory.ts";

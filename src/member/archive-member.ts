@@ -1,20 +1,16 @@
 /** Starts the archive of a running member, as --archive asks for it. */
-import { type ArchiveFiles, Archiver } from "../archive/index.ts";
-import type { Clock, Logger } from "../io/index.ts";
+import type { ArchiveFiles } from "../archive/index.ts";
 import { type MemberOptions, StartProblem } from "../server/index.ts";
 import { openArchiveAt } from "./archive/index.ts";
+import { attachArchiver } from "./attach-archiver.ts";
 import { comparePlaces } from "./compare-places.ts";
-import { readEpoch, writeEpoch } from "./epoch-file.ts";
 import { canRestoreCopy, removeCopy, restoreCopy } from "./restore-copy.ts";
 import type { MemberHost, RunningArchive, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { type ArchivedStart, takeOver } from "./take-over.ts";
 
-/** Time for the last objects when a member stops. What is not archived then follows later. */
-const STOP_MS = 10_000;
-
-/** Longest wait for the archive before clients are served. */
-const BEGIN_MS = 10_000;
+/** Time without a client after which a stop counts as scaling to zero, unless --idle-exit is shorter. */
+const IDLE_MS = 60_000;
 
 /** A restore then reads an hour with four requests. */
 const OBJECTS_PER_MERGE = 1000;
@@ -39,81 +35,59 @@ export async function openArchive(config: Config, options: MemberOptions): Promi
   };
 }
 
-/** `epoch` is that of the member's files. */
 function archiveMember(
   config: Config,
   archive: ArchiveFiles,
   running: RunningMember,
-  { epoch, end }: Pick<ArchivedStart, "epoch" | "end">,
+  start: ArchivedStart,
   { log, fail, program }: MemberHost,
 ): RunningArchive {
   const { member } = running;
-  const { clock, disk, dataDirectory } = member.options;
-  const memberDirectory = `${dataDirectory}/member`;
+  const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
   const canRestore = canRestoreCopy(config, program);
   if (canRestore) removeCopy(config);
-  const source = member.openFeed();
-  const known = Promise.withResolvers<void>();
-  if (epoch !== null) known.resolve();
-  const archiver = new Archiver({
+  const feed = member.openFeed();
+  const logger = log.named("archive");
+  const { archiver, begin, stop } = attachArchiver({
     archive,
-    source,
+    feed,
+    source: feed,
+    start,
+    disk,
+    memberDirectory: `${dataDirectory}/member`,
+    isInMemory: config["in-memory"],
+    isForced: config["force-new-cluster"],
     clock,
-    logger: log.named("archive"),
+    logger,
     intervalMs: config["archive-interval"],
     retentionMs: config["archive-retention"],
     objectsPerMerge: OBJECTS_PER_MERGE,
-    memoryLimitBytes: member.options.memoryLimitBytes,
-    epoch,
-    end,
-    isSynced: config["archive-sync"],
+    memoryLimitBytes,
     proofIntervalMs: canRestore ? config["archive-proof-interval"] : 0,
     restoreCopy: (timeline, state, signal) =>
       restoreCopy({ config, member, program: program!, timeline, state, signal }),
-    hasClients: () => running.listeners.client.some(({ idleMs }) => idleMs === 0),
-    onArchived: () => applyMore(),
-    onEpoch: (current) => {
-      writeEpoch(disk, memberDirectory, current);
-      known.resolve();
-    },
-    onTakenOver: (error) => {
-      const before = readEpoch(disk, memberDirectory);
-      if (before !== null)
-        writeEpoch(disk, memberDirectory, { ...before, takenOver: error.message });
-      fail(error);
-    },
+    exit: fail,
   });
-  source.keepFor(archiver);
-  const applyMore = config["archive-sync"]
-    ? source.holdBack(() => archiver.applyLimit())
-    : () => {};
-  const place = comparePlaces(archive, member, log.named("archive"), () => archiver.timeline());
-  source.show({
+  const place = comparePlaces(archive, member, logger, () => archiver.timeline());
+  feed.show({
     lagSeconds: () => archiver.lagSeconds(),
     proof: () => archiver.proof(),
     isApart: () => place.isApart,
+    isRestorable: () => archiver.isRestorable(),
+    isCurrent: () => archiver.isCurrent(),
   });
-  archiver.start();
+  const idleExitMs = config["idle-exit"];
+  const mayScaleToZero = start.needsArchive || idleExitMs > 0;
   return {
-    // A cluster may get an archive later. Then an empty disk must not make it a new one.
-    begin: async () => {
-      if (source.isAlone()) await waitFor(known.promise, clock, log);
-    },
-    stop: () => {
+    begin,
+    isCaughtUp: () => archiver.isCaughtUp(),
+    stop: (idleMs) => {
       place.stop();
-      return archiver.stop(STOP_MS);
+      return stop(mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS));
+    },
+    abandon: async () => {
+      place.stop();
+      await archiver.stop(0);
     },
   };
-}
-
-async function waitFor(known: Promise<void>, clock: Clock, log: Logger): Promise<void> {
-  const late = Promise.withResolvers<void>();
-  const timer = clock.setTimer(BEGIN_MS, () => {
-    log.warn(
-      "the archive does not answer; starting without it, because it has nothing of this cluster",
-    );
-    late.resolve();
-  });
-  await Promise.race([known, late.promise]);
-  timer.cancel();
 }

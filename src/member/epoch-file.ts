@@ -9,10 +9,16 @@ import type { Disk } from "../io/index.ts";
 
 const FILE = "archive.json";
 
-/** `takenOver` says who took the cluster over while this member ran. */
+/**
+ * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
+ * files must not serve before the archive has recorded it.
+ */
 const STORED = z.object({
   timeline: z.string(),
   epoch: z.number(),
+  timelineId: z.optional(z.string()),
+  pendingToken: z.optional(z.string()),
+  needsArchive: z.optional(z.boolean()),
   takenOver: z.optional(z.string()),
 });
 

@@ -20,7 +20,7 @@ export function stopWhenIdle(
       clock.monotonicMs() - startMs,
       ...running.listeners.client.map((listener) => listener.idleMs),
     );
-    if (idle < idleMs) {
+    if (idle < idleMs || running.archive?.isCaughtUp() === false) {
       // After a pause, waiting connections are accepted before the next check.
       ResponsiveClock.of(clock).setTimer(idleMs / LOOKS, look);
       return;

@@ -1,13 +1,20 @@
 /** Makes the files of a member from the archive of its cluster, and takes the cluster over. */
-import { hostname } from "node:os";
 import {
   type ArchiveFiles,
+  type BegunEpoch,
   beginEpoch,
   clusterOf,
-  hasDatabase,
+  type Epoch,
+  endOfTimeline,
+  type Instance,
   indexPathOf,
+  MissingMoment,
+  markCurrent,
   type Position,
+  readCurrent,
   restoreDatabase,
+  type StartedTimeline,
+  successorOf,
 } from "../archive/index.ts";
 import type { Member } from "../cluster/index.ts";
 import { DatabaseImage } from "../database/index.ts";
@@ -19,37 +26,78 @@ const UNFINISHED = "restore.partial";
 const NEXT = "member.next";
 /** Files of a member that was replaced and came back, until that happens again. */
 const REPLACED = "member.replaced";
+/** Maximum number of timelines that a start follows from one to its successor. */
+const SUCCESSORS_MAX = 8;
 
 export interface RestoredMember {
-  /** End of the archived log, where an epoch of this instance begins. */
-  readonly end: Position;
+  readonly epoch: Epoch;
+  readonly started: StartedTimeline;
+  /** End of the log before the takeover. */
+  readonly previous: Position;
   /** State in memory, so that the start need not read all keys again. */
   readonly earlier: MemberOptions["earlier"];
 }
 
-/** Begins an epoch. Throws StartProblem. */
+/** The timeline was replaced by another one. */
+class Retired extends Error {
+  readonly successor: string;
+
+  constructor(successor: string) {
+    super(`the timeline was replaced by ${successor}`);
+    this.successor = successor;
+  }
+}
+
+/** Begins an epoch on a timeline, or on the one that replaced it. Throws StartProblem. */
 export async function restoreMember(
   archive: ArchiveFiles,
   options: MemberOptions,
-  timeline: string,
-  isSynced: boolean,
+  instance: Instance,
+  first: string,
 ): Promise<RestoredMember> {
-  const { disk, dataDirectory, logger, clock } = options;
-  if (options.walDirectory !== `${dataDirectory}/member/wal`) {
+  if (options.walDirectory !== `${options.dataDirectory}/member/wal`) {
     throw new StartProblem(
       "a member with --wal-dir cannot take over from an archive: use cairn util restore",
     );
   }
-  if (!(await hasDatabase(archive, timeline))) {
-    throw new StartProblem(
-      `${archive.store.url} has the log of this cluster, but its database was never archived whole: start the ` +
-        "member with its old data directory, or choose another place for the archive",
-    );
+  for (let timeline = first, count = 0; count < SUCCESSORS_MAX; count++) {
+    if (clusterOf(timeline) !== clusterOf(first)) {
+      throw new StartProblem(
+        `another cluster (${timeline}) has replaced this one in ${archive.store.url}`,
+      );
+    }
+    try {
+      return await restoreFrom(archive, options, instance, timeline);
+    } catch (error) {
+      if (error instanceof MissingMoment) throw missingBase(archive);
+      if (!(error instanceof Retired)) throw error;
+      // The command that replaced the timeline may have been interrupted.
+      const current = await readCurrent(archive);
+      if (current?.timeline === timeline) await markCurrent(archive, current, error.successor);
+      timeline = error.successor;
+    }
   }
+  throw new StartProblem("the timelines replace each other: choose one with cairn archive promote");
+}
+
+function missingBase({ store }: ArchiveFiles): StartProblem {
+  return new StartProblem(
+    `${store.url} has the log of this cluster, but its database was never archived whole: start the ` +
+      "member with its old data directory, or choose another place for the archive",
+  );
+}
+
+async function restoreFrom(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+  instance: Instance,
+  timeline: string,
+): Promise<RestoredMember> {
+  const { disk, dataDirectory, logger } = options;
   // A disk in memory begins without it.
   disk.makeDirectory(dataDirectory);
   const path = `${dataDirectory}/${UNFINISHED}`;
-  let end: Position | null = null;
+  let taken: Omit<RestoredMember, "earlier"> | undefined;
   const { mark, state: earlier } = await restoreDatabase(archive, {
     disk,
     path,
@@ -63,14 +111,22 @@ export async function restoreMember(
     },
     onProgress: () => {},
     // A new epoch ends the instance before, so it begins only when this one can go on.
-    takeOver: async (members) => {
+    takeOver: async (members, { end: known, base, begun }) => {
       checkAlone(members);
-      end = await beginEpoch(archive, timeline, hostname(), clock.wallMs(), isSynced);
-      const fields = { archive: archive.store.url, timeline, epoch: end.epoch };
+      const end = known ?? (await endOfTimeline(archive, timeline));
+      const claim = { keepsRevision: false, check: rejectRetired };
+      const begunEpoch: BegunEpoch = await beginEpoch(archive, instance, end, claim);
+      const { previous, listing, ...acquired } = begunEpoch;
+      const { epoch } = acquired.end;
+      const log = { listing, after: base.logNumber };
+      const started = { ...acquired, creator: begun?.creator ?? null, log };
+      taken = { epoch: { timeline, epoch, timelineId: begun?.id }, started, previous };
+      const fields = { archive: archive.store.url, timeline, epoch };
       logger.info("taking the cluster over from the archive", fields);
+      return listing;
     },
   });
-  if (mark.index < end!.last.index) {
+  if (mark.index < taken!.started.end.last.index) {
     // Directories on a network show new files late.
     throw new StartProblem(
       `${archive.store.url} does not list its newest objects yet: start again`,
@@ -84,10 +140,14 @@ export async function restoreMember(
   if (disk.exists(indexPath)) disk.rename(indexPath, `${next}/snap/index.cairn`);
   disk.syncDirectory(`${next}/snap`);
   makeLog(options, timeline, next);
-  writeEpoch(disk, next, { timeline, epoch: end!.epoch });
+  writeEpoch(disk, next, { ...taken!.epoch, needsArchive: true });
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });
-  return { end: end!, earlier };
+  return { ...taken!, earlier };
+}
+
+function rejectRetired(end: Position): void {
+  if (successorOf(end) !== "") throw new Retired(successorOf(end));
 }
 
 function checkAlone(members: readonly Member[]): void {

@@ -55,10 +55,22 @@ export interface MemberHost {
 }
 
 export interface RunningArchive {
-  /** Waits until the archive knows of this cluster, if it is one member, but not for long. */
+  /** Waits until the archive lets a single member serve. */
   begin(): Promise<void>;
-  /** Archives the rest of the log. */
-  stop(): Promise<void>;
+  /** Returns whether the archive has every write. */
+  isCaughtUp(): boolean;
+  /**
+   * Archives the rest of the log. `idleMs` is the time since the last client left. Returns a message
+   * that names the writes which could not be archived, or null.
+   */
+  stop(idleMs: number): Promise<string | null>;
+  /** Stops at once, and leaves the rest to the other members. */
+  abandon(): Promise<void>;
+}
+
+/** A member has stopped with acknowledged writes that its archive may lack. */
+export class UnarchivedWrites extends Error {
+  override name = "UnarchivedWrites";
 }
 
 export interface RunningParts {
@@ -162,11 +174,15 @@ export class RunningMember {
     // The clients are still connected, so their writes continue through the next leader.
     await new Promise<void>((done) => member.handOver(done));
     const { client, metrics, peer } = this.#listeners;
+    const idleMs = client.length === 0 ? 0 : Math.min(...client.map((each) => each.idleMs));
     await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs)));
     await this.#clientsClosed;
-    await this.archive?.stop();
+    // The other members continue after a removal or a repair.
+    const isFinal = this.isStopRequested && !this.#isRemoved;
+    const loss = await (isFinal ? this.archive?.stop(idleMs) : this.archive?.abandon());
     await new Promise<void>((done) => member.stop(done));
     await Promise.all([...peer.map((listener) => listener.stop(0)), tracing?.stop()]);
     log.info("closed etcd server", fields);
+    if (typeof loss === "string") this.#host.fail(new UnarchivedWrites(loss));
   }
 }

@@ -53,7 +53,7 @@ async function archivedCluster(memberCount: number, neededRelease = "") {
 test("a member in memory goes on from the archive", async () => {
   const { archive, options, timeline } = await archivedCluster(1);
   const { epoch } = await takeOver(archive, options, false);
-  expect(epoch).toEqual({ timeline, epoch: (await endOfTimeline(archive, timeline)).epoch });
+  expect(epoch).toMatchObject({ timeline, epoch: (await endOfTimeline(archive, timeline)).epoch });
   expect(options.disk.exists("/memory/member/snap/db")).toBe(true);
 });
 

@@ -3,23 +3,32 @@
  * empty or another instance went on without it. So for a cluster of one the disk is only a cache, and
  * any machine can be the next one.
  */
+import { hostname } from "node:os";
 import {
   type ArchiveFiles,
   ArchiveProblem,
   beginCluster,
-  continueEpoch,
   type Epoch,
-  endOfTimeline,
+  findEnd,
+  type Instance,
+  isArchiveError,
+  isSameTimeline,
+  isTakenOver,
   MissingKey,
   type Position,
-  timelinesOf,
+  type StartedTimeline,
+  successorOf,
+  TakenOver,
+  timelineOf,
+  timelineToContinue,
+  UnsuitableStore,
+  WriterState,
 } from "../archive/index.ts";
 import { runSteps } from "../base/budget.ts";
 import { memberPaths } from "../base/member-paths.ts";
-import { NewerFormat } from "../base/newer-format.ts";
 import { initialClusterOf, parseInitialCluster } from "../cluster/index.ts";
 import { DatabaseImage } from "../database/index.ts";
-import { ObjectStoreError } from "../io/index.ts";
+import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../io/index.ts";
 import {
   type MemberOptions,
   replaySettingsOf,
@@ -27,19 +36,35 @@ import {
   storedMembersOf,
 } from "../server/index.ts";
 import { LogReader } from "../wal/index.ts";
-import { readEpoch, writeEpoch } from "./epoch-file.ts";
+import { readEpoch, type StoredEpoch, writeEpoch } from "./epoch-file.ts";
 import { restoreMember } from "./restore-member.ts";
 
-/** Time for the archive to tell whether the first instance was replaced. */
+/** Time for the archive to tell whether a member that can do without it was replaced. */
 const ANSWER_MS = 10_000;
+/** Time for which a start is retried while the store responds with transient errors. */
+const RETRY_FOR_MS = 30_000;
+const RETRY_MS_MIN = 500;
+const RETRY_MS_MAX = 5000;
 
 export interface ArchivedStart {
-  /** Epoch in which this member archives; null if it is to find out. */
+  readonly instance: Instance;
+  /** Epoch of the member's files; null if it is to find out. */
   readonly epoch: Epoch | null;
-  /** End of the archived log, if this instance wrote it. */
-  readonly end?: Position;
+  /** See `ArchiverOptions`. */
+  readonly needsArchive: boolean;
+  readonly started?: StartedTimeline;
+  /** Time for which the cluster was scaled to zero. */
+  readonly idleMs?: number;
   /** See `RestoredMember`. */
   readonly earlier?: MemberOptions["earlier"];
+}
+
+interface Start {
+  readonly archive: ArchiveFiles;
+  readonly options: MemberOptions;
+  readonly instance: Instance;
+  readonly own: StoredEpoch | null;
+  readonly needsArchive: boolean;
 }
 
 /**
@@ -52,133 +77,165 @@ export async function takeOver(
   options: MemberOptions,
   isSynced: boolean,
 ): Promise<ArchivedStart> {
-  try {
-    const own = readEpoch(options.disk, `${options.dataDirectory}/member`);
-    if (own?.takenOver !== undefined) {
-      // A supervisor starts this instance again at once. It must not take the cluster back, because
-      // the two would do so for ever.
-      throw new StartProblem(
-        `${own.takenOver}. To take it back, start with an empty data directory`,
-      );
+  const { clock, logger, random } = options;
+  const instance = { id: archive.randomId(), host: hostname(), isSynced };
+  const backoff = new Backoff(RETRY_MS_MIN, random);
+  const untilMs = clock.monotonicMs() + RETRY_FOR_MS;
+  for (;;) {
+    try {
+      return await decide(archive, options, instance);
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError || error instanceof ArchiveProblem)) throw error;
+      // A store that cannot be reached at all is more likely misconfigured than busy.
+      const isBusy =
+        error instanceof ObjectStoreError && error.isTransient && error.code !== UNREACHABLE;
+      if (!isBusy || clock.monotonicMs() >= untilMs) {
+        throw new StartProblem(`--archive: ${error.message}`);
+      }
+      logger.warn("failed to open the archive; trying again", { error: error.message });
+      await pause(clock, backoff.nextMs(RETRY_MS_MAX));
     }
-    if (!hasLog(options)) return await startWithoutLog(archive, options, own, isSynced);
-    return own === null ? { epoch: null } : await startWithLog(archive, options, own, isSynced);
-  } catch (error) {
-    throw isExpected(error) ? new StartProblem(`--archive: ${error.message}`) : error;
   }
 }
 
-async function startWithLog(
+function decide(
   archive: ArchiveFiles,
   options: MemberOptions,
-  own: Epoch,
-  isSynced: boolean,
+  instance: Instance,
 ): Promise<ArchivedStart> {
-  const asBefore = { epoch: own };
+  const own = readEpoch(options.disk, `${options.dataDirectory}/member`);
+  if (own?.takenOver !== undefined) {
+    // A supervisor starts this instance again at once. It must not take the cluster back, because
+    // the two would do so for ever.
+    throw new StartProblem(`${own.takenOver}. To take it back, start with an empty data directory`);
+  }
+  // In release 0.2.0, only a member that was restored from the archive had an epoch.
+  const isCache = own !== null && (own.needsArchive ?? own.epoch > 0);
+  const needsArchive = instance.isSynced || isCache || options.isInMemory === true;
+  const start = { archive, options, instance, own, needsArchive };
+  return hasLog(options) ? startWithLog(start) : startWithoutLog(start);
+}
+
+async function startWithLog(start: Start): Promise<ArchivedStart> {
+  const { archive, options, instance, own, needsArchive } = start;
+  const asBefore = { instance, epoch: own, needsArchive };
   const { memberCount, appliedIndex } = storedState(options);
   // One member cannot take over a cluster of several.
-  if (memberCount > 1) return asBefore;
-  const { logger } = options;
-  for (;;) {
-    const end = await answerOf(endOfTimeline(archive, own.timeline), archive, options, own);
-    if (end === null) return asBefore;
-    if (end.epoch > own.epoch) {
-      logger.warn("another instance took this cluster over");
-      return restored(archive, options, own.timeline, isSynced);
-    }
-    if (isBehind(options, appliedIndex, end)) {
-      logger.warn("the disk lacks writes that the archive has");
-      return restored(archive, options, own.timeline, isSynced);
-    }
-    if (!end.isComplete || isSynced) return asBefore;
-    const isNext = await answerOf(continueEpoch(archive, end), archive, options, own);
-    if (isNext !== false) return asBefore;
+  if (memberCount > 1) return { ...asBefore, needsArchive: instance.isSynced };
+  const end = await awaitArchive(start, findOwnEnd(archive, own));
+  if (own === null || end === null) return asBefore;
+  const { logger, clock } = options;
+  if (end.takeover?.isPromotion === true) {
+    const { message } = new TakenOver(end.takeover);
+    throw new StartProblem(
+      `${message}. To make this member's data current again, run: cairn archive promote ` +
+        `${archive.store.url} --timeline ${own.timeline}`,
+    );
   }
+  if (successorOf(end) !== "" || isTakenOver(own, end)) {
+    logger.warn("another instance took this cluster over");
+    return restore(start, successorOf(end) || own.timeline);
+  }
+  if (!hasEntry(options, appliedIndex, end.last.index)) {
+    logger.warn("the disk lacks writes that the archive has");
+    return restore(start, own.timeline);
+  }
+  const hasRunSince = hasEntry(options, appliedIndex, end.last.index + 1);
+  return { ...asBefore, idleMs: hasRunSince ? 0 : idleSince(end, clock.wallMs()) };
 }
 
-async function startWithoutLog(
-  archive: ArchiveFiles,
-  options: MemberOptions,
-  own: Epoch | null,
-  isSynced: boolean,
-): Promise<ArchivedStart> {
-  const { disk, dataDirectory, clusterToken, newDigest, clock } = options;
+/** Returns null if the archive does not have the member's timeline. */
+async function findOwnEnd(archive: ArchiveFiles, own: Epoch | null): Promise<Position | null> {
+  await archive.prepare();
+  if (own === null || !isSameTimeline(own, await timelineOf(archive, own.timeline))) return null;
+  return findEnd(archive, own.timeline);
+}
+
+async function startWithoutLog(start: Start): Promise<ArchivedStart> {
+  const { archive, options, instance, own, needsArchive } = start;
+  const { disk, dataDirectory, clusterToken, newDigest } = options;
   const byName = parseInitialCluster(options.initialCluster);
-  if (byName.size > 1 || options.initialClusterState !== "new") return { epoch: null };
+  const asMember = { instance, epoch: null, needsArchive: instance.isSynced };
+  if (options.initialClusterState !== "new") return asMember;
   const { clusterId } = initialClusterOf(byName, clusterToken, newDigest);
+  if (byName.size > 1) {
+    // A founding member may start after the others have begun to archive.
+    if (options.remoteCluster === undefined) await rejectFullArchive(archive);
+    return asMember;
+  }
+  await archive.prepare();
   for (;;) {
-    const timeline = (await archive.timelines(timelinesOf(clusterId))).at(-1);
-    if (timeline !== undefined) {
+    const timeline = await timelineToContinue(archive, clusterId);
+    if (timeline !== null) {
       // This instance ended before it served anybody, and nobody else did.
-      const isUnused = own?.timeline === timeline && (await isEmpty(archive, own));
-      return isUnused ? { epoch: own } : restored(archive, options, timeline, isSynced);
+      const end = own?.timeline === timeline ? await findEnd(archive, timeline) : null;
+      const isUnused = end !== null && !isTakenOver(own!, end) && end.last.index === 0;
+      return isUnused ? { instance, epoch: own, needsArchive } : restore(start, timeline);
     }
-    await refuseOthers(archive);
-    const replay = replaySettingsOf(options);
-    const end = await beginCluster(archive, clusterId, replay, clock.wallMs(), isSynced);
-    if (end === null) continue;
-    const epoch = { timeline: end.timeline, epoch: end.epoch };
+    const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
+    if (begun === null) continue;
+    const epoch = { timeline: begun.end.timeline, epoch: 0, timelineId: instance.id };
     disk.makeDirectory(`${dataDirectory}/member`);
-    writeEpoch(disk, `${dataDirectory}/member`, epoch);
-    return { epoch, end };
+    writeEpoch(disk, `${dataDirectory}/member`, { ...epoch, needsArchive });
+    const started = { ...begun, creator: instance.id, log: null };
+    return { instance, epoch, needsArchive, started };
   }
 }
 
-/**
- * An archive with other clusters alone is most likely that of this member, started with another name or URL: the
- * cluster's id comes from them. An empty cluster must not take the place of a full one.
- */
-async function refuseOthers(archive: ArchiveFiles): Promise<void> {
-  const others = await archive.timelines();
-  if (others.length === 0) return;
+/** Members that have all lost their disks must not serve an empty cluster in the place of a full one. */
+async function rejectFullArchive(archive: ArchiveFiles): Promise<void> {
+  const timelines = await archive.timelines();
+  if (timelines.length === 0) return;
+  const { url } = archive.store;
   throw new StartProblem(
-    `${archive.store.url} has another cluster (${others.at(-1)}), and this member has no data. To go on with that ` +
-      "cluster, start with the --name, --initial-advertise-peer-urls and --initial-cluster-token that it had, or " +
-      `restore it: cairn util restore. For a new cluster, choose another place, such as ${archive.store.url}/new`,
+    `${url} has the data of a cluster (${timelines.at(-1)}), but this member has none, and no other member is ` +
+      `running. If the others have their data, start them first. If all disks are lost, restore each member: cairn ` +
+      `util restore --from ${url}. For a new cluster, choose another place, such as ${url}/new`,
   );
 }
 
-async function restored(
-  archive: ArchiveFiles,
-  options: MemberOptions,
+async function restore(
+  { archive, options, instance }: Start,
   timeline: string,
-  isSynced: boolean,
 ): Promise<ArchivedStart> {
-  const { end, earlier } = await restoreMember(archive, options, timeline, isSynced);
-  return { epoch: { timeline, epoch: end.epoch }, end, earlier };
+  const { epoch, started, previous, earlier } = await restoreMember(
+    archive,
+    options,
+    instance,
+    timeline,
+  );
+  const idleMs = idleSince(previous, options.clock.wallMs());
+  return { instance, epoch, needsArchive: true, started, idleMs, earlier };
+}
+
+function idleSince({ state, wallMs }: Position, nowMs: number): number {
+  return state === WriterState.idle ? Math.max(0, nowMs - (wallMs ?? nowMs)) : 0;
 }
 
 function hasLog({ disk, walDirectory }: MemberOptions): boolean {
   return disk.exists(walDirectory) && disk.list(walDirectory).some((name) => name.endsWith(".wal"));
 }
 
-async function isEmpty(archive: ArchiveFiles, own: Epoch): Promise<boolean> {
-  const end = await endOfTimeline(archive, own.timeline);
-  return end.epoch === own.epoch && end.last.index === 0;
-}
-
 /**
- * Waits for the archive. Before anybody took the cluster over, a member also starts while the archive
- * does not answer; the result is null then.
+ * Waits for the archive. A member whose disk is the source of truth also starts while the archive does
+ * not respond; the result is null then.
  */
-async function answerOf<Answer>(
-  answer: Promise<Answer>,
-  archive: ArchiveFiles,
-  { clock, logger }: MemberOptions,
-  own: Epoch,
-): Promise<Answer | null> {
-  if (own.epoch > 0) return answer;
+async function awaitArchive(
+  { archive, options: { clock, logger }, needsArchive }: Start,
+  end: Promise<Position | null>,
+): Promise<Position | null> {
+  if (needsArchive) return end;
   const late = Promise.withResolvers<never>();
   const timer = clock.setTimer(ANSWER_MS, () => {
     late.reject(new ObjectStoreError(`${archive.store.url} did not answer in time`));
   });
   try {
-    return await Promise.race([answer, late.promise]);
+    return await Promise.race([end, late.promise]);
   } catch (error) {
-    const isPassing = isExpected(error) || error instanceof NewerFormat;
-    if (!isPassing || error instanceof MissingKey) throw error;
-    const { message } = error as Error;
-    logger.warn("starting without knowing whether another instance took over", { error: message });
+    const isPermanent = error instanceof MissingKey || error instanceof UnsuitableStore;
+    if (!isArchiveError(error) || isPermanent) throw error;
+    const fields = { error: error.message };
+    logger.warn("starting without knowing whether another instance took over", fields);
     return null;
   } finally {
     timer.cancel();
@@ -197,18 +254,12 @@ function storedState({ disk, dataDirectory, walDirectory }: MemberOptions) {
   return { appliedIndex, memberCount };
 }
 
-/** Whether the archive has entries that the disk lacks: it was put back to an earlier state. */
-function isBehind(
+/** Returns whether the database or the log on the disk has an entry. */
+function hasEntry(
   { disk, walDirectory }: MemberOptions,
   appliedIndex: number,
-  { last: { index } }: Position,
+  index: number,
 ): boolean {
-  return (
-    appliedIndex < index &&
-    runSteps(new LogReader(disk, walDirectory, index - 1).read(index)) === null
-  );
-}
-
-function isExpected(error: unknown): error is Error {
-  return error instanceof ObjectStoreError || error instanceof ArchiveProblem;
+  if (appliedIndex >= index) return true;
+  return runSteps(new LogReader(disk, walDirectory, index - 1).read(index)) !== null;
 }

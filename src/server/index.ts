@@ -6,6 +6,7 @@ export type { ChangingLimits, SettingsReader } from "./maintenance/member-settin
 export { Member } from "./member/member.ts";
 export type { MemberEdge } from "./member/member-edge.ts";
 export type { MemberOptions } from "./member/member-options.ts";
+export type { StateFeed } from "./member/state-feed.ts";
 export { replaySettingsOf } from "./member/state-feed.ts";
 export { logShare, pageCacheShare } from "./memory/memory-shares.ts";
 export { AUDITED_METHODS } from "./methods/method-rules.ts";

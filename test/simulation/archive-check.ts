@@ -6,6 +6,7 @@ import { decodeKeyValue } from "../../src/api/index.ts";
 import {
   type ArchiveFiles,
   endOfTimeline,
+  MissingMoment,
   type Moment,
   restoreDatabase,
   surveyTimeline,
@@ -96,7 +97,14 @@ export class ArchiveCheck {
       { kind: "revision", revision: between(oldest.revision, newest.revision) },
       { kind: "entry", index: Math.max(oldest.index, between(oldest.index, newest.index) & ~15) },
     ]);
-    const state = this.#restore(moment, timeline);
+    let state: ReplicatedState;
+    try {
+      state = this.#restore(moment, timeline);
+    } catch (error) {
+      // Crashes and pauses leave times that cannot be restored.
+      if (moment.kind === "time" && error instanceof MissingMoment) return;
+      throw error;
+    }
     const index = state.stateMachine.appliedIndex();
     const what = `${JSON.stringify(moment)} of ${timeline}`;
     if (moment.kind === "entry") {

@@ -189,8 +189,8 @@ export const guards: readonly Incident[] = [
     edits: [
       {
         file: "archive/archiver.ts",
-        from: "if (!this.#isWriter()) return Number.POSITIVE_INFINITY;",
-        to: "if (index >= 0) return Number.POSITIVE_INFINITY;",
+        from: "if (committed > archived) this.#wake();",
+        to: "if (committed > archived) return committed;",
       },
     ],
   },
@@ -201,9 +201,9 @@ export const guards: readonly Incident[] = [
     edits: [
       {
         file: "archive/timeline-end.ts",
-        from: "if (!(await archive.store.create(logName(timeline, number), bytes))) return null;",
-        to: `await archive.store.remove(logName(timeline, number));
-  await archive.store.create(logName(timeline, number), bytes);`,
+        from: "if (!(await archive.store.create(name, bytes))) return null;",
+        to: `await archive.store.remove(name);
+  await archive.store.create(name, bytes);`,
       },
     ],
   },

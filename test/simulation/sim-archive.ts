@@ -1,10 +1,11 @@
 /** The archive of a run: each member gets the real archiver, with a store that fails as networks do. */
-import { ArchiveFiles, Archiver, EncryptedStore, type LogSource } from "../../src/archive/index.ts";
+import { ArchiveFiles, EncryptedStore, type LogSource } from "../../src/archive/index.ts";
 import { TEST_TOOLS } from "../../src/archive/testing/archived-log.ts";
 import { AesKey } from "../../src/io/bun/aes-key.ts";
 import { type Clock, type ObjectKeys, RetryingStore, silentLogger } from "../../src/io/index.ts";
-import { readEpoch, writeEpoch } from "../../src/member/epoch-file.ts";
-import { takeOver } from "../../src/member/take-over.ts";
+import { SimClock } from "../../src/io/testing/sim-clock.ts";
+import { attachArchiver } from "../../src/member/attach-archiver.ts";
+import { type ArchivedStart, takeOver } from "../../src/member/take-over.ts";
 import type { Member, MemberOptions } from "../../src/server/index.ts";
 import { ProcessExit, type SimProcess } from "./sim-process.ts";
 import { SimStore, type StoreQuality } from "./sim-store.ts";
@@ -21,7 +22,6 @@ export interface ArchiveSettings {
 }
 
 const MEMBER_DIRECTORY = "/data/member";
-const STOP_MS = 10_000;
 
 export class SimArchive {
   readonly store: SimStore;
@@ -30,18 +30,24 @@ export class SimArchive {
   readonly #settings: ArchiveSettings;
   readonly #tools: typeof TEST_TOOLS;
   readonly #keys: ObjectKeys | null;
+  readonly #clock: Clock;
+  readonly #starts = new Map<SimProcess, ArchivedStart>();
 
   constructor(world: SimWorld, settings: ArchiveSettings) {
     this.store = new SimStore(world, settings.quality);
     this.#settings = settings;
     this.#tools = { ...TEST_TOOLS, random: world.random("salt") };
     this.#keys = settings.isEncrypted ? keysOf(world) : null;
+    this.#clock = Object.assign(new SimClock(), { wallMs: () => Number.MAX_SAFE_INTEGER });
     this.files = this.filesIn(this.store.inner);
   }
 
-  filesIn(store: ConstructorParameters<typeof EncryptedStore>[0]): ArchiveFiles {
+  filesIn(
+    store: ConstructorParameters<typeof EncryptedStore>[0],
+    clock = this.#clock,
+  ): ArchiveFiles {
     const encrypted = new EncryptedStore(store, this.#keys, this.#tools);
-    return new ArchiveFiles(encrypted, this.#tools);
+    return new ArchiveFiles(encrypted, this.#tools, clock);
   }
 
   #storeOf(process: SimProcess, life: Life): RetryingStore {
@@ -51,9 +57,12 @@ export class SimArchive {
   /** Takes the cluster over if the disk is empty, and then calls `ready`. */
   prepare(process: SimProcess, options: MemberOptions, ready: () => void): void {
     const life = new Life(process);
-    const files = this.filesIn(this.#storeOf(process, life));
+    const files = this.filesIn(this.#storeOf(process, life), life.clock);
     takeOver(files, { ...options, clock: life.clock }, this.#settings.isSynced).then(
-      () => life.soon(ready),
+      (start) => {
+        this.#starts.set(process, start);
+        life.soon(ready);
+      },
       (error: Error) =>
         life.soon(() => {
           throw new ProcessExit(`archive: ${error.message}`);
@@ -63,35 +72,33 @@ export class SimArchive {
 
   /** Archives a member until its process ends. Returns the function that ends it in good order. */
   attach(process: SimProcess, member: Member): (done: () => void) => void {
-    const { intervalMs, retentionMs, objectsPerMerge, isSynced } = this.#settings;
+    const { intervalMs, retentionMs, objectsPerMerge } = this.#settings;
     const life = new Life(process);
     const { disk } = member.options;
     const feed = member.openFeed();
-    const archiver = new Archiver({
-      archive: this.filesIn(this.#storeOf(process, life)),
+    const { stop } = attachArchiver({
+      archive: this.filesIn(this.#storeOf(process, life), life.clock),
       source: life.sourceOf(feed),
       clock: life.clock,
       logger: silentLogger,
       intervalMs,
       retentionMs,
       objectsPerMerge,
-      isSynced,
-      epoch: readEpoch(disk, MEMBER_DIRECTORY),
+      feed,
+      start: this.#starts.get(process)!,
+      disk,
+      memberDirectory: MEMBER_DIRECTORY,
+      isInMemory: false,
+      isForced: false,
       // Copies are restored at the end of a run.
       proofIntervalMs: 0,
       restoreCopy: () => Promise.reject(new Error("there is no other process")),
-      hasClients: () => true,
-      onArchived: () => life.run(() => applyMore()),
-      onEpoch: (epoch) => life.run(() => writeEpoch(disk, MEMBER_DIRECTORY, epoch)),
-      onTakenOver: (error) =>
+      exit: (error) =>
         life.soon(() => {
           throw new ProcessExit(`replaced: ${error.message}`);
         }),
     });
-    feed.keepFor(archiver);
-    const applyMore = isSynced ? feed.holdBack(() => archiver.applyLimit()) : () => {};
-    archiver.start();
-    return (done) => void archiver.stop(STOP_MS).then(() => life.soon(done));
+    return (done) => void stop(false).then(() => life.soon(done));
   }
 }
 
@@ -141,6 +148,8 @@ class Life {
       clusterId: feed.clusterId,
       replay: feed.replay,
       leads: () => feed.leads(),
+      hasLeader: () => feed.hasLeader(),
+      termStart: () => feed.termStart(),
       isAlone: () => feed.isAlone(),
       committed: () => feed.committed(),
       applied: () => feed.applied(),

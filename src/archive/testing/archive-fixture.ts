@@ -2,8 +2,10 @@
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import { RandomEntries } from "../../server/testing/random-entries.ts";
 import { MachineFixture } from "../../state-machine/testing/machine-fixture.ts";
+import { type BegunEpoch, beginEpoch } from "../begin-epoch.ts";
 import type { Moment } from "../find-moment.ts";
 import type { Mark } from "../log-object.ts";
 import { restoreDatabase } from "../restore-database.ts";
@@ -12,8 +14,10 @@ import { verifyTimeline } from "../verify.ts";
 import { ArchivedLog, type ArchivingMember } from "./archived-log.ts";
 
 export class ArchiveFixture {
-  readonly store = new FaultStore();
-  readonly log = new ArchivedLog(this.store);
+  readonly clock = new SimClock();
+  /** The store's clock stays right when a test changes `clock.wallMs`. */
+  readonly store = new FaultStore({ wallMs: this.clock.wallMs.bind(this.clock) });
+  readonly log = new ArchivedLog(this.store, this.clock);
   readonly #entries = new RandomEntries(new SeededRandom(1), 1);
 
   /** Applies an entry on members. */
@@ -28,6 +32,14 @@ export class ArchiveFixture {
     const problems = await verifyTimeline(this.log.files, timeline!, () => {});
     if (problems.length > 0) throw new Error(problems.join("\n"));
     return (await endOfTimeline(this.log.files, timeline!)).last.index;
+  }
+
+  /** Takes a timeline over as a new instance without a disk does. */
+  async takeOver(timeline: string, isSynced: boolean = false): Promise<BegunEpoch> {
+    const { files } = this.log;
+    const instance = { id: files.randomId(), host: "next", isSynced };
+    const claim = { keepsRevision: false, check: () => {} };
+    return beginEpoch(files, instance, await endOfTimeline(files, timeline), claim);
   }
 
   /** Restores a moment, which must give the state that the log gives, and returns what was reached. */

@@ -11,11 +11,12 @@ import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { Entry } from "../../raft/index.ts";
 import { MachineFixture } from "../../state-machine/testing/machine-fixture.ts";
 import { ArchiveFiles } from "../archive-files.ts";
-import { Archiver } from "../archiver.ts";
+import { Archiver, type ArchiverOptions } from "../archiver.ts";
 import type { ObjectTools } from "../envelope.ts";
 import type { LogSource } from "../log-source.ts";
 import { restoreDatabase } from "../restore-database.ts";
-import type { Epoch, TakenOver } from "../timeline-writer.ts";
+import type { TakenOver } from "../taken-over.ts";
+import type { Epoch } from "../timeline-writer.ts";
 
 export const TEST_TOOLS: ObjectTools = {
   nextTurn: async () => {},
@@ -42,7 +43,7 @@ export interface Moment {
 }
 
 export class ArchivedLog {
-  readonly clock = new SimClock();
+  readonly clock: SimClock;
   readonly machine = new MachineFixture(new FaultDisk());
   readonly entries: Entry[] = [];
   readonly logger = new RecordingLogger();
@@ -52,9 +53,10 @@ export class ArchivedLog {
   /** Used by the members that start from now on. */
   files: ArchiveFiles;
 
-  constructor(store: FaultStore) {
+  constructor(store: FaultStore, clock: SimClock = new SimClock()) {
+    this.clock = clock;
     this.store = store;
-    this.files = new ArchiveFiles(store, TEST_TOOLS);
+    this.files = new ArchiveFiles(store, TEST_TOOLS, this.clock);
   }
 
   apply(entry: Entry): void {
@@ -98,10 +100,15 @@ export class ArchivingMember implements LogSource {
   isConnected = true;
   isAloneInCluster = false;
   takenOver: TakenOver | null = null;
+  epoch: Epoch | null = null;
   appliedIndex = 0;
   trimmedIndex = 0;
 
-  constructor(log: ArchivedLog, epoch: Epoch | null = null) {
+  constructor(
+    log: ArchivedLog,
+    epoch: Epoch | null = null,
+    options: Partial<ArchiverOptions> = {},
+  ) {
     this.#log = log;
     const { clock, logger, files: archive } = log;
     this.archiver = new Archiver({
@@ -113,21 +120,33 @@ export class ArchivingMember implements LogSource {
       retentionMs: 0,
       objectsPerMerge: 10,
       epoch,
-      isSynced: false,
+      instance: { id: archive.randomId(), host: "member", isSynced: false },
+      needsArchive: false,
+      isForced: false,
       proofIntervalMs: PROOF_INTERVAL_MS,
       restoreCopy: (timeline, { index }) => log.restoreCopy(timeline, index),
-      hasClients: () => true,
-      onArchived: () => {},
-      onEpoch: () => {},
+      onProgress: () => {},
+      onEpoch: (saved) => {
+        this.epoch = saved;
+      },
       onTakenOver: (error) => {
         this.takenOver = error;
       },
+      ...options,
     });
     this.archiver.start();
   }
 
   leads(): boolean {
     return this.isLeading;
+  }
+
+  hasLeader(): boolean {
+    return this.isLeading && this.isConnected;
+  }
+
+  termStart(): number {
+    return 1;
   }
 
   isAlone(): boolean {

@@ -1,7 +1,12 @@
 /** Commands of `cairn archive`. */
+import { hostname } from "node:os";
 import {
   ArchiveProblem,
-  pruneAll,
+  type Instance,
+  promoteTimeline,
+  pruneTimeline,
+  pruneTimelines,
+  readCurrent,
   surveyArchive,
   type TimelineSurvey,
   verifyTimeline,
@@ -46,6 +51,12 @@ export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<vo
     const surveys = await surveyArchive(files);
     const header = ["timeline", "from", "to", "revisions", "bases", "objects", "size"];
     io.stdout.write(tableText(header, surveys.map(rowOf)));
+    const current = await readCurrent(files);
+    if (surveys.length > 1) io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
+    for (const { timeline, missing } of surveys) {
+      if (missing !== null)
+        io.stdout.write(`${timeline}: the latest state cannot be restored: ${missing}\n`);
+    }
     for (const { timeline, proofs } of surveys) io.stdout.write(proofText(timeline, proofs));
     const bytes = surveys.reduce((sum, survey) => sum + survey.bytes, 0);
     const dollars = files.store.url.startsWith("s3:") ? (bytes / 1e9) * GIGABYTE_PRICE : 0;
@@ -119,10 +130,38 @@ export function rehearseRestore(context: ArchiveContext, flags: FlagSet): Promis
 export function pruneArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
   const { io, clock } = context;
   const keepFromMs = keepFromOf(flags.text("keep"), clock.wallMs());
-  return withArchive(context, flags, async ({ files }, timelines) => {
-    const byCluster = Map.groupBy(timelines, (timeline) => timeline.split("-")[0]);
-    let count = 0;
-    for (const each of byCluster.values()) count += await pruneAll(files, each, keepFromMs);
+  const timeline = flags.text("timeline");
+  return withArchive(context, flags, async ({ files }) => {
+    const { count, promoted } =
+      timeline === ""
+        ? await pruneTimelines(files, commandInstance(files), keepFromMs)
+        : { count: await pruneTimeline(files, timeline, keepFromMs), promoted: null };
+    if (promoted !== null) {
+      io.stdout.write(
+        `${promoted} has replaced a stopped cluster and is the current timeline now\n`,
+      );
+    }
     io.stdout.write(`removed ${count} objects\n`);
   });
+}
+
+export function promoteArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
+  const timeline = flags.text("timeline");
+  return withArchive(context, flags, async ({ files }) => {
+    const previous = await promoteTimeline(files, commandInstance(files), timeline);
+    const replaced = previous === null || previous === timeline ? "" : `, instead of ${previous}`;
+    context.io.stdout.write(`${timeline} is the current timeline${replaced}\n`);
+  });
+}
+
+export function rollBackArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
+  return withArchive(context, flags, async ({ files }) => {
+    // Loaded late, because it needs most of a member's code.
+    const { runRollback } = await import("./rollback.ts");
+    await runRollback(context, flags, files, commandInstance(files));
+  });
+}
+
+function commandInstance(files: OpenedArchive["files"]): Instance {
+  return { id: files.randomId(), host: hostname(), isSynced: false };
 }

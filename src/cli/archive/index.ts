@@ -9,8 +9,16 @@ import {
   stringFlag,
 } from "../args/index.ts";
 import type { CommandIo } from "../output/index.ts";
+import { MOMENT_FLAGS } from "../util/restore/moment-of.ts";
 import { ACCESS_FLAGS } from "./access-flags.ts";
-import { listArchive, pruneArchive, rehearseRestore, verifyArchive } from "./commands.ts";
+import {
+  listArchive,
+  promoteArchive,
+  pruneArchive,
+  rehearseRestore,
+  rollBackArchive,
+  verifyArchive,
+} from "./commands.ts";
 import type { ArchiveContext } from "./context.ts";
 import { rehearseCommand } from "./rehearse-command.ts";
 
@@ -44,8 +52,40 @@ const root: Command<ArchiveContext> = {
           ...stringFlag("keep", "how far back the archive must reach, such as 30d"),
           required: true,
         },
+        stringFlag(
+          "timeline",
+          "prune only this timeline, and remove it if it is old and not the current one",
+        ),
       ],
       run: pruneArchive,
+    },
+    {
+      name: "promote",
+      usage: "<archive> --timeline {name}",
+      short: "Makes a timeline the current one, such as that of a restored cluster",
+      long:
+        "Makes a timeline the current one: the one that restores use by default, and that a member without data\n" +
+        "continues. A single member that still writes the previous one stops serving.",
+      wordCount: 1,
+      flags: [
+        { ...stringFlag("timeline", "name of the timeline, as list prints it"), required: true },
+      ],
+      run: promoteArchive,
+    },
+    {
+      name: "rollback",
+      usage: "<archive> --at {time}",
+      short: "Rolls a single member back to an earlier state",
+      long:
+        "Begins a new current timeline with an earlier state and a raised revision. A running member exits, and\n" +
+        "has that state after its next start, with or without a disk. Nothing is removed from the archive.",
+      wordCount: 1,
+      flags: [
+        ...MOMENT_FLAGS,
+        stringFlag("timeline", "timeline that has the state (default: the current one)"),
+        stringFlag("directory", "directory to make for the copy (default: among temporary files)"),
+      ],
+      run: rollBackArchive,
     },
     helpCommand(
       () => archiveProgram,

@@ -13,7 +13,7 @@ export const rehearseCommand = {
   wordCount: 1,
   flags: [
     stringFlag("directory", "directory to make for the copy (default: among temporary files)"),
-    stringFlag("timeline", "timeline of the archive (default: the youngest that has the moment)"),
+    stringFlag("timeline", "timeline of the archive (default: the current one)"),
     stringFlag("at", "time to restore, such as 10:05, 2026-12-24T10:05 or 10m (ago)"),
     int64Flag(
       "revision",

@@ -1,6 +1,6 @@
 /** `rehearse`: restores a moment into a temporary directory, to see that it works. */
-import { mkdtempSync, writeFileSync } from "node:fs";
-import { constants, setPriority, tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
+import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { type ArchiveFiles, restoreDatabase } from "../../archive/index.ts";
 import { budget } from "../../base/budget.ts";
@@ -10,8 +10,9 @@ import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
 import { openFileStore } from "../util/database/file-store.ts";
 import { momentOf } from "../util/restore/moment-of.ts";
-import { handleSignals, removeUnlessFinished } from "../util/restore/unfinished-output.ts";
+import { handleSignals } from "../util/restore/unfinished-output.ts";
 import type { ArchiveContext } from "./context.ts";
+import { withScratchDirectory } from "./scratch-directory.ts";
 
 /** Work between two pauses, in units of the budget. */
 const UNITS_PER_PAUSE = 10_000;
@@ -34,14 +35,9 @@ export async function rehearse(
   const moment = momentOf(flags, clock.wallMs(), selectsState ? undefined : ["at", "entry"]);
   const startMs = clock.monotonicMs();
   const disk = new BunDisk();
-  const given = flags.text("directory");
-  if (given !== "" && disk.exists(given)) badArguments(`${given} exists`);
-  await removeUnlessFinished(disk, async (output) => {
-    if (given !== "") output.makeDirectory(given);
-    const directory = given === "" ? makeTemporaryDirectory() : given;
-    output.add(directory);
+  await withScratchDirectory(disk, flags, async (directory) => {
     const path = join(directory, "db");
-    const { mark } = await restoreDatabase(archive, {
+    const { mark, caveat } = await restoreDatabase(archive, {
       disk,
       path,
       moment,
@@ -52,8 +48,8 @@ export async function rehearse(
       onProgress: pause,
       ...(isBackground ? BACKGROUND : {}),
     });
+    if (caveat !== null) io.stderr.write(`${caveat}\n`);
     const found = await hashOf(disk, path, revision, pause);
-    output.remove();
     const { hash, hashRevision, compactRevision } = found;
     if (flags.flag("json")) {
       io.stdout.write(`${JSON.stringify({ hash, revision: hashRevision, compactRevision })}\n`);
@@ -66,14 +62,6 @@ export async function rehearse(
         `compacted at ${Math.max(0, compactRevision)}\n`,
     );
   });
-}
-
-function makeTemporaryDirectory(): string {
-  try {
-    return mkdtempSync(join(tmpdir(), "cairn-rehearsal-"));
-  } catch (error) {
-    throw new ExitError(ExitCode.error, `${(error as Error).message}; set --directory`);
-  }
 }
 
 async function hashOf(

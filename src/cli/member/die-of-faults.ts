@@ -8,6 +8,7 @@ import { TreeDamage } from "../../bbolt/index.ts";
 import { DatabaseDamage } from "../../database/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError } from "../../io/index.ts";
+import { UnarchivedWrites } from "../../member/index.ts";
 import { ForkedHistory, LostLog } from "../../raft/index.ts";
 import { UnknownEtcdVersion } from "../../state-machine/index.ts";
 import { WalDamage } from "../../wal/index.ts";
@@ -51,6 +52,8 @@ export function dieOfFaults(
       log.fatal("this member was replaced; ending before anything more is acknowledged", {
         error: error.message,
       });
+    } else if (error instanceof UnarchivedWrites) {
+      log.fatal("stopped before all writes were archived", { error: error.message });
     } else if (error instanceof ForkedHistory) {
       const fields = { error: error.message, "what-to-do": AFTER_FORK };
       log.fatal(

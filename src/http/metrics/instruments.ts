@@ -59,6 +59,20 @@ function addArchiveFamilies(registry: MetricsRegistry, instruments: MemberInstru
     "1 if the leader writes another archive than this member has.",
     (archive) => Number(archive.isApart()),
   );
+  add(
+    "cairn_archive_objects_missing",
+    "1 if the archive lacks objects that a restore of the latest state needs; only the leader has it.",
+    (archive) => negate(archive.isRestorable()),
+  );
+  add(
+    "cairn_archive_timeline_not_current",
+    "1 if the cluster writes another timeline than the archive's current one; only the leader has it.",
+    (archive) => negate(archive.isCurrent()),
+  );
+}
+
+function negate(value: boolean | null): number | undefined {
+  return value === null ? undefined : Number(!value);
 }
 
 export function addInstrumentFamilies(

@@ -40,5 +40,5 @@ export async function openArchiveAt(
   const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const tools = { compression: zstd, newDigest: newBunDigest, random: new BunRandom(), nextTurn };
   const store = new EncryptedStore(new RetryingStore(plain, clock, tools.random), keys, tools);
-  return { files: new ArchiveFiles(store, tools), store, keyId: keys?.ids().at(-1) ?? null };
+  return { files: new ArchiveFiles(store, tools, clock), store, keyId: keys?.ids().at(-1) ?? null };
 }

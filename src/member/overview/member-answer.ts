@@ -59,6 +59,8 @@ const FORM = z.object({
         proofAgeSeconds: z.number(),
         hasProofFailed: z.boolean(),
         isApart: z._default(z.boolean(), false),
+        lacksObjects: z._default(z.boolean(), false),
+        isNotCurrent: z._default(z.boolean(), false),
       }),
     ),
     isSynced: z.boolean(),

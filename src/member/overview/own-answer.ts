@@ -16,6 +16,8 @@ function archiveReportOf(archive: ArchiveState): ArchiveReport {
     proofAgeSeconds: proof?.ageSeconds ?? 0,
     hasProofFailed: proof?.hasFailed ?? false,
     isApart: archive.isApart(),
+    lacksObjects: archive.isRestorable() === false,
+    isNotCurrent: archive.isCurrent() === false,
   };
 }
 

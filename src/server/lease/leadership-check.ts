@@ -19,7 +19,7 @@ const ATTEMPTS_MAX = 3;
 
 export interface LeadershipCheckParts {
   readonly node: NodeView;
-  readonly reads: Pick<Reads, "isLeadershipKnown" | "confirm">;
+  readonly reads: Pick<Reads, "isLeadershipKnown" | "isFenced" | "confirm">;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
 }
@@ -36,7 +36,7 @@ export class LeadershipCheck {
   /** Returns whether a majority confirmed this leader recently, or there is nobody to ask. */
   isConfirmed(): boolean {
     const { node, reads, clock, electionTimeoutMs } = this.#parts;
-    if (!node.isLeader()) return false;
+    if (!node.isLeader() || reads.isFenced()) return false;
     const ageMs = clock.monotonicMs() - this.#confirmedMs;
     if (node.term() === this.#term && ageMs <= VALID_ELECTIONS * electionTimeoutMs) return true;
     return reads.isLeadershipKnown();

@@ -70,6 +70,8 @@ export class LeaseExpiry {
   #checkpointIndex = 0;
   #stopped = false;
   expiredCount = 0;
+  /** Time for which the cluster was scaled to zero. The first promotion counts it against all leases. */
+  elapsedMs = 0;
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
@@ -88,7 +90,8 @@ export class LeaseExpiry {
     const { lessor, clock, background, electionTimeoutMs } = this.#parts;
     if (isLeading && term === this.#term) return;
     if (isLeading) {
-      lessor.promote(this.#leaseClock, electionTimeoutMs);
+      lessor.promote(this.#leaseClock, electionTimeoutMs - this.elapsedMs);
+      this.elapsedMs = 0;
       background.run(lessor.schedule(), () => {});
       this.#term = term;
       this.#checkpointedMs = clock.monotonicMs();
@@ -187,7 +190,18 @@ export class LeaseExpiry {
     if (this.#checkpointIndex > appliedIndex()) return;
     for (let entryCount = 0; entryCount < CHECKPOINT_ENTRIES_PER_SCAN_MAX; ) {
       if (this.#unvisited === null || !this.#mayContinue(term)) return;
-      if (this.#checkpointGroup(this.#unvisited)) entryCount++;
+      if (this.#checkpointGroup(this.#unvisited, CHECKPOINT_INTERVAL_MS)) entryCount++;
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  /** Proposes checkpoints for all leases, however short, for as long as `mayContinue` allows. */
+  *checkpointAll(mayContinue: () => boolean): Steps<void> {
+    const term = this.leadingTerm();
+    if (term === NOT_LEADING) return;
+    this.#unvisited = this.#parts.lessor.leases();
+    while (this.#unvisited !== null && this.#mayContinue(term) && mayContinue()) {
+      this.#checkpointGroup(this.#unvisited, 0);
       if (budget.isSpent()) yield;
     }
   }
@@ -196,7 +210,7 @@ export class LeaseExpiry {
    * Proposes checkpoints for the next leases, and returns whether there were any. It must not pause,
    * because a renewal in between would promise more than the checkpoint keeps.
    */
-  #checkpointGroup(unvisited: Iterator<Readonly<Lease>, void>): boolean {
+  #checkpointGroup(unvisited: Iterator<Readonly<Lease>, void>, skippedTtlMs: number): boolean {
     const { lessor, proposer, node } = this.#parts;
     const checkpoints: { ID: bigint; remaining_TTL: number }[] = [];
     for (let count = 0; count < CHECKPOINTS_PER_ENTRY_MAX; count++) {
@@ -205,7 +219,7 @@ export class LeaseExpiry {
         this.#unvisited = null;
         break;
       }
-      if (lease.ttlSeconds * 1000 <= CHECKPOINT_INTERVAL_MS) continue;
+      if (lease.ttlSeconds * 1000 <= skippedTtlMs) continue;
       const seconds = lessor.checkpointSeconds(lease);
       if (seconds > 0) checkpoints.push({ ID: lease.id, remaining_TTL: seconds });
     }

@@ -189,6 +189,7 @@ class ModelMember {
     });
     const reads = {
       isLeadershipKnown: () => false,
+      isFenced: () => false,
       confirm: (waiter: ReadWaiter) => {
         this.#reads.push({ waiter, led: this.leads });
       },

@@ -52,7 +52,7 @@ export interface LeaseServiceParts {
   readonly clock: Clock;
   readonly background: Background;
   readonly proposer: Pick<Proposer, "propose" | "proposeAs">;
-  readonly reads: Pick<Reads, "isLeadershipKnown" | "confirm" | "wait">;
+  readonly reads: Pick<Reads, "isLeadershipKnown" | "isFenced" | "confirm" | "wait">;
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
   readonly memory: MemoryGuard;

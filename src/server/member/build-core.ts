@@ -17,6 +17,7 @@ import { MemoryGuard } from "../memory/memory-guard.ts";
 import { ApplyObserver } from "../replication/apply-observer.ts";
 import { DiskWatch } from "../replication/disk-watch.ts";
 import { EntryApplier } from "../replication/entry-applier.ts";
+import { Fence } from "../replication/fence.ts";
 import { LeaderWatch } from "../replication/leader-watch.ts";
 import { LeaseTrust } from "../replication/lease-trust.ts";
 import { LogBacklog } from "../replication/log-backlog.ts";
@@ -152,7 +153,9 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   );
   parts.add({ stop: () => queue.failAll(errStopped) });
   corruption.onCorruption((error) => queue.failAll(error));
+  const fence = new Fence();
   const reads = new Reads({
+    fence,
     errorOf: (error) => corruption.errorOf(error),
     node,
     clock,
@@ -177,8 +180,6 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   });
   parts.add(snapshotSender);
   const logReaders: LogReader[] = [snapshotSender];
-  /** Holds entries back until something beside the log has them, too. */
-  const applyGate = { limit: () => Number.POSITIVE_INFINITY };
   const snapshotReceiver = new SnapshotReceiver({
     files: receivedSnapshots,
     background,
@@ -256,7 +257,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     leaseTrust,
     proposalTimeoutMs: timeoutMs,
     apply: applier.apply,
-    applyLimit: () => (committer.hasRoom() && corruption.cause === null ? applyGate.limit() : 0),
+    applyLimit: () => (committer.hasRoom() && corruption.cause === null ? fence.applyLimit() : 0),
     onTurn: () => memory.note(),
     onTick: () => {
       diskWatch.note(loop.diskStalledMs());
@@ -312,7 +313,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     reads,
     snapshotSender,
     logReaders,
-    applyGate,
+    fence,
     snapshotReceiver,
     stateReplacement,
     diskWatch,

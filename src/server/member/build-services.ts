@@ -325,6 +325,7 @@ export function buildServices(
   const isLearner = () => raft.configuration.learners.includes(memberId);
   const gate = new CallGate({
     corruption: core.corruption,
+    fence: core.fence,
     node,
     clock,
     electionTimeoutMs,

@@ -2,15 +2,17 @@
  * Gives the log and the database of a running member to a reader beside it, such as an archive. The
  * log is kept for the reader up to a limit, so that it cannot fill the disk.
  */
-import type { ArchiveState } from "../../api/index.ts";
+import type { ArchiveState, EtcdError } from "../../api/index.ts";
 import type { DatabaseSnapshot } from "../../database/index.ts";
-import { type Disk, type Pacing, paced } from "../../io/index.ts";
+import { type Clock, type Disk, type Pacing, paced, pause } from "../../io/index.ts";
 import type { KeyValueHash } from "../../mvcc/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { etcdVersionNumber } from "../../state-machine/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { CommittedLog } from "../replication/committed-log.ts";
+import type { FenceOwner } from "../replication/fence.ts";
 import type { LogReader } from "../replication/log-readers.ts";
+import type { CallGate } from "../requests/call-gate.ts";
 import type { CoreParts } from "./build-core.ts";
 import type { UpkeepParts } from "./build-upkeep.ts";
 import { leaseTtlSecondsMin, type MemberOptions } from "./member-options.ts";
@@ -18,6 +20,7 @@ import { checkpointPath } from "./member-state.ts";
 
 /** Log that is kept for readers. */
 const KEPT_BYTES_MAX = 2 * 1024 ** 3;
+const COMMIT_POLL_MS = 5;
 
 /** Settings of a member that decide what an entry does. */
 export interface ReplaySettings {
@@ -45,7 +48,8 @@ export interface FileImage {
   close(): void;
 }
 
-type FedParts = CoreParts & Pick<UpkeepParts, "hashes">;
+type FedParts = CoreParts &
+  Pick<UpkeepParts, "hashes" | "leaseExpiry"> & { readonly gate: CallGate };
 
 export class StateFeed {
   readonly clusterId: bigint;
@@ -54,11 +58,13 @@ export class StateFeed {
   readonly #log: CommittedLog;
   readonly #segmentsMax: number;
   readonly #disk: Disk;
+  readonly #clock: Clock;
   readonly #pacing: Pacing;
 
   constructor(options: MemberOptions, core: FedParts) {
     this.#core = core;
     this.#disk = options.disk;
+    this.#clock = options.clock;
     this.#pacing = { nextTurn: () => new Promise((resolve) => options.clock.soon(resolve)) };
     this.clusterId = core.state.storage.clusterId;
     this.replay = replaySettingsOf(options);
@@ -84,18 +90,55 @@ export class StateFeed {
     this.#core.state.instruments.archive = archive;
   }
 
-  /**
-   * Applies entries from now on only up to `limit`, and so acknowledges and shows nothing after
-   * that. Returns the function to call when the limit has grown.
-   */
-  holdBack(limit: () => number): () => void {
-    const { applyGate, loop, state } = this.#core;
-    applyGate.limit = () => {
-      // The first entries tell whether this member is the whole cluster.
-      const isNew = state.membership.members().length === 0;
-      return isNew ? state.stateMachine.appliedIndex() + 1 : limit();
+  /** Lets `owner` decide from now on what the member may acknowledge and serve. See `resume`. */
+  fenceBy(owner: FenceOwner): void {
+    const { fence, state } = this.#core;
+    fence.owner = {
+      isOwner: () => owner.isOwner(),
+      applyLimit: () => {
+        // The first entries tell whether this member is the whole cluster.
+        const isNew = state.membership.members().length === 0;
+        return isNew ? state.stateMachine.appliedIndex() + 1 : owner.applyLimit();
+      },
     };
-    return () => loop.applyMore();
+  }
+
+  /** Continues the writes and reads that the fence has held back. */
+  resume(): void {
+    this.#core.loop.applyMore();
+    this.#core.reads.retry();
+  }
+
+  /** Fails all requests from now on, including those that are running. */
+  reject(error: EtcdError): void {
+    const { fence, queue, reads, gate } = this.#core;
+    fence.rejection = error;
+    queue.failAll(error);
+    reads.stop();
+    gate.failLongCalls(error);
+  }
+
+  /** Counts time before this start against all leases. Must be called before the member leads. */
+  shortenLeases(elapsedMs: number): void {
+    this.#core.leaseExpiry.elapsedMs = elapsedMs;
+  }
+
+  /** Proposes the remaining time of all leases, and waits for at most `limitMs` until that is committed. */
+  async checkpointLeases(limitMs: number): Promise<void> {
+    const { leaseExpiry, node } = this.#core;
+    const untilMs = this.#clock.monotonicMs() + limitMs;
+    const isInTime = (): boolean => this.#clock.monotonicMs() < untilMs;
+    await paced(this.#pacing, leaseExpiry.checkpointAll(isInTime));
+    const index = node.lastIndex();
+    while (node.commit() < index && isInTime()) await pause(this.#clock, COMMIT_POLL_MS);
+  }
+
+  hasLeader(): boolean {
+    return this.#core.node.leader() !== 0n;
+  }
+
+  termStart(): number {
+    return this.#core.node.raft.termStartIndex;
   }
 
   /** Whether this member leads and knows everything that earlier leaders committed. */

@@ -12,6 +12,7 @@
 import { type EtcdError, errStopped, errTimeout } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
 import type { ReadState } from "../../raft/index.ts";
+import type { Fence } from "./fence.ts";
 import type { RaftNode } from "./raft-node.ts";
 
 /** Called with null when the read may run, or with the error. */
@@ -35,6 +36,8 @@ const UNANSWERED = -1;
 
 export interface ReadsOptions {
   readonly node: RaftNode;
+  /** While it is closed, reads wait. `retry` must be called when it opens. */
+  readonly fence?: Fence;
   readonly clock: Clock;
   readonly timeoutMs: number;
   /** Tells the raft loop that there is work. */
@@ -67,14 +70,19 @@ export class Reads {
   isReady(): boolean {
     const { node, catchUp } = this.#options;
     if (catchUp !== null) catchUp();
-    return node.canReadNow();
+    return node.canReadNow() && !this.isFenced();
+  }
+
+  /** Returns whether another instance may have replaced this member. */
+  isFenced(): boolean {
+    return this.#options.fence?.isOpen() === false;
   }
 
   /** Returns whether this member knows without asking that it still leads. */
   isLeadershipKnown(): boolean {
     const { node, catchUp } = this.#options;
     catchUp?.();
-    return node.raft.readableIndex() >= 0;
+    return node.raft.readableIndex() >= 0 && !this.isFenced();
   }
 
   wait(waiter: ReadWaiter): void {
@@ -88,7 +96,7 @@ export class Reads {
 
   #add(waiter: ReadWaiter, list: "waiters" | "confirmers"): void {
     if (this.#stopped) {
-      waiter(errStopped);
+      waiter(this.#stopError());
       return;
     }
     if (list === "waiters" ? this.isReady() : this.isLeadershipKnown()) {
@@ -122,6 +130,7 @@ export class Reads {
   }
 
   #ask(batch: Batch): void {
+    if (this.isFenced()) return;
     const context = this.#nextContext++;
     if (this.#options.node.raft.readIndex(context) === null) batch.contexts.push(context);
   }
@@ -191,7 +200,11 @@ export class Reads {
     this.#open = null;
     const batches = this.#batches;
     this.#batches = [];
-    for (const batch of batches) this.#finish(batch, errStopped);
+    for (const batch of batches) this.#finish(batch, this.#stopError());
+  }
+
+  #stopError(): EtcdError {
+    return this.#options.fence?.rejection ?? errStopped;
   }
 
   #finish({ waiters, confirmers }: Batch, problem: EtcdError | null): void {

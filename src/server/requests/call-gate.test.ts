@@ -37,6 +37,7 @@ function open(access = OPEN_ACCESS) {
     },
   };
   const gate = new CallGate({
+    fence: { rejection: null },
     corruption,
     clock,
     node,

@@ -30,6 +30,7 @@ import {
   type StreamNeed,
   WITHIN,
 } from "../methods/method-rules.ts";
+import type { Fence } from "../replication/fence.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import { GuardedCall } from "./guarded-call.ts";
 import { GuardedStream } from "./guarded-stream.ts";
@@ -49,6 +50,7 @@ export interface CallGateParts {
   /** Counts calls by type and by the API version that the client reports. */
   readonly clientRequests: Labelled<Counter>;
   readonly corruption: CorruptionState;
+  readonly fence: Pick<Fence, "rejection">;
 }
 
 /** Tells the gate whether the member's database file is corrupt. */
@@ -161,7 +163,8 @@ export class CallGate {
   }
 
   #refuse(context: CallContext, { need, learner }: MethodRule, request: object): EtcdError | null {
-    const { node, isLearner, followsEtcd, access } = this.#parts;
+    const { node, isLearner, followsEtcd, access, fence } = this.#parts;
+    if (fence.rejection !== null) return fence.rejection;
     if (isLearner() && learner?.(request as never, followsEtcd) !== true)
       return errNotSupportedForLearner;
     if (context.requireLeader && node.leader() === 0n) return errNoLeader;

@@ -102,6 +102,8 @@ export function reportOf(
       proofAgeSeconds: number("cairn_archive_proof_age_seconds"),
       hasProofFailed: number("cairn_archive_proof_failed") === 1,
       isApart: number("cairn_archive_apart") === 1,
+      lacksObjects: number("cairn_archive_objects_missing") === 1,
+      isNotCurrent: number("cairn_archive_timeline_not_current") === 1,
     },
     isSynced: settings["unsafe-no-fsync"] !== true,
   };

@@ -31,7 +31,7 @@ export const restoreArchiveCommand: Command<UtilityContext> = {
     stringFlag("from", "the archive: a file://, s3://, gs:// or azblob:// address"),
     ...ACCESS_FLAGS,
     ...MOMENT_FLAGS,
-    stringFlag("timeline", "timeline of the archive (default: the youngest that has the moment)"),
+    stringFlag("timeline", "timeline of the archive (default: the current one)"),
     stringFlag("to-snapshot", "write a snapshot file instead of a data directory"),
     boolFlag("keep-revision", "do not raise the revision, for a copy whose clients are new"),
     ...RESTORE_FLAGS.filter(({ name }) => SHARED.has(name)),

@@ -212,7 +212,8 @@ async function restoreTo(
       ["others", others],
     ]);
   }
-  const { mark } = restored;
+  const { mark, caveat } = restored;
+  if (caveat !== null) log(caveat);
   log("restored the database", [
     ["time", new Date(mark.wallMs).toISOString()],
     ["revision", mark.revision],

@@ -113,6 +113,7 @@ export class OneMember {
     this.expiry = new LeaseExpiry({ ...parts, checkpoints: true, isAuthOn: () => this.isAuthOn });
     const reads: LeaseServiceParts["reads"] = {
       isLeadershipKnown: () => this.readsReady,
+      isFenced: () => false,
       confirm: (done) => (this.confirmsAtOnce ? done(null) : reads.wait(done)),
       wait: (done) => {
         if (this.waitingReads === null) done(null);

@@ -1,0 +1,56 @@
+/**
+ * Keeps time in order along a timeline although clocks go wrong. A writer whose clock is behind the
+ * log records that step. One of the two clocks was wrong, so readers ignore the timestamps of the
+ * side that was, or of both sides if they cannot tell. The remaining timestamps never decrease.
+ */
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import type { ArchiveFiles } from "./archive-files.ts";
+import type { Mark } from "./log-object.ts";
+import { clockStepName, clockStepsPrefix } from "./names.ts";
+
+/** Precision of a restore to a point in time. Smaller steps of the clock are smoothed over. */
+export const TIME_PRECISION_MS = 1000;
+/** Difference between two clocks from which one of them counts as wrong. */
+export const CLOCK_SKEW_MS_MAX = 300_000;
+
+/** Returns whether a timestamp at this index of the log comes from a clock that was right. */
+export type TimeFilter = (mark: Pick<Mark, "index" | "wallMs">) => boolean;
+
+/** Records that the clock went back before the entry with this index. */
+export async function recordClockStep(
+  archive: ArchiveFiles,
+  timeline: string,
+  index: number,
+  fromMs: number,
+  toMs: number,
+): Promise<void> {
+  await archive.store.create(clockStepName(timeline, index, fromMs, toMs), EMPTY_BYTES);
+}
+
+/** `begunMs` is the time at which the timeline began; 0 if that is unknown. */
+export async function readTimeFilter(
+  archive: ArchiveFiles,
+  timeline: string,
+  begunMs: number,
+): Promise<TimeFilter> {
+  const prefix = clockStepsPrefix(timeline);
+  const objects = await archive.store.list(prefix);
+  const futureMs = archive.clock.wallMs() + CLOCK_SKEW_MS_MAX;
+  const steps = objects.map(({ name, modifiedMs }) => {
+    const [index = 0, fromMs = 0, toMs = 0] = name.slice(prefix.length).split("-").map(Number);
+    const wasAhead = fromMs > futureMs || fromMs > modifiedMs + CLOCK_SKEW_MS_MAX;
+    const isBehindStore = modifiedMs > toMs + CLOCK_SKEW_MS_MAX;
+    // A store on the same machine shares the wrong clock, but no right one is before the timeline.
+    const isBeforeStart = toMs < begunMs - CLOCK_SKEW_MS_MAX && fromMs <= futureMs;
+    const isConfirmed = fromMs > futureMs && !isBehindStore;
+    const wentBehind = (isBehindStore && !wasAhead) || isBeforeStart;
+    return { index, fromMs, toMs, trustsBefore: wentBehind, trustsAfter: isConfirmed };
+  });
+  return ({ index, wallMs }) =>
+    wallMs <= futureMs &&
+    steps.every((step) =>
+      index < step.index
+        ? step.trustsBefore || wallMs <= step.toMs
+        : step.trustsAfter || wallMs >= step.fromMs,
+    );
+}

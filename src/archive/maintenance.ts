@@ -1,0 +1,341 @@
+/**
+ * Keeps a timeline restorable, small and quick to restore. An audit compares the store's listing with
+ * what this member wrote, and writes a new base if objects are missing or one is due. It also marks
+ * the timeline as current where that is this member's decision, and applies the retention.
+ */
+import { Backoff, type Clock, type Logger } from "../io/index.ts";
+import type { ArchiveFiles } from "./archive-files.ts";
+import { isArchiveError } from "./archive-problem.ts";
+import { BaseWriter, isBaseDue } from "./base-writer.ts";
+import type { Instance } from "./begin-epoch.ts";
+import type { BufferSizes } from "./buffer-sizes.ts";
+import { CLOCK_SKEW_MS_MAX } from "./clock-steps.ts";
+import { gapAncestry, markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts";
+import { beginningOf, timelineOf, wholeBase } from "./find-moment.ts";
+import { LogMerger } from "./log-merger.ts";
+import type { LogSource } from "./log-source.ts";
+import type { Timeline } from "./manifests.ts";
+import { baseName, clusterOf, type Listing, type LogFile, partsOf } from "./names.ts";
+import { currentInstant, type Instant } from "./ownership.ts";
+import { basesOf, Pruner, removeLogs } from "./pruning.ts";
+import { findMissing } from "./restorability.ts";
+import { cautiousCutoff, crowded, newestFile, replaced } from "./retention.ts";
+import { TakenOver } from "./taken-over.ts";
+import type { Position } from "./timeline-end.ts";
+
+const AUDIT_MS = 300_000;
+/** Delay of the first audit after a restore, which has just read everything. */
+const FIRST_AUDIT_MS = 5000;
+/** Audits while the log objects for a merge are written. */
+const AUDITS_PER_MERGE = 4;
+/** Files from which a single member merges, so that its successor needs few requests. */
+const EAGER_MERGE_FILES = 6;
+/** Maximum time between two runs of the retention, each of which reads all manifests. */
+const PRUNE_MS_MAX = 3_600_000;
+const RETRY_MS_MIN = 1000;
+const RETRY_MS_MAX = 300_000;
+/** Maximum delay of a retry while the timeline cannot be restored. */
+const URGENT_RETRY_MS_MAX = 5000;
+
+export interface MaintenanceDeps {
+  readonly archive: ArchiveFiles;
+  readonly source: LogSource;
+  readonly instance: Instance;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Time for which the archive must reach back; 0 keeps everything. */
+  readonly retentionMs: number;
+  /** Small log objects from which the leader of several members makes a large one. */
+  readonly objectsPerMerge: number;
+  readonly sizes: BufferSizes;
+  /** Returns the end of the log as this member knows it now. */
+  readonly position: () => Position | null;
+  /** Returns whether no other process can write this timeline. */
+  readonly isOwner: () => boolean;
+  /** Asks for a log object even if there are no entries, because the last one is missing. */
+  readonly requireObject: () => void;
+  /** Called when other members have written far beyond this member's position. */
+  readonly onOvertaken: () => void;
+  /** Called when a run has ended, or has found out whether the timeline can be restored. */
+  readonly onChange: () => void;
+  readonly onTakenOver: (error: TakenOver) => void;
+}
+
+export class Maintenance {
+  /** Whether the end of the log can be restored; null until the first audit. */
+  isRestorable: boolean | null = null;
+  /** Whether this is the archive's current timeline; null until that is settled. */
+  isCurrent: boolean | null = null;
+  /** Monotonic time at which the latest audit with a result began. */
+  auditedMs = Number.NEGATIVE_INFINITY;
+  readonly bases: BaseWriter;
+  readonly #deps: MaintenanceDeps;
+  readonly #merger: LogMerger;
+  readonly #backoff: Backoff;
+  #timeline = "";
+  #begun: Timeline | null = null;
+  #isRunning = false;
+  #auditDueMs = 0;
+  #auditedNumber = 0;
+  #retryAtMs = 0;
+  #prunedMs = Number.NEGATIVE_INFINITY;
+  /** Start of this process, or the latest jump of its wall clock. */
+  #steadySince: Instant;
+
+  constructor(deps: MaintenanceDeps) {
+    const { archive, source, clock, sizes } = deps;
+    this.#deps = deps;
+    this.bases = new BaseWriter(archive, source, clock, sizes.uploads);
+    this.#merger = new LogMerger(archive, sizes.mergedBytes);
+    this.#backoff = new Backoff(RETRY_MS_MIN, archive.tools.random);
+    this.#steadySince = currentInstant(clock);
+  }
+
+  /** Starts to maintain a timeline that this instance has just begun or restored. */
+  adopt(end: Position, log: { listing: Listing; after: number } | null): void {
+    this.#switchTo(end.timeline);
+    this.isRestorable = true;
+    this.#auditedNumber = end.number;
+    if (log === null) return;
+    this.#merger.refresh(end.timeline, log.listing, log.after);
+    this.#auditDueMs = this.#deps.clock.monotonicMs() + FIRST_AUDIT_MS;
+  }
+
+  /** Forgets what is known about the archive, because other members may have written to it. */
+  forget(): void {
+    this.isRestorable = null;
+    this.isCurrent = null;
+    this.requestAudit();
+  }
+
+  requestAudit(): void {
+    this.#auditDueMs = 0;
+  }
+
+  noteWrite(timeline: string, file: LogFile): void {
+    if (this.#deps.isOwner()) this.#merger.add(timeline, file);
+  }
+
+  isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  /** Starts the work that is due, beside the writing of the log. */
+  poll(): void {
+    const { clock, objectsPerMerge, isOwner } = this.#deps;
+    const position = this.#deps.position();
+    const nowMs = clock.monotonicMs();
+    if (position === null || this.#isRunning || nowMs < this.#retryAtMs) return;
+    if (position.timeline !== this.#timeline) this.#switchTo(position.timeline);
+    const written = position.number - this.#auditedNumber;
+    if (nowMs >= this.#auditDueMs || written * AUDITS_PER_MERGE >= objectsPerMerge) {
+      this.#auditDueMs = nowMs + AUDIT_MS;
+      this.#auditedNumber = position.number;
+      void this.#run(this.#audit(position));
+    } else if (isOwner() && this.#merger.isDue(this.#mergeCount())) {
+      void this.#run(this.#merger.merge(this.#mergeCount()));
+    }
+  }
+
+  #switchTo(timeline: string): void {
+    this.#timeline = timeline;
+    this.#begun = null;
+    this.forget();
+  }
+
+  #mergeCount(): number {
+    const { objectsPerMerge, isOwner } = this.#deps;
+    return Math.max(2, Math.min(objectsPerMerge, isOwner() ? EAGER_MERGE_FILES : Infinity));
+  }
+
+  async #run(work: Promise<unknown>): Promise<void> {
+    const { clock, logger, onChange, onTakenOver } = this.#deps;
+    this.#isRunning = true;
+    try {
+      await work;
+      this.#backoff.reset();
+    } catch (error) {
+      if (error instanceof TakenOver) return onTakenOver(error);
+      if (!isArchiveError(error)) throw error;
+      const isSettled = this.isRestorable === true && this.isCurrent !== null;
+      const delayMs = this.#backoff.nextMs(isSettled ? RETRY_MS_MAX : URGENT_RETRY_MS_MAX);
+      this.#retryAtMs = clock.monotonicMs() + delayMs;
+      this.requestAudit();
+      const fields = { error: error.message, "retry-ms": Math.round(delayMs) };
+      logger.warn("failed to maintain the archive; trying again", fields);
+    } finally {
+      this.#isRunning = false;
+    }
+    onChange();
+  }
+
+  async #audit(end: Position): Promise<void> {
+    const { archive, clock, logger, onChange } = this.#deps;
+    const { timeline } = end;
+    const startMs = clock.monotonicMs();
+    const begun = await timelineOf(archive, timeline);
+    this.#begun = begun ?? this.#begun;
+    const logs = await archive.listing(timeline, "base", "log", "merged", "takeover");
+    const newest = await wholeBase(archive, timeline, logs.bases.toReversed());
+    const { parts } = await archive.listing(timeline, partsOf(newest?.mark.index ?? 0));
+    const listing = { ...logs, parts };
+    const listedNumber = newestFile(listing)?.last ?? 0;
+    if (!this.#isAt(timeline, listedNumber)) return;
+    const missing = findMissing(listing, newest ?? beginningOf(begun, listing), end.number);
+    const isNew = newest === null && begun !== null && this.isRestorable !== true;
+    if (missing !== null && this.isRestorable !== false && !isNew) {
+      const fields = { archive: archive.store.url, timeline, error: missing };
+      logger.error("objects of the archive are missing; archiving the database again", fields);
+    }
+    this.isRestorable = missing === null;
+    this.auditedMs = startMs;
+    onChange();
+    if (begun === null) await this.#rewriteBeginning(end);
+    if (listedNumber < end.number) {
+      this.#deps.requireObject();
+      this.#retryAtMs = clock.monotonicMs() + RETRY_MS_MIN;
+      this.requestAudit();
+      return;
+    }
+    this.#merger.refresh(timeline, listing, newest?.logNumber ?? 0);
+    if (missing !== null && !(await this.#writeBase(end, true))) return this.requestAudit();
+    await this.#settleCurrent(timeline);
+    if (
+      missing === null &&
+      isBaseDue(listing, newest, end.last.index, clock.wallMs(), this.bases.tookMs)
+    ) {
+      await this.#writeBase(end, false);
+    }
+    await removeLogs(archive, listing, replaced(listing));
+    await this.#merger.merge(this.#mergeCount());
+    await this.#prune(timeline);
+  }
+
+  /** Returns whether this member still writes a timeline whose listing ends with this number. */
+  #isAt(timeline: string, listedNumber: number): boolean {
+    const position = this.#deps.position();
+    if (position?.timeline !== timeline) {
+      this.requestAudit();
+      return false;
+    }
+    // One object may be on its way, and a member that stops may have added a few.
+    if (listedNumber > position.number + 1) this.#deps.onOvertaken();
+    return true;
+  }
+
+  async #writeBase(end: Position, isRepair: boolean): Promise<boolean> {
+    const { archive, logger, onChange } = this.#deps;
+    const { timeline } = end;
+    // An unusable base of the same entry would keep the new manifest from being created.
+    const makeRoom = (index: number): Promise<void> =>
+      archive.store.remove(baseName(timeline, index));
+    if (!(await this.bases.write(end, isRepair ? makeRoom : undefined))) return false;
+    logger.info("archived the database", { timeline });
+    if (timeline !== this.#deps.position()?.timeline) return false;
+    this.isRestorable = true;
+    onChange();
+    try {
+      if (!isRepair) await this.#merger.merge(2, end.number);
+    } finally {
+      this.#merger.dropTo(end.number);
+    }
+    return true;
+  }
+
+  /** Without its first object nobody finds a timeline, and a rule of the bucket may remove what is old. */
+  async #rewriteBeginning({ timeline, last: start }: Position): Promise<void> {
+    const { archive, clock, logger, instance } = this.#deps;
+    await archive.prepare();
+    const unknown = { parent: "", origin: "unknown", id: "", parentEpoch: 0 } as const;
+    const begun = {
+      ...unknown,
+      clusterId: clusterOf(timeline),
+      wallMs: clock.wallMs(),
+      ...this.#begun,
+    };
+    const rest = { start, replay: null, isComplete: false, creator: instance.id };
+    if (!(await archive.createTimeline(timeline, { ...begun, ...rest }))) return;
+    logger.warn("something removes objects of the archive: look for rules that expire them", {
+      archive: archive.store.url,
+    });
+  }
+
+  /** Marks the timeline as current if none is, or if it continues the current one after a gap. */
+  async #settleCurrent(timeline: string): Promise<void> {
+    const { archive, logger, onChange } = this.#deps;
+    const current = await readCurrent(archive);
+    const isCurrent =
+      current?.timeline === timeline ||
+      ((await this.#maySucceed(timeline, current?.timeline ?? null)) &&
+        (await markCurrent(archive, current, timeline)));
+    if (timeline !== this.#deps.position()?.timeline) return;
+    if (!isCurrent && this.isCurrent !== false) {
+      const { url } = archive.store;
+      logger.warn("this cluster does not write the current timeline of the archive", {
+        timeline,
+        current: current?.timeline ?? "",
+        "what-to-do": `if it is not a copy for tests, run: cairn archive promote ${url} --timeline ${timeline}`,
+      });
+    }
+    this.isCurrent = isCurrent;
+    onChange();
+  }
+
+  async #maySucceed(timeline: string, current: string | null): Promise<boolean> {
+    const { archive, instance, source } = this.#deps;
+    const ancestry = await gapAncestry(archive, timeline);
+    if (ancestry.length > 1 && source.isAlone()) {
+      // No other instance may continue the old timeline beside this one.
+      for (const [at, parent] of ancestry.slice(1).entries()) {
+        const { parentEpoch } = await archive.timeline(ancestry[at]!);
+        await retireTimeline(archive, instance, parent, {
+          successor: ancestry[at]!,
+          isPromotion: false,
+          check: ({ epoch, takeover }) => {
+            const isOwn = takeover?.successor === ancestry[at];
+            if (epoch > parentEpoch && !isOwn) throw new TakenOver(takeover);
+          },
+        });
+      }
+    }
+    if (current !== null) return ancestry.includes(current);
+    if (this.isCurrent === true) return true;
+    const root = await timelineOf(archive, ancestry.at(-1)!);
+    return root?.origin !== "copy" || (await archive.timelines()).length <= ancestry.length;
+  }
+
+  async #prune(timeline: string): Promise<void> {
+    const { archive, clock, logger, retentionMs } = this.#deps;
+    const now = currentInstant(clock);
+    const intervalMs = Math.min(PRUNE_MS_MAX, retentionMs / 100 || PRUNE_MS_MAX);
+    if (now.monotonicMs - this.#prunedMs < intervalMs) return;
+    this.#prunedMs = now.monotonicMs;
+    const uptimeMs = now.monotonicMs - this.#steadySince.monotonicMs;
+    const jumpMs = now.wallMs - this.#steadySince.wallMs - uptimeMs;
+    if (Math.abs(jumpMs) > CLOCK_SKEW_MS_MAX) {
+      this.#steadySince = now;
+      logger.warn("the clock has jumped; pausing the retention", { "jump-ms": Math.round(jumpMs) });
+      return;
+    }
+    const listing = await archive.listing(timeline);
+    const bases = await basesOf(archive, timeline, listing);
+    const redundant = crowded(listing, bases, now.wallMs);
+    for (const name of redundant) await archive.store.remove(name);
+    let count = redundant.length;
+    if (retentionMs > 0) {
+      // The timestamps of a directory may come from this machine's clock, too.
+      const timesMs = bases.map(({ mark }) => mark.wallMs);
+      const cutoffMs = archive.store.url.startsWith("file:")
+        ? cautiousCutoff(timesMs, now.wallMs, uptimeMs, retentionMs)
+        : now.wallMs - retentionMs;
+      const pruner = new Pruner(archive, cutoffMs, retentionMs);
+      count += (await pruner.trim(timeline)) + (await pruner.pruneOthers(timeline));
+      if (Math.abs(pruner.skewMs) > CLOCK_SKEW_MS_MAX) {
+        logger.warn("the clock differs from the store's; keeping what either counts as recent", {
+          "skew-ms": Math.round(pruner.skewMs),
+        });
+      }
+    }
+    if (count > 0) logger.info(`removed ${count} outdated objects`, { timeline });
+  }
+}

@@ -1,0 +1,77 @@
+/** Prunes a whole archive at an operator's request. */
+import type { ArchiveFiles } from "./archive-files.ts";
+import { ArchiveProblem } from "./archive-problem.ts";
+import type { Instance } from "./begin-epoch.ts";
+import { promoteTimeline, readCurrent, readSwitches } from "./current-timeline.ts";
+import { WriterState } from "./log-object.ts";
+import { clusterOf } from "./names.ts";
+import { Pruner, removeTimeline } from "./pruning.ts";
+import { surveyArchive } from "./survey.ts";
+import { findEnd } from "./timeline-end.ts";
+
+export interface Pruned {
+  readonly count: number;
+  /** Timeline of a restored cluster that has become the current one; null if none has. */
+  readonly promoted: string | null;
+}
+
+/** Removes what no time since `cutoffMs` needs. */
+export async function pruneTimelines(
+  archive: ArchiveFiles,
+  instance: Instance,
+  cutoffMs: number,
+): Promise<Pruned> {
+  const retentionMs = archive.clock.wallMs() - cutoffMs;
+  const pruner = new Pruner(archive, cutoffMs, retentionMs);
+  const promoted = await findSuccessor(archive, pruner, retentionMs);
+  let count = 0;
+  if (promoted !== null) {
+    count += await removeTimeline(archive, (await promoteTimeline(archive, instance, promoted))!);
+  }
+  const current = await readCurrent(archive);
+  if (current !== null) count += await pruner.pruneOthers(current.timeline);
+  for (const timeline of await archive.timelines()) count += await pruner.trim(timeline);
+  return { count, promoted };
+}
+
+/** Removes a timeline that is not the current one, if it was not written since `cutoffMs`. */
+export async function pruneTimeline(
+  archive: ArchiveFiles,
+  timeline: string,
+  cutoffMs: number,
+): Promise<number> {
+  const timelines = await archive.timelines();
+  if (!timelines.includes(timeline)) {
+    throw new ArchiveProblem(`there is no timeline ${timeline}; there are ${timelines.join(", ")}`);
+  }
+  const pruner = new Pruner(archive, cutoffMs, archive.clock.wallMs() - cutoffMs);
+  const current = await readCurrent(archive);
+  const isKept = current === null || current.timeline === timeline || timelines.length === 1;
+  if (isKept || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
+  return removeTimeline(archive, timeline);
+}
+
+/**
+ * Returns the timeline of a restored cluster that has evidently replaced the current one. It has another
+ * cluster id, and has archived for the whole retention period. All that time the current timeline's
+ * member was stopped, and that member keeps its own disk, so it does not depend on the archive.
+ */
+async function findSuccessor(
+  archive: ArchiveFiles,
+  pruner: Pruner,
+  retentionMs: number,
+): Promise<string | null> {
+  const switches = await readSwitches(archive);
+  const current = switches[0];
+  const end = current === undefined ? null : await findEnd(archive, current.timeline);
+  if (current === undefined || end?.state !== WriterState.stopped || end.isComplete) return null;
+  const stoppedMs = Math.max(end.wallMs ?? 0, current.wallMs);
+  const [successor, ...others] = (await surveyArchive(archive)).filter(({ timeline, begunMs }) => {
+    return begunMs > stoppedMs && !switches.some((each) => each.timeline === timeline);
+  });
+  if (successor === undefined || others.length > 0 || successor.missing !== null) return null;
+  const isOtherCluster = clusterOf(successor.timeline) !== clusterOf(current.timeline);
+  const isEstablished = successor.moments!.newest.wallMs - successor.begunMs >= retentionMs;
+  const isSuccessor = isOtherCluster && isEstablished && (await pruner.hasEnded(current.timeline));
+  return isSuccessor ? successor.timeline : null;
+}

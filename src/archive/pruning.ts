@@ -1,0 +1,173 @@
+/**
+ * Removes what is older than the retention. An object is old only if two clocks say so: the one that
+ * wrote its timestamp compared with the caller's, and the store's own.
+ */
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import type { ArchiveFiles } from "./archive-files.ts";
+import { readTimeFilter } from "./clock-steps.ts";
+import { gapAncestry, readSwitches } from "./current-timeline.ts";
+import { timelineOf, wholeBase } from "./find-moment.ts";
+import type { Base } from "./manifests.ts";
+import {
+  CLOCK_PROBES,
+  clusterOf,
+  type Listing,
+  type LogFile,
+  takeoverName,
+  timelineObject,
+} from "./names.ts";
+import { hasAllParts } from "./restorability.ts";
+import { outdated } from "./retention.ts";
+import { surveyTimeline } from "./survey.ts";
+
+/** Age at which the probe of another process counts as left over. */
+const PROBE_MS_MAX = 3_600_000;
+const REMOVALS_AT_ONCE = 8;
+
+export class Pruner {
+  readonly #archive: ArchiveFiles;
+  readonly #cutoffMs: number;
+  readonly #retentionMs: number;
+  #storeNowMs: number | null = null;
+  /** Time by which the store's clock is ahead of the caller's; 0 if it was not read. */
+  skewMs = 0;
+
+  /** `cutoffMs` is the start of the retention period by the caller's clock. */
+  constructor(archive: ArchiveFiles, cutoffMs: number, retentionMs: number) {
+    this.#archive = archive;
+    this.#cutoffMs = cutoffMs;
+    this.#retentionMs = retentionMs;
+  }
+
+  /** Removes the old part of a timeline. Returns the number of removed objects. */
+  async trim(timeline: string): Promise<number> {
+    const archive = this.#archive;
+    const listing = await archive.listing(timeline);
+    const bases = await basesOf(archive, timeline, listing);
+    const begunMs = (await timelineOf(archive, timeline))?.wallMs ?? 0;
+    const isTrusted = await readTimeFilter(archive, timeline, begunMs);
+    let oldest: Base | null = null;
+    for (const base of bases.filter(({ mark }) => isTrusted(mark))) {
+      const file = listing.bases.find(({ index }) => index === base.mark.index)!;
+      if (!(await this.#isOld(base.mark.wallMs, file.modifiedMs))) break;
+      if (hasAllParts(listing, base)) oldest = base;
+    }
+    if (oldest === null) return 0;
+    const old = outdated(listing, bases, oldest);
+    for (const name of old.bases) await archive.store.remove(name);
+    return old.bases.length + (await removeLogs(archive, listing, old.logs));
+  }
+
+  /**
+   * Removes what is old in the timelines that `own` replaced. If `own` is the current timeline, these
+   * are all earlier current ones, and copies of the same cluster that ended before its latest write.
+   */
+  async pruneOthers(own: string): Promise<number> {
+    const archive = this.#archive;
+    const others = (await archive.timelines()).filter((timeline) => timeline !== own);
+    if (others.length === 0) return 0;
+    const switches = await readSwitches(archive);
+    const ancestry = await gapAncestry(archive, own);
+    const isCurrent = switches[0]?.timeline === own;
+    let count = 0;
+    for (const timeline of others) {
+      const at = switches.findIndex((each) => each.timeline === timeline);
+      const isReplaced = at > 0 && isCurrent;
+      const isAncestor = at !== 0 && ancestry.includes(timeline);
+      const isCopy = isCurrent && at < 0 && clusterOf(timeline) === clusterOf(own);
+      if (!isReplaced && !isAncestor && !isCopy) continue;
+      const end = await this.#endOf(timeline);
+      // A copy with later writes may be what the clients really use, after a restore.
+      const limitMs = Math.max(switches[0]?.wallMs ?? 0, isCopy ? await this.#latestMs(own) : 0);
+      if (isCopy && !isAncestor && end.wallMs > limitMs) continue;
+      // Its last state is the answer for all times until it was replaced.
+      const endedMs = Math.max(end.wallMs, at > 0 ? switches[at - 1]!.wallMs : 0);
+      const isOver = await this.#isOld(endedMs, end.modifiedMs);
+      count += isOver ? await removeTimeline(archive, timeline) : await this.trim(timeline);
+    }
+    return count;
+  }
+
+  /** Returns whether the last write to a timeline is older than the retention. */
+  async hasEnded(timeline: string): Promise<boolean> {
+    const { wallMs, modifiedMs } = await this.#endOf(timeline);
+    return this.#isOld(wallMs, modifiedMs);
+  }
+
+  async #latestMs(timeline: string): Promise<number> {
+    const { moments, begunMs } = await surveyTimeline(this.#archive, timeline);
+    return moments?.newest.wallMs ?? begunMs;
+  }
+
+  async #endOf(timeline: string): Promise<{ wallMs: number; modifiedMs: number }> {
+    const { bases, parts, logs } = await this.#archive.listing(timeline);
+    const first = await this.#archive.store.list(timelineObject(timeline));
+    let modifiedMs = 0;
+    for (const file of [...bases, ...parts, ...logs, ...first]) {
+      modifiedMs = Math.max(modifiedMs, file.modifiedMs);
+    }
+    return { wallMs: await this.#latestMs(timeline), modifiedMs };
+  }
+
+  async #isOld(wallMs: number, modifiedMs: number): Promise<boolean> {
+    if (wallMs > this.#cutoffMs) return false;
+    this.#storeNowMs ??= await this.#readStoreTime();
+    return modifiedMs <= this.#storeNowMs - this.#retentionMs;
+  }
+
+  /** Returns 0 if the store does not show the probe, so that nothing counts as old. */
+  async #readStoreTime(): Promise<number> {
+    const { store, clock } = this.#archive;
+    const probe = `${CLOCK_PROBES}${this.#archive.randomId()}`;
+    await store.create(probe, EMPTY_BYTES);
+    const probes = await store.list(CLOCK_PROBES);
+    const nowMs = probes.find(({ name }) => name === probe)?.modifiedMs ?? 0;
+    this.skewMs = nowMs - clock.wallMs();
+    for (const { name, modifiedMs } of probes) {
+      if (name === probe || modifiedMs < nowMs - PROBE_MS_MAX) await store.remove(name);
+    }
+    return nowMs;
+  }
+}
+
+/** Removes a timeline except for its takeovers. Returns the number of removed objects. */
+export async function removeTimeline(archive: ArchiveFiles, timeline: string): Promise<number> {
+  const { store } = archive;
+  const listing = await archive.listing(timeline);
+  const logs = [...listing.logs, ...listing.merged];
+  const kept = new Set([...listing.takeovers].map((number) => takeoverName(timeline, number)));
+  for (const { name } of logs) kept.add(name);
+  // Manifests sort before parts, so no base is left without its parts.
+  const others = (await store.list(`${timeline}/`)).filter(({ name }) => !kept.has(name));
+  for (const { name } of others) await store.remove(name);
+  const count = await removeLogs(archive, listing, logs);
+  await store.remove(timelineObject(timeline));
+  return others.length + count + 1;
+}
+
+/**
+ * Removes log objects, but not takeovers: an instance that was replaced may still find its way back
+ * after a long time, and must find them.
+ */
+export async function removeLogs(
+  archive: ArchiveFiles,
+  { takeovers }: Listing,
+  files: readonly LogFile[],
+): Promise<number> {
+  const removable = files.filter(({ first, last }) => first !== last || !takeovers.has(first));
+  for (let at = 0; at < removable.length; at += REMOVALS_AT_ONCE) {
+    const batch = removable.slice(at, at + REMOVALS_AT_ONCE);
+    await Promise.all(batch.map(({ name }) => archive.store.remove(name)));
+  }
+  return removable.length;
+}
+
+/** Reads the manifests of all bases, oldest first. Damaged ones are left out, and go when they are too old. */
+export async function basesOf(
+  archive: ArchiveFiles,
+  timeline: string,
+  { bases }: Listing,
+): Promise<Base[]> {
+  const found = await Promise.all(bases.map((each) => wholeBase(archive, timeline, [each])));
+  return found.filter((base) => base !== null);
+}

@@ -1,0 +1,155 @@
+/** Makes an earlier state the current one, so that the next instance of a single member starts with it. */
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import { Database, DatabaseImage } from "../database/index.ts";
+import type { Disk } from "../io/index.ts";
+import type { ArchiveFiles } from "./archive-files.ts";
+import { ArchiveProblem } from "./archive-problem.ts";
+import { BaseWriter } from "./base-writer.ts";
+import { type Instance, unseenRevisions } from "./begin-epoch.ts";
+import { markCurrent, promoteTimeline, readCurrent } from "./current-timeline.ts";
+import { type Mark, WriterState } from "./log-object.ts";
+import type { Timeline } from "./manifests.ts";
+import { clusterOf, nextTimeline, timelinesOf } from "./names.ts";
+import { removeTimeline } from "./pruning.ts";
+import { type Restored, type RestoreOptions, restoreDatabase } from "./restore-database.ts";
+import { newestRevision, surveyArchive } from "./survey.ts";
+import {
+  appendObject,
+  endOfTimeline,
+  OWNERSHIP_LEASE_MS,
+  type Position,
+  startOfTimeline,
+} from "./timeline-end.ts";
+
+/** Revisions that the running member may give out until it is fenced off. */
+const MARGIN_REVISIONS = 1_000_000_000;
+const PAGE_CACHE_BYTES = 32 << 20;
+
+export interface RolledBack {
+  /** New current timeline. */
+  readonly timeline: string;
+  readonly previous: string;
+  /** State that was restored, before its revision was raised. */
+  readonly mark: Mark;
+  readonly caveat: string | null;
+}
+
+/** `options.path` is a temporary file. The archive is unchanged for its readers until the last step. */
+export async function rollBack(
+  archive: ArchiveFiles,
+  instance: Instance,
+  options: RestoreOptions,
+): Promise<RolledBack> {
+  const timelines = await archive.timelines();
+  const current = await readCurrent(archive);
+  const previous = current?.timeline ?? (timelines.length === 1 ? timelines[0] : undefined);
+  if (previous === undefined) {
+    throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
+  }
+  const restored = await restoreDatabase(archive, options);
+  const memberCount = restored.state.membership.members().length;
+  if (memberCount !== 1 || clusterOf(restored.timeline) !== clusterOf(previous)) {
+    const what = memberCount === 1 ? "belongs to another cluster" : `has ${memberCount} members`;
+    throw new ArchiveProblem(
+      `that state ${what}, and a rollback is for a single member: restore each member with ` +
+        '"cairn util restore", start them, and run "cairn archive promote"',
+    );
+  }
+  await archive.prepare();
+  if (current === null) await markCurrent(archive, null, previous);
+  const start = await beginTimeline(archive, instance, restored, options);
+  const { timeline } = start;
+  try {
+    await uploadBase(archive, start, restored, options);
+    await raiseRevision(archive, instance, start, previous, restored.mark.revision);
+  } catch (error) {
+    await removeTimeline(archive, timeline).catch(() => {});
+    throw error;
+  }
+  await promoteTimeline(archive, instance, timeline, false);
+  return { timeline, previous, mark: restored.mark, caveat: restored.caveat };
+}
+
+async function beginTimeline(
+  archive: ArchiveFiles,
+  instance: Instance,
+  restored: Restored,
+  { disk, path }: RestoreOptions,
+): Promise<Position> {
+  const clusterId = clusterOf(restored.timeline);
+  const timeline = nextTimeline(
+    clusterId,
+    (await archive.timelines(timelinesOf(clusterId))).at(-1)!,
+  );
+  const begun: Timeline = {
+    clusterId,
+    wallMs: archive.clock.wallMs(),
+    parent: restored.timeline,
+    start: { index: restored.mark.index, term: appliedTerm(disk, path), digest: EMPTY_BYTES },
+    replay: null,
+    isComplete: false,
+    origin: "rollback",
+    id: instance.id,
+    creator: instance.id,
+    parentEpoch: 0,
+  };
+  if (await archive.createTimeline(timeline, begun)) return startOfTimeline(timeline, begun);
+  throw new ArchiveProblem(`somebody else began timeline ${timeline} at the same time`);
+}
+
+function appliedTerm(disk: Disk, path: string): number {
+  const image = DatabaseImage.open(disk, path);
+  if (typeof image === "string") throw new ArchiveProblem(`the archive is damaged: ${image}`);
+  image.close();
+  return image.appliedTerm;
+}
+
+async function uploadBase(
+  archive: ArchiveFiles,
+  start: Position,
+  { mark, replay }: Restored,
+  { disk, path }: RestoreOptions,
+): Promise<void> {
+  const onFailure = (error: unknown): never => {
+    throw error;
+  };
+  const file = disk.open(path);
+  const database = Database.open({ file, pageCacheBytes: PAGE_CACHE_BYTES, onFailure });
+  try {
+    const openDatabase = async () => database.openSnapshot();
+    const source = { replay, applied: () => mark, openIndex: () => null, openDatabase };
+    if (await new BaseWriter(archive, source, archive.clock).write(start)) return;
+    throw new ArchiveProblem(`somebody else wrote to timeline ${start.timeline}`);
+  } finally {
+    database.close();
+  }
+}
+
+/** Clients have seen later revisions, so the new timeline continues above all of them. */
+async function raiseRevision(
+  archive: ArchiveFiles,
+  { id, host }: Instance,
+  start: Position,
+  previous: string,
+  revision: number,
+): Promise<void> {
+  const wallMs = archive.clock.wallMs();
+  const unseen = unseenRevisions(await endOfTimeline(archive, previous), wallMs);
+  const highest = newestRevision(await surveyArchive(archive));
+  const revisionBump = highest - revision + unseen + MARGIN_REVISIONS;
+  const appended = await appendObject(archive, start, {
+    last: start.last,
+    epoch: 1,
+    takeover: { host, wallMs, revisionBump, token: "", successor: "", isPromotion: false },
+    isComplete: true,
+    instance: id,
+    wallMs,
+    // The next instance waits out the lease of the one that still runs on the old timeline.
+    leaseMs: OWNERSHIP_LEASE_MS,
+    state: WriterState.running,
+    entries: [],
+    marks: [{ wallMs, index: start.last.index, revision: revision + revisionBump }],
+  });
+  if (appended === null)
+    throw new ArchiveProblem(`somebody else wrote to timeline ${start.timeline}`);
+}

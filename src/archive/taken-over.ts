@@ -1,0 +1,30 @@
+import type { Takeover } from "./log-object.ts";
+
+/** Another instance took this cluster over, so this one must acknowledge nothing more. */
+export class TakenOver extends Error {
+  override name = "TakenOver";
+  /** Whether the member may restart on the same disk, and is brought up to date then. */
+  readonly mayRestart: boolean;
+  /** Whether an operator made the timeline of other members the current one. */
+  readonly isPromotion: boolean;
+
+  /** `takeover` is null if the other instance left no takeover object. */
+  constructor(takeover: Takeover | null, mayRestart: boolean = isRollback(takeover)) {
+    super(describeTakeover(takeover));
+    this.mayRestart = mayRestart;
+    this.isPromotion = takeover?.isPromotion === true;
+  }
+}
+
+function isRollback(takeover: Takeover | null): boolean {
+  return takeover !== null && takeover.successor !== "" && !takeover.isPromotion;
+}
+
+function describeTakeover(takeover: Takeover | null): string {
+  if (takeover === null) return "another instance took this cluster over from the archive";
+  const { host, successor, wallMs } = takeover;
+  const time = new Date(wallMs).toISOString();
+  return successor === ""
+    ? `${host} took this cluster over from the archive at ${time}`
+    : `${host} made ${successor} the current timeline of the archive at ${time}`;
+}

@@ -1,0 +1,39 @@
+/** `rollback`: makes an earlier state of a single member the current one in its archive. */
+import { join } from "node:path";
+import { type ArchiveFiles, type Instance, rollBack } from "../../archive/index.ts";
+import { BunDisk } from "../../io/bun/index.ts";
+import { badArguments, type FlagSet } from "../args/index.ts";
+import { momentOf } from "../util/restore/moment-of.ts";
+import { handleSignals } from "../util/restore/unfinished-output.ts";
+import type { ArchiveContext } from "./context.ts";
+import { withScratchDirectory } from "./scratch-directory.ts";
+
+export async function runRollback(
+  { io, clock }: ArchiveContext,
+  flags: FlagSet,
+  archive: ArchiveFiles,
+  instance: Instance,
+): Promise<void> {
+  const moment = momentOf(flags, clock.wallMs());
+  if (moment.kind === "newest") badArguments("rollback needs --at, --revision or --entry");
+  const disk = new BunDisk();
+  const { timeline, previous, mark, caveat } = await withScratchDirectory(
+    disk,
+    flags,
+    (directory) =>
+      rollBack(archive, instance, {
+        disk,
+        path: join(directory, "db"),
+        moment,
+        timeline: flags.text("timeline"),
+        onProgress: () => handleSignals(clock),
+      }),
+  );
+  if (caveat !== null) io.stderr.write(`${caveat}\n`);
+  const time = new Date(mark.wallMs).toISOString();
+  io.stdout.write(
+    `${timeline} is the current timeline, with the state of ${time} (revision ${mark.revision})\n` +
+      "A running member exits when it notices, and has that state after its next start.\n" +
+      `The later writes remain in ${previous} until the retention removes it.\n`,
+  );
+}

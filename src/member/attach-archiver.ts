@@ -1,0 +1,96 @@
+/** Connects an archiver with an opened member. The simulator uses the same wiring. */
+import { EtcdError, GrpcCode } from "../api/index.ts";
+import { Archiver, type ArchiverOptions, type TakenOver } from "../archive/index.ts";
+import type { Disk } from "../io/index.ts";
+import type { StateFeed } from "../server/index.ts";
+import { readEpoch, writeEpoch } from "./epoch-file.ts";
+import type { ArchivedStart } from "./take-over.ts";
+
+/** Maximum wait for the archive before a member that can do without it serves clients. */
+const BEGIN_MS = 10_000;
+/** Time for the last objects when a member stops. Cloud Run kills a container after 10 s. */
+const STOP_MS = 8000;
+/** Maximum wait for the remaining time of all leases to be recorded. */
+const CHECKPOINT_MS = 1000;
+
+type Derived = keyof ArchivedStart | "onProgress" | "onEpoch" | "onTakenOver";
+
+export interface AttachOptions extends Omit<ArchiverOptions, Derived> {
+  readonly feed: StateFeed;
+  readonly start: ArchivedStart;
+  readonly disk: Disk;
+  readonly memberDirectory: string;
+  readonly isInMemory: boolean;
+  /** Ends the process of an instance that was replaced. */
+  readonly exit: (error: TakenOver) => void;
+}
+
+export interface AttachedArchiver {
+  readonly archiver: Archiver;
+  /** Resolves when a member that is ready may admit clients. */
+  begin(): Promise<void>;
+  /** See `Archiver.stop`. */
+  stop(isIdle: boolean): Promise<string | null>;
+}
+
+/** Must be called before the member starts. */
+export function attachArchiver(options: AttachOptions): AttachedArchiver {
+  const { feed, start, disk, memberDirectory, clock, logger } = options;
+  const { needsArchive } = start;
+  const ready = Promise.withResolvers<void>();
+  const archiver: Archiver = new Archiver({
+    ...options,
+    ...start,
+    onProgress: () => {
+      feed.resume();
+      if (archiver.isReady()) ready.resolve();
+    },
+    onEpoch: (epoch) => writeEpoch(disk, memberDirectory, { ...epoch, needsArchive }),
+    onTakenOver: (error) => stepDown(options, error),
+  });
+  // The flag must be on the disk before the archive relies on it.
+  if (start.epoch !== null && start.started === undefined && needsArchive) {
+    writeEpoch(disk, memberDirectory, { ...start.epoch, needsArchive });
+  }
+  feed.keepFor(archiver);
+  feed.fenceBy(archiver);
+  feed.shortenLeases(start.idleMs ?? 0);
+  archiver.start();
+  const begin = async (): Promise<void> => {
+    if (!feed.isAlone() || archiver.isReady()) return;
+    const timer = clock.setTimer(BEGIN_MS, () => {
+      const fields = { error: archiver.lastError?.message ?? "" };
+      const action = needsArchive ? "waiting for it" : "starting without it";
+      logger.warn(`the archive is not ready; ${action}`, fields);
+      if (!needsArchive) ready.resolve();
+    });
+    await ready.promise;
+    timer.cancel();
+  };
+  const stop = async (isIdle: boolean): Promise<string | null> => {
+    if (isIdle && feed.isAlone()) await feed.checkpointLeases(CHECKPOINT_MS);
+    return archiver.stop(STOP_MS, isIdle);
+  };
+  return { archiver, begin, stop };
+}
+
+/**
+ * An instance without a disk stays up after it was replaced. Restarted, it would look like a new
+ * deployment and take the cluster back.
+ */
+function stepDown(options: AttachOptions, error: TakenOver): void {
+  const { feed, disk, memberDirectory, isInMemory, logger, exit } = options;
+  feed.reject(
+    new EtcdError(GrpcCode.Unavailable, `etcdserver: member was replaced: ${error.message}`),
+  );
+  if (isInMemory && !error.mayRestart) {
+    logger.error("this member was replaced; rejecting all requests", { error: error.message });
+    return;
+  }
+  const stored = readEpoch(disk, memberDirectory);
+  // After a promotion the archive itself keeps the member from starting, until that is undone.
+  if (stored !== null && !error.mayRestart && !error.isPromotion) {
+    writeEpoch(disk, memberDirectory, { ...stored, takenOver: error.message });
+  }
+  exit(error);
+}

@@ -1,0 +1,26 @@
+/**
+ * Lets something outside the member decide whether it may act as its cluster. A single member with an
+ * archive may have been replaced by another instance, which raft cannot know.
+ */
+import type { EtcdError } from "../../api/index.ts";
+
+export interface FenceOwner {
+  /** Returns the last index that may be applied, and so acknowledged. */
+  applyLimit(): number;
+  /** Returns whether linearizable reads and lease renewals may be served right now. */
+  isOwner(): boolean;
+}
+
+export class Fence {
+  owner: FenceOwner | null = null;
+  /** Error for all requests once the member has been replaced; null before. */
+  rejection: EtcdError | null = null;
+
+  applyLimit(): number {
+    return this.owner === null ? Number.POSITIVE_INFINITY : this.owner.applyLimit();
+  }
+
+  isOpen(): boolean {
+    return this.owner === null || this.owner.isOwner();
+  }
+}
