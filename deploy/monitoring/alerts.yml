@@ -150,6 +150,24 @@ groups:
           summary: The archive does not get the newest writes.
           description: 'Cluster {{ $labels.job }}: writes of the last {{ $value | humanizeDuration }} would be lost with the machines. The log of {{ $labels.instance }} says why: "failed to archive".'
 
+      - alert: CairnArchiveIncomplete
+        expr: max by (job) (cairn_archive_objects_missing{job=~".*(etcd|cairn).*"}) == 1
+        for: 30m
+        labels:
+          severity: critical
+        annotations:
+          summary: The archive lacks objects that a restore needs.
+          description: 'Cluster {{ $labels.job }}: the leader has not managed to upload a new base for 30 minutes. Its log says why.'
+
+      - alert: CairnArchiveNotCurrent
+        expr: max by (job) (cairn_archive_timeline_not_current{job=~".*(etcd|cairn).*"}) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster does not write the current timeline of its archive.
+          description: 'Cluster {{ $labels.job }}: a restore would not use its data. Unless it is a copy for tests, run `cairn archive promote`.'
+
       - alert: CairnArchiveBroken
         expr: max by (job) (cairn_archive_proof_failed{job=~".*(etcd|cairn).*"}) == 1
         for: 90m

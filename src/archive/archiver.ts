@@ -28,6 +28,8 @@ export interface ArchiverOptions extends ProverParts {
   readonly instance: Instance;
   /** Time between two objects while there are writes. A synced instance writes them at once. */
   readonly intervalMs: number;
+  /** Minimum time between two objects of a synced instance; 0 unless set. */
+  readonly syncDelayMs?: number;
   /** Time for which the archive must reach back; 0 keeps everything. */
   readonly retentionMs: number;
   /** Small log objects from which the leader of several members makes a large one. */
@@ -97,6 +99,7 @@ export class Archiver {
   #locatedMs = Number.NEGATIVE_INFINITY;
   #writeDueMs = 0;
   #retryAtMs = 0;
+  #delayedUntilMs = 0;
   /** Error of the latest step; null if it succeeded. */
   lastError: Error | null = null;
   #running: Promise<void> = Promise.resolve();
@@ -141,6 +144,8 @@ export class Archiver {
         onAcquired: ({ exclusiveMs }, begun) =>
           this.#ownership.reset(begun?.creator ?? null, exclusiveMs),
         onWritten: (file, sent) => {
+          const delayMs = this.#stop === null ? (options.syncDelayMs ?? 0) : 0;
+          this.#delayedUntilMs = delayMs > 0 ? sent.monotonicMs + delayMs : 0;
           this.#ownership.noteWrite(sent);
           this.#maintenance.noteWrite(this.#writer.position!.timeline, file);
         },
@@ -250,6 +255,7 @@ export class Archiver {
     this.#marks.sample();
     this.#stop = { index: source.committed(), state, startMs: clock.monotonicMs() };
     this.#retryAtMs = 0;
+    this.#delayedUntilMs = 0;
     this.#backoff.reset();
     this.#prover.stop();
     this.#maintenance.requestAudit();
@@ -321,7 +327,8 @@ export class Archiver {
     this.#isWoken = false;
     if (isWoken) return Promise.resolve();
     const nowMs = clock.monotonicMs();
-    const dueMs = Math.max(this.#writeDueMs, this.#retryAtMs);
+    const writeMs = this.#delayedUntilMs > nowMs ? this.#delayedUntilMs : this.#writeDueMs;
+    const dueMs = Math.max(writeMs, this.#retryAtMs);
     const pollMs = this.#stop === null ? POLL_MS : FIRST_MS;
     const delayMs = dueMs > nowMs ? Math.min(dueMs - nowMs, pollMs) : FIRST_MS;
     return new Promise((resolve) => {
@@ -364,7 +371,7 @@ export class Archiver {
   #isStepDue(): boolean {
     const { source, clock, instance } = this.#options;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#retryAtMs) return false;
+    if (nowMs < this.#retryAtMs || nowMs < this.#delayedUntilMs) return false;
     if (nowMs >= this.#writeDueMs || this.#stop !== null || this.#isObjectRequired) return true;
     // Synced writes and bases wait for the log.
     const wanted = instance.isSynced ? source.committed() : this.#maintenance.bases.index;

@@ -7,7 +7,7 @@ import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
 import { ObjectKind, openObjects } from "./envelope.ts";
 import { hasDatabase } from "./find-moment.ts";
 import { logAfter, readLog } from "./log-files.ts";
-import { type Listing, partName } from "./names.ts";
+import { clusterOf, type Listing, partName, timelinesOf } from "./names.ts";
 import { readProofs } from "./proof.ts";
 
 const READS_AT_ONCE = 8;
@@ -49,7 +49,9 @@ class Verification {
       await this.#verifyLog(listing, base?.logNumber ?? 0);
     });
     await this.#collect(async () => {
-      if (!(await hasDatabase(archive, timeline))) {
+      // A timeline may be abandoned for the next one before its first base is complete.
+      const latest = (await archive.timelines(timelinesOf(clusterOf(timeline)))).at(-1);
+      if (latest === timeline && !(await hasDatabase(archive, timeline))) {
         throw new ArchiveProblem("nothing can be restored, because there is no base");
       }
     });

@@ -60,6 +60,7 @@ function archiveMember(
     clock,
     logger,
     intervalMs: config["archive-interval"],
+    syncDelayMs: config["archive-sync-delay"],
     retentionMs: config["archive-retention"],
     objectsPerMerge: OBJECTS_PER_MERGE,
     memoryLimitBytes,

@@ -39,6 +39,12 @@ export const archive = [
     "cairn: acknowledge a write only when it is archived; for a cluster of one member.",
   ),
   row(
+    "archive-sync-delay",
+    "duration",
+    "0s",
+    "cairn: minimum time between two objects with --archive-sync; trades latency for the cost of requests.",
+  ),
+  row(
     "archive-proof-interval",
     "duration",
     "24h0m0s",
