@@ -40,6 +40,16 @@ function isBefore(mark: Mark, moment: Moment): boolean {
 }
 
 /**
+ * Returns whether a base with a wrong timestamp may be used, because there is no older one and it was
+ * stored in time. The replay then succeeds only if it finds a right timestamp before the moment.
+ */
+function isLastResort({ mark }: Base, { bases: [oldest] }: Listing, moment: Moment): boolean {
+  return (
+    moment.kind === "time" && mark.index === oldest?.index && oldest.modifiedMs <= moment.wallMs
+  );
+}
+
+/**
  * Searches the timelines in order. Yields the bases of the first one that reaches back so far, the
  * newest first: an older one makes up for one that is damaged. Throws ArchiveProblem.
  */
@@ -68,7 +78,9 @@ export async function* findMoment(
         continue;
       }
       if (isTrusted(base.mark)) oldest = base.mark;
-      if (!isTrusted(base.mark) || !isBefore(base.mark, moment)) {
+      if (
+        !(isTrusted(base.mark) ? isBefore(base.mark, moment) : isLastResort(base, listing, moment))
+      ) {
         damage = null;
         continue;
       }
@@ -103,11 +115,14 @@ export function missingTime(
   beforeMs: number,
   afterMs: number | null,
 ): MissingMoment {
-  const after =
-    afterMs === null ? "" : `, and from ${new Date(Math.ceil(afterMs)).toISOString()} on`;
+  const ranges = [
+    ...(beforeMs > TIME_PRECISION_MS ? [`up to ${new Date(beforeMs).toISOString()}`] : []),
+    ...(afterMs === null ? [] : [`from ${new Date(Math.ceil(afterMs)).toISOString()} on`]),
+  ];
+  const advice = ranges.length === 0 ? "" : `Times ${ranges.join(" and ")} can be restored. `;
   return new MissingMoment(
-    `that time cannot be restored, because ${cause}. Times up to ${new Date(beforeMs).toISOString()} ` +
-      `can be restored${after}. A restore by --revision, or of the latest state, does not depend on times`,
+    `that time cannot be restored, because ${cause}. ${advice}A restore by --revision, or of the latest ` +
+      "state, does not depend on times",
   );
 }
 

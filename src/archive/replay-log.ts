@@ -143,7 +143,7 @@ class Replay {
   #exactMs: number;
   /** Whether entries are waiting whose timestamps came from a wrong clock. */
   #hasWrongTimes = false;
-  /** Whether entries were applied before their time was known, because too many were waiting. */
+  /** Whether entries were applied before their time was known: too many were waiting, or the base has them. */
   #isAheadOfMarks = false;
   /** Takeovers with a wrong time among the waiting entries, each after the entry with its index. */
   readonly #bumps: { readonly index: number; readonly revisionBump: number }[] = [];
@@ -152,7 +152,10 @@ class Replay {
 
   constructor(state: ReplicatedState, { base, moment, keepsHistory, isTrusted }: ReplayOptions) {
     this.#isTrusted = isTrusted;
-    this.#exactMs = base.mark.wallMs;
+    const isUndated = !isTrusted(base.mark);
+    this.#exactMs = isUndated ? 0 : base.mark.wallMs;
+    this.#hasWrongTimes = isUndated;
+    this.#isAheadOfMarks = isUndated;
     this.state = state;
     this.#moment = moment;
     this.#keepsHistory = keepsHistory;
