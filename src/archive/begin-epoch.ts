@@ -29,7 +29,7 @@ const UNSEEN_REVISIONS_MAX = 100_000_000_000;
 /** Time limit of a contended takeover. An owner of release 0.2.0 does not yield. */
 const CONTENTION_MS_MAX = 120_000;
 /** A lease is waited out with this factor, because the clocks of two machines run at different rates. */
-const LEASE_MARGIN = 1.1;
+export const LEASE_MARGIN = 1.1;
 
 /** One start of a process. */
 export interface Instance {

@@ -2,9 +2,10 @@
  * Reads and changes which timeline is the current one: the one that a member without data continues,
  * and that a restore uses by default. It is never simply the latest one, which may be a test copy's.
  */
+import { pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
-import { beginEpoch, type Instance } from "./begin-epoch.ts";
+import { beginEpoch, type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
 import { hasDatabase, timelineOf } from "./find-moment.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "./manifests.ts";
@@ -90,6 +91,9 @@ export async function promoteTimeline(
   const previous = current?.timeline ?? null;
   if (previous !== null && previous !== timeline) {
     await retireTimeline(archive, instance, previous, { successor: timeline, isPromotion });
+    // The old owner may still serve reads. After a rollback, the next instance waits for it instead.
+    const leaseMs = isPromotion ? ((await findEnd(archive, previous))?.leaseMs ?? 0) : 0;
+    if (leaseMs > 0) await pause(archive.clock, leaseMs * LEASE_MARGIN);
   }
   if (await markCurrent(archive, current, timeline)) return previous;
   throw new ArchiveProblem("somebody else changed the current timeline at the same time");
