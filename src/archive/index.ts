@@ -39,5 +39,5 @@ export {
 } from "./survey.ts";
 export { TakenOver } from "./taken-over.ts";
 export { endOfTimeline, findEnd, type Position } from "./timeline-end.ts";
-export { type Epoch, isSameTimeline, isTakenOver } from "./timeline-writer.ts";
+export { type Epoch, isSameEntry, isSameTimeline, isTakenOver } from "./timeline-writer.ts";
 export { verifyTimeline } from "./verify.ts";

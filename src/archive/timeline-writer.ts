@@ -10,7 +10,7 @@ import { ArchiveProblem } from "./archive-problem.ts";
 import { type Acquired, beginEpoch, type Instance } from "./begin-epoch.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
 import { gapAncestry, successorOf } from "./current-timeline.ts";
-import { digestOf } from "./envelope.ts";
+import { type DigestTools, digestOf } from "./envelope.ts";
 import { damageOf, timelineOf } from "./find-moment.ts";
 import { type EntryIdentity, type Mark, type Takeover, WriterState } from "./log-object.ts";
 import type { LogSource } from "./log-source.ts";
@@ -115,8 +115,8 @@ export class TimelineWriter {
     const { begun, relation } = found;
     let { end } = found;
     if (relation === "unrelated" && !isForced) {
-      // The restart finds that the disk is out of date.
-      if (source.isAlone() && instance.isSynced) throw new TakenOver(null, !this.isOwner);
+      // Another instance went on from a copy of this disk. The restart finds that it is out of date.
+      if (source.isAlone()) throw new TakenOver(null, !this.isOwner);
       return this.#begin("copy", null);
     }
     if (source.isAlone() && !this.isOwner) {
@@ -269,7 +269,7 @@ export class TimelineWriter {
   /** Throws TakenOver if another instance took over this member's timeline. */
   async #relationTo(end: Position, isOwn: boolean): Promise<Relation> {
     const { source, archive } = this.#deps;
-    const { index, term, digest } = end.last;
+    const { index } = end.last;
     const own = this.#own;
     // The members of a cluster keep serving from their disks after a promotion of other ones.
     if (successorOf(end) !== "" && !(isOwn && source.isAlone())) return "unrelated";
@@ -283,8 +283,7 @@ export class TimelineWriter {
     if (index > source.committed()) return "unrelated";
     const [entry] = index === 0 ? [] : ((await source.read(index - 1, 1)) ?? []);
     if (entry?.index === index) {
-      const isSame = entry.term === term && equalBytes(digestOf(archive.tools, entry.data), digest);
-      return isSame ? "continues" : "unrelated";
+      return isSameEntry(archive.tools, entry, end.last) ? "continues" : "unrelated";
     }
     if (!isOwn) return "unrelated";
     // The log of an instance that was restored from the archive begins right after the entry.
@@ -345,6 +344,11 @@ export class TimelineWriter {
   #identityOf({ index, term, data }: Entry): EntryIdentity {
     return { index, term, digest: digestOf(this.#deps.archive.tools, data) };
   }
+}
+
+/** Returns whether a member's entry is the one that the archive has at the same index. */
+export function isSameEntry(tools: DigestTools, entry: Entry, archived: EntryIdentity): boolean {
+  return entry.term === archived.term && equalBytes(digestOf(tools, entry.data), archived.digest);
 }
 
 /** Returns whether another instance has taken over since a member's epoch. */

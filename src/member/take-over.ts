@@ -12,6 +12,7 @@ import {
   findEnd,
   type Instance,
   isArchiveError,
+  isSameEntry,
   isSameTimeline,
   isTakenOver,
   MissingKey,
@@ -136,7 +137,7 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     logger.warn("another instance took this cluster over");
     return restore(start, successorOf(end) || own.timeline);
   }
-  if (!hasEntry(options, appliedIndex, end.last.index)) {
+  if (!hasEntry(options, appliedIndex, end.last.index) || hasDiverged(start, end)) {
     logger.warn("the disk lacks writes that the archive has");
     return restore(start, own.timeline);
   }
@@ -252,6 +253,14 @@ function storedState({ disk, dataDirectory, walDirectory }: MemberOptions) {
   const memberCount = storedMembersOf(image).members.length;
   image.close();
   return { appliedIndex, memberCount };
+}
+
+/** Returns whether the log on the disk has another entry than the archive, as that of a cloned disk may. */
+function hasDiverged({ archive, options }: Start, { last }: Position): boolean {
+  if (last.index === 0) return false;
+  const reader = new LogReader(options.disk, options.walDirectory, last.index - 1);
+  const [entry] = runSteps(reader.read(last.index)) ?? [];
+  return entry !== undefined && !isSameEntry(archive.tools, entry, last);
 }
 
 /** Returns whether the database or the log on the disk has an entry. */
