@@ -3,7 +3,11 @@
  * answered, the lease lives for its whole time to live, whatever happens to leaders and clocks. A member that
  * revokes one earlier, without a client's wish, breaks the promise.
  */
-import type { LeaseKeepAliveRequest, LeaseKeepAliveResponseInit } from "../../src/api/index.ts";
+import type {
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponseInit,
+  Services,
+} from "../../src/api/index.ts";
 import type { KvRequest, KvResponse } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT } from "./client-call.ts";
 import type { Recorder } from "./recorder.ts";
@@ -102,20 +106,7 @@ export class LeaseOracle {
         answered = true;
         this.#world.after(1, () => finish(ttlSeconds));
       };
-      services.lease.leaseKeepAlive(oneRequest({ ID: id }), {
-        context: CLIENT_CONTEXT,
-        aborted: false,
-        queuedBytes: 0,
-        send: (response: LeaseKeepAliveResponseInit) => {
-          answer(Number(response.TTL ?? 0));
-          return true;
-        },
-        sendEncoded: () => true,
-        end: () => answer(-1),
-        fail: () => answer(-1),
-        onDrain() {},
-        onAbort() {},
-      });
+      keepAlive(services, id, answer);
     });
     this.#world.after(timeoutMs, () => finish(-1));
   }
@@ -141,6 +132,28 @@ export class LeaseOracle {
     // A renewal that was answered after another member took the lease is no promise to anybody.
     if (!lease.isGone) lease.aliveUntilMs = Math.max(lease.aliveUntilMs, calledMs + aliveMs);
   }
+}
+
+/** Renews a lease once. `answer` gets the TTL, or -1 for an error, and may be called again afterwards. */
+export function keepAlive(
+  services: Services,
+  id: bigint,
+  answer: (ttlSeconds: number) => void,
+): void {
+  services.lease.leaseKeepAlive(oneRequest({ ID: id }), {
+    context: CLIENT_CONTEXT,
+    aborted: false,
+    queuedBytes: 0,
+    send: (response: LeaseKeepAliveResponseInit) => {
+      answer(Number(response.TTL ?? 0));
+      return true;
+    },
+    sendEncoded: () => true,
+    end: () => answer(-1),
+    fail: () => answer(-1),
+    onDrain() {},
+    onAbort() {},
+  });
 }
 
 function oneRequest(request: LeaseKeepAliveRequest) {

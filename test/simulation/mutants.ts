@@ -1,9 +1,10 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
-//   bun test/simulation/mutants.ts [--guards] [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
 import { ChangedSource } from "../../src/io/testing/changed-source.ts";
+import { archiveMutants } from "./archive/mutants.ts";
 import { guards } from "./guards.ts";
 import { type Incident, incidents } from "./incidents.ts";
 
@@ -17,17 +18,20 @@ const { values } = parseArgs({
     seed: { type: "string", default: "1" },
     /** Not the incidents, but guards of cairn's own. */
     guards: { type: "boolean", default: false },
+    /** Faults of the archive, which the archive simulation must find. */
+    archive: { type: "boolean", default: false },
     /** One kind of run only. */
     focus: { type: "string" },
   },
 });
 
+const MAIN = values.archive ? "test/simulation/archive/main.ts" : "test/simulation/main.ts";
 const source = new ChangedSource(["test/simulation"]);
 
 function simulate(seeds: string, seed: string, focus = values.focus): string {
   const run = Bun.spawnSync(
     [
-      ...["timeout", `${RUN_SECONDS_MAX}`, process.execPath, "test/simulation/main.ts"],
+      ...["timeout", `${RUN_SECONDS_MAX}`, process.execPath, MAIN],
       ...["--seeds", seeds, "--seed", seed, "--lines", "0"],
       ...(focus === undefined ? [] : ["--focus", focus]),
     ],
@@ -64,7 +68,8 @@ function main(): void {
     return;
   }
   let survivors = 0;
-  for (const incident of values.guards ? guards : incidents) {
+  const ofCluster = values.guards ? guards : incidents;
+  for (const incident of values.archive ? archiveMutants : ofCluster) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))
       continue;
     if (!hunt(incident)) survivors++;

@@ -62,6 +62,28 @@ const REMOVED_GRACE_ELECTIONS = 4;
 const LONG_ENTRIES_SHARE = 0.6;
 const LONG_ENTRY_UNITS = 5000;
 
+/** Options that are the same for every simulated member. */
+export const FIXED_OPTIONS = {
+  newDigest: newBunDigest,
+  pageCacheBytes: 1 << 20,
+  electionTickAdvance: true,
+  learnersMax: 1,
+  snapshotFilesMax: 2,
+  walSegmentsMax: 1,
+  requestBytesMax: 1 << 20,
+  txnOperationsMax: 128,
+  retention: { mode: "off" },
+  compactionPace: { batchRows: 20, restMs: 5 },
+  leaseCheckpoints: true,
+  auth: { ...TEST_AUTH, trustsCertificateNames: true },
+  audit: null,
+  features: [],
+  slowApplyMs: 100,
+  slowCallMs: 300,
+  memoryLimitBytes: Number.POSITIVE_INFINITY,
+  memory: NO_MEMORY,
+} as const;
+
 export class SimMember {
   readonly name: string;
   readonly process: SimProcess;
@@ -222,35 +244,18 @@ export class SimMember {
   #options(transport: SimTransport): MemberOptions {
     const { process } = this;
     return {
+      ...FIXED_OPTIONS,
       ...this.#parts.settings,
       ...this.#identity(),
       disk: this.disk,
       clock: process,
       random: process.random(),
-      newDigest: newBunDigest,
       logger: silentLogger,
       transport,
-      pageCacheBytes: 1 << 20,
       onDiskFailure: (error) => {
         throw new ProcessExit(`disk ${error.code}: ${error.message}`);
       },
       onRemoved: () => this.#endRemoved(),
-      electionTickAdvance: true,
-      learnersMax: 1,
-      snapshotFilesMax: 2,
-      walSegmentsMax: 1,
-      requestBytesMax: 1 << 20,
-      txnOperationsMax: 128,
-      retention: { mode: "off" },
-      compactionPace: { batchRows: 20, restMs: 5 },
-      leaseCheckpoints: true,
-      auth: { ...TEST_AUTH, trustsCertificateNames: true },
-      audit: null,
-      features: [],
-      slowApplyMs: 100,
-      slowCallMs: 300,
-      memoryLimitBytes: Number.POSITIVE_INFINITY,
-      memory: NO_MEMORY,
     };
   }
 

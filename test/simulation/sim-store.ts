@@ -18,6 +18,16 @@ export interface StoreQuality {
 
 export const GOOD_STORE: StoreQuality = { delayMsMean: 3, refused: 0, answerLost: 0, halved: 0 };
 
+/** What happens to one request, in addition to the faults of the store's quality. */
+export interface RequestFate {
+  /** Additional time until the request reaches the store. */
+  readonly delayMs: number;
+  /** `dropped` never reaches the store, and `unanswered` takes effect without any response. */
+  readonly outcome: "answered" | "rejected" | "dropped" | "unanswered";
+}
+
+const NO_FAULT: RequestFate = { delayMs: 0, outcome: "answered" };
+
 /** Time after which a client gives up on an answer. */
 const TIMEOUT_MS = 2000;
 
@@ -25,6 +35,8 @@ export class SimStore {
   quality: StoreQuality;
   /** The objects themselves, without faults. */
   readonly inner = new FaultStore({ wallMs: () => 1_700_000_000_000 + this.#world.nowMs });
+  /** Called when a request is sent. `request` is its operation and the name of its object. */
+  fateOf: (process: SimProcess, request: string) => RequestFate = () => NO_FAULT;
   readonly #world: SimWorld;
   readonly #random: SeededRandom;
 
@@ -64,13 +76,16 @@ export class SimStore {
           reject(new ObjectStoreError(`${what}: ${why}`, { isTransient: true })),
         );
       };
-      this.#world.after(this.#delayMs(), () => {
-        if (this.#random.chance(this.quality.refused)) {
+      const { delayMs, outcome } = this.fateOf(process, what);
+      if (outcome === "dropped") return;
+      this.#world.after(this.#delayMs() + delayMs, () => {
+        if (this.#random.chance(this.quality.refused) || outcome === "rejected") {
           fail(this.#delayMs(), "503 SlowDown");
           return;
         }
         const isLost = this.#random.chance(this.quality.answerLost);
         void run().then((result) => {
+          if (outcome === "unanswered") return;
           if (isLost) fail(TIMEOUT_MS, "no answer in time");
           else answer(this.#delayMs(), () => resolve(result));
         });

@@ -53,14 +53,14 @@ export class FaultStore implements ObjectStore {
 
   async list(prefix: string): Promise<StoredObject[]> {
     return this.#call("list", () =>
-      [...this.objects]
-        .filter(([name]) => name.startsWith(prefix))
-        .map(([name, { length: bytes }]) => ({
+      [...this.objects.keys()]
+        .filter((name) => name.startsWith(prefix))
+        .sort()
+        .map((name) => ({
           name,
-          bytes,
+          bytes: this.objects.get(name)!.length,
           modifiedMs: this.modifiedMs.get(name) ?? 0,
-        }))
-        .sort((one, other) => (one.name < other.name ? -1 : 1)),
+        })),
     );
   }
 

@@ -1,0 +1,26 @@
+// A few seeds of the archive simulation. For many more: bun test/simulation/archive/main.ts --seeds 10000
+
+import { expect, test } from "bun:test";
+import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
+import { type ArchiveRun, runArchiveSeed } from "./run.ts";
+
+function expectNoViolation({ violations: [violation], trace }: ArchiveRun): void {
+  if (violation === undefined) return;
+  throw new Error(`${violation.rule}: ${violation.message}\n${trace.last(40).join("\n")}`);
+}
+
+test("a seed of the archive simulation gives the same trace every time", () => {
+  const [first, , second] = [7, 8, 7].map((seed) => runArchiveSeed({ seed }).trace);
+  expect(first!.lineCount).toBeGreaterThan(100);
+  expect(second!.hash()).toBe(first!.hash());
+});
+
+test("the archive keeps its guarantees under faults", () => {
+  let restores = 0;
+  forEachSeed(runs(32), (seed) => {
+    const run = runArchiveSeed({ seed });
+    expectNoViolation(run);
+    restores += run.counts.get("checked: restore by time") ?? 0;
+  });
+  expect(restores).toBeGreaterThan(runs(32));
+});

@@ -1,0 +1,3 @@
+import type { Incident } from "../incidents.ts";
+
+export const archiveMutants: readonly Incident[] = [];
