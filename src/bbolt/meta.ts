@@ -11,6 +11,7 @@
  * bbolt fills the rest of the page with zeros. cairn adds:
  *
  *   80 64 copy of bytes 16..79   144 4 CRC-32 of the freelist   148 4 CRC-32 of bytes 80..147
+ *   152 16 label (optional)      168 4 CRC-32 of the label
  *
  * Without the copy, a flipped bit would look like a torn write and revert a durable commit.
  */
@@ -27,7 +28,8 @@ export const PAGE_BYTES_MAX = 65536;
 export const NO_FREELIST = -1;
 export const META_END = 80;
 /** End of the fields that cairn adds. */
-export const EXTENSION_END = 152;
+export const EXTENSION_END = 172;
+export const LABEL_BYTES = 16;
 
 /** Smallest number of pages: two metas and a root. */
 const PAGES_MIN = 3;
@@ -36,6 +38,8 @@ const VERSION = 2;
 const SUM_AT = 72;
 const FREELIST_SUM_AT = 144;
 const EXTENSION_SUM_AT = 148;
+const LABEL_AT = 152;
+const LABEL_SUM_AT = 168;
 
 export interface Meta {
   pageBytes: number;
@@ -47,6 +51,8 @@ export interface Meta {
   /** High-water mark: number of pages that belong to the file, whatever its length is. */
   pageCount: number;
   transactionId: number;
+  /** Identifies this file for its owner. It is no part of the data, so snapshots omit it. */
+  label?: Uint8Array | undefined;
 }
 
 /** Like `decodeMeta`, but also uses the fields that cairn adds, if they are valid. */
@@ -60,9 +66,13 @@ export function decodeMetaPage(page: Uint8Array): Meta | string {
   const isStale = !equalBytes(copy, page.subarray(PAGE_HEADER_BYTES, META_END));
   if (typeof first !== "string" && isStale) return first;
   const meta = decodeMeta(page, META_END - PAGE_HEADER_BYTES);
-  if (typeof meta !== "string" && meta.freelistPageId !== NO_FREELIST) {
+  if (typeof meta === "string") return meta;
+  if (meta.freelistPageId !== NO_FREELIST) {
     meta.freelistChecksum = view.getUint32(FREELIST_SUM_AT, true);
   }
+  // The checksum of zeros is not zero, so a page without a label fails this check.
+  const label = new Uint8Array(page.subarray(LABEL_AT, LABEL_SUM_AT));
+  if (view.getUint32(LABEL_SUM_AT, true) === crc32(label)) meta.label = label;
   return meta;
 }
 
@@ -133,6 +143,11 @@ export function encodeMetaPage(meta: Meta, pageId: number): Uint8Array {
   bytes.copyWithin(META_END, PAGE_HEADER_BYTES, META_END);
   view.setUint32(FREELIST_SUM_AT, meta.freelistChecksum ?? 0, true);
   view.setUint32(EXTENSION_SUM_AT, crc32(bytes.subarray(META_END, EXTENSION_SUM_AT)), true);
+  if (meta.label !== undefined) {
+    assert(meta.label.length === LABEL_BYTES, "length of a label");
+    bytes.set(meta.label, LABEL_AT);
+    view.setUint32(LABEL_SUM_AT, crc32(meta.label), true);
+  }
   return bytes;
 }
 

@@ -134,7 +134,7 @@ export class SnapshotReader {
   }
 
   #encodeMetas(): Uint8Array {
-    const meta: Meta = { ...this.#read.meta };
+    const meta: Meta = { ...this.#read.meta, label: undefined };
     if (meta.freelistPageId !== NO_FREELIST) {
       meta.freelistChecksum = freelistChecksum(this.#encodeFreelist());
     }

@@ -120,6 +120,16 @@ export class TreeFile {
     return this.#file.path;
   }
 
+  /** Returns the label of the file, including one that is not committed yet. */
+  label(): Uint8Array | null {
+    return this.#host.label ?? null;
+  }
+
+  /** Sets the label that the next commit and all later ones write. */
+  setLabel(label: Uint8Array | null): void {
+    this.#host.label = label ?? undefined;
+  }
+
   /** Size up to the high-water mark. The file may be longer. */
   sizeBytes(): number {
     return this.#meta.pageCount * this.pageBytes;
@@ -213,6 +223,7 @@ export class TreeFile {
       file: this.#file,
       freelist: this.#freelist,
       freelistPageCount: 0,
+      label: this.#meta.label,
       freelistBytesMax,
       releasableTransactionId: () => {
         let oldest = this.#durable.transactionId;

@@ -22,6 +22,8 @@ export interface WriterHost {
   readonly freelist: Freelist;
   /** Number of pages of the stored freelist; 0 if it is not stored. */
   freelistPageCount: number;
+  /** Label for the meta pages of later commits. */
+  label: Uint8Array | undefined;
   /** Longest freelist that is stored. See `TreeFileOptions`. */
   readonly freelistBytesMax: number;
   /** Returns the transaction up to which freed pages may be reused. */
@@ -124,6 +126,7 @@ export class WriteTransaction implements WriterStore {
       freelistChecksum: freelist === null ? null : freelistChecksum(freelist.bytes),
       pageCount: this.#pageCount,
       transactionId: this.transactionId,
+      label: host.label,
     };
     const parts = [...this.#pages.values()].map(({ pageId, bytes }) => ({ pageId, bytes }));
     if (freelist !== null) parts.push(freelist);

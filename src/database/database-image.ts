@@ -18,6 +18,7 @@ const PAGE_CACHE_BYTES = 1 << 20;
 export class DatabaseImage {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
+  readonly label: Uint8Array | null;
   readonly #tree: TreeFile;
   readonly #read: ReadTransaction;
   readonly #check: TreeCheck;
@@ -37,6 +38,7 @@ export class DatabaseImage {
 
   private constructor(file: DiskFile) {
     this.#tree = TreeFile.open(file, { readOnly: true, pageCacheBytes: PAGE_CACHE_BYTES });
+    this.label = this.#tree.label();
     this.#read = this.#tree.beginRead();
     this.#check = new TreeCheck(this.#read);
     const root = this.#read.root();

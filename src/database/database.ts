@@ -114,6 +114,24 @@ export class Database {
     return this.#path;
   }
 
+  /** Returns the label that identifies the file, or null. Neither snapshots nor hashes include it. */
+  label(): Uint8Array | null {
+    return this.#tree.label();
+  }
+
+  /** Sets the label. It becomes durable with the next commit, and passes to a file that replaces this one. */
+  setLabel(label: Uint8Array): void {
+    this.#tree.setLabel(label);
+  }
+
+  /** Writes the label to both meta pages before it returns. Throws DiskError. */
+  commitLabelNow(): void {
+    for (let page = 0; page < 2; page++) {
+      this.#isForced = true;
+      this.commitNow();
+    }
+  }
+
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void {
     this.#pendingWrites++;
     bucketOf(this.#write().root(), bucket).put(key, value);
@@ -390,6 +408,7 @@ export class Database {
     this.#isHeld = false;
     this.#spilledRows = 0;
     this.#reader.close();
+    next.#tree.setLabel(this.#tree.label());
     if (this.#tree.openReaders() === 0) this.#tree.close();
     this.#tree = next.#tree;
     this.#tree.scaleCache(this.#cachePart);

@@ -15,6 +15,7 @@ export { configurationOf, storedMembersOf } from "./snapshots/snapshot-metadata.
 export { correctByLog } from "./start/agreed-members.ts";
 export type { BootstrapOptions, Bootstrapped } from "./start/bootstrap.ts";
 export { continueLog } from "./start/continue-cluster.ts";
+export { identityConflict, isIdentityFile } from "./start/database-identity.ts";
 export type { EtcdMember, RemoteCluster } from "./start/existing-cluster.ts";
 export { alreadyBootstrapped } from "./start/existing-cluster.ts";
 export { newClusterLog } from "./start/first-start.ts";

@@ -10,7 +10,7 @@ import { memberPaths } from "../../base/member-paths.ts";
 import { type Member, parseInitialCluster } from "../../cluster/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
-import { alreadyBootstrapped } from "../../server/index.ts";
+import { alreadyBootstrapped, isIdentityFile } from "../../server/index.ts";
 import { LOCK_FILE, RESTART_POINT } from "../../wal/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -73,7 +73,8 @@ async function membersOf(
 export function removeBeginning(config: Config): void {
   const { memberDirectory, walDirectory } = memberPaths(config["data-dir"], config["wal-dir"]);
   for (const name of readdirSync(walDirectory)) {
-    const isOurs = name.endsWith(".wal") || name === RESTART_POINT || name === LOCK_FILE;
+    const isOurs =
+      name.endsWith(".wal") || [RESTART_POINT, LOCK_FILE].includes(name) || isIdentityFile(name);
     // The restart point may be a directory.
     if (isOurs) rmSync(join(walDirectory, name), { recursive: true });
   }

@@ -4,7 +4,7 @@
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
-import type { Clock, Disk, DiskError, Logger } from "../../io/index.ts";
+import type { Clock, Disk, DiskError, Logger, Random } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
 import type { Configuration, Entry, HardState } from "../../raft/index.ts";
 import type {
@@ -20,6 +20,7 @@ export interface BootstrapOptions extends FirstStartSettings {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly random: Random;
   readonly dataDirectory: string;
   readonly walDirectory: string;
   /** Segment size of the write-ahead log. Set only by tests. */

@@ -185,6 +185,73 @@ test("bootstrap refuses a database of another history than the log", () => {
   );
 });
 
+/** Returns a member like that of `ranBefore`, with the same ids but another identity. */
+function twin() {
+  return ranBefore({ random: { uint32: () => 7, fill: (bytes) => bytes.fill(9) } });
+}
+
+function stop({ wal, database }) {
+  wal.close();
+  database.close();
+}
+
+test("bootstrap refuses the database of another cluster with the same ids, indexes and terms", () => {
+  const { disk, clock } = ranBefore();
+  copyFile(twin().disk, DATABASE, DATABASE, disk);
+  expect(refusal(() => start(disk, clock))).toStartWith(
+    `${DATABASE} does not belong to /data/member/wal: the database has the identity`,
+  );
+});
+
+test("bootstrap gives a database without a label the identity of the log", () => {
+  const { disk, clock } = ranBefore();
+  let label: unknown;
+  change(disk, (database) => {
+    label = database.label();
+    database.setLabel(null);
+    database.commitLabelNow();
+  });
+  expect(label).toHaveLength(16);
+  expect(start(disk, clock).database.label()).toEqual(label);
+});
+
+test("bootstrap relabels a database beside a new log, and a crash leaves no conflict", () => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const { disk, clock } = twin();
+    const [name] = disk.list("/data/member/wal").filter((each) => each.startsWith("identity."));
+    disk.remove(`/data/member/wal/${name}`);
+    const label = start(disk, clock).database.label();
+    expect(disk.list("/data/member/wal")).not.toContain(name);
+    disk.syncDirectory("/data/member/wal");
+    disk.crash(seed);
+    expect(start(disk, clock).database.label()).toEqual(label);
+  }
+});
+
+test("a snapshot of the database has no label, so that any member can use it", () => {
+  const { disk, clock } = ranBefore();
+  const started = start(disk, clock);
+  const snapshot = started.database.openSnapshot();
+  const bytes = new Uint8Array(snapshot.totalBytes);
+  for (let at = 0; at < bytes.length; ) at += snapshot.read(bytes.subarray(at));
+  snapshot.close();
+  stop(started);
+  disk.open("/data/snapshot", { create: true }).writeAt(bytes, 0, bytes.length, 0);
+  expect(openTestDatabase(disk, "/data/snapshot").label()).toBeNull();
+  expect(openTestDatabase(disk, DATABASE).label()).not.toBeNull();
+});
+
+test("a database that replaces another one takes over its label", () => {
+  const { disk, clock } = ranBefore();
+  const { database } = start(disk, clock);
+  const label = database.label();
+  const next = openTestDatabase(disk, "/data/received");
+  next.setApplied(100, 9);
+  next.commitNow();
+  database.suspend(() => database.replaceBy(next));
+  expect(database.label()).toEqual(label);
+});
+
 test("bootstrap refuses data of a cluster that speaks a newer version, and changes nothing", () => {
   const { disk, clock } = ranBefore();
   change(disk, (database) => new Membership(database).setClusterVersion("3.9.0"));

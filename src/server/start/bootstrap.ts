@@ -10,6 +10,7 @@ import type { DiskFile } from "../../io/index.ts";
 import { NO_MEMBERS } from "../../raft/index.ts";
 import { WriteAheadLog } from "../../wal/index.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
+import { tieToLog } from "./database-identity.ts";
 import { type FirstStart, firstStart } from "./first-start.ts";
 import { writeJoinRecord } from "./join-record.ts";
 import { lockLog } from "./lock-log.ts";
@@ -59,6 +60,7 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
       first === null ? restart(options, database, paths) : start(options, database, paths, first);
     // A new log gets its directory by a rename, so it cannot be locked earlier.
     logLock ??= lockLog(disk, options.walDirectory);
+    tieToLog(options, database, started.memberId);
     started.wal.onClosed = logLock.close.bind(logLock);
     return started;
   } catch (error) {

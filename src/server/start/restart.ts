@@ -12,6 +12,7 @@ import { type WalRecovery, WriteAheadLog } from "../../wal/index.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import { correctByLog } from "./agreed-members.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
+import { identityConflict } from "./database-identity.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { readJoinRecord, removeJoinRecord } from "./join-record.ts";
 import { refuseNewerEntries } from "./older-and-newer.ts";
@@ -27,6 +28,14 @@ export function restart(
   paths: MemberPaths,
 ): Bootstrapped {
   const { logger, disk, walDirectory } = options;
+  const conflict = identityConflict(disk, walDirectory, database.label());
+  if (conflict !== null) {
+    // A repair would keep the log, but the log may be the file that does not belong here.
+    throw new DamagedFiles(
+      `${paths.databasePath} does not belong to ${walDirectory}: ${conflict}. Put the matching files ` +
+        "back; or in a cluster `cairn util repair` replaces this member, else restore a snapshot",
+    );
+  }
   const appliedIndex = database.appliedIndex();
   const { forceNewCluster: isForced, loadedBytesMax = Number.POSITIVE_INFINITY } = options;
   // Forcing a new cluster needs all membership changes that are not applied yet.

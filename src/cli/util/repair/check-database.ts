@@ -24,6 +24,7 @@ export interface WholeDatabase {
   readonly revision: number;
   readonly members: readonly Member[];
   readonly removed: readonly bigint[];
+  readonly label: Uint8Array | null;
 }
 
 export function checkDatabase(disk: Disk, path: string): DatabaseState {
@@ -69,6 +70,6 @@ function contentOf(image: DatabaseImage, path: string): DatabaseState {
     else problem = "a row of the removed members cannot be read";
   });
   if (problem !== null) return { kind: "damaged", problem: `${path}: ${problem}` };
-  const { appliedIndex: index, appliedTerm: term } = image;
-  return { kind: "whole", index, term, revision, members, removed };
+  const { appliedIndex: index, appliedTerm: term, label } = image;
+  return { kind: "whole", index, term, revision, members, removed, label };
 }

@@ -1,7 +1,7 @@
 /**
  * Inspects the files of a stopped member, without changes, and reports the part to repair:
  *
- *   log        the log is damaged, missing or too short: the member's promises are lost
+ *   log        the log is damaged, missing, too short or of another history: the member's promises are lost
  *   database   the log is intact; the database is damaged, missing or older than the log's start
  *   nothing    the member can start
  */
@@ -12,6 +12,7 @@ import { DatabaseImage, isCorruption } from "../../../database/index.ts";
 import { isEtcdLog } from "../../../etcd/index.ts";
 import type { Disk } from "../../../io/index.ts";
 import {
+  identityConflict,
   ReceivedSnapshots,
   refuseNewerState,
   repairPeers,
@@ -82,6 +83,8 @@ function inspectKnown(disk: Disk, paths: MemberPaths): Inspection {
   const hasFiles = disk.exists(snapshotDirectory);
   const snapshotFiles = hasFiles ? readSnapshotFiles(disk, snapshotDirectory) : [];
   const owner = ownerOf(log, snapshotFiles);
+  const isComparable = database.kind === "whole" && log.kind === "whole";
+  const conflict = isComparable ? identityConflict(disk, paths.walDirectory, database.label) : null;
   return {
     database,
     log,
@@ -89,7 +92,8 @@ function inspectKnown(disk: Disk, paths: MemberPaths): Inspection {
     snapshotFiles,
     owner,
     memberCount: storedMemberCount(disk, paths.databasePath, owner) || memberCountOf(snapshotFiles),
-    ...judge(database, log, received),
+    // Either file may be the wrong one, so the log cannot be trusted.
+    ...(conflict === null ? judge(database, log, received) : { damaged: "log", reason: conflict }),
   };
 }
 

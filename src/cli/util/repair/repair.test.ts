@@ -53,6 +53,22 @@ function filesOf({ disk }: RepairFixture): string {
     .join("\n");
 }
 
+test("inspect does not trust a log whose identity differs from that of the database", () => {
+  const fixture = RepairFixture.whole();
+  const owner = SELF.toString(16).padStart(16, "0");
+  const database = openTestDatabase(fixture.disk, PATHS.databasePath);
+  database.setLabel(Uint8Array.fromHex(`${owner}${"1".repeat(16)}`));
+  database.commitLabelNow();
+  database.close();
+  expect(look(fixture).damaged).toBe("nothing");
+  const path = `${PATHS.walDirectory}/identity.${owner}${"2".repeat(16)}`;
+  fixture.disk.open(path, { create: true }).close();
+  expect(look(fixture)).toMatchObject({
+    damaged: "log",
+    reason: expect.stringMatching(/identity/),
+  });
+});
+
 test("inspect finds nothing in whole files, and changes nothing whatever it finds", () => {
   const fixture = RepairFixture.whole();
   const before = filesOf(fixture);
