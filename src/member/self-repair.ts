@@ -244,12 +244,13 @@ export class SelfRepair {
     return report;
   }
 
-  /** Returns the members in the database, or null if their pages are corrupt. */
+  /** Returns the members in the database, or null if it has none or their pages are corrupt. */
   #storedMembers(): readonly ClusterMember[] | null {
     const image = DatabaseImage.open(this.#parts.options.disk, this.#paths.databasePath);
     if (typeof image === "string") return null;
     try {
-      return storedMembersOf(image).members;
+      const { members } = storedMembersOf(image);
+      return members.length > 0 ? members : null;
     } catch (error) {
       if (!isCorruption(error)) throw error;
       return null;

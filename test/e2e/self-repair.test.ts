@@ -233,6 +233,32 @@ describeLong("a member with a flipped bit", () => {
   );
 
   test(
+    "is repaired at its start if its database is a newer one of a peer, or older than its log",
+    async () => {
+      await start(3, [NO_SCRUB]);
+      const [member, peer] = cluster.othersOf(await cluster.waitForLeader());
+      await member!.terminate();
+      const old = readFileSync(pathOf(member!));
+      await expectRepair(member!, async () => {
+        await cluster.ask(PUT, { key: "meanwhile", value: "v" });
+        await peer!.client.unary(RANGE, { key: "meanwhile" });
+        await peer!.terminate();
+        writeFileSync(pathOf(member!), readFileSync(pathOf(peer!)));
+        cluster.restart(peer!);
+        cluster.restart(member!);
+      });
+      // The log now continues from the fetched database.
+      await expectRepair(member!, async () => {
+        await member!.terminate();
+        writeFileSync(pathOf(member!), old);
+        cluster.restart(member!);
+      });
+      expect(member!.log()).toContain("the database is an older copy");
+    },
+    TEST_MS,
+  );
+
+  test(
     "names the corruption and the way back if it has no peers, and serves other keys",
     async () => {
       await start(1, [NO_SCRUB]);

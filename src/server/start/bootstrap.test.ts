@@ -185,6 +185,40 @@ test("bootstrap refuses a database of another history than the log", () => {
   );
 });
 
+/** Makes the log continue from entry 1000, as if all earlier segments had been released. */
+function advanceLog(disk, clock) {
+  const started = start(disk, clock);
+  started.wal.replaceBySnapshot(1000, 2);
+  stop(started);
+}
+
+const PEER = { id: 5n, name: "peer", peerUrls: ["http://p:1"], clientUrls: [], isLearner: false };
+
+test("bootstrap names a database that is older than the log, and allows a repair from peers", () => {
+  const { disk, clock } = ranBefore();
+  advanceLog(disk, clock);
+  const text = new RegExp(`^${DATABASE}: the database ends at entry \\d+, but .* after entry 1000`);
+  expect(refusal(() => start(disk, clock))).toMatch(text);
+  // The latest snapshot file does not list this peer, so it has left the cluster.
+  change(disk, (database) => new Membership(database).add(PEER));
+  expect(refusal(() => start(disk, clock))).toMatch(text);
+  for (const name of disk.list("/data/member/snap")) {
+    if (name.endsWith(".snap")) disk.remove(`/data/member/snap/${name}`);
+  }
+  expect(() => start(disk, clock)).toThrow(DatabaseDamage);
+});
+
+test("bootstrap treats a newer database of a peer as corrupt, unless the log is not this member's", () => {
+  const { disk, clock } = ranBefore();
+  change(disk, (database) => {
+    database.setLabel(new Uint8Array(16).fill(5, 7));
+    database.setApplied(1000, 9);
+  });
+  expect(() => start(disk, clock)).toThrow(DatabaseDamage);
+  expect(() => start(disk, clock)).toThrow(`${DATABASE}: the database was written by member 5,`);
+  expect(refusal(() => start(disk, clock, { name: "peer" }))).toContain(`Either ${DATABASE} was`);
+});
+
 /** Returns a member like that of `ranBefore`, with the same ids but another identity. */
 function twin() {
   return ranBefore({ random: { uint32: () => 7, fill: (bytes) => bytes.fill(9) } });

@@ -15,7 +15,7 @@ const PREFIX = "identity.";
 const FILE_NAME = /^identity\.[0-9a-f]{32}$/;
 
 /** Returns the id of the member that wrote a file with this label. */
-function labelOwner(label: Uint8Array): bigint {
+export function labelOwner(label: Uint8Array): bigint {
   return new DataView(label.buffer, label.byteOffset).getBigUint64(0);
 }
 

@@ -8,13 +8,14 @@ import type { MemberPaths } from "../../base/member-paths.ts";
 import { hexId, Membership } from "../../cluster/index.ts";
 import { type Database, DatabaseDamage } from "../../database/index.ts";
 import type { Configuration, Entry } from "../../raft/index.ts";
-import { type WalRecovery, WriteAheadLog } from "../../wal/index.ts";
+import { WalDamage, type WalRecovery, WriteAheadLog } from "../../wal/index.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import { correctByLog } from "./agreed-members.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
 import { identityConflict } from "./database-identity.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { readJoinRecord, removeJoinRecord } from "./join-record.ts";
+import { peerDatabaseError, rejectOutdatedDatabase } from "./misfit-database.ts";
 import { refuseNewerEntries } from "./older-and-newer.ts";
 import { checkRestoredRevision } from "./restored-revision.ts";
 import { DamagedFiles, RemovedMember } from "./start-problem.ts";
@@ -39,7 +40,14 @@ export function restart(
   const appliedIndex = database.appliedIndex();
   const { forceNewCluster: isForced, loadedBytesMax = Number.POSITIVE_INFINITY } = options;
   // Forcing a new cluster needs all membership changes that are not applied yet.
-  const opened = openLog(options, database, isForced ? Number.POSITIVE_INFINITY : loadedBytesMax);
+  const bytesMax = isForced ? Number.POSITIVE_INFINITY : loadedBytesMax;
+  let opened: OpenedLog;
+  try {
+    opened = openLog(options, database, bytesMax);
+  } catch (error) {
+    if (error instanceof WalDamage) rejectOutdatedDatabase(disk, paths, database);
+    throw error;
+  }
   refuseNewerEntries(opened.recovered.entries, appliedIndex);
   const { metadata } = opened.recovered;
   const { memberId, clusterId } = metadata;
@@ -121,15 +129,23 @@ function openLog(options: BootstrapOptions, database: Database, bytesMax: number
     throw new DatabaseDamage(database.path, reason);
   }
   const last = log.lastIndex();
+  const term = termAt(recovered, appliedIndex);
+  const isOtherTerm = term > 0 && term !== database.appliedTerm();
+  if (last < appliedIndex || isOtherTerm) {
+    const error = peerDatabaseError(database, recovered.metadata.memberId, options.name);
+    if (error !== null) {
+      log.close();
+      throw error;
+    }
+  }
   if (last < appliedIndex) {
     throw new DamagedFiles(
       `the database has applied index ${appliedIndex}, but the write-ahead log ends at ${last}: ` +
-        "they do not belong together, or the log lost synced entries; in a cluster `cairn util repair` replaces this " +
-        "member, else restore a snapshot",
+        `they do not belong together. Either ${database.path} was replaced by a newer database, or the ` +
+        "log lost synced entries; in a cluster `cairn util repair` replaces this member, else restore a snapshot",
     );
   }
-  const term = termAt(recovered, appliedIndex);
-  if (term > 0 && term !== database.appliedTerm()) {
+  if (isOtherTerm) {
     throw new DamagedFiles(
       `the database has applied entry ${appliedIndex} of term ${database.appliedTerm()}, but in the ` +
         `write-ahead log that entry is of term ${term}: they are of different histories; in a cluster ` +
