@@ -1,0 +1,255 @@
+// The guarantees of the manual, each with the smallest history that would break it.
+import { beforeEach, expect, test } from "bun:test";
+import { ObjectStoreError } from "../io/index.ts";
+import { BaseWriter } from "./base-writer.ts";
+import { beginEpoch } from "./begin-epoch.ts";
+import { promoteTimeline, readCurrent, timelineToContinue } from "./current-timeline.ts";
+import { logAfter } from "./log-files.ts";
+import { Pruner } from "./pruning.ts";
+import { ArchiveFixture } from "./testing/archive-fixture.ts";
+import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
+import { endOfTimeline } from "./timeline-end.ts";
+
+const DAY_MS = 86_400_000;
+const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
+
+let fixture: ArchiveFixture;
+let log: ArchivedLog;
+beforeEach(() => {
+  fixture = new ArchiveFixture();
+  log = fixture.log;
+});
+
+async function startAlone({ isSynced = false, epoch = null, ...options } = {}) {
+  const instance = { id: log.files.randomId(), host: "member", isSynced };
+  const settings = { instance, needsArchive: isSynced, objectsPerMerge: 1000, ...options };
+  const member = new ArchivingMember(log, epoch, settings);
+  Object.assign(member, { isLeading: true, isAloneInCluster: true });
+  fixture.write(member);
+  await log.advance(5000);
+  return { member, timeline: member.epoch!.timeline };
+}
+
+async function writeEvery(ms: number, count: number, member: ArchivingMember) {
+  for (let i = 0; i < count; i++) {
+    fixture.write(member);
+    member.archiver.applyLimit();
+    await log.advance(ms);
+  }
+}
+
+async function stop(member: ArchivingMember) {
+  const [loss] = await Promise.all([member.archiver.stop(8000), log.advance(8000)]);
+  return loss;
+}
+
+function shiftClock(ms: number) {
+  const { wallMs } = log.clock;
+  log.clock.wallMs = () => wallMs.call(log.clock) + ms;
+}
+
+const indexAt = async (wallMs: number) => (await fixture.restore({ kind: "time", wallMs })).index;
+
+test("a restore by time is exact to a second, also for synced writes and during an outage", async () => {
+  for (const isSynced of [false, true]) {
+    fixture = new ArchiveFixture();
+    log = fixture.log;
+    const { member } = await startAlone({ isSynced });
+    await writeEvery(3000, 3, member);
+    if (!isSynced) fixture.store.faults = { next: () => "refused" };
+    await writeEvery(3000, 8, member);
+    fixture.store.faults = {};
+    await log.advance(40_000);
+    for (const { wallMs, index } of log.moments.slice(1)) {
+      expect([await indexAt(wallMs - 1001), await indexAt(wallMs + 1001)]).toEqual([
+        index - 1,
+        index,
+      ]);
+    }
+  }
+});
+
+test("a time at which a crashed member may have acknowledged writes is not guessed", async () => {
+  const { member } = await startAlone();
+  fixture.store.faults = { next: () => "refused" };
+  await writeEvery(1000, 10, member);
+  await Promise.all([member.archiver.stop(0), log.advance(600_000)]);
+  fixture.store.faults = {};
+  const next = new ArchivingMember(log, member.epoch);
+  const termStart = () => log.entries.length;
+  fixture.write(Object.assign(next, { isLeading: true, isAloneInCluster: true, termStart }));
+  await log.advance(5000);
+  await expect(indexAt(log.moments[5]!.wallMs + 60_000)).rejects.toThrow(
+    /Times up to .* and from /,
+  );
+  expect(await indexAt(log.clock.wallMs())).toBe(log.entries.length);
+});
+
+test.each([-400, 365])("times around a clock that was off by %d days stay right", async (days) => {
+  const { member, timeline } = await startAlone();
+  await writeEvery(3000, 3, member);
+  shiftClock(days * DAY_MS);
+  await writeEvery(200_000, 3, member);
+  const duringMs = log.clock.wallMs() - days * DAY_MS - 300_000;
+  const cutoffMs = log.clock.wallMs() - 30 * DAY_MS;
+  expect(await new Pruner(log.files, cutoffMs, 30 * DAY_MS).trim(timeline)).toBe(0);
+  shiftClock(-days * DAY_MS);
+  await log.advance(3000);
+  await writeEvery(3000, 3, member);
+  for (const { wallMs, index } of [log.moments[2]!, log.moments[8]!]) {
+    expect(await indexAt(wallMs + 1001)).toBe(index);
+  }
+  await expect(indexAt(duringMs)).rejects.toThrow("clock was wrong");
+});
+
+test("a takeover that lands on a merged and removed number does not count", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true, objectsPerMerge: 10 });
+  await writeEvery(100, 1, member);
+  const stale = await endOfTimeline(log.files, timeline);
+  await writeEvery(100, 40, member);
+  const claim = { keepsRevision: false, check: () => {} };
+  const { end } = await beginEpoch(log.files, { ...OPERATOR, isSynced: true }, stale, claim);
+  expect(end.last.index).toBe(log.entries.length);
+  expect(await endOfTimeline(log.files, timeline)).toEqual(end);
+});
+
+test("the lease of a replaced instance has ended when its successor may serve", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true });
+  member.archiver.isOwner();
+  await log.advance(200);
+  expect(member.archiver.isOwner()).toBe(true);
+  const { exclusiveMs } = await fixture.takeOver(timeline, true);
+  fixture.store.faults = { next: () => "refused" };
+  await log.advance(exclusiveMs - log.clock.monotonicMs());
+  expect(member.archiver.isOwner()).toBe(false);
+});
+
+test("a successor neither waits nor skips revisions after a clean stop", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true });
+  await writeEvery(100, 2, member);
+  expect(await stop(member)).toBeNull();
+  const { exclusiveMs, end } = await fixture.takeOver(timeline, true);
+  expect([exclusiveMs, end.takeover!.revisionBump]).toEqual([log.clock.monotonicMs(), 0]);
+});
+
+test("a clone of the disk replaces the running instance", async () => {
+  const { member } = await startAlone({ isSynced: true });
+  const { member: clone } = await startAlone({ isSynced: true, epoch: member.epoch });
+  await writeEvery(1000, 1, member);
+  expect([member.takenOver === null, clone.takenOver === null]).toEqual([false, true]);
+  expect(await log.files.timelines()).toHaveLength(1);
+});
+
+test("a busy owner pauses for a takeover, and continues if none comes", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true });
+  await fixture.store.create(`${timeline}/yield/${"0".repeat(16)}`, new Uint8Array(0));
+  for (let i = 0; i < 40; i++) {
+    member.archiver.isOwner();
+    await writeEvery(100, 1, member);
+  }
+  expect(await fixture.archived()).toBeLessThan(25);
+  await log.advance(12_000);
+  expect(await fixture.archived()).toBe(log.entries.length);
+});
+
+test("a stop retries, and names the revisions that it could not archive", async () => {
+  const { member } = await startAlone();
+  let failures = 3;
+  fixture.store.faults = { next: () => (failures-- > 0 ? "refused" : "none") };
+  fixture.write(member);
+  expect(await stop(member)).toBeNull();
+  expect(await fixture.archived()).toBe(log.entries.length);
+  const { member: next } = await startAlone({ epoch: member.epoch });
+  fixture.store.faults = { next: () => "refused" };
+  await writeEvery(100, 20, next);
+  expect(next.archiver.isCaughtUp()).toBe(false);
+  expect(await stop(next)).toMatch(/^revisions .* may be missing in .*503/);
+});
+
+test("a follower that stops archives what its leader has not", async () => {
+  const [leader, follower] = [new ArchivingMember(log), new ArchivingMember(log)];
+  leader.isLeading = true;
+  fixture.write(leader, follower);
+  await log.advance(5000);
+  leader.isLeading = false;
+  fixture.write(leader, follower);
+  expect(await stop(follower)).toBeNull();
+  expect(await fixture.archived()).toBe(2);
+});
+
+test("an idle member fills an emptied archive again", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true });
+  await writeEvery(1000, 3, member);
+  fixture.store.objects.clear();
+  await log.advance(40_000);
+  expect((await fixture.restore({ kind: "newest" })).index).toBe(log.entries.length);
+  expect(await readCurrent(log.files)).toMatchObject({ timeline });
+});
+
+test("synced writes wait for the first base", async () => {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const create = fixture.store.create.bind(fixture.store);
+  fixture.store.create = async (name, bytes) => {
+    if (name.includes("/part/")) await promise;
+    return create(name, bytes);
+  };
+  const { member } = await startAlone({ isSynced: true });
+  await writeEvery(1000, 2, member);
+  expect([member.archiver.isReady(), member.archiver.applyLimit()]).toEqual([false, 1]);
+  resolve();
+  await log.advance(2000);
+  expect([member.archiver.isReady(), member.archiver.applyLimit()]).toEqual([true, 3]);
+});
+
+test("a copy neither becomes current nor prunes production, until it is promoted", async () => {
+  const { member, timeline } = await startAlone();
+  await writeEvery(1000, 3, member);
+  const other = new ArchivedLog(fixture.store, log.clock);
+  other.apply({ index: 1, term: 7, kind: log.entries[0]!.kind, data: log.entries[0]!.data });
+  const copy = new ArchivingMember(other, null, { retentionMs: 1000 });
+  Object.assign(copy, { isLeading: true, isAloneInCluster: true, appliedIndex: 1 });
+  await log.advance(700_000);
+  expect([member.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([true, false]);
+  expect(await timelineToContinue(log.files, member.clusterId)).toBe(timeline);
+  await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("not clear which timeline");
+  await promoteTimeline(log.files, OPERATOR, copy.epoch!.timeline);
+  await log.advance(700_000);
+  expect(member.takenOver?.message).toContain("laptop made");
+  expect(await log.files.timelines()).toEqual([copy.epoch!.timeline]);
+});
+
+test("many small synced writes leave few files to read, and a delay makes them share objects", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true, syncDelayMs: 50 });
+  await writeEvery(10, 500, member);
+  await log.advance(100);
+  const { files } = logAfter(await log.files.listing(timeline), 0);
+  expect(files.length).toBeLessThanOrEqual(7);
+  expect(files.at(-1)!.last).toBeWithin(90, 110);
+});
+
+test("the last member of a cluster that has shrunk serves again", async () => {
+  const { member } = await startAlone({ needsArchive: true });
+  member.isAloneInCluster = false;
+  await writeEvery(1000, 2, member);
+  member.isAloneInCluster = true;
+  await log.advance(2000);
+  member.archiver.isOwner();
+  await log.advance(200);
+  expect(member.archiver.isOwner()).toBe(true);
+});
+
+test("a base that fails uploads no further parts", async () => {
+  const create = fixture.store.create.bind(fixture.store);
+  let uploads = 0;
+  fixture.store.create = async (name, bytes) => {
+    if (name.includes("/part/") && ++uploads === 1) throw new ObjectStoreError("403 AccessDenied");
+    return create(name, bytes);
+  };
+  const image = { appliedIndex: 0, totalBytes: 400 << 20, readAt: () => 0, close: () => {} };
+  const applied = () => ({ index: 0, revision: 1 });
+  const source = { applied, openIndex: () => null, openDatabase: async () => image };
+  const writer = new BaseWriter(log.files, source, log.clock);
+  await expect(writer.write({ timeline: "t", last: { index: 0 } })).rejects.toThrow("403");
+  await log.advance(1000);
+  expect(uploads).toBeLessThan(10);
+});

@@ -1,0 +1,118 @@
+// Operators roll back, promote and lose members, with the real programs.
+import { afterAll, expect } from "bun:test";
+import { renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { cairnCommand } from "../cairn-command.ts";
+import { runProgram } from "../e2e/run-program.ts";
+import {
+  memberFlags,
+  newDirectory,
+  removeServerDirectories,
+  start,
+} from "../e2e/server-process.ts";
+import { WAIT_MS } from "../limits.ts";
+import { longTest } from "../long-test.ts";
+
+afterAll(removeServerDirectories);
+
+const CLUSTER = [
+  "--name=m",
+  "--initial-cluster=m=http://127.0.0.1:2",
+  "--initial-advertise-peer-urls=http://127.0.0.1:2",
+];
+
+const run = (program, ...words) =>
+  runProgram({ cmd: [...cairnCommand(program), ...words], limitMs: WAIT_MS });
+
+async function startMember(...more: string[]) {
+  const flags = await memberFlags();
+  const url = flags.find((flag) => flag.startsWith("--listen-client"))!.split("=")[1]!;
+  const member = await start([...flags, ...more]);
+  const post = (path: string, request: object) =>
+    fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(request), keepalive: false });
+  const call = async (path: string, request: object) => (await post(path, request)).json();
+  return {
+    ...{ url, member, post, call },
+    put: async (value: string, more = {}) =>
+      Number(
+        (await call("kv/put", { key: btoa("k"), value: btoa(value), ...more })).header.revision,
+      ),
+    get: async () => atob((await call("kv/range", { key: btoa("k") })).kvs?.[0].value ?? ""),
+    stop: () => {
+      member.signal("SIGTERM");
+      return member.ended;
+    },
+  };
+}
+
+for (const hasDisk of [true, false]) {
+  longTest(`a running member is rolled back, and forth again (disk: ${hasDisk})`, async () => {
+    const place = newDirectory();
+    const archive = `file://${place}/archive`;
+    const disk = hasDisk ? `--data-dir=${place}/data` : "--in-memory";
+    const flags = [`--archive=${archive}`, "--archive-sync", disk];
+    const first = await startMember(...flags);
+    const [good, bad] = [await first.put("good"), await first.put("bad")];
+    expect((await run("archive", "rollback", archive, `--revision=${good}`)).code).toBe(0);
+    await first.post("kv/put", { key: btoa("late") }).catch(() => {});
+    expect((await first.member.ended).code).toBe(1);
+    const second = await startMember(...flags);
+    expect(await second.get()).toBe("good");
+    const seen = await second.put("better");
+    expect(seen).toBeGreaterThan(bad);
+    await second.stop();
+    expect((await run("archive", "rollback", archive, `--revision=${bad}`)).code).toBe(0);
+    const third = await startMember(...flags);
+    expect(await third.get()).toBe("bad");
+    expect(await third.put("last")).toBeGreaterThan(seen);
+    await third.stop();
+    expect((await run("archive", "verify", archive)).code).toBe(0);
+  });
+}
+
+longTest("a replaced instance without a disk stays up and rejects requests", async () => {
+  const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
+  const old = await startMember(...flags);
+  const { ID } = await old.call("lease/grant", { TTL: 600 });
+  await old.put("old");
+  const next = await startMember(...flags);
+  await next.put("new");
+  expect((await old.call("kv/range", { key: btoa("k") })).message).toContain("was replaced");
+  expect(await (await old.post("lease/keepalive", { ID })).text()).toContain("was replaced");
+  const statuses = ["readyz", "health", "livez"].map((page) => fetch(`${old.url}/${page}`));
+  expect((await Promise.all(statuses)).map(({ status }) => status)).toEqual([503, 503, 200]);
+  await Promise.all([old.stop(), next.stop()]);
+});
+
+longTest("a stop that cannot archive exits with status 1 and names the revisions", async () => {
+  const place = newDirectory();
+  const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", "--in-memory"];
+  const first = await startMember(...flags);
+  renameSync(join(place, "archive"), join(place, "away"));
+  writeFileSync(join(place, "archive"), "");
+  await first.put("lost");
+  expect((await first.stop()).code).toBe(1);
+  expect(first.member.log()).toMatch(/revisions (2|up) to 2 may be missing/);
+});
+
+longTest("members without data do not start a new cluster on a full archive", async () => {
+  const place = newDirectory();
+  const archive = `--archive=file://${place}/archive`;
+  await (await startMember(archive, "--in-memory")).stop();
+  const founder = CLUSTER.with(1, "--initial-cluster=m=http://127.0.0.1:2,n=http://127.0.0.1:3");
+  const flags = [...(await memberFlags()), ...founder, archive, `--data-dir=${place}/data`];
+  const { code, stderr } = await run("server", ...flags);
+  expect([code, stderr]).toEqual([1, expect.stringContaining("has the data of a cluster")]);
+});
+
+longTest("a lease runs out across instances that each live shorter than it", async () => {
+  const flags = [`--archive=file://${newDirectory()}/archive`, "--in-memory", "--idle-exit=2s"];
+  let instance = await startMember(...flags);
+  await instance.put("held", { lease: (await instance.call("lease/grant", { TTL: 5 })).ID });
+  for (let starts = 1; (await instance.get()) === "held"; starts++) {
+    expect(starts).toBeLessThan(12);
+    expect((await instance.member.ended).code).toBe(0);
+    instance = await startMember(...flags);
+  }
+  await instance.stop();
+});
