@@ -442,6 +442,8 @@ export class Archiver {
     // The object after the old position may be merged and removed by now, so its name may be free.
     if (this.#hasFollowed) writer.position = null;
     this.#hasFollowed = false;
+    // The last member of a cluster that has shrunk takes the timeline over, as a single one does at its start.
+    if (source.isAlone() && !writer.isOwner) writer.position = null;
     if (!this.#isPrepared) await archive.prepare();
     this.#isPrepared = true;
     if (writer.position === null) await this.#acquire();

@@ -21,7 +21,9 @@ export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Pr
   const first = surveys.find(({ timeline }) => timeline === chosen[0]);
   if (first === undefined || moment.kind === "revision" || moment.kind === "entry") return chosen;
   const { oldest, newest } = first.moments!;
-  const contradicts = ({ timeline, moments }: TimelineSurvey): boolean => {
+  const contradicts = ({ timeline, origin, moments }: TimelineSurvey): boolean => {
+    // No member has written the timeline of a rollback that was interrupted.
+    if (origin === "rollback") return false;
     if (history.length === 0) {
       return moments!.newest.wallMs > oldest.wallMs || moments!.newest.revision > newest.revision;
     }

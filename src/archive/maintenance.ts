@@ -15,7 +15,7 @@ import { beginningOf, timelineOf, wholeBase } from "./find-moment.ts";
 import { LogMerger } from "./log-merger.ts";
 import type { LogSource } from "./log-source.ts";
 import type { Timeline } from "./manifests.ts";
-import { baseName, clusterOf, type Listing, type LogFile, partsOf } from "./names.ts";
+import { type BaseFile, clusterOf, type Listing, type LogFile, partsOf } from "./names.ts";
 import { currentInstant, type Instant } from "./ownership.ts";
 import { basesOf, Pruner, removeLogs } from "./pruning.ts";
 import { findMissing } from "./restorability.ts";
@@ -198,13 +198,14 @@ export class Maintenance {
       return;
     }
     this.#merger.refresh(timeline, listing, newest?.logNumber ?? 0);
-    if (missing !== null && !(await this.#writeBase(end, true))) return this.requestAudit();
+    if (missing !== null && !(await this.#writeBase(end, listing.bases)))
+      return this.requestAudit();
     await this.#settleCurrent(timeline);
     if (
       missing === null &&
       isBaseDue(listing, newest, end.last.index, clock.wallMs(), this.bases.tookMs)
     ) {
-      await this.#writeBase(end, false);
+      await this.#writeBase(end, null);
     }
     await removeLogs(archive, listing, replaced(listing));
     await this.#merger.merge(this.#mergeCount());
@@ -223,19 +224,22 @@ export class Maintenance {
     return true;
   }
 
-  async #writeBase(end: Position, isRepair: boolean): Promise<boolean> {
+  /** `unusable` are the existing bases if the timeline cannot be restored from them, and null otherwise. */
+  async #writeBase(end: Position, unusable: readonly BaseFile[] | null): Promise<boolean> {
     const { archive, logger, onChange } = this.#deps;
     const { timeline } = end;
-    // An unusable base of the same entry would keep the new manifest from being created.
-    const makeRoom = (index: number): Promise<void> =>
-      archive.store.remove(baseName(timeline, index));
-    if (!(await this.bases.write(end, isRepair ? makeRoom : undefined))) return false;
+    // A base of the same entry would keep the new manifest from being created.
+    const makeRoom = async (index: number): Promise<void> => {
+      const old = unusable?.find((base) => base.index === index);
+      if (old !== undefined) await archive.store.remove(old.name);
+    };
+    if (!(await this.bases.write(end, makeRoom))) return false;
     logger.info("archived the database", { timeline });
     if (timeline !== this.#deps.position()?.timeline) return false;
     this.isRestorable = true;
     onChange();
     try {
-      if (!isRepair) await this.#merger.merge(2, end.number);
+      if (unusable === null) await this.#merger.merge(2, end.number);
     } finally {
       this.#merger.dropTo(end.number);
     }

@@ -117,8 +117,9 @@ export class Ownership {
       ageOf(this.#timelineChecked, nowMs, wallMs),
     );
     if (ageMs < this.#leaseMs / 2) return true;
-    this.#checkSoon(this.#checkedMs + CHECK_PAUSE_MS - nowMs);
-    return ageMs < this.#leaseMs || (this.#isFailing && !instance.isSynced);
+    const isExcused = this.#isFailing && !instance.isSynced;
+    this.#checkSoon(this.#checkedMs + (isExcused ? this.#leaseMs : CHECK_PAUSE_MS) - nowMs);
+    return ageMs < this.#leaseMs || isExcused;
   }
 
   /** Records that this instance created the next log object, with a request sent at that time. */

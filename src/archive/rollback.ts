@@ -60,8 +60,10 @@ export async function rollBack(
   const start = await beginTimeline(archive, instance, restored, options);
   const { timeline } = start;
   try {
-    await uploadBase(archive, start, restored, options);
-    await raiseRevision(archive, instance, start, previous, restored.mark.revision);
+    // The base claims the raised revision, so that a restore of a lower one reads the old timeline.
+    const mark = { ...restored.mark, revision: await safeRevision(archive, previous) };
+    await uploadBase(archive, start, { ...restored, mark }, options);
+    await raiseRevision(archive, instance, start, restored.mark.revision, mark.revision);
   } catch (error) {
     await removeTimeline(archive, timeline).catch(() => {});
     throw error;
@@ -125,18 +127,21 @@ async function uploadBase(
   }
 }
 
-/** Clients have seen later revisions, so the new timeline continues above all of them. */
+/** Returns a revision above all that clients may have seen. */
+async function safeRevision(archive: ArchiveFiles, previous: string): Promise<number> {
+  const unseen = unseenRevisions(await endOfTimeline(archive, previous), archive.clock.wallMs());
+  return newestRevision(await surveyArchive(archive)) + unseen + MARGIN_REVISIONS;
+}
+
 async function raiseRevision(
   archive: ArchiveFiles,
   { id, host }: Instance,
   start: Position,
-  previous: string,
+  from: number,
   revision: number,
 ): Promise<void> {
   const wallMs = archive.clock.wallMs();
-  const unseen = unseenRevisions(await endOfTimeline(archive, previous), wallMs);
-  const highest = newestRevision(await surveyArchive(archive));
-  const revisionBump = highest - revision + unseen + MARGIN_REVISIONS;
+  const revisionBump = revision - from;
   const appended = await appendObject(archive, start, {
     last: start.last,
     epoch: 1,
@@ -148,7 +153,7 @@ async function raiseRevision(
     leaseMs: OWNERSHIP_LEASE_MS,
     state: WriterState.running,
     entries: [],
-    marks: [{ wallMs, index: start.last.index, revision: revision + revisionBump }],
+    marks: [{ wallMs, index: start.last.index, revision }],
   });
   if (appended === null)
     throw new ArchiveProblem(`somebody else wrote to timeline ${start.timeline}`);

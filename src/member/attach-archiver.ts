@@ -56,8 +56,8 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   feed.fenceBy(archiver);
   feed.shortenLeases(start.idleMs ?? 0);
   archiver.start();
-  const begin = async (): Promise<void> => {
-    if (!feed.isAlone() || archiver.isReady()) return;
+  let hasServed = false;
+  const awaitArchive = async (): Promise<void> => {
     const timer = clock.setTimer(BEGIN_MS, () => {
       const fields = { error: archiver.lastError?.message ?? "" };
       const action = needsArchive ? "waiting for it" : "starting without it";
@@ -67,7 +67,16 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     await ready.promise;
     timer.cancel();
   };
+  const begin = async (): Promise<void> => {
+    if (feed.isAlone() && !archiver.isReady()) await awaitArchive();
+    hasServed = true;
+  };
   const stop = async (isIdle: boolean): Promise<string | null> => {
+    if (!hasServed) {
+      // This process has acknowledged nothing, and may have no leader to archive with.
+      await archiver.stop(0);
+      return null;
+    }
     if (isIdle && feed.isAlone()) await feed.checkpointLeases(CHECKPOINT_MS);
     return archiver.stop(STOP_MS, isIdle);
   };

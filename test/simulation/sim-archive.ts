@@ -76,7 +76,7 @@ export class SimArchive {
     const life = new Life(process);
     const { disk } = member.options;
     const feed = member.openFeed();
-    const { stop } = attachArchiver({
+    const { begin, stop } = attachArchiver({
       archive: this.filesIn(this.#storeOf(process, life), life.clock),
       source: life.sourceOf(feed),
       clock: life.clock,
@@ -98,6 +98,7 @@ export class SimArchive {
           throw new ProcessExit(`replaced: ${error.message}`);
         }),
     });
+    void begin();
     return (done) => void stop(false).then(() => life.soon(done));
   }
 }

@@ -13,6 +13,8 @@ import { logRotationOf } from "./log-rotation.ts";
 import { retentionOf } from "./retention.ts";
 import { isBindable, isSecureUrl, parseFlagUrl } from "./urls.ts";
 
+const SYNC_DELAY_MS_MAX = 2000;
+
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 export const LOG_LEVELS = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"];
 const PORT_MAX = 65_535;
@@ -59,6 +61,11 @@ function archiveProblem(config: Config): ConfigProblem | null {
   }
   const store = openObjectStore(config.archive, config["archive-endpoint"]);
   if (typeof store === "string") return verify(`--archive: ${store}`);
+  const delayMs = config["archive-sync-delay"];
+  if (delayMs !== 0 && !isSynced) return verify("--archive-sync-delay needs --archive-sync");
+  if (delayMs < 0 || delayMs > SYNC_DELAY_MS_MAX) {
+    return verify("--archive-sync-delay must be between 0 and 2s, or writes would time out");
+  }
   if (config["archive-retention"] < 0) {
     return verify("--archive-retention must not be negative; 0 keeps everything");
   }
