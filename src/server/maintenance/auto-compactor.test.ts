@@ -1,14 +1,18 @@
 // Tests the schedules of automatic compaction with a simulated clock.
 import { expect, test } from "bun:test";
+import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
-import type { Store } from "../../mvcc/index.ts";
+import { type Store, WriteTimes } from "../../mvcc/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import { RecordingProposer } from "../testing/stand-ins.ts";
 import { AutoCompactor, type Retention } from "./auto-compactor.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
+
+const noTimes = () => new WriteTimes(openTestDatabase(new FaultDisk(), "/db"));
 
 function setup(retention: Retention) {
   const clock = new SimClock();
@@ -20,10 +24,12 @@ function setup(retention: Retention) {
   const minutes = () => Math.floor((clock.monotonicMs() - startMs) / MINUTE_MS);
   const store = {
     revision: () => (state.growing ? minutes() + 1 : state.revision),
+    compactRevision: () => -1,
   } as unknown as Store;
+  const times = noTimes();
   const node = { isLeader: () => state.isLeader };
   const compactor = new AutoCompactor(
-    { store, proposer: proposer.asProposer, node, clock, logger },
+    { store, times, proposer: proposer.asProposer, node, clock, logger },
     retention,
   );
   compactor.start();
@@ -121,4 +127,68 @@ test("AutoCompactor: a follower says nothing, and compacts as soon as it leads",
   state.isLeader = true;
   clock.advance(HOUR_MS / 10);
   expect(revisions()).toEqual([127]);
+});
+
+/** Returns a member that is started again and again, with the same store. */
+function shortLived(retention: Retention) {
+  const clock = new SimClock();
+  const times = noTimes();
+  const state = { revision: 1, compacted: -1 };
+  const store = { revision: () => state.revision, compactRevision: () => state.compacted };
+  const compactions: number[] = [];
+  const proposer = {
+    proposeAsLeader: (_kind, _encode, { revision }) => {
+      state.compacted = revision;
+      return compactions.push(revision) > 0;
+    },
+  };
+  /** Runs for `lifeMs`, in which it leads after 150 ms and writes once, and then stays off. */
+  const run = (lifeMs: number, offMs: number) => {
+    let isLeader = false;
+    const node = { isLeader: () => isLeader };
+    const parts = { store, times, proposer, node, clock, logger: new RecordingLogger() };
+    const compactor = new AutoCompactor(parts, retention);
+    compactor.start();
+    clock.advance(150);
+    isLeader = true;
+    times.note(Math.floor(clock.wallMs() / 1000), state.revision++, state.compacted);
+    clock.advance(lifeMs - 150);
+    compactor.stop();
+    clock.advance(offMs);
+  };
+  return { state, times, compactions, run };
+}
+
+test("AutoCompactor periodic: a member that runs for a second each minute compacts once an hour", () => {
+  const { run, state, compactions } = shortLived({ mode: "periodic", periodMs: 2 * HOUR_MS });
+  for (let minute = 0; minute < 6 * 60; minute++) {
+    run(1000, MINUTE_MS - 1000);
+    expect(state.compacted).toBeLessThanOrEqual(Math.max(0, state.revision - 120));
+  }
+  expect(compactions).toEqual([62, 123, 184]);
+});
+
+test("AutoCompactor periodic: history that becomes overdue while the member runs is compacted", () => {
+  const { run, compactions } = shortLived({ mode: "periodic", periodMs: 24 * HOUR_MS });
+  run(1000, 20 * HOUR_MS);
+  run(4 * HOUR_MS, 0);
+  expect(compactions).toEqual([]);
+  run(2 * HOUR_MS, 0);
+  expect(compactions).toEqual([2]);
+});
+
+test("AutoCompactor periodic: history without write times is kept until a later write is old", () => {
+  const { run, state, times, compactions } = shortLived({ mode: "periodic", periodMs: HOUR_MS });
+  state.revision = 1000;
+  times.noteLeader(1000, 2, 1);
+  run(1000, 3 * HOUR_MS);
+  expect(compactions).toEqual([]);
+  run(1000, 0);
+  expect(compactions).toEqual([1001]);
+});
+
+test("AutoCompactor revision: a member that runs for a second each minute compacts as well", () => {
+  const { run, compactions } = shortLived({ mode: "revision", revisions: 10 });
+  for (let minute = 0; minute < 30; minute++) run(1000, MINUTE_MS - 1000);
+  expect(compactions).toEqual([8, 15]);
 });

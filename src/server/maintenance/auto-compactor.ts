@@ -3,10 +3,13 @@
  * it samples the revision ten times per interval (the period, at most an hour) and compacts up to
  * the sample that is one period old. In revision mode it keeps the newest N revisions and checks
  * every five minutes.
+ *
+ * A member that scales to zero may never run that long. So it also checks right after its start, and
+ * uses the store's write times until it has the samples of a whole period.
  */
 import { encodeCompactionRequest } from "../../api/index.ts";
 import { type Clock, every, type Logger, type Timer } from "../../io/index.ts";
-import type { Store } from "../../mvcc/index.ts";
+import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -18,6 +21,7 @@ export type Retention =
 
 export interface AutoCompactorParts {
   readonly store: Store;
+  readonly times: WriteTimes;
   readonly proposer: Proposer;
   readonly node: Pick<NodeView, "isLeader">;
   readonly clock: Clock;
@@ -27,6 +31,8 @@ export interface AutoCompactorParts {
 const HOUR_MS = 3_600_000;
 const REVISION_INTERVAL_MS = 300_000;
 const SAMPLES_PER_INTERVAL = 10;
+/** Delay of the first check after a start. It doubles until it reaches that of the regular checks. */
+const FIRST_CHECK_MS = 100;
 
 export class AutoCompactor {
   readonly #parts: AutoCompactorParts;
@@ -34,6 +40,7 @@ export class AutoCompactor {
   #samples: number[] = [];
   #isStarted = false;
   #timer: Timer | null = null;
+  #firstCheck: Timer | null = null;
   #compactedRevision = 0;
   #sinceMs: number;
 
@@ -48,9 +55,10 @@ export class AutoCompactor {
     if (this.#retention.mode === "off") return;
     if (this.#retention.mode === "periodic") this.#samples.push(this.#parts.store.revision());
     this.#timer = every(this.#parts.clock, this.#stepMs(), () => this.#tick());
+    this.#checkAfter(FIRST_CHECK_MS);
   }
 
-  /** Changes the retention. A periodic one starts its first period now. */
+  /** Changes the retention, which also applies to the existing history. */
   setRetention(retention: Retention): void {
     if (JSON.stringify(retention) === JSON.stringify(this.#retention)) return;
     this.stop();
@@ -62,6 +70,16 @@ export class AutoCompactor {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#firstCheck?.cancel();
+  }
+
+  #checkAfter(delayMs: number): void {
+    if (delayMs >= this.#stepMs()) return;
+    this.#firstCheck = this.#parts.clock.setTimer(delayMs, () => {
+      // The check is repeated even if it succeeds, because the log may not be fully applied yet.
+      this.#checkAfter(2 * delayMs);
+      this.#compactOverdue();
+    });
   }
 
   #stepMs(): number {
@@ -82,10 +100,45 @@ export class AutoCompactor {
     this.#samples.push(store.revision());
     if (this.#samples.length > kept + 1) this.#samples.shift();
     const intervalMs = Math.min(retention.periodMs, HOUR_MS);
-    if (this.#samples.length <= kept || clock.monotonicMs() - this.#sinceMs < intervalMs) return;
+    if (this.#samples.length <= kept) {
+      this.#compactOverdue();
+      return;
+    }
+    if (clock.monotonicMs() - this.#sinceMs < intervalMs) return;
     // A compaction that failed, or was not needed yet, is tried again at the next sample, as in
     // etcd.
     if (this.#compact(this.#samples[0]!)) this.#sinceMs = clock.monotonicMs();
+  }
+
+  /**
+   * Compacts if there was already something to remove one interval ago. This limits compactions to
+   * about one per interval, however often the member starts.
+   */
+  #compactOverdue(): void {
+    const retention = this.#retention;
+    const { store, node, clock } = this.#parts;
+    if (retention.mode === "off" || !node.isLeader()) return;
+    // There is nothing to remove before the first write, which has revision 2.
+    const compacted = Math.max(1, store.compactRevision());
+    if (retention.mode === "revision") {
+      const earlier = this.#revisionAgo(REVISION_INTERVAL_MS);
+      if (earlier - retention.revisions <= compacted) return;
+      this.#compact(store.revision() - retention.revisions);
+      return;
+    }
+    const { periodMs } = retention;
+    if (this.#revisionAgo(periodMs + Math.min(periodMs, HOUR_MS)) <= compacted) return;
+    if (this.#compact(this.#revisionAgo(periodMs))) this.#sinceMs = clock.monotonicMs();
+  }
+
+  /** Returns the latest revision that is known to be at least this old, or 0. */
+  #revisionAgo(ageMs: number): number {
+    const { store, times, clock } = this.#parts;
+    const second = Math.floor((clock.wallMs() - ageMs) / 1000);
+    const span = { revision: store.revision(), compactRevision: store.compactRevision() };
+    const revision = times.revisionAt(second, span);
+    // Revisions that etcd or an older release wrote have no time, and may be recent.
+    return typeof revision === "number" && times.secondOf(revision) > 0 ? revision : 0;
   }
 
   /** Returns whether it proposed a compaction. */
