@@ -26,7 +26,13 @@ function exported(): Map<string, ReadonlySet<string>> {
   const { instruments, durations, probes, calls, render } = testMetrics();
   instruments.applySeconds.with("Put", "true").observe(1);
   const proof = { hasFailed: false, ageSeconds: 1 };
-  instruments.archive = { lagSeconds: () => 0, proof: () => proof, isApart: () => false };
+  instruments.archive = {
+    lagSeconds: () => 0,
+    proof: () => proof,
+    isApart: () => false,
+    isRestorable: () => true,
+    isCurrent: () => true,
+  };
   instruments.clientRequests.with("unary", "3.5").increment();
   durations.observe(calls.methods[0]!, 1);
   probes.check("readyz", "non_learner", true);

@@ -100,6 +100,26 @@ tests:
             value: 1
           - labels: '{alertname="CairnArchiveUnproven"}'
             value: 1
+  - name: the archive lacks objects, and has another current timeline
+    interval: 1m
+    input_series:
+      - series: 'cairn_archive_objects_missing{job="etcd", instance="a"}'
+        values: '0x10 1x60'
+      - series: 'cairn_archive_timeline_not_current{job="etcd", instance="a"}'
+        values: '1x70'
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 35m
+        exp_samples:
+          - labels: '{alertname="CairnArchiveNotCurrent"}'
+            value: 1
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 50m
+        exp_samples:
+          - labels: '{alertname="CairnArchiveIncomplete"}'
+            value: 1
+          - labels: '{alertname="CairnArchiveNotCurrent"}'
+            value: 1
   - name: all members are gone
     interval: 1m
     input_series:

@@ -7,7 +7,7 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { beginEpoch, type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
-import { hasDatabase, timelineOf } from "./find-moment.ts";
+import { damageOf, hasDatabase, timelineOf } from "./find-moment.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "./manifests.ts";
 import { CURRENT, clusterOf, currentName } from "./names.ts";
 import { endOfTimeline, findEnd, type Position } from "./timeline-end.ts";
@@ -28,10 +28,23 @@ export async function readSwitches(archive: ArchiveFiles): Promise<CurrentTimeli
   return Promise.all(objects.reverse().map(({ name }) => readSwitch(archive, name)));
 }
 
+/** A corrupt object names the timeline "", so that a promotion can still replace it. */
 async function readSwitch(archive: ArchiveFiles, name: string): Promise<CurrentTimeline> {
+  const found = await decodeSwitchObject(archive, name).catch(damageOf);
+  const number = Number(name.slice(CURRENT.length));
+  return found instanceof ArchiveProblem
+    ? { timeline: "", wallMs: 0, number }
+    : { ...found, number };
+}
+
+/** Throws ArchiveProblem if the object is corrupt. */
+export async function decodeSwitchObject(
+  archive: ArchiveFiles,
+  name: string,
+): Promise<TimelineSwitch> {
   const bytes = await archive.read(name);
   const { content } = await openObject(archive.tools, name, bytes, ObjectKind.current);
-  return { ...decodeSwitch(name, content), number: Number(name.slice(CURRENT.length)) };
+  return decodeSwitch(name, content);
 }
 
 /** Makes a timeline the current one. Returns false if somebody else replaced `previous` first. */
@@ -88,7 +101,7 @@ export async function promoteTimeline(
   if (successorOf(end) !== "") {
     await beginEpoch(archive, instance, end, { keepsRevision: true, check: () => {} });
   }
-  const previous = current?.timeline ?? null;
+  const previous = current?.timeline || null;
   if (previous !== null && previous !== timeline) {
     await retireTimeline(archive, instance, previous, { successor: timeline, isPromotion });
     // The old owner may still serve reads. After a rollback, the next instance waits for it instead.
@@ -127,7 +140,7 @@ export async function timelineToContinue(
   if (own.length === timelines.length && own.length < 2) return own[0] ?? null;
   const { url } = archive.store;
   const switches = await readSwitches(archive);
-  const current = switches[0]?.timeline;
+  const current = switches[0]?.timeline || undefined;
   if (current !== undefined && clusterOf(current) === clusterId) return current;
   const candidates = own.filter((name) => !switches.some(({ timeline }) => timeline === name));
   if (candidates.length === 1) return candidates[0]!;
@@ -145,15 +158,22 @@ export async function timelineToContinue(
   );
 }
 
-/** Returns the timelines that hold the history of a cluster, the latest first. */
-export async function lineageOf(archive: ArchiveFiles, clusterId: bigint): Promise<string[]> {
+/**
+ * Returns the timelines that hold the history of a cluster, the latest first. `known` is the timeline
+ * that the cluster writes, which tells a copy from the original with the same id.
+ */
+export async function lineageOf(
+  archive: ArchiveFiles,
+  clusterId: bigint,
+  known: string = "",
+): Promise<string[]> {
   const timelines = await archive.timelines();
-  const switches = await readSwitches(archive);
-  const history = switches
-    .map(({ timeline }) => timeline)
-    .filter((name) => timelines.includes(name));
-  const own = timelines.filter((timeline) => clusterOf(timeline) === clusterId).reverse();
-  if (history[0] === undefined || clusterOf(history[0]) !== clusterId) return own;
+  const exists = (name: string): boolean => timelines.includes(name);
+  const history = (await readSwitches(archive)).map(({ timeline }) => timeline).filter(exists);
   const ancestries = await Promise.all(history.map((name) => gapAncestry(archive, name)));
-  return [...new Set(ancestries.flat())].filter((name) => timelines.includes(name));
+  const lineage = [...new Set(ancestries.flat())].filter(exists);
+  if (exists(known) && !lineage.includes(known))
+    return (await gapAncestry(archive, known)).filter(exists);
+  if (lineage[0] !== undefined && clusterOf(lineage[0]) === clusterId) return lineage;
+  return timelines.filter((timeline) => clusterOf(timeline) === clusterId).reverse();
 }

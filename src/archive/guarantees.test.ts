@@ -253,3 +253,12 @@ test("a base that fails uploads no further parts", async () => {
   await log.advance(1000);
   expect(uploads).toBeLessThan(10);
 });
+
+test("a corrupt record of the current timeline is reported, and a promotion replaces it", async () => {
+  const { timeline } = await startAlone();
+  fixture.store.objects.set("current/0000000000000001", new Uint8Array(60));
+  await expect(fixture.archived()).rejects.toThrow("current/0000000000000001 is damaged");
+  expect(await timelineToContinue(log.files, 5n)).toBe(timeline);
+  await promoteTimeline(log.files, OPERATOR, timeline);
+  expect(await fixture.archived()).toBe(log.entries.length);
+});

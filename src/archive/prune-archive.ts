@@ -29,7 +29,7 @@ export async function pruneTimelines(
     count += await removeTimeline(archive, (await promoteTimeline(archive, instance, promoted))!);
   }
   const current = await readCurrent(archive);
-  if (current !== null) count += await pruner.pruneOthers(current.timeline);
+  if (current?.timeline) count += await pruner.pruneOthers(current.timeline);
   for (const timeline of await archive.timelines()) count += await pruner.trim(timeline);
   return { count, promoted };
 }
@@ -46,7 +46,7 @@ export async function pruneTimeline(
   }
   const pruner = new Pruner(archive, cutoffMs, archive.clock.wallMs() - cutoffMs);
   const current = await readCurrent(archive);
-  const isKept = current === null || current.timeline === timeline || timelines.length === 1;
+  const isKept = !current?.timeline || current.timeline === timeline || timelines.length === 1;
   if (isKept || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
   return removeTimeline(archive, timeline);
 }
@@ -63,7 +63,7 @@ async function findSuccessor(
 ): Promise<string | null> {
   const switches = await readSwitches(archive);
   const current = switches[0];
-  const end = current === undefined ? null : await findEnd(archive, current.timeline);
+  const end = current?.timeline ? await findEnd(archive, current.timeline) : null;
   if (current === undefined || end?.state !== WriterState.stopped || end.isComplete) return null;
   const stoppedMs = Math.max(end.wallMs ?? 0, current.wallMs);
   const [successor, ...others] = (await surveyArchive(archive)).filter(({ timeline, begunMs }) => {

@@ -42,7 +42,7 @@ export async function rollBack(
 ): Promise<RolledBack> {
   const timelines = await archive.timelines();
   const current = await readCurrent(archive);
-  const previous = current?.timeline ?? (timelines.length === 1 ? timelines[0] : undefined);
+  const previous = current?.timeline || (timelines.length === 1 ? timelines[0] : undefined);
   if (previous === undefined) {
     throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
   }
@@ -56,7 +56,7 @@ export async function rollBack(
     );
   }
   await archive.prepare();
-  if (current === null) await markCurrent(archive, null, previous);
+  if (current?.timeline !== previous) await markCurrent(archive, current, previous);
   const start = await beginTimeline(archive, instance, restored, options);
   const { timeline } = start;
   try {

@@ -4,10 +4,11 @@ import { NewerFormat } from "../base/newer-format.ts";
 import type { StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
+import { decodeSwitchObject } from "./current-timeline.ts";
 import { ObjectKind, openObjects } from "./envelope.ts";
 import { hasDatabase } from "./find-moment.ts";
 import { logAfter, readLog } from "./log-files.ts";
-import { clusterOf, type Listing, partName, timelinesOf } from "./names.ts";
+import { CURRENT, clusterOf, type Listing, partName, timelinesOf } from "./names.ts";
 import { readProofs } from "./proof.ts";
 
 const READS_AT_ONCE = 8;
@@ -40,6 +41,8 @@ class Verification {
     const timeline = this.#timeline;
     const listing = await archive.listing(timeline);
     await this.#collect(() => archive.isPrepared());
+    const current = (await archive.store.list(CURRENT)).at(-1);
+    if (current !== undefined) await this.#collect(() => decodeSwitchObject(archive, current.name));
     await this.#collect(() => archive.timeline(timeline));
     await this.#collect(() => readProofs(archive, timeline));
     for (const { index } of listing.bases) await this.#collect(() => this.#verifyBase(index));

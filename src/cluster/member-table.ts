@@ -13,6 +13,10 @@ export class MemberTable {
     return [...this.#members.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
+  count(): number {
+    return this.#members.size;
+  }
+
   member(id: bigint): Member | undefined {
     return this.#members.get(id);
   }

@@ -127,8 +127,8 @@ test("a member with an empty disk goes on from the archive, and the one before e
   while (!/ to 2 /.test((await base()).stdout));
   const second = await startMember(join(place, "second"), ...flags);
   expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
-  // The first one learns of it when it archives its next write.
-  await etcdctl(first.endpoint, "put", "key", "lost");
+  // The first one learns of it before its next write if it was idle for long enough, or else right after it.
+  await run(...cairnCommand("ctl"), `--endpoints=${first.endpoint}`, "put", "key", "lost");
   expect((await first.member.ended).code).toBe(1);
   expect(first.member.log()).toContain("took this cluster over from the archive");
   expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");

@@ -32,7 +32,10 @@ async function startMember(...more: string[]) {
     fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(request), keepalive: false });
   const call = async (path: string, request: object) => (await post(path, request)).json();
   return {
-    ...{ url, member, post, call },
+    url,
+    member,
+    post,
+    call,
     put: async (value: string, more = {}) =>
       Number(
         (await call("kv/put", { key: btoa("k"), value: btoa(value), ...more })).header.revision,

@@ -4,15 +4,16 @@ import type { ArchiveOverview } from "../../api/answers/index.ts";
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import {
   ArchiveProblem,
+  isArchiveError,
   lineageOf,
   surveyTimeline,
   type TimelineSurvey,
 } from "../../archive/index.ts";
-import { NewerFormat } from "../../base/newer-format.ts";
 import type { TopCaller } from "../../http/index.ts";
-import { ObjectStoreError } from "../../io/index.ts";
+import { BunDisk } from "../../io/bun/index.ts";
 import { type OpenedArchive, openArchiveAt } from "../archive/index.ts";
 import type { EdgeParts } from "../edge-parts.ts";
+import { readEpoch } from "../epoch-file.ts";
 
 /** Time for which an answer is used again. */
 const KEPT_MS = 10_000;
@@ -53,7 +54,9 @@ export class ArchiveReader {
     }
     const { files } = opened;
     // Other clusters may have the same archive.
-    const timelines = (await lineageOf(files, member.clusterId)).reverse();
+    const memberDirectory = `${config["data-dir"]}/member`;
+    const own = config["in-memory"] ? "" : readEpoch(new BunDisk(), memberDirectory)?.timeline;
+    const timelines = (await lineageOf(files, member.clusterId, own)).reverse();
     const surveys = await Promise.all(timelines.map((each) => surveyTimeline(files, each)));
     return { address: config.archive, timelines: surveys.map(timelineOf) };
   }
@@ -85,9 +88,6 @@ function proofOf(proof: Proof) {
 }
 
 function problemOf(error: unknown): EtcdError {
-  const isExpected = [ArchiveProblem, ObjectStoreError, NewerFormat].some(
-    (kind) => error instanceof kind,
-  );
-  if (!isExpected) throw error;
-  return new EtcdError(GrpcCode.Unavailable, (error as Error).message);
+  if (!isArchiveError(error)) throw error;
+  return new EtcdError(GrpcCode.Unavailable, error.message);
 }

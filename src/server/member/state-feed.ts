@@ -97,7 +97,7 @@ export class StateFeed {
       isOwner: () => owner.isOwner(),
       applyLimit: () => {
         // The first entries tell whether this member is the whole cluster.
-        const isNew = state.membership.members().length === 0;
+        const isNew = state.membership.count() === 0;
         return isNew ? state.stateMachine.appliedIndex() + 1 : owner.applyLimit();
       },
     };
@@ -154,7 +154,7 @@ export class StateFeed {
 
   /** Whether this member is the whole cluster. */
   isAlone(): boolean {
-    return this.#core.state.membership.members().length < 2;
+    return this.#core.state.membership.count() < 2;
   }
 
   applied(): { readonly index: number; readonly revision: number } {
