@@ -12,7 +12,7 @@ import {
 } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
-import { ObjectKind, pacedDigestOf, sealObject } from "./envelope.ts";
+import { FormatVersion, ObjectKind, pacedDigestOf, sealObject } from "./envelope.ts";
 import { logAfter } from "./log-files.ts";
 import type { FileImage, LogSource } from "./log-source.ts";
 import { type Base, encodeBase, NO_FILE, type StoredFile } from "./manifests.ts";
@@ -72,6 +72,13 @@ export function isBaseDue(
 
 export type BaseSource = Pick<LogSource, "applied" | "openIndex" | "openDatabase" | "replay">;
 
+export interface BaseOptions {
+  /** Called with the base's entry once all parts are stored. */
+  readonly beforeManifest?: (index: number) => Promise<void>;
+  /** Whether the timeline belongs to a restored cluster that was not promoted. */
+  readonly isOfCopy?: boolean;
+}
+
 export class BaseWriter {
   readonly #archive: ArchiveFiles;
   readonly #source: BaseSource;
@@ -98,9 +105,11 @@ export class BaseWriter {
 
   /**
    * Returns false if it was stopped, or replaced. `end` is the end of the archived log.
-   * `beforeManifest` is called with the base's entry once all parts are stored.
    */
-  async write(end: Position, beforeManifest?: (index: number) => Promise<void>): Promise<boolean> {
+  async write(
+    end: Position,
+    { beforeManifest, isOfCopy = false }: BaseOptions = {},
+  ): Promise<boolean> {
     const { timeline, number: logNumber, last } = end;
     // The log after `end` must continue the database, so that has to reach as far.
     while (this.#source.applied().index < last.index && !this.#isStopped)
@@ -131,7 +140,8 @@ export class BaseWriter {
       };
       if (!(await this.#isArchived(end, index))) return false;
       await beforeManifest?.(index);
-      await this.#create(ObjectKind.base, baseName(timeline, index), encodeBase(base));
+      const version = isOfCopy ? FormatVersion.copy : FormatVersion.plain;
+      await this.#create(ObjectKind.base, baseName(timeline, index), encodeBase(base), version);
       this.tookMs = this.#clock.monotonicMs() - startMs;
       return true;
     } finally {
@@ -209,9 +219,9 @@ export class BaseWriter {
   }
 
   /** An object that exists already is as good: an earlier try or another member wrote it. */
-  async #create(kind: number, name: string, content: Uint8Array): Promise<void> {
+  async #create(kind: number, name: string, content: Uint8Array, version?: number): Promise<void> {
     const { store, tools } = this.#archive;
-    const { bytes } = await sealObject(tools, kind, content);
+    const { bytes } = await sealObject(tools, kind, content, version);
     await this.#repeat(() => store.create(name, bytes));
   }
 

@@ -4,7 +4,7 @@
  * tells its object's length.
  *
  *   0   8  magic "cairnArc"
- *   8   2  format version: 1, or 2 if the object is encrypted
+ *   8   2  format version: 1, or 2 if the object is encrypted, or 3 for the base of a copy
  *   10  2  kind of object
  *   12  4  length of the body
  *   16  32 SHA-256 of the body
@@ -27,7 +27,8 @@ export const ObjectKind = {
   proof: 8,
   current: 9,
 } as const;
-export const FormatVersion = { plain: 1, encrypted: 2 } as const;
+/** `copy` has the same content as `plain`. It keeps release 0.2.0 from taking a copy for the current timeline. */
+export const FormatVersion = { plain: 1, encrypted: 2, copy: 3 } as const;
 
 const MAGIC = utf8("cairnArc");
 const HEADER_BYTES = 48;
@@ -57,9 +58,10 @@ export async function sealObject(
   tools: ObjectTools,
   kind: number,
   content: Uint8Array,
+  version: number = FormatVersion.plain,
 ): Promise<SealedObject> {
   const body = await tools.compression.compress(content);
-  return withHeader(tools, FormatVersion.plain, kind, [body]);
+  return withHeader(tools, version, kind, [body]);
 }
 
 export async function withHeader(
@@ -98,7 +100,7 @@ export function* readHeader(
   if (found === null || found === 0) {
     throw new ArchiveProblem(`${name} is damaged: the header of an object is missing`);
   }
-  if (found > version) {
+  if (found > version && found !== FormatVersion.copy) {
     throw new NewerFormat(`${name} of the archive, whose format has version ${found},`);
   }
   const view = new DataView(rest.buffer, rest.byteOffset, rest.length);

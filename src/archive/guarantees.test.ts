@@ -212,6 +212,9 @@ test("a copy neither becomes current nor prunes production, until it is promoted
   expect([member.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([true, false]);
   expect(await timelineToContinue(log.files, member.clusterId)).toBe(timeline);
   await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("not clear which timeline");
+  // Release 0.2.0 would take the copy over, so it must not be able to read its base.
+  const { bases } = await log.files.listing(copy.epoch!.timeline, "base");
+  expect(fixture.store.objects.get(bases[0]!.name)![8]).toBe(3);
   await promoteTimeline(log.files, OPERATOR, copy.epoch!.timeline);
   await log.advance(700_000);
   expect(member.takenOver?.message).toContain("laptop made");

@@ -233,7 +233,8 @@ export class Maintenance {
       const old = unusable?.find((base) => base.index === index);
       if (old !== undefined) await archive.store.remove(old.name);
     };
-    if (!(await this.bases.write(end, makeRoom))) return false;
+    const isOfCopy = this.#begun?.origin === "copy" && this.isCurrent !== true;
+    if (!(await this.bases.write(end, { beforeManifest: makeRoom, isOfCopy }))) return false;
     logger.info("archived the database", { timeline });
     if (timeline !== this.#deps.position()?.timeline) return false;
     this.isRestorable = true;

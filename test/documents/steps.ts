@@ -113,6 +113,8 @@ export const PAGES: Readonly<Record<string, Page>> = {
       "sudo cp deploy/systemd/etcd-on-demand": { elsewhere: systemd },
       "etcd --archive s3:": { elsewhere: archives },
       "cairn archive list s3:": { elsewhere: archives },
+      "cairn archive rollback s3:": { elsewhere: archives },
+      "cairn archive verify s3:": { elsewhere: archives },
       "cairn util restore --from s3:": { elsewhere: archives },
     },
   },

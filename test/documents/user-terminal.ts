@@ -2,6 +2,7 @@
  * A terminal with a shell as a user has it, on a machine that has nothing yet: network, processes, /tmp, /mnt and /var/lib are its own.
  * The shell is zsh where there is one, as on a Mac: it takes a comment behind a command for arguments.
  */
+
 import {
   mkdirSync,
   mkdtempSync,
@@ -15,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { cairnBinary } from "../cairn-command.ts";
 import { WAIT_MS } from "../limits.ts";
+import { NO_METADATA_SERVICES } from "../no-metadata-services.ts";
 import { referenceDirectory, repositoryDirectory } from "../reference.ts";
 
 const NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -107,6 +109,7 @@ export class UserTerminal {
     this.#process = Bun.spawn([...enterCommand(), "bash", "-c", PREPARE, "-", ...shell.command], {
       cwd: work,
       env: {
+        ...NO_METADATA_SERVICES,
         PATH: `${join(work, "dist")}:${process.env.PATH}`,
         HOME: work,
         TERM: "dumb",
