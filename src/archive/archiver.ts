@@ -258,7 +258,7 @@ export class Archiver {
     this.#delayedUntilMs = 0;
     this.#backoff.reset();
     this.#prover.stop();
-    this.#maintenance.requestAudit();
+    this.#maintenance.requestAudit(0);
     this.#wake();
     const deadline = Promise.withResolvers<void>();
     const timer = clock.setTimer(limitMs, deadline.resolve);

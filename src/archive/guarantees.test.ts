@@ -265,3 +265,12 @@ test("a corrupt record of the current timeline is reported, and a promotion repl
   await promoteTimeline(log.files, OPERATOR, timeline);
   expect(await fixture.archived()).toBe(log.entries.length);
 });
+
+test("a stop after a long outage is recorded as clean", async () => {
+  const { member, timeline } = await startAlone({ isSynced: true });
+  fixture.store.faults = { next: () => "refused" };
+  await log.advance(1_000_000);
+  fixture.store.faults = {};
+  await stop(member);
+  expect(await endOfTimeline(log.files, timeline)).toMatchObject({ leaseMs: 0, isComplete: true });
+});

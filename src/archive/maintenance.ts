@@ -105,11 +105,18 @@ export class Maintenance {
   forget(): void {
     this.isRestorable = null;
     this.isCurrent = null;
-    this.requestAudit();
+    this.#scheduleAudit();
   }
 
-  requestAudit(): void {
+  #scheduleAudit(): void {
     this.#auditDueMs = 0;
+  }
+
+  /** Requests an audit within a time, even if the previous ones have failed. */
+  requestAudit(withinMs: number = URGENT_RETRY_MS_MAX): void {
+    this.#scheduleAudit();
+    this.#backoff.reset();
+    this.#retryAtMs = Math.min(this.#retryAtMs, this.#deps.clock.monotonicMs() + withinMs);
   }
 
   noteWrite(timeline: string, file: LogFile): void {
@@ -160,7 +167,7 @@ export class Maintenance {
       const isSettled = this.isRestorable === true && this.isCurrent !== null;
       const delayMs = this.#backoff.nextMs(isSettled ? RETRY_MS_MAX : URGENT_RETRY_MS_MAX);
       this.#retryAtMs = clock.monotonicMs() + delayMs;
-      this.requestAudit();
+      this.#scheduleAudit();
       const fields = { error: error.message, "retry-ms": Math.round(delayMs) };
       logger.warn("failed to maintain the archive; trying again", fields);
     } finally {
@@ -194,12 +201,12 @@ export class Maintenance {
     if (listedNumber < end.number) {
       this.#deps.requireObject();
       this.#retryAtMs = clock.monotonicMs() + RETRY_MS_MIN;
-      this.requestAudit();
+      this.#scheduleAudit();
       return;
     }
     this.#merger.refresh(timeline, listing, newest?.logNumber ?? 0);
     if (missing !== null && !(await this.#writeBase(end, listing.bases)))
-      return this.requestAudit();
+      return this.#scheduleAudit();
     await this.#settleCurrent(timeline);
     if (
       missing === null &&
@@ -216,7 +223,7 @@ export class Maintenance {
   #isAt(timeline: string, listedNumber: number): boolean {
     const position = this.#deps.position();
     if (position?.timeline !== timeline) {
-      this.requestAudit();
+      this.#scheduleAudit();
       return false;
     }
     // One object may be on its way, and a member that stops may have added a few.

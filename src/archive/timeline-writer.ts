@@ -6,7 +6,7 @@
 import { equalBytes } from "../base/bytes.ts";
 import type { Entry } from "../raft/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem } from "./archive-problem.ts";
+import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
 import { type Acquired, beginEpoch, type Instance } from "./begin-epoch.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
 import { gapAncestry, successorOf } from "./current-timeline.ts";
@@ -238,7 +238,12 @@ export class TimelineWriter {
     const isOfCluster = own !== null && clusterOf(own.timeline) === source.clusterId;
     const names = new Set([...listed, ...(isOfCluster ? [own.timeline] : [])].sort().reverse());
     for (const timeline of names) {
-      const begun = await timelineOf(archive, timeline);
+      const begun = await timelineOf(archive, timeline).catch((error: unknown) => {
+        // A copy of this cluster may use keys of its own.
+        if (error instanceof MissingKey && own !== null && timeline !== own.timeline) return error;
+        throw error;
+      });
+      if (begun instanceof MissingKey) continue;
       const isOwn = await this.#isOwn(timeline, begun);
       // Corruption in a timeline of other members must not keep this one from archiving.
       const end = await findEnd(archive, timeline).catch((error: unknown) => {

@@ -121,6 +121,9 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   const { archive, options, instance, own, needsArchive } = start;
   const asBefore = { instance, epoch: own, needsArchive };
   const { memberCount, appliedIndex } = storedState(options);
+  if (memberCount > 1 && instance.isSynced) {
+    options.logger.warn("--archive-sync has no effect while the cluster has several members");
+  }
   // One member cannot take over a cluster of several.
   if (memberCount > 1) return { ...asBefore, needsArchive: instance.isSynced };
   const end = await awaitArchive(start, findOwnEnd(archive, own));
