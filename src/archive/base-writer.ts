@@ -122,7 +122,9 @@ export class BaseWriter {
     const { appliedIndex: index } = image;
     // Taken after the state, so that the base never claims to be older than it is.
     const { revision } = this.#source.applied();
-    const mark = { wallMs: this.#clock.wallMs(), index, revision };
+    // A step of the clock is recorded only with the next entry, so it would not cover this base.
+    const earliestMs = index === last.index ? (end.wallMs ?? 0) : 0;
+    const mark = { wallMs: Math.max(this.#clock.wallMs(), earliestMs), index, revision };
     this.index = index;
     const startMs = this.#clock.monotonicMs();
     const salt = new Uint8Array(SALT_BYTES);

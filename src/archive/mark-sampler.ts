@@ -19,6 +19,8 @@ export class MarkSampler {
   #marks: Mark[] = [];
   #markedIndex = 0;
   #sampledMs: number;
+  /** Difference between the wall clock and the monotonic clock at the latest sample. */
+  #offsetMs: number;
   /** Latest time at which this member knew of everything that the cluster had committed. */
   #upToDateMs = 0;
   #isProbing = false;
@@ -28,6 +30,7 @@ export class MarkSampler {
     this.#source = source;
     this.#clock = clock;
     this.#sampledMs = clock.wallMs();
+    this.#offsetMs = this.#sampledMs - clock.monotonicMs();
   }
 
   start(): void {
@@ -45,6 +48,7 @@ export class MarkSampler {
   sample(): void {
     const source = this.#source;
     const wallMs = this.#clock.wallMs();
+    this.#allowForJump(wallMs);
     const committed = source.committed();
     const { revision } = source.applied();
     const leads = source.leads();
@@ -82,6 +86,15 @@ export class MarkSampler {
   dropTo(index: number): void {
     const later = this.#marks.findIndex((mark) => mark.index > index);
     this.#marks.splice(0, later < 0 ? this.#marks.length : later);
+  }
+
+  /** If the wall clock has jumped forward, it may have been behind when the waiting marks were made. */
+  #allowForJump(wallMs: number): void {
+    const offsetMs = wallMs - this.#clock.monotonicMs();
+    const jumpMs = Math.round(offsetMs - this.#offsetMs);
+    this.#offsetMs = offsetMs;
+    if (jumpMs <= TIME_PRECISION_MS) return;
+    this.#marks = this.#marks.map((mark) => ({ ...mark, wallMs: mark.wallMs + jumpMs }));
   }
 
   #add(mark: Mark): void {

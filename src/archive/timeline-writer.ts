@@ -204,6 +204,8 @@ export class TimelineWriter {
         const { timeline } = position;
         await recordClockStep(archive, timeline, previous.index + 1, previous.wallMs, mark.wallMs);
       }
+      // The mark of a stop has no entry of its own, so readers would place it before the step.
+      if (isStep && mark.index <= previous.index) continue;
       const wallMs = isStep ? mark.wallMs : Math.max(mark.wallMs, previous.wallMs);
       const isLate = !isExact && sinceMs !== undefined && wallMs - sinceMs > TIME_PRECISION_MS;
       ordered.push({ ...mark, wallMs, ...(isLate ? { sinceMs } : {}) });
