@@ -1,7 +1,7 @@
 /** Chooses the timelines from which a restore reads if the operator names none. */
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
-import { gapAncestry, readSwitches } from "./current-timeline.ts";
+import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
 import type { Moment } from "./find-moment.ts";
 import { surveyArchive, type TimelineSurvey } from "./survey.ts";
 
@@ -15,9 +15,16 @@ export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Pr
     switches.map(({ timeline }) => gapAncestry(archive, timeline)),
   );
   const history = [...new Set(ancestries.flat())].filter((name) => names.includes(name));
+  let searched = history;
+  if (moment.kind === "time" && switches.length > 1) {
+    const { first, last } = switchesAround(switches, surveys, moment.wallMs);
+    const kept = new Set(ancestries.slice(first, last + 1).flat());
+    if (first > 0) return [...kept].filter((name) => names.includes(name));
+    searched = history.filter((name) => kept.has(name));
+  }
   // An archive of release 0.2.0 has no current timeline.
   const chosen =
-    history.length > 0 ? history : surveys.toSorted(byRecency).map(({ timeline }) => timeline);
+    history.length > 0 ? searched : surveys.toSorted(byRecency).map(({ timeline }) => timeline);
   const first = surveys.find(({ timeline }) => timeline === chosen[0]);
   if (first === undefined || moment.kind === "revision" || moment.kind === "entry") return chosen;
   const { oldest, newest } = first.moments!;
@@ -43,6 +50,25 @@ export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Pr
     `it is not clear which timeline is meant: ${described.join(", ")}. Choose one with --timeline, or for ` +
       'good with "cairn archive promote"',
   );
+}
+
+/**
+ * Returns the range of switches whose timelines may hold a time. A timeline that was current and written
+ * after that time goes before its successors, and one that was replaced by then does not count.
+ */
+function switchesAround(
+  switches: readonly CurrentTimeline[],
+  surveys: readonly TimelineSurvey[],
+  timeMs: number,
+): { first: number; last: number } {
+  const wasWrittenLater = (name: string): boolean =>
+    surveys.some(({ timeline, moments }) => timeline === name && moments!.newest.wallMs > timeMs);
+  const inEffect = switches.findIndex(({ wallMs }) => wallMs <= timeMs);
+  const last = inEffect < 0 ? switches.length - 1 : inEffect;
+  const first = switches.findLastIndex(
+    ({ timeline }, at) => at <= last && wasWrittenLater(timeline),
+  );
+  return { first: Math.max(0, first), last };
 }
 
 /** Within a cluster the numbers count, because the members' clocks may differ. */
