@@ -8,6 +8,8 @@ export interface Write {
   readonly key: string;
   readonly instance: Instance;
   readonly beginMs: number;
+  /** Number of times that the operator had replaced production before. */
+  readonly generation: number;
   /** Infinite while it is not acknowledged. */
   ackMs: number;
   /** Time at which a restore first returned it. */
@@ -47,6 +49,7 @@ export class Ledger {
   /** Instances of a history that the operator has given up. */
   readonly #retired = new Set<Instance>();
   #revision = 0;
+  #generation = 0;
 
   constructor(stage: Stage, profile: Profile) {
     this.#stage = stage;
@@ -64,7 +67,15 @@ export class Ledger {
 
   beginWrite({ instance, beginMs }: Sent, key: string): Write {
     const droppedMs = this.#retired.has(instance) ? beginMs : NEVER;
-    const write = { key, instance, beginMs, ackMs: NEVER, archivedMs: NEVER, droppedMs };
+    const write = {
+      key,
+      instance,
+      beginMs,
+      generation: this.#generation,
+      ackMs: NEVER,
+      archivedMs: NEVER,
+      droppedMs,
+    };
     this.writes.set(key, write);
     return write;
   }
@@ -142,6 +153,7 @@ export class Ledger {
     }
     for (const instance of running) this.#retired.add(instance);
     this.#leases.clear();
+    this.#generation++;
   }
 
   /** Counts the writes of a copy as production's from now on. */

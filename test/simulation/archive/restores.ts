@@ -186,11 +186,10 @@ export class RestoreChecks {
   /** Judges all restores by time. `surviving` has the keys of production at the end of the run. */
   judge(surviving: ReadonlySet<string>, instances: readonly Instance[]): void {
     const writes = [...this.#ledger.writes.values()];
-    const isTimed = (write: Write): boolean =>
-      instances.every((each) => !this.#hasWrongTime(write, each, surviving));
     for (const { atMs, madeMs, hasCaveat, keys } of this.#probes) {
       this.#stage.count("checked: restore by time");
       const where = `the restore at ${atMs}, made at ${madeMs.toFixed(0)},`;
+      const isTimed = (write: Write): boolean => this.#hasKnownTime(write, madeMs, instances);
       const isRequired = (write: Write): boolean =>
         write.ackMs < atMs - PRECISION_MS &&
         surviving.has(write.key) &&
@@ -205,23 +204,33 @@ export class RestoreChecks {
   }
 
   /**
-   * Whether an instance may have dated a write by a wrong clock, and archived nothing after the
-   * clock was corrected.
+   * Whether the archive could know at `madeMs` when a write was made, or else that it does not know.
+   * A wrong timestamp can be noticed only if it contradicts the right one of another write.
    */
-  #hasWrongTime(write: Write, instance: Instance, surviving: ReadonlySet<string>): boolean {
-    const isCluster = this.#profile.mode === "cluster";
-    if (!isCluster && write.instance !== instance && write.beginMs > instance.endMs) return false;
-    return instance.clockErrors.some(({ fromMs, toMs }) => {
-      const isDuring = write.beginMs <= Math.min(toMs, instance.endMs);
-      if (!isDuring || write.ackMs + PRECISION_MS < fromMs) return false;
-      const isCorrected = [...this.#ledger.writes.values()].some(
-        (each) =>
-          each.instance === instance &&
-          each.beginMs > toMs + PRECISION_MS &&
-          surviving.has(each.key),
+  #hasKnownTime(write: Write, madeMs: number, instances: readonly Instance[]): boolean {
+    const offsetsOf = ({ instance, beginMs, ackMs }: Write): number[] =>
+      (this.#profile.mode === "cluster" ? instances : [instance]).flatMap(
+        ({ clockErrors, endMs }) =>
+          clockErrors
+            .filter(
+              ({ fromMs, toMs }) =>
+                fromMs <= ackMs + PRECISION_MS && beginMs <= Math.min(toMs, endMs),
+            )
+            .map(({ offsetMs }) => offsetMs),
       );
-      return !isCorrected;
-    });
+    const witnesses = [...this.#ledger.writes.values()].filter(
+      (other) =>
+        other.generation === write.generation &&
+        other.archivedMs <= madeMs &&
+        other.ackMs <= madeMs,
+    );
+    const isContradicted = (offsetMs: number, other: Write): boolean =>
+      offsetMs > 0
+        ? other.beginMs > write.ackMs && other.ackMs + 2 * PRECISION_MS < write.beginMs + offsetMs
+        : other.ackMs < write.beginMs && other.beginMs - 2 * PRECISION_MS > write.ackMs + offsetMs;
+    return offsetsOf(write).every((offsetMs) =>
+      witnesses.some((other) => isContradicted(offsetMs, other) && offsetsOf(other).length === 0),
+    );
   }
 
   async #checkFailure(atMs: number, moment: Moment, problem: ArchiveProblem): Promise<void> {
@@ -229,13 +238,13 @@ export class RestoreChecks {
     const { production, actions, faults } = this.#profile;
     const what = `the restore at ${atMs} failed: ${problem.message}`;
     stage.count("checked: rejected restore");
-    if (atMs < this.coveredFromMs) return;
+    const { retentionMs } = production;
+    const isExpired = retentionMs > 0 && atMs < stage.nowMs - retentionMs;
+    if (isExpired || atMs < this.coveredFromMs) return;
     if (!(problem instanceof MissingMoment)) {
       stage.report("restore-failed", what);
       return;
     }
-    const { retentionMs } = production;
-    if (retentionMs > 0 && atMs < stage.nowMs - retentionMs) return;
     const unpruned = this.#bucket.unpruned();
     if (unpruned !== null && !((await restore(unpruned, moment)) instanceof ArchiveProblem)) {
       stage.report("pruned", `${what}; it succeeds with the removed objects`);
