@@ -7,6 +7,7 @@ import { Backoff, type Timer } from "../io/index.ts";
 import { isArchiveError } from "./archive-problem.ts";
 import type { Acquired, Instance } from "./begin-epoch.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
+import { hasDatabase } from "./find-moment.ts";
 import { WriterState } from "./log-object.ts";
 import { Maintenance } from "./maintenance.ts";
 import { MarkSampler } from "./mark-sampler.ts";
@@ -87,6 +88,8 @@ export class Archiver {
   #isWoken = false;
   #stop: Stop | null = null;
   #isSealed = false;
+  /** Whether a follower that stops has seen that its timeline has a base. */
+  #isBaseSeen = false;
   #isTakenOver = false;
   /** True once no further step may begin. */
   #isOver = false;
@@ -284,7 +287,9 @@ export class Archiver {
       return null;
     const { revision } = source.applied();
     const cause = this.lastError === null ? "" : `: ${this.lastError.message}`;
-    if (this.#maintenance.isRestorable === false) {
+    const { isRestorable } = this.#maintenance;
+    const isBaseKnown = this.#isWriter() ? isRestorable === true : this.#isBaseSeen;
+    if (isRestorable === false || (position !== null && !source.isAlone() && !isBaseKnown)) {
       return `${archive.store.url} has no complete copy of the database at revision ${revision}${cause}`;
     }
     if (position !== null && (position.last.index >= index || this.#isSyncedAndComplete()))
@@ -385,7 +390,7 @@ export class Archiver {
     const { source, instance } = this.#options;
     if (position === null) return stop.index === 0 || (instance.isSynced && source.isAlone());
     if (position.last.index < stop.index || this.#maintenance.isRunning()) return false;
-    if (!this.#isWriter()) return true;
+    if (!this.#isWriter()) return this.#isBaseSeen || source.isAlone();
     const maySeal = isOwner && source.isAlone() && !this.#ownership.isWaiting();
     return this.#isAuditedSince(stop) && (this.#isSealed || !maySeal);
   }
@@ -490,7 +495,7 @@ export class Archiver {
 
   /** Finds out how far the leader has archived. At a stop, writes what the leader has not. */
   async #follow(): Promise<void> {
-    const { source, clock } = this.#options;
+    const { archive, source, clock } = this.#options;
     const writer = this.#writer;
     const stop = this.#stop;
     const nowMs = clock.monotonicMs();
@@ -499,6 +504,9 @@ export class Archiver {
       this.#hasFollowed = false;
       if (writer.position === null) await writer.locate(true);
       while (!this.#isOver && (await writer.write({ limit: stop.index, isWaiting: false })));
+      // The leader may be stopping, too, and the log is of no use if the archive was emptied.
+      const timeline = writer.position?.timeline;
+      if (timeline !== undefined) this.#isBaseSeen ||= await hasDatabase(archive, timeline);
       return;
     }
     const entries = source.applied().index - this.neededAfter();
