@@ -140,6 +140,7 @@ export class Faults {
 
   #jumpClock(instance: Instance, durationMs: number): void {
     const random = this.#random;
+    if (instance.clockOffsetMs !== 0) return;
     const sizeMs = random.pick([between(random, 2000, 30_000), scaled(random, 3e4, 400 * DAY_MS)]);
     const offsetMs = Math.round(random.chance(0.5) ? sizeMs : -sizeMs);
     this.#stage.announce("clock jump", `${instance.name}, ${offsetMs} ms`);

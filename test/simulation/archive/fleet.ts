@@ -69,9 +69,7 @@ export class Fleet {
   /** Starts the next instance on the machine of one that has ended. */
   restart(before: Instance): Instance {
     const { isInMemory, memberName } = before.options;
-    const instance = this.start(isInMemory ? null : before.disk, memberName);
-    instance.setClock(before.clockOffsetMs);
-    return instance;
+    return this.start(isInMemory ? null : before.disk, memberName);
   }
 
   /** Returns the latest instance of each member. */

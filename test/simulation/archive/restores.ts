@@ -23,7 +23,7 @@ import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
 import { initialClusterOf as initialClusterText } from "../sim-cluster.ts";
 import type { Bucket } from "./bucket.ts";
 import { withSmallFiles } from "./disks.ts";
-import { DATA_DIRECTORY, type Deployment, type Instance } from "./instance.ts";
+import { type ClockError, DATA_DIRECTORY, type Deployment, type Instance } from "./instance.ts";
 import { type Ledger, textOf, type Write } from "./ledger.ts";
 import type { Profile } from "./profile.ts";
 import { type Period, type Stage, WORLD_START_MS } from "./stage.ts";
@@ -205,31 +205,27 @@ export class RestoreChecks {
 
   /**
    * Whether the archive could know at `madeMs` when a write was made, or else that it does not know.
-   * A wrong timestamp can be noticed only if it contradicts the right one of another write.
+   * A wrong clock can be noticed only if its timestamps contradict the right one of another write.
    */
   #hasKnownTime(write: Write, madeMs: number, instances: readonly Instance[]): boolean {
-    const offsetsOf = ({ instance, beginMs, ackMs }: Write): number[] =>
-      (this.#profile.mode === "cluster" ? instances : [instance]).flatMap(
-        ({ clockErrors, endMs }) =>
-          clockErrors
-            .filter(
-              ({ fromMs, toMs }) =>
-                fromMs <= ackMs + PRECISION_MS && beginMs <= Math.min(toMs, endMs),
-            )
-            .map(({ offsetMs }) => offsetMs),
-      );
+    const errorsOf = ({ instance, beginMs, ackMs }: Write): ClockError[] =>
+      (this.#profile.mode === "cluster" ? instances : [instance])
+        .flatMap(({ clockErrors, endMs }) =>
+          clockErrors.map((error) => ({ ...error, toMs: Math.min(error.toMs, endMs) })),
+        )
+        .filter(({ fromMs, toMs }) => fromMs <= ackMs + PRECISION_MS && beginMs <= toMs);
     const witnesses = [...this.#ledger.writes.values()].filter(
       (other) =>
         other.generation === write.generation &&
         other.archivedMs <= madeMs &&
         other.ackMs <= madeMs,
     );
-    const isContradicted = (offsetMs: number, other: Write): boolean =>
+    const isContradicted = ({ fromMs, toMs, offsetMs }: ClockError, other: Write): boolean =>
       offsetMs > 0
-        ? other.beginMs > write.ackMs && other.ackMs + 2 * PRECISION_MS < write.beginMs + offsetMs
-        : other.ackMs < write.beginMs && other.beginMs - 2 * PRECISION_MS > write.ackMs + offsetMs;
-    return offsetsOf(write).every((offsetMs) =>
-      witnesses.some((other) => isContradicted(offsetMs, other) && offsetsOf(other).length === 0),
+        ? other.beginMs > toMs && other.ackMs + 2 * PRECISION_MS < fromMs + offsetMs
+        : other.ackMs < fromMs && other.beginMs - 2 * PRECISION_MS > toMs + offsetMs;
+    return errorsOf(write).every((error) =>
+      witnesses.some((other) => isContradicted(error, other) && errorsOf(other).length === 0),
     );
   }
 
