@@ -320,7 +320,12 @@ export class Archiver {
   #maintain(): void {
     const { clock } = this.#options;
     const ownership = this.#ownership;
-    if (this.#isOver || this.#isSealed) return;
+    if (this.#isOver) return;
+    if (this.#isSealed) {
+      // A seal that did not wait for an upload has not waited for the audit of the stop either.
+      if (!this.#isAuditedSince(this.#stop!)) this.#maintenance.poll();
+      return;
+    }
     const intervalMs = ownership.isYielding() ? POLL_MS : CHECK_MS;
     if (clock.monotonicMs() - ownership.checkedMs() >= intervalMs) ownership.check();
     this.#maintenance.poll();
@@ -397,7 +402,7 @@ export class Archiver {
 
   #isAuditedSince({ startMs }: Stop): boolean {
     const { isRestorable, auditedMs } = this.#maintenance;
-    return isRestorable === true && (auditedMs >= startMs || this.#isSealed);
+    return isRestorable === true && auditedMs >= startMs;
   }
 
   async #tryStep(): Promise<void> {
