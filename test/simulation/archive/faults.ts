@@ -65,6 +65,17 @@ export class Faults {
     this.#inject(instance);
   }
 
+  /** May hold up a takeover between its read of the log and its first write, while the log moves on. */
+  delayTakeover({ process }: Instance): void {
+    if (!this.#isActive || !this.#enabled.includes("late") || this.#random.chance(0.5)) return;
+    const delayMs = between(this.#random, 4000, 9000);
+    this.#bucket.traps.add((sender, request) => {
+      if (sender !== process || !/^create \S+\/takeover\//.test(request)) return null;
+      this.#bucket.disturb("stalled", delayMs, process);
+      return { delayMs, outcome: "answered" };
+    });
+  }
+
   #inject(instance: Instance): void {
     const random = this.#random;
     const bucket = this.#bucket;

@@ -215,6 +215,7 @@ export class Operator {
     const archived = fleet.instances.filter(({ options }) => options.bucket !== null);
     const disk = { deploy: null, clone: old.disk, "old disk": random.pick(archived).disk }[action];
     started.push(fleet.start(disk));
+    this.#faults.delayTakeover(started[0]!);
     if (action === "deploy") void checkStart(this.#stage, started[0]!, fleet.instances);
     if (random.chance(0.3)) {
       await this.#wait(0, random.pick([50, 500, 5000]));
