@@ -1,12 +1,14 @@
 /**
  * etcd's checks for all parts behind this one. It refuses hosts that are not on the list (for plain
  * HTTP, against DNS rebinding) and gateway calls whose certificate names a user. It answers
- * OPTIONS, redirects to clean paths, and adds the CORS headers.
+ * OPTIONS, redirects to clean paths, and adds the CORS headers. Unlike etcd, it does not let pages
+ * of other sites use the client certificate of a browser.
  */
 import { Hono } from "hono";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
+import { isFromOtherSite } from "../rest/foreign.ts";
 
 export interface AccessOptions {
   /** Allowed origins; "*" allows every one, an empty list none. */
@@ -49,6 +51,11 @@ class AccessControl {
 
   /** Returns the answer to a request that is not passed on, or null. */
   refuse(request: Request, path: string, info: ConnectionInfo): Response | null {
+    if (this.#borrowsIdentity(request, path, info)) {
+      const text =
+        "Pages of other sites may not send this request unless --cors names their origin.\n";
+      return sizedResponse(text, 403, TEXT_HEADERS);
+    }
     if (!info.isTls) {
       const host = hostName(request.headers.get("host") ?? "");
       if (this.#isHostAllowed(host)) return null;
@@ -70,6 +77,17 @@ class AccessControl {
     headers.set("Access-Control-Allow-Methods", METHODS);
     headers.set("Access-Control-Allow-Origin", origin);
     headers.set("Access-Control-Allow-Headers", HEADERS);
+  }
+
+  /**
+   * Returns whether a page of another site would be trusted because of its user's connection: a
+   * browser presents its certificate for any page, and /debug/top also trusts loopback addresses.
+   * The default "*" of --cors is not taken as consent to that.
+   */
+  #borrowsIdentity(request: Request, path: string, info: ConnectionInfo): boolean {
+    if (!info.isVerified && path !== "/debug/top") return false;
+    const origin = request.headers.get("origin");
+    return isFromOtherSite(request, info.isTls) && (origin === null || !this.#origins.has(origin));
   }
 
   #isHostAllowed(host: string): boolean {

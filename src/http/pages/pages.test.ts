@@ -216,3 +216,35 @@ test("/debug/top tells the member who is on its machine or has a verified certif
   expect((await app.fetch("/debug/top", {}, info)).status).toBe(403);
   expect([asked.at(-1), names.at(-1)]).toEqual([true, "root"]);
 });
+
+test("a page of another site cannot use a client certificate unless --cors names it", async () => {
+  const app = testApplication({ corsOrigins: ["*", "https://named.example"] });
+  const statusOf = async (line: string, headers: Record<string, string>, isVerified = true) => {
+    const [method, path] = line.split(" ");
+    const body = method === "POST" ? '{"key":"YQ=="}' : undefined;
+    return (await app.fetch(path, { method, headers, body }, { isTls: true, isVerified })).status;
+  };
+  // A WebSocket has only the Origin header, and a preflight could open the way to gRPC.
+  const others = [
+    { origin: "https://other.example" },
+    { origin: "null" },
+    { "sec-fetch-site": "same-site" },
+  ];
+  const lines = ["POST /v3/kv/range", "GET /metrics", "GET /debug/vars", "OPTIONS /any.KV/Put"];
+  for (const line of lines) {
+    for (const other of others) {
+      expect(await statusOf(line, other)).toBe(403);
+      expect(await statusOf(line, other, false)).toBe(200);
+    }
+    expect(await statusOf(line, {})).toBe(200);
+    expect(await statusOf(line, { origin: "https://localhost:2379" })).toBe(200);
+    expect(await statusOf(line, { origin: "https://named.example" })).toBe(200);
+  }
+});
+
+test("a page of another site cannot read /debug/top through a browser on loopback", async () => {
+  const app = testApplication({ readTop: (_, done) => done({ space: [] }) });
+  const headers = { origin: "https://other.example" };
+  expect((await app.fetch("/debug/top")).status).toBe(200);
+  expect((await app.fetch("/debug/top", { headers })).status).toBe(403);
+});

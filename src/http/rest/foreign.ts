@@ -9,16 +9,21 @@ const ADDRESS = /^(?:[0-9.]+|\[.*\])$/;
 
 /** Returns why the request is refused, or null. `ownNames` are the names by which users call the member. */
 export function foreignProblem(
-  { method, headers }: Request,
+  request: Request,
   isTls: boolean,
   ownNames: ReadonlySet<string>,
 ): string | null {
-  const host = headers.get("host") ?? "";
-  const name = host.replace(/:[0-9]*$/, "").toLowerCase();
+  const name = (request.headers.get("host") ?? "").replace(/:[0-9]*$/, "").toLowerCase();
   // A certificate proves the name where there is TLS.
   if (!isTls && !ADDRESS.test(name) && !PRIVATE_NAME.test(name) && !ownNames.has(name)) {
     return `"${name}" may be a name of somebody else: use an address, TLS, or --host-whitelist='*,${name}'`;
   }
+  return isFromOtherSite(request, isTls) ? "pages of other sites may not use this address" : null;
+}
+
+/** Returns whether a browser sent the request for a page of another origin. Following a link does not count. */
+export function isFromOtherSite({ method, headers }: Request, isTls: boolean): boolean {
+  const host = headers.get("host") ?? "";
   const site = headers.get("sec-fetch-site");
   const origin = headers.get("origin");
   const isOwn =
@@ -26,5 +31,5 @@ export function foreignProblem(
       ? origin === null || origin === `${isTls ? "https" : "http"}://${host}`
       : site === "same-origin" || site === "none";
   const isLink = method === "GET" && headers.get("sec-fetch-dest") === "document";
-  return isOwn || isLink ? null : "pages of other sites may not use this address";
+  return !isOwn && !isLink;
 }
