@@ -55,7 +55,10 @@ function cluster(changes: Partial<ClusterFacts> = {}): ClusterFacts {
     members,
     isOfEtcd: false,
     alarms: [],
+    hasQuorum: true,
+    downIds: (changes.members ?? []).filter(({ problem }) => problem !== null).map(({ id }) => id),
     isAuthEnabled: false,
+    isAskedAnonymously: false,
     space: [],
     ...changes,
   };
@@ -92,12 +95,35 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     ],
     [
       "the majority is lost",
-      { members: [member(1), member(2, down), member(3, down)] },
+      { members: [member(1), member(2, down), member(3, down)], hasQuorum: false },
       [
-        ["members", /m2/, /replace/],
-        ["members", /m3/, /replace/],
-        ["quorum", /Only 1 of 3/, /force-new-cluster/],
+        ["members", /m2/, /^Start it again, or repair the network.$/],
+        ["members", /m3/, /^Start it again, or repair the network.$/],
+        ["quorum", /lost quorum.*Only 1 of 3/, /Only if you have confirmed.*force-new-cluster/],
       ],
+    ],
+    [
+      "a running member cannot be reached from here",
+      { ...third(down), downIds: [] },
+      [["members", /m3 is running, but was not checked/, /advertise-client-urls/]],
+    ],
+    [
+      "the only member that can be asked has no leader",
+      { members: [member(1, down)], downIds: [], hasQuorum: false },
+      [
+        ["members", /m1 is running/, /advertise-client-urls/],
+        ["quorum", /no leader/, /peer URLs/],
+      ],
+    ],
+    [
+      "TLS needs no client certificate",
+      { ...third({ endpoint: "https://10.0.0.3:2379" }), isAskedAnonymously: true },
+      [["access", /Whoever reaches https:/, /client-cert-auth/]],
+    ],
+    [
+      "it is not known whether authentication is on",
+      { ...third({ endpoint: "http://10.0.0.3:2379" }), isAuthEnabled: null },
+      [],
     ],
     [
       "a member was added and never started",
@@ -307,5 +333,20 @@ test("a summary says what matters most", () => {
     /^Everything works. A risk: Whoever reaches [^.]+10.0.0.3:2379 can read and write every key.$/,
   );
   const members = [member(1), member(2, down), member(3, down)];
-  expect(said({ members })).toMatch(/^m2 does not answer .* 2 more problems.$/);
+  expect(said({ members, hasQuorum: false })).toMatch(
+    /^As seen from here, the cluster has lost quorum and rejects writes.* 2 more problems.$/,
+  );
+});
+
+test("no destructive command is recommended without the cluster's own evidence", () => {
+  for (const unreachable of [1, 2, 3]) {
+    const members = [1, 2, 3].map((id) => member(id, id <= unreachable ? down : {}));
+    for (const hasQuorum of [true, null]) {
+      for (const downIds of [[], null]) {
+        const found = findingsOf(CLUSTER_CHECKS, cluster({ members, hasQuorum, downIds }));
+        expect(found.length).toBeGreaterThanOrEqual(unreachable);
+        expect(JSON.stringify(found)).not.toMatch(/force-new|restore|replace|remove|lost quorum/);
+      }
+    }
+  }
 });

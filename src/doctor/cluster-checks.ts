@@ -26,6 +26,8 @@ const FILES_PART = 0.8;
 const HISTORY_PER_KEY = 10;
 const HISTORY_REVISIONS = 100_000;
 const WAITING_EVENTS = 10_000;
+const CHECK_PEER_URLS =
+  "Check whether the members reach each other's peer URLs: cairn ctl member list -w table";
 
 const voters = ({ members }: ClusterFacts) => members.filter(({ isLearner }) => !isLearner);
 /** Members with a report. */
@@ -78,36 +80,78 @@ const members: ClusterCheck = {
           const remedy = `Start it with --initial-cluster-state=existing, or run: cairn ctl member remove ${id}`;
           return { severity: "risk", what, remedy };
         }
-        const what = `${nameOf(member)} does not answer at ${member.endpoint}: ${member.problem}.`;
-        const replace = `cairn ctl member replace ${id} --peer-urls=URL`;
-        const remedy =
-          certificateRemedy(member.problem ?? "") ??
-          `Start it again. If its machine or disk is lost, run: ${replace}`;
-        return { severity: "fault", what, remedy };
+        return unreachableFinding(member, facts);
       }),
 };
+
+const quorumSize = (facts: ClusterFacts): number => Math.floor(voters(facts).length / 2) + 1;
+
+/** Returns whether a member answers, or the cluster reports that it does. */
+function isRunning({ id, problem }: MemberFacts, { downIds }: ClusterFacts): boolean {
+  return problem === null || downIds?.includes(id) === false;
+}
+
+const runningVoterCount = (facts: ClusterFacts): number =>
+  voters(facts).filter((member) => isRunning(member, facts)).length;
+
+/** A failed connection may be the fault of the caller's network, so it never justifies a replacement. */
+function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
+  const name = nameOf(member);
+  const where = `at ${member.endpoint}: ${member.problem}.`;
+  const what = `${name} does not answer ${where}`;
+  const ofCertificate = certificateRemedy(member.problem ?? "");
+  if (ofCertificate !== null) return { severity: "fault", what, remedy: ofCertificate };
+  if (facts.downIds?.includes(member.id)) {
+    const replace = `cairn ctl member replace ${hexId(member.id)} --peer-urls=URL`;
+    // A change of the membership needs a quorum.
+    const orElse = facts.hasQuorum ? ` If its machine or disk is lost, run: ${replace}` : "";
+    return { severity: "fault", what, remedy: `Start it again, or repair the network.${orElse}` };
+  }
+  const hasUnseenQuorum = facts.hasQuorum === true && runningVoterCount(facts) < quorumSize(facts);
+  if (isRunning(member, facts) || hasUnseenQuorum) {
+    const state = isRunning(member, facts) ? "is running, but was" : "was";
+    return {
+      severity: "risk",
+      what: `${name} ${state} not checked, because it cannot be reached from here ${where}`,
+      remedy:
+        "Run the doctor where the client URLs are reachable, or correct --advertise-client-urls.",
+    };
+  }
+  const remedy =
+    "It may only be unreachable from here. Check on its machine whether it runs, and start it if not.";
+  return { severity: "fault", what, remedy };
+}
 
 const quorum: ClusterCheck = {
   name: "quorum",
   question: "Can the cluster write, and would it after one more failure?",
   look: (facts) => {
     const all = voters(facts).length;
-    const alive = voters(facts).filter(({ problem }) => problem === null).length;
-    const needed = Math.floor(all / 2) + 1;
+    const alive = runningVoterCount(facts);
+    const needed = quorumSize(facts);
     if (alive < needed) {
-      const what = `Only ${alive} of ${all} voters answer, and a write takes ${needed}.`;
+      if (facts.hasQuorum === true) return [];
+      const count = `Only ${alive} of ${all} voters answer, and a write needs ${needed}.`;
+      if (facts.hasQuorum === null) {
+        const what = `The cluster has not confirmed that it accepts writes. ${count}`;
+        const remedy = "Check again in a few seconds, and from the machine of another member.";
+        return [{ severity: "fault", what, remedy }];
+      }
+      const what = `As seen from here, the cluster has lost quorum and rejects writes. ${count}`;
       const remedy =
-        "Start the others. If they are lost for good, restore one member by: " +
+        "Start the other members, or repair the network: behind a partition they may still accept " +
+        "writes. Only if you have confirmed that they are lost for good, restore one member with " +
         "cairn util snapshot restore FILE, or start it with --force-new-cluster";
       return [{ severity: "fault", what, remedy }];
     }
+    if (facts.hasQuorum === false && reporting(facts).length === 0) {
+      const what = "The member that answered has no leader and rejects writes.";
+      return [{ severity: "fault", what, remedy: CHECK_PEER_URLS }];
+    }
     if (alive > needed || all < 3) return [];
-    const what = `${alive} of ${all} voters answer: one more failure stops all writes.`;
-    const isWhole = alive === all;
-    const remedy = isWhole
-      ? "Run: cairn ctl member add NAME --peer-urls=URL"
-      : "Bring back the others first.";
-    return [{ severity: "risk", what, remedy }];
+    const condition = facts.downIds === null ? "if the rest are down, " : "";
+    const what = `${alive} of ${all} voters answer: ${condition}one more failure stops all writes.`;
+    return [{ severity: "risk", what, remedy: "Bring back the others first." }];
   },
 };
 
@@ -125,9 +169,7 @@ const size: ClusterCheck = {
 const leader = each("leader", "Does every member know a leader?", ({ leader: known }, name) => {
   if (known !== 0n) return null;
   const what = `${name} knows no leader, so it serves no writes.`;
-  const remedy =
-    "Look whether the members reach each other's peer URLs: cairn ctl member list -w table";
-  return { severity: "fault", what, remedy };
+  return { severity: "fault", what, remedy: CHECK_PEER_URLS };
 });
 
 const lag = each("lag", "Is every member up to date?", ({ appliedIndex }, name, facts) => {
@@ -377,9 +419,9 @@ const access: ClusterCheck = {
   look: (facts) => {
     const open = facts.members.filter(
       ({ endpoint, problem }) =>
-        problem === null && URL.canParse(endpoint) && isOpenToOthers(endpoint),
+        problem === null && URL.canParse(endpoint) && isOpenToOthers(endpoint, facts),
     );
-    if (facts.isAuthEnabled || open.length === 0) return [];
+    if (facts.isAuthEnabled !== false || open.length === 0) return [];
     const what = `Whoever reaches ${open.map(({ endpoint }) => endpoint).join(", ")} can read and write every key.`;
     const remedy =
       "Ask for client certificates (cairn cert, --cert-file, --client-cert-auth), " +
@@ -388,19 +430,21 @@ const access: ClusterCheck = {
   },
 };
 
-function isOpenToOthers(endpoint: string): boolean {
+function isOpenToOthers(endpoint: string, { isAskedAnonymously }: ClusterFacts): boolean {
   const { protocol, hostname } = new URL(endpoint);
-  return protocol === "http:" && !/^(localhost|127\..*|\[::1\])$/.test(hostname);
+  const needsNoCertificate = protocol === "http:" || (protocol === "https:" && isAskedAnonymously);
+  return needsNoCertificate && !/^(localhost|127\..*|\[::1\])$/.test(hostname);
 }
 
+/** The first finding is the headline, so the checks for rejected writes come first. */
 export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
-  members,
   quorum,
+  alarms,
+  members,
   size,
   leader,
   lag,
   learners,
-  alarms,
   corruption,
   space,
   quotas,

@@ -82,7 +82,14 @@ export interface ClusterFacts {
   /** Whether etcd runs the voters. It knows neither name nor client URL of a `cairn follow`. */
   readonly isOfEtcd: boolean;
   readonly alarms: readonly AlarmMember[];
-  readonly isAuthEnabled: boolean;
+  /** True if the cluster has shown a quorum, false if its members report no leader, else null. */
+  readonly hasQuorum: boolean | null;
+  /** Members that another member cannot reach; null if the cluster does not report them. */
+  readonly downIds: readonly bigint[] | null;
+  /** Null if the cluster did not tell. */
+  readonly isAuthEnabled: boolean | null;
+  /** Whether the members that answered were asked without a client certificate. */
+  readonly isAskedAnonymously: boolean;
   /** Largest prefixes by size; empty if no member reports them. */
   readonly space: readonly SpaceUse[];
 }

@@ -34,7 +34,17 @@ export interface SeenCluster {
 export function overviewOf(cluster: SeenCluster): ClusterOverview {
   const { seen, isOfEtcd, nowMs, isAuthEnabled, user, space, archive } = cluster;
   const alarms = cluster.alarms.map(({ memberId, type }) => ({ memberID: memberId, alarm: type }));
-  const facts = { nowMs, members: seen, isOfEtcd, alarms, isAuthEnabled, space };
+  const facts = {
+    nowMs,
+    members: seen,
+    isOfEtcd,
+    alarms,
+    hasQuorum: quorumOf(seen),
+    downIds: seen.filter(({ problem }) => problem !== null).map(({ id }) => id),
+    isAuthEnabled,
+    isAskedAnonymously: false,
+    space,
+  };
   const findings = findingsOf(CLUSTER_CHECKS, facts);
   const answers = seen.flatMap(({ answer }) => (answer === null ? [] : [answer]));
   const reports = answers.map(({ report }) => report);
@@ -85,6 +95,13 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
     isAuthEnabled,
     user,
   };
+}
+
+/** Returns null if a leader is known but too few voters answer, as it is just after they have failed. */
+function quorumOf(seen: readonly SeenMember[]): boolean | null {
+  if (seen.every(({ report }) => report === null || report.leader === 0n)) return false;
+  const voters = seen.filter(({ isLearner }) => !isLearner);
+  return 2 * voters.filter(({ problem }) => problem === null).length > voters.length ? true : null;
 }
 
 function stateOf({ report, uptimeSeconds, dbBytes, load }: MemberAnswer, newestIndex: number) {

@@ -2,7 +2,9 @@
  * Collects the data for all checks from a cluster. A member that does not answer is recorded, not
  * an error.
  */
+import type { ClusterOverview } from "../../../api/answers/index.ts";
 import type { SpaceUse, StatusResponse, TopReport } from "../../../api/index.ts";
+import { hexId } from "../../../base/hex-id.ts";
 import {
   type ClusterFacts,
   type MemberFacts,
@@ -31,16 +33,47 @@ export async function clusterFacts(session: Session): Promise<ClusterFacts> {
     })),
   );
   const alive = members.find(({ problem }) => problem === null)?.endpoint;
-  const alarms = await orNull(client.maintenance.alarm({}, bounded));
-  const auth = await orNull(client.auth.authStatus({}, bounded));
+  const [alarms, auth, hasQuorum, downIds] = await Promise.all([
+    orNull(client.maintenance.alarm({}, bounded)),
+    orNull(client.auth.authStatus({}, bounded)),
+    quorumOf(session),
+    members.every(({ problem }) => problem === null) ? [] : downIdsOf(session, members),
+  ]);
   return {
     nowMs: context.clock.wallMs(),
     members,
     isOfEtcd: members.some(({ isLearner, isOfEtcd }) => !isLearner && isOfEtcd),
     alarms: alarms?.alarms ?? [],
-    isAuthEnabled: auth?.enabled ?? false,
+    hasQuorum,
+    downIds,
+    isAuthEnabled: auth?.enabled ?? null,
+    isAskedAnonymously: !client.options.tls?.cert,
     space: alive === undefined ? [] : await spaceOf(session, alive),
   };
+}
+
+/** Asks through the given endpoints, which may be the only way to the cluster from here. */
+async function quorumOf({ client, bounded }: Session): Promise<boolean | null> {
+  const list = await orNull(client.cluster.memberList({ linearizable: true }, bounded));
+  const status = await orNull(client.maintenance.status({}, bounded));
+  // etcd 3.4 ignores `linearizable`, so the list alone proves nothing.
+  if (status?.leader === 0n) return false;
+  return list === null ? null : true;
+}
+
+/** Returns the members that the cluster itself cannot reach, or null if it does not report them. */
+async function downIdsOf(
+  session: Session,
+  members: readonly MemberFacts[],
+): Promise<bigint[] | null> {
+  for (const endpoint of session.endpoints) {
+    const { status, text } = await memberPage(session, endpoint, "/cluster");
+    if (status !== 200) continue;
+    const { members: seen } = JSON.parse(text) as ClusterOverview;
+    const running = seen.filter(({ isReachable }) => isReachable).map(({ id }) => id);
+    return members.map(({ id }) => id).filter((id) => !running.includes(hexId(id)));
+  }
+  return null;
 }
 
 async function answersOf(
