@@ -73,9 +73,11 @@ export function memberPages(parts: PageParts): MemberPages {
       readCluster: (caller) => cluster.read(caller),
       readArchive: (caller) => archive.read(caller),
     };
+    const consoleMode = consoleOf(config, () => member.state.auth.isEnabled());
+    const isConsoleReadOnly = !consoleMode.mayWrite;
     pages.unshift(
-      restPart({ ...calls, background, ownNames, member: view }),
-      consolePart({ ...consoleOf(config, () => member.state.auth.isEnabled()), ownNames }),
+      restPart({ ...calls, background, ownNames, member: view, isConsoleReadOnly }),
+      consolePart({ ...consoleMode, ownNames }),
     );
     pages.push(gatewayPart({ ...calls, background, counters, tracer, slowCalls }));
   }

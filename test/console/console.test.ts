@@ -161,6 +161,16 @@ function consoleTests(): void {
     expect(await read("config/shop/?list=json")).toContain('"lease"');
   });
 
+  test("a link to a form shows no form in a read-only console", async () => {
+    await using reading = await startFilled("--console=read");
+    for (const query of ["key=config/shop/banner&edit", "prefix=config/&new"]) {
+      await page.goto(`${reading.url}/console/keys?${query}`);
+      await see("This console is read-only");
+      expect(await page.locator("textarea").count()).toBe(0);
+    }
+    await page.goto("about:blank");
+  });
+
   test("a proxy may have it below a path, and join the slashes of addresses", async () => {
     for (const name of ["..", "//twice//"]) {
       await fetch(`${member.url}/kv/?name=${name}`, { method: "PUT", body: `the key ${name}` });

@@ -44,6 +44,8 @@ export interface RestOptions {
   /** Names by which users call the member. */
   readonly ownNames: readonly string[];
   readonly member: MemberView;
+  /** Whether writes that the console sends are rejected. Other clients are not affected. */
+  readonly isConsoleReadOnly: boolean;
 }
 
 /**
@@ -112,6 +114,10 @@ class Rest {
     if (operation === undefined) {
       const Allow = operations.map((each) => each.method).join(", ");
       throw new Refusal(405, `use ${Allow}`, { Allow });
+    }
+    const isFromConsole = request.headers.get("x-requested-with") === "console";
+    if (method !== "GET" && isFromConsole && this.#options.isConsoleReadOnly) {
+      throw new Refusal(403, "the console is read-only unless the member has --console=write");
     }
     const { name, query: given } = namedIn(info.target, operation.path);
     const query = checked(operation.query, given);

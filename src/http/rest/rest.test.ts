@@ -352,3 +352,13 @@ test("a large body is not read before its sender is authenticated", async () => 
   const response = await ask("POST /txn", { "content-length": "5000" }, "no JSON".padEnd(5000));
   expect(response.status).toBe(401);
 });
+
+test("a read-only console cannot write by any operation", async () => {
+  const { text } = setup();
+  const page = { "x-requested-with": "console" };
+  await text("PUT /kv/a", {}, "old");
+  for (const line of ["PUT /kv/a", "DELETE /kv/a", "POST /txn", "POST /locks/a"]) {
+    expect(await text(line, page, '{"then":[{"delete":"a"}]}')).toMatch(/^403 .*--console=write/);
+  }
+  expect(await text("GET /kv/a", page)).toBe("200 old");
+});

@@ -2,13 +2,13 @@
 
 import type { DecodedValue } from "../../../api/answers/index.ts";
 import { keyAddress } from "../parts/key-link.tsx";
-import { ProblemNote, Waiting } from "../parts/states.tsx";
+import { ProblemNote, ReadOnlyNote, Waiting } from "../parts/states.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import type { Fields } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
 import type { ValueForm } from "../state/keys.ts";
 import { type Loaded, useData } from "../state/use-data.ts";
-import { useWrites } from "../state/writes.ts";
+import { mayWrite, useWrites } from "../state/writes.ts";
 import { countText } from "../text/format.ts";
 import { Breadcrumb } from "./breadcrumb.tsx";
 import { Changes } from "./changes.tsx";
@@ -38,7 +38,7 @@ export function KeyView({ name, fields }: KeyViewProps) {
     revision ? 0 : EVERY_MS,
   );
   const { data, problem, isWaiting } = value;
-  if (edit !== undefined) {
+  if (edit !== undefined && mayWrite()) {
     return (
       <article>
         <Breadcrumb name={name} />
@@ -49,6 +49,7 @@ export function KeyView({ name, fields }: KeyViewProps) {
   return (
     <article class={isWaiting ? "stale" : ""}>
       <Breadcrumb name={name} />
+      {edit !== undefined && <ReadOnlyNote />}
       {problem !== undefined && <Missing of={value} isPast={revision !== undefined} />}
       {data === undefined && problem === undefined && <Waiting for="the value" />}
       {data !== undefined && (

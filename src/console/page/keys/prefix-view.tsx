@@ -3,7 +3,7 @@ import { useState } from "hono/jsx/dom";
 import { byteSizeText } from "../../../base/byte-size.ts";
 import { KeyLink, prefixAddress } from "../parts/key-link.tsx";
 import { Share } from "../parts/share.tsx";
-import { Shown } from "../parts/states.tsx";
+import { ReadOnlyNote, Shown } from "../parts/states.tsx";
 import { type Column, Table } from "../parts/table.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import { type Fields, ROOT } from "../state/address.ts";
@@ -25,7 +25,7 @@ interface PrefixViewProps {
 
 export function PrefixView({ prefix, fields }: PrefixViewProps) {
   const { live, revision } = fields;
-  const isNew = fields.new !== undefined;
+  const isNew = fields.new !== undefined && mayWrite();
   const tabs = [
     {
       name: "Contents",
@@ -49,6 +49,7 @@ export function PrefixView({ prefix, fields }: PrefixViewProps) {
         <Tabs label="Show" tabs={tabs} />
         {mayWrite() && <PrefixActions prefix={prefix} />}
       </div>
+      {fields.new !== undefined && !isNew && <ReadOnlyNote />}
       {isNew && <NewKey prefix={prefix} />}
       {!isNew && live !== undefined && <Live prefix={prefix} />}
       {!isNew && revision !== undefined && <Past prefix={prefix} revision={Number(revision)} />}

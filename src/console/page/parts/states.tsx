@@ -38,3 +38,12 @@ export function Shown<Data>({
     </>
   );
 }
+
+/** Stands in place of a form that a link leads to, if the console may not write. */
+export function ReadOnlyNote() {
+  return (
+    <p class="note">
+      This console is read-only. To edit keys, start the member with <code>--console=write</code>.
+    </p>
+  );
+}

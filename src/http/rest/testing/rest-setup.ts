@@ -32,6 +32,7 @@ export function setup(world: MemberWorld = new MemberWorld().start(), messageByt
     policy: world.member.edge.policy,
     messageBytesMax: () => messageBytesMax,
     ownNames: ["store.example", "*"],
+    isConsoleReadOnly: true,
     member: {
       isSettled: () => world.member.state.store.isSettled(),
       whenSettled: (callback) => world.member.state.store.whenSettled(callback),
