@@ -24,3 +24,9 @@ test("the archive keeps its guarantees under faults", () => {
   });
   expect(restores).toBeGreaterThan(runs(32));
 });
+
+// A change of the simulation gives these seeds other runs. `mutants.ts --archive` finds new ones.
+test.each([
+  ["a cloned disk whose log has diverged is restored", 4, "synced"],
+  ["a stop notices an archive that was emptied during an upload", 2338, "backup"],
+] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));
