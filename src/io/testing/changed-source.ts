@@ -12,7 +12,14 @@ export interface Edit {
 }
 
 const ROOT = join(import.meta.dir, "../../..");
-const ALWAYS = ["src", "bunfig.toml", "test/setup.ts", "test/limits.ts", "package.json"];
+const ALWAYS = [
+  "src",
+  "bunfig.toml",
+  "test/setup.ts",
+  "test/limits.ts",
+  "test/no-metadata-services.ts",
+  "package.json",
+];
 
 export class ChangedSource {
   readonly directory = mkdtempSync(join(tmpdir(), "changed-source-"));
