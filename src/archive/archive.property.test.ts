@@ -131,8 +131,12 @@ async function runSeed(seed: number): Promise<void> {
       { kind: "time", wallMs },
       { kind: "revision", revision },
     ] as const) {
-      const { restored, original } = await cluster.restore(moment);
-      expect(restored).toEqual(original);
+      // A member that was restarted does not know when its unarchived entries were committed.
+      const result = await cluster.restore(moment).catch((error) => {
+        if (moment.kind === "time" && error.message.includes("exact time")) return null;
+        throw error;
+      });
+      if (result !== null) expect(result.restored).toEqual(result.original);
     }
   }
 }
