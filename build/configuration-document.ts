@@ -22,7 +22,7 @@ const OPENING = `# Settings of a member
 
 The flag \`--data-dir=/var/lib/etcd\`, the variable \`ETCD_DATA_DIR=/var/lib/etcd\` and the line \`data-dir: /var/lib/etcd\` in the
 file of \`--config-file\` set the same. Use a flag or its variable, not both. With a file, all flags and variables are ignored.
-Several values have commas between them.
+Several values have commas between them. If a flag is repeated, the last value counts, except that \`--feature-gates\` accumulates.
 
 \`\`\`yaml
 name: m1
@@ -42,7 +42,9 @@ In a file, as in etcd:
 - Durations are nanoseconds, and lists of URLs are one text with commas.
 - Settings of certificates are in \`client-transport-security\` and \`peer-transport-security\`, without \`peer-\`. There are also the
   sections \`socket-options\` and \`discovery-config\`.
-- \`client-crl-file\` and \`peer-crl-file\` can only be flags or variables.
+- \`allowed-cn\` and \`allowed-hostname\` work in both sections. Each item of these lists is one name, which can contain commas.
+- Revocation lists are set by \`CRLFile\` in the sections \`ClientTLSInfo\` and \`PeerTLSInfo\`.
+- An empty list of URLs, hosts or log outputs means the default. To turn off a listener, use the flag with an empty value.
 
 Settings that begin with **cairn:** are unknown to etcd. These settings of etcd have no effect, and the log says so if they are set:
 ${namesOf("ignored")}. These are refused: ${namesOf("later")}.

@@ -167,7 +167,7 @@ export function tlsFilesOf(config: Config, side: "client" | "peer"): TlsFiles | 
     clientCertAuth: config[peer ? "peer-client-cert-auth" : "client-cert-auth"],
     crlFile: config[peer ? "peer-crl-file" : "client-crl-file"],
     cipherSuites: config["cipher-suites"],
-    allowedCommonNames: peer ? config["peer-cert-allowed-cn"] : [],
+    allowedCommonNames: config[peer ? "peer-cert-allowed-cn" : "client-cert-allowed-cn"],
     allowedHostnames: config[peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname"],
     checkClientAddress: peer && !config["peer-skip-client-san-verification"],
     clientCertFile: config[peer ? "peer-client-cert-file" : "client-cert-file"],

@@ -106,6 +106,7 @@ function unusedWithSelfSigned(side: Side) {
         "client-cert-auth": false,
         "trusted-ca-file": "",
         "client-crl-file": "",
+        "client-cert-allowed-cn": [],
         "client-cert-allowed-hostname": [],
         "client-cert-file": "",
         "client-key-file": "",

@@ -112,17 +112,20 @@ export function readTlsFiles(files: TlsFiles): TlsMaterial {
     revocations,
     warnings: [
       ...(warning === null ? [] : [warning]),
-      ...(requestCert || files.side === "peer" || !files.allowedHostnames?.length
-        ? []
-        : [NOBODY_ASKED]),
+      ...(requestCert || files.side === "peer" ? [] : uncheckedNamesWarnings(files)),
       ...list.dropped.map((name) => `--cipher-suites: ${name} is not supported and left out`),
     ],
   };
 }
 
-const NOBODY_ASKED =
-  "--client-cert-allowed-hostname has no effect without --trusted-ca-file or --client-cert-auth: " +
-  "clients are asked for no certificate";
+function uncheckedNamesWarnings({ allowedCommonNames, allowedHostnames }: TlsFiles): string[] {
+  if (!allowedCommonNames?.length && !allowedHostnames?.length) return [];
+  const flag = `--client-cert-allowed-${allowedCommonNames?.length ? "cn" : "hostname"}`;
+  return [
+    `${flag} has no effect without --trusted-ca-file or --client-cert-auth: ` +
+      "clients are asked for no certificate",
+  ];
+}
 
 /**
  * Returns the authorities that the operating system trusts, as in etcd, and not those of the

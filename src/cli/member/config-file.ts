@@ -39,7 +39,11 @@ const SECTIONS: ReadonlyMap<string, Section> = new Map([
       type: "embed.securityConfig",
       path: "configYAML.configJSON",
       inner: "securityConfig.configJSON",
-      keys: new Map([...TLS_KEYS, ["allowed-hostname", "client-cert-allowed-hostname"]]),
+      keys: new Map([
+        ...TLS_KEYS,
+        ["allowed-cn", "client-cert-allowed-cn"],
+        ["allowed-hostname", "client-cert-allowed-hostname"],
+      ]),
     },
   ],
   [
@@ -56,6 +60,10 @@ const SECTIONS: ReadonlyMap<string, Section> = new Map([
       ]),
     },
   ],
+  // etcd's decoder also fills fields by their Go names. That is the only way to name a revocation
+  // list in a file.
+  ["clienttlsinfo", tlsInfoSection("client-crl-file")],
+  ["peertlsinfo", tlsInfoSection("peer-crl-file")],
   [
     "socket-options",
     {
@@ -93,6 +101,25 @@ const SECTIONS: ReadonlyMap<string, Section> = new Map([
   ],
 ]);
 
+function tlsInfoSection(crlFlag: string): Section {
+  return {
+    type: "transport.TLSInfo",
+    path: "configYAML.Config",
+    inner: "TLSInfo.Config",
+    keys: new Map([["crlfile", crlFlag]]),
+  };
+}
+
+/** Lists whose items are taken literally, because they can contain commas and spaces, or be empty. */
+const LITERAL_LISTS: ReadonlySet<string> = new Set([
+  "client-cert-allowed-cn",
+  "client-cert-allowed-hostname",
+  "peer-cert-allowed-cn",
+  "peer-cert-allowed-hostname",
+  "log-outputs",
+  "audit-log-users",
+]);
+
 export const UNKNOWN_KEY = "unknown key of the configuration file is ignored";
 
 /** The decoder puts this in place of bytes that are not UTF-8. */
@@ -110,8 +137,6 @@ interface Section {
 const NO_KEYS: ReadonlySet<string> = new Set([
   "config-file",
   "version",
-  "client-crl-file",
-  "peer-crl-file",
   ...[...SECTIONS.values()].flatMap((section) => [...section.keys.values()]),
 ]);
 const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
@@ -239,6 +264,8 @@ function readTyped(
   }
   const mistyped = goTypeProblem(flag, value, where);
   if (mistyped !== null) return wrongType(mistyped);
+  if (meansDefault(flag, value)) return null;
+  if (LITERAL_LISTS.has(flag.name)) given.lists.set(flag.name, value as string[]);
   const failure = setFlag(
     given,
     GATE_FLAGS.has(name) ? name : renamedOf(name),
@@ -257,6 +284,13 @@ function readTyped(
     "verify",
     `invalid value ${JSON.stringify(text)} for ${name}: ${failure}`,
   );
+}
+
+/** Returns true for the empty values that etcd replaces with the default when it reads a file. */
+function meansDefault(flag: FlagRow, value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0;
+  if (flag.name === "self-signed-cert-validity") return value === 0;
+  return value === "" && (isTextList(flag) || flag.words !== undefined);
 }
 
 function renamedOf(name: string): string {

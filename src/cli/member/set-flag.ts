@@ -11,6 +11,12 @@ import {
 } from "../../member/settings/index.ts";
 import { GATE_FLAGS, isGoneWithV2, RENAMED } from "./flag-aliases.ts";
 
+/** Flags that an empty value leaves unchanged, as in etcd. */
+const ADVERTISED_URLS: ReadonlySet<string> = new Set([
+  "initial-advertise-peer-urls",
+  "advertise-client-urls",
+]);
+
 /** Finds a flag by its current or an old name. */
 export function flagOf(name: string): FlagRow | undefined {
   if (GATE_FLAGS.has(name)) return row(name, "bool", "false", "");
@@ -28,14 +34,21 @@ export function setFlag(given: GivenFlags, name: string, text: string): string |
   const gate = GATE_FLAGS.get(name);
   if (gate !== undefined) {
     warnOf(given, `--${name} is deprecated; use --feature-gates=${gate}=true`);
-    const before = given.values.get("feature-gates");
-    const setting = `${gate}=${String(parsed.value)}`;
-    given.values.set("feature-gates", before ? `${before},${setting}` : setting);
+    addGates(given, `${gate}=${String(parsed.value)}`);
     return null;
   }
   if (RENAMED.has(name)) warnOf(given, `--${name} is deprecated; use --${flag.name}`);
-  given.values.set(flag.name, text);
+  if (flag.kind === "gates") addGates(given, text);
+  else if (text === "" && ADVERTISED_URLS.has(name)) {
+    given.values.set(name, given.values.get(name) ?? flag.fallback);
+  } else given.values.set(flag.name, text);
   return null;
+}
+
+/** Feature gates accumulate when they are given several times. The last setting of a gate counts. */
+function addGates(given: GivenFlags, settings: string): void {
+  const before = given.values.get("feature-gates");
+  given.values.set("feature-gates", [before, settings].filter(Boolean).join(","));
 }
 
 /**

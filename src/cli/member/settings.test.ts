@@ -4,6 +4,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { tlsFilesOf } from "../../member/options-of-config.ts";
 import { makeConfig } from "../../member/settings/config.ts";
 import { ConfigProblem } from "../../member/settings/config-problem.ts";
 import { parseFeatureGates } from "../../member/settings/feature-gates.ts";
@@ -363,4 +364,86 @@ test("parseFeatureGates: names and groups", () => {
     expect(settings.get("LeaseCheckpoint")).toBe(isOn);
     expect(settings.get("LeaseCheckpointPersist")).toBe(isOn);
   }
+});
+
+test("a file restricts the common names of clients", () => {
+  const section = "client-transport-security:\n  cert-file: a\n  key-file: b\n  allowed-cn: [app]";
+  const config = configOf(fromFile(section));
+  expect(tlsFilesOf(config, "client")?.allowedCommonNames).toEqual(["app"]);
+  const both = `listen-client-urls: https://127.0.0.1:1\n${section}\n  allowed-hostname: [h]`;
+  expect(refusal(fromFile(both))).toContain('mutually exclusive (cns=["app"], hostnames=["h"])');
+});
+
+test.each([
+  ["peer", "cn"],
+  ["peer", "hostname"],
+  ["client", "cn"],
+  ["client", "hostname"],
+] as const)("a file's allowed names are taken literally: %s %s", (side, kind) => {
+  for (const names of [["Example, Inc", " a"], [""]]) {
+    const text = `${side}-transport-security:\n  allowed-${kind}: ${JSON.stringify(names)}`;
+    expect(configOf(fromFile(text))[`${side}-cert-allowed-${kind}`]).toEqual(names);
+  }
+});
+
+test("a file's log outputs and audited users can contain commas", () => {
+  const config = configOf(fromFile('log-outputs: ["a,b.log"]\naudit-log-users: ["Doe, J"]'));
+  expect([config["log-outputs"], config["audit-log-users"]]).toEqual([["a,b.log"], ["Doe, J"]]);
+  expect(refusal(fromFile('log-outputs: [""]'))).toContain('open sink ""');
+});
+
+test("a file names revocation lists by the fields of etcd's structs", () => {
+  const config = configOf(fromFile("ClientTLSInfo: {CRLFile: a}\nPeerTLSInfo: {CRLFile: b}"));
+  expect([config["client-crl-file"], config["peer-crl-file"]]).toEqual(["a", "b"]);
+});
+
+test("feature gates accumulate over flags, old names and keys of a file", () => {
+  const old = "experimental-initial-corrupt-check";
+  const second = "--feature-gates=CompactHashCheck=true";
+  for (const made of [
+    fromArguments("--feature-gates=InitialCorruptCheck=true", second, "--feature-gates="),
+    fromArguments(`--${old}`, second),
+    fromArguments("--feature-gates=InitialCorruptCheck=true,CompactHashCheck=false", second),
+    fromFile(`${old}: true\nfeature-gates: CompactHashCheck=true`),
+  ]) {
+    const gates = parseFeatureGates(configOf(made)["feature-gates"]) as Map<string, boolean>;
+    expect([gates.get("InitialCorruptCheck"), gates.get("CompactHashCheck")]).toEqual([true, true]);
+  }
+});
+
+test.each([
+  ...[
+    "log-level",
+    "log-format",
+    "listen-peer-urls",
+    "listen-client-urls",
+    "initial-advertise-peer-urls",
+    "advertise-client-urls",
+    "cors",
+    "host-whitelist",
+    "initial-cluster-state",
+    "discovery-fallback",
+    "v2-deprecation",
+  ].map((key) => `${key}: ""`),
+  "log-outputs: []",
+  "self-signed-cert-validity: 0",
+])("%s in a file means the default", (line) => {
+  expect(configOf(fromFile(line))).toEqual(configOf(fromFile("")));
+});
+
+test.each(["log-level", "log-format", "initial-advertise-peer-urls", "advertise-client-urls"])(
+  "an empty --%s means the default",
+  (name) => expect(configOf(fromArguments(`--${name}=`))).toEqual(configOf(fromArguments())),
+);
+
+test("an empty initial cluster does not conflict with discovery", () => {
+  expect(refusal(fromFile('initial-cluster: ""\ndiscovery-srv: a.test'))).toBe("not refused");
+});
+
+test.each([
+  ["INFO", "info"],
+  ["Warn", "warn"],
+  ["warning", "warn"],
+])("the log level %s is %s", (text, level) => {
+  expect(configOf(fromArguments(`--log-level=${text}`))["log-level"]).toBe(level);
 });

@@ -32,7 +32,8 @@ export function configProblem(config: Config, given: GivenFlags): ConfigProblem 
     gateProblem(config) ??
     listenProblem(config) ??
     tlsFilesProblem(config) ??
-    allowedNamesProblem(config) ??
+    allowedNamesProblem(config, "peer") ??
+    allowedNamesProblem(config, "client") ??
     suiteProblem(config) ??
     memoryProblem(config, given) ??
     retentionProblem(config) ??
@@ -83,7 +84,9 @@ function logProblem(config: Config): ConfigProblem | null {
   if (outputs.length > 1 && outputs.includes("default")) {
     return verify('multi logoutput for "default" is not supported yet');
   }
-  if (outputs.length === 0) return verify('open sink "": open : no such file or directory');
+  if (outputs.length === 0 || outputs.includes("")) {
+    return verify('open sink "": open : no such file or directory');
+  }
   const journal = outputs.includes("systemd/journal") ? journalProblem(outputs) : null;
   if (journal !== null) return journal;
   const rotation = logRotationOf(config);
@@ -121,7 +124,7 @@ function bindProblem(config: Config): ConfigProblem | null {
 
 function bootstrapProblem(config: Config, given: GivenFlags): ConfigProblem | null {
   const ways = [
-    given.values.has("initial-cluster"),
+    Boolean(given.values.get("initial-cluster")),
     config.discovery !== "",
     config["discovery-srv"] !== "",
     config["discovery-endpoints"].length > 0,
@@ -270,13 +273,22 @@ function pairProblem(
   );
 }
 
-function allowedNamesProblem(config: Config): ConfigProblem | null {
-  const names = config["peer-cert-allowed-cn"];
-  const hosts = config["peer-cert-allowed-hostname"];
+function allowedNamesProblem(config: Config, side: "client" | "peer"): ConfigProblem | null {
+  const names = config[`${side}-cert-allowed-cn`];
+  const hosts = config[`${side}-cert-allowed-hostname`];
   if (names.length === 0 || hosts.length === 0) return null;
   // Like etcd, ignores both flags without certificates. Self-signed certificates are not checked
   // against them, either.
-  if (config["peer-cert-file"] === "" || !config["listen-peer-urls"].some(isSecureUrl)) return null;
+  const urls =
+    side === "peer"
+      ? config["listen-peer-urls"]
+      : [
+          ...config["listen-client-urls"],
+          ...config["listen-client-http-urls"],
+          ...config["listen-metrics-urls"],
+        ];
+  const certificate = config[side === "peer" ? "peer-cert-file" : "cert-file"];
+  if (certificate === "" || !urls.some(isSecureUrl)) return null;
   const quoted = (list: readonly string[]): string => `[${list.map(goQuoteText).join(" ")}]`;
   return start(
     "AllowedCNs and AllowedHostnames are mutually exclusive " +

@@ -2,7 +2,7 @@
 import { withoutEndSlash } from "../../base/directory-path.ts";
 import { adoptDefaultHost, type DefaultHost } from "./adopt-default-host.ts";
 import { archiveWarnings } from "./archive-warnings.ts";
-import { configProblem } from "./config-checks.ts";
+import { configProblem, LOG_LEVELS } from "./config-checks.ts";
 import { ConfigProblem } from "./config-problem.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
 import type { FlagRow } from "./flag-row.ts";
@@ -28,6 +28,7 @@ export function makeConfig(
   for (const flag of FLAGS.values()) {
     values[flag.name] = checkedValue(flag, given.values.get(flag.name) ?? flag.fallback);
   }
+  for (const [name, items] of given.lists) values[name] = [...new Set(items)];
   fillDefaults(values, given, defaultHost);
   // Each value was parsed by the kind of its flag, which also determines its type in Config.
   const config = values as unknown as Config;
@@ -91,6 +92,14 @@ function defaultJson(flag: FlagRow): string {
   return JSON.stringify(checkedValue(flag, flag.fallback));
 }
 
+/** Returns the standard name of a log level, or the text itself if it names none. */
+function logLevelOf(text: string): string {
+  const level = text.toLowerCase();
+  if (level === "") return "info";
+  if (level === "warning") return "warn";
+  return LOG_LEVELS.includes(level) ? level : text;
+}
+
 function fillDefaults(
   values: Record<string, FlagValue>,
   given: GivenFlags,
@@ -102,6 +111,8 @@ function fillDefaults(
   }
   if (values["wal-dir"] === "") values["wal-dir"] = `${values["data-dir"]}/member/wal`;
   values["wal-dir"] = withoutEndSlash(values["wal-dir"] as string);
+  values["log-level"] = logLevelOf(values["log-level"] as string);
+  if (values["log-format"] === "") values["log-format"] = "json";
   if (values["snapshot-count"] === 0) values["snapshot-count"] = 10_000;
   if (values["backend-batch-interval"] === 0) values["backend-batch-interval"] = 100;
   if (values["backend-batch-limit"] === 0) values["backend-batch-limit"] = 10_000;

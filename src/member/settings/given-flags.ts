@@ -5,6 +5,8 @@
 export interface GivenFlags {
   /** Unparsed values by current flag name. */
   readonly values: Map<string, string>;
+  /** Items of the lists in a file that must not be split at commas. They override `values`. */
+  readonly lists: Map<string, readonly string[]>;
   /** First lines of the log, in this order. */
   readonly notices: Notice[];
   /** Path of the configuration file, which replaces command line and environment; "" for none. */
@@ -18,7 +20,7 @@ export interface Notice {
 }
 
 export function noGivenFlags(): GivenFlags {
-  return { values: new Map(), notices: [], configFile: "" };
+  return { values: new Map(), lists: new Map(), notices: [], configFile: "" };
 }
 
 export function warnOf(given: GivenFlags, message: string, fields = {}): void {

@@ -22,6 +22,7 @@ export const security = [
   row("client-cert-auth", "bool", "false", "Require and verify client certificates."),
   row("trusted-ca-file", "string", "", "CA for client certificates; makes them required."),
   row("client-crl-file", "string", "", "Revoked client certificates."),
+  row("client-cert-allowed-cn", "list", "", "cairn: common names that clients may have."),
   row(
     "client-cert-allowed-hostname",
     "list",
