@@ -34,6 +34,8 @@ export interface ModelWatcher {
   readonly seen: string[];
   lastRevision: number;
   /** No event at or below may come any more. */
+  /** Header of the latest response with events. */
+  headerRevision: number;
   progressRevision: number;
   compactRevision: number | null;
 }
@@ -95,6 +97,7 @@ export class ModelStream implements WatchSink {
       fromRevision,
       seen: [],
       lastRevision: 0,
+      headerRevision: 0,
       progressRevision: 0,
       compactRevision: null,
     };
@@ -157,6 +160,7 @@ export class ModelStream implements WatchSink {
       if (revision <= closed) fail(`revision ${revision} again or split after ${closed}`);
       if (revision < model.lastRevision) fail("revisions out of order");
       if (revision <= model.progressRevision) fail("event at or below a progress notice");
+      if (revision <= model.headerRevision) fail("event at or below an earlier header");
       if (revision < model.fromRevision) fail("event below the start revision");
       if (revision > headerRevision) fail("header behind its events");
       model.lastRevision = revision;
@@ -170,6 +174,7 @@ export class ModelStream implements WatchSink {
       this.#checkPrevious(model, original, event.prev_kv?.mod_revision);
       model.seen.push(`${revision}/${index}`);
     }
+    model.headerRevision = headerRevision;
   }
 
   compacted(watcher: Watcher, compactRevision: number): void {

@@ -31,7 +31,7 @@ const STREAM_UNITS = 1 / 8;
 
 /** Sends responses and changes the states of watchers. */
 export interface CatchUpOwner {
-  deliver(watcher: Watcher, selection: EventSelection): void;
+  deliver(watcher: Watcher, selection: EventSelection, lastRevision: number): void;
   deliverLarge(watcher: Watcher, reader: RevisionReader): void;
   /** Notes that the watcher has received everything below `revision`. */
   advance(watcher: Watcher, revision: number): void;
@@ -188,8 +188,9 @@ export class CatchUp {
     // If the pin was lost meanwhile, previous values may be missing. `#serve` cancels the watcher.
     if (watcher.pin !== null && this.#source.isCompactedFor(watcher)) return;
     const rest = selection?.rest ?? null;
-    if (selection !== null && selection.eventCount > 0) this.#owner.deliver(watcher, selection);
-    else if (rest !== null && rest.revision === watcher.nextRevision) {
+    if (selection !== null && selection.eventCount > 0) {
+      this.#owner.deliver(watcher, selection, endRevision - 1);
+    } else if (rest !== null && rest.revision === watcher.nextRevision) {
       // The previous values make this revision too large for the watcher.
       const large = surveys.get(rest.revision) ?? new LargeRevision(this.#source, rest.revision);
       surveys.set(rest.revision, large);

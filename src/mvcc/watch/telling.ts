@@ -26,7 +26,7 @@ const WAITING_EVENTS_MAX = 8 * WINDOW_EVENTS_MAX;
 const WAITING_BYTES_MAX = 4 * WINDOW_BYTES_MAX;
 
 export interface TellingOwner {
-  deliver(watcher: Watcher, selection: EventSelection): void;
+  deliver(watcher: Watcher, selection: EventSelection, lastRevision: number): void;
   /** Notes that the watcher has received everything below `revision`, and needs history from there. */
   advance(watcher: Watcher, revision: number): void;
 }
@@ -236,7 +236,7 @@ export class Telling {
       if (first !== undefined) this.#owner.advance(watcher, first.revision);
       return;
     }
-    if (selection.eventCount > 0) this.#owner.deliver(watcher, selection);
+    if (selection.eventCount > 0) this.#owner.deliver(watcher, selection, this.matchedRevision);
     // The sink may have closed the stream while it received the events.
     if (watcher.state !== "synced") return;
     if (selection.rest === null) watcher.nextRevision = this.matchedRevision + 1;

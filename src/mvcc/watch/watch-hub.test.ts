@@ -332,3 +332,17 @@ test("a compaction after a large revision waits, and then cancels only watchers 
   while (hub.pump());
   expect(cancelled.sort()).toEqual(["b", "k0", "k999"]);
 });
+
+test("each response of a watcher that catches up has the end of its window in the header", () => {
+  const bench = new Bench();
+  for (let revision = 2; revision <= 2204; revision++) bench.put(revision % 1101 === 2 ? a : b);
+  const watcher = bench.watch({ key: a, startRevision: 2 });
+  bench.stream.drain(0);
+  const headers = [1, 2, 3].map(() => {
+    bench.stream.drain(1);
+    bench.pumpAll();
+    return watcher.headerRevision;
+  });
+  expect(watcher.seen).toEqual(["2/0", "1103/0", "2204/0"]);
+  expect(headers).toEqual([1001, 2001, 2204]);
+});

@@ -164,17 +164,22 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     if (this.#slowCount === 0) this.#catchUp.dropCaches();
   }
 
-  deliver(watcher: Watcher, selection: EventSelection): void {
+  /**
+   * Sends a selection from a window that ends at `lastRevision`. Clients resume after the revision
+   * in the header, so it must be below every event that the watcher has yet to receive.
+   */
+  deliver(watcher: Watcher, selection: EventSelection, lastRevision: number): void {
+    const headerRevision = selection.rest === null ? lastRevision : selection.rest.revision - 1;
     this.#eventsTotal += selection.eventCount;
     watcher.owner.sentRevision = this.matchedRevision;
-    watcher.owner.sink.deliver(watcher, selection, this.matchedRevision);
+    watcher.owner.sink.deliver(watcher, selection, headerRevision);
   }
 
   deliverLarge(watcher: Watcher, reader: RevisionReader): void {
     watcher.owner.behind.remove(watcher);
     watcher.state = "receiving";
     watcher.owner.sentRevision = this.matchedRevision;
-    watcher.owner.sink.deliverLarge(watcher, reader, this.matchedRevision);
+    watcher.owner.sink.deliverLarge(watcher, reader, watcher.nextRevision);
   }
 
   finishLarge(watcher: Watcher, eventCount: number | null): void {
