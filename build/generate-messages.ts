@@ -28,6 +28,11 @@ function isBigint(field: Field): boolean {
   return field.getOption("(bigint)") === true;
 }
 
+/** Fields with this option are numbers while they are safe integers, and bigints beyond that. */
+function isExact(field: Field): boolean {
+  return field.getOption("(exact)") === true;
+}
+
 interface Kind {
   type: string;
   loose: string;
@@ -56,6 +61,10 @@ function kindOf(field: Field): Kind {
     case "uint32":
       return numberKind("varint32", "varint32", "");
     case "int64":
+      if (isExact(field)) {
+        const type = "number | bigint";
+        return { ...numberKind("exactInt64", "exactInt64", ""), type, loose: type };
+      }
       return isBigint(field) ? bigKind("bigInt64") : numberKind("int64", "int64", "");
     case "uint64":
       return isBigint(field) ? bigKind("bigUint64") : numberKind("uint64", "int64", "");
@@ -279,7 +288,8 @@ function fieldRow(field: Field): string {
   else if (resolved instanceof protobuf.Enum) type = `enum:${typeName(resolved)}`;
   else if (isBigint(field)) type = `big:${field.type}`;
   const group = field.partOf ? `, oneof: "${field.partOf.name}"` : "";
-  return `    { name: "${field.name}", number: ${field.id}, type: "${type}", repeated: ${field.repeated}${group} },`;
+  const exact = isExact(field) ? ", exact: true" : "";
+  return `    { name: "${field.name}", number: ${field.id}, type: "${type}", repeated: ${field.repeated}${group}${exact} },`;
 }
 
 export function emitTables({ messages, enums }: Definitions): string {
@@ -292,7 +302,7 @@ export function emitTables({ messages, enums }: Definitions): string {
   });
   return [
     "/** One field of a message. `type` is a protobuf scalar, `big:<scalar>`, `enum:<name>` or `message:<name>`. */",
-    "export interface FieldRow { name: string; number: number; type: string; repeated: boolean; oneof?: string }",
+    "export interface FieldRow { name: string; number: number; type: string; repeated: boolean; oneof?: string; exact?: true }",
     `export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {\n${rows.join("\n")}\n};`,
     `export const ENUM_VALUES: Record<string, Record<string, number>> = {\n${enumRows.join("\n")}\n};`,
     "",

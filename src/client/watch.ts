@@ -131,7 +131,7 @@ export class WatchClient {
       for (const watcher of [...this.#watchers.values()]) this.#deliver(watcher, response);
       return;
     }
-    const watcher = this.#watchers.get(response.watch_id);
+    const watcher = this.#watchers.get(Number(response.watch_id));
     if (watcher !== undefined) this.#deliver(watcher, response);
   }
 

@@ -145,3 +145,16 @@ test("a client that does not read leaves the watch, and continues after its last
   call.drainAll();
   expect(asked.map(({ request }) => request.start_revision)).toEqual([0, 7]);
 });
+
+test("watch ids keep all of their 64 bits", () => {
+  const { call } = open();
+  const ids = [2n ** 62n, 2n ** 62n + 1n];
+  for (const watch_id of ids) call.request({ create_request: { key: utf8("a"), watch_id } });
+  for (const watch_id of ids) call.request({ cancel_request: { watch_id } });
+  expect(idsOf(call)).toMatchObject(
+    ids.flatMap((watch_id) => [
+      { watch_id, created: true, canceled: false },
+      { watch_id, canceled: true },
+    ]),
+  );
+});

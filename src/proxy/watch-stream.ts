@@ -31,6 +31,8 @@ const TOO_MANY = "etcdserver: too many requests";
 /** Units of the budget for starting or cancelling a watch at the cluster. */
 const UPSTREAM_UNITS = 10;
 
+type WatchId = WatchResponse["watch_id"];
+
 export type ProxiedResponse = WatchResponseInit | EncodedMessage<WatchResponseInit>;
 
 /** Encoded events of each response, which all clients that receive it share. */
@@ -40,7 +42,7 @@ export class WatchStream {
   readonly #hub: WatchHub;
   readonly #space: Namespace;
   readonly #call: StreamCall<ProxiedResponse>;
-  readonly #watchers = new Map<number, ProxyWatcher>();
+  readonly #watchers = new Map<WatchId, ProxyWatcher>();
   /** Whose progress is still to come, before the client hears of it; null when nobody asked. */
   #awaited: Set<ProxyWatcher> | null = null;
   #progress: WatchResponse | null = null;
@@ -165,7 +167,7 @@ export class WatchStream {
     else this.#hub.add(watcher.request(), watcher);
   }
 
-  #cancel(id: number): void {
+  #cancel(id: WatchId): void {
     const watcher = this.#watchers.get(id);
     if (watcher === undefined) return;
     this.#hub.remove(watcher);
@@ -211,14 +213,14 @@ export class WatchStream {
 }
 
 class ProxyWatcher implements WatchReceiver {
-  readonly id: number;
+  readonly id: WatchId;
   isCreated = false;
   readonly #stream: WatchStream;
   readonly #request: WatchCreateRequest;
   /** The first revision that the client was not told of; 0 until it is known. */
   #next: number;
 
-  constructor(stream: WatchStream, id: number, request: WatchCreateRequest) {
+  constructor(stream: WatchStream, id: WatchId, request: WatchCreateRequest) {
     this.#stream = stream;
     this.id = id;
     this.#request = request;

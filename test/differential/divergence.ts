@@ -88,7 +88,7 @@ export const divergences: readonly Divergence[] = [
     topic: "Watches that start at an old revision",
     etcd: "Up to 1000 of their revisions in a response",
     cairn:
-      "More and smaller responses: each covers 1000 revisions of the store, 2048 changes, or about 4 MiB",
+      "More and smaller responses: each covers 1000 revisions of the store, 2048 changes, or about 4 MiB. Its header has the last revision that it covers, so a client can resume after it",
   },
   {
     id: "watch-merged-revisions",
@@ -111,14 +111,6 @@ export const divergences: readonly Divergence[] = [
       "gone, and otherwise with Unavailable. A client that reconnects creates a new watcher, which gets no " +
       "`prev_kv` at the compact revision, as in etcd. Without `fragment`, a response above 2 GiB cancels " +
       "the watcher, with the reason",
-  },
-  {
-    id: "watch-id-range",
-    section: "limits",
-    topic: "Watch ids that clients choose",
-    etcd: "64 bits",
-    cairn: "Up to 2^53. The create response cancels others, with the reason",
-    expect: expectWatchIdRefused,
   },
   {
     id: "api-level",
@@ -234,17 +226,6 @@ function withFields(answer: Json, change: (fields: JsonObject) => JsonObject): J
   const value = change(line);
   const body = (answer as JsonObject).body as JsonObject;
   return { ...(answer as JsonObject), body: { ...body, json: [{ value, order: orderOf(value) }] } };
-}
-
-/** The numbers that both sides of a 64-bit id can hold exactly. */
-function expectWatchIdRefused(step: Step): Json | undefined {
-  if (step.call !== "watch create" || !isObject(step.request) || !isObject(step.answer)) {
-    return undefined;
-  }
-  const asked = Number(step.request.watch_id ?? 0);
-  if (Number.isSafeInteger(asked)) return undefined;
-  const cancel_reason = "mvcc: watch ID beyond 2^53 is not supported";
-  return { ...step.answer, watch_id: "-1", created: true, canceled: true, cancel_reason };
 }
 
 function expectStillLearner(step: Step, cairn: Step): Json | undefined {

@@ -143,6 +143,9 @@ const identityCases: Cases = {
     const watch = side.watch();
     for (const watch_id of ["9007199254740993", "9223372036854775807", "-9223372036854775808"]) {
       await watch.create({ key: side.key("a"), watch_id });
+      await puts(side, "a");
+      await watch.responses(watch_id, 1);
+      await watch.cancel(watch_id);
     }
   },
   "an id twice": async (side) => {

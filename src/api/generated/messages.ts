@@ -1155,7 +1155,7 @@ export interface WatchCreateRequest {
   progress_notify: boolean;
   filters: number[];
   prev_kv: boolean;
-  watch_id: number;
+  watch_id: number | bigint;
   fragment: boolean;
 }
 export interface WatchCreateRequestInit {
@@ -1165,7 +1165,7 @@ export interface WatchCreateRequestInit {
   progress_notify?: boolean | undefined;
   filters?: readonly (number)[] | undefined;
   prev_kv?: boolean | undefined;
-  watch_id?: number | undefined;
+  watch_id?: number | bigint | undefined;
   fragment?: boolean | undefined;
 }
 function readWatchCreateRequest(end: number): WatchCreateRequest {
@@ -1189,7 +1189,7 @@ function readWatchCreateRequest(end: number): WatchCreateRequest {
       case 40: message.filters.push(reader.int32(end)); break;
       case 42: { const stop = reader.lengthEnd(end); while (reader.position < stop) message.filters.push(reader.int32(stop)); break; }
       case 48: message.prev_kv = reader.bool(end); break;
-      case 56: message.watch_id = reader.int64(end); break;
+      case 56: message.watch_id = reader.exactInt64(end); break;
       case 64: message.fragment = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
@@ -1207,15 +1207,15 @@ export function encodeWatchCreateRequest(writer: ProtoWriter, message: WatchCrea
   if (message.progress_notify !== undefined && message.progress_notify) { writer.varint32(32); writer.varint32(1); }
   if (message.filters !== undefined && message.filters.length > 0) { writer.varint32(42); const at = writer.beginNested(); for (const item of message.filters) { writer.varint32(item >>> 0); } writer.endNested(at); }
   if (message.prev_kv !== undefined && message.prev_kv) { writer.varint32(48); writer.varint32(1); }
-  if (message.watch_id !== undefined && message.watch_id !== 0) { writer.varint32(56); writer.int64(message.watch_id); }
+  if (message.watch_id !== undefined && message.watch_id !== 0) { writer.varint32(56); writer.exactInt64(message.watch_id); }
   if (message.fragment !== undefined && message.fragment) { writer.varint32(64); writer.varint32(1); }
 }
 
 export interface WatchCancelRequest {
-  watch_id: number;
+  watch_id: number | bigint;
 }
 export interface WatchCancelRequestInit {
-  watch_id?: number | undefined;
+  watch_id?: number | bigint | undefined;
 }
 function readWatchCancelRequest(end: number): WatchCancelRequest {
   const message: WatchCancelRequest = {
@@ -1224,7 +1224,7 @@ function readWatchCancelRequest(end: number): WatchCancelRequest {
   while (reader.position < end) {
     const tag = reader.tag(end);
     switch (tag) {
-      case 8: message.watch_id = reader.int64(end); break;
+      case 8: message.watch_id = reader.exactInt64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1235,7 +1235,7 @@ export function decodeWatchCancelRequest(bytes: Uint8Array, start = 0, end = byt
   return readWatchCancelRequest(end);
 }
 export function encodeWatchCancelRequest(writer: ProtoWriter, message: WatchCancelRequestInit): void {
-  if (message.watch_id !== undefined && message.watch_id !== 0) { writer.varint32(8); writer.int64(message.watch_id); }
+  if (message.watch_id !== undefined && message.watch_id !== 0) { writer.varint32(8); writer.exactInt64(message.watch_id); }
 }
 
 export interface WatchProgressRequest {
@@ -1263,7 +1263,7 @@ export function encodeWatchProgressRequest(_writer: ProtoWriter, _message: Watch
 
 export interface WatchResponse {
   header: ResponseHeader | undefined;
-  watch_id: number;
+  watch_id: number | bigint;
   created: boolean;
   canceled: boolean;
   compact_revision: number;
@@ -1273,7 +1273,7 @@ export interface WatchResponse {
 }
 export interface WatchResponseInit {
   header?: ResponseHeaderInit | undefined;
-  watch_id?: number | undefined;
+  watch_id?: number | bigint | undefined;
   created?: boolean | undefined;
   canceled?: boolean | undefined;
   compact_revision?: number | undefined;
@@ -1296,7 +1296,7 @@ function readWatchResponse(end: number): WatchResponse {
     const tag = reader.tag(end);
     switch (tag) {
       case 10: message.header = readNested(readResponseHeader, end); break;
-      case 16: message.watch_id = reader.int64(end); break;
+      case 16: message.watch_id = reader.exactInt64(end); break;
       case 24: message.created = reader.bool(end); break;
       case 32: message.canceled = reader.bool(end); break;
       case 40: message.compact_revision = reader.int64(end); break;
@@ -1314,7 +1314,7 @@ export function decodeWatchResponse(bytes: Uint8Array, start = 0, end = bytes.le
 }
 export function encodeWatchResponse(writer: ProtoWriter, message: WatchResponseInit): void {
   if (message.header !== undefined) { { writer.varint32(10); const at = writer.beginNested(); encodeResponseHeader(writer, message.header); writer.endNested(at); } }
-  if (message.watch_id !== undefined && message.watch_id !== 0) { writer.varint32(16); writer.int64(message.watch_id); }
+  if (message.watch_id !== undefined && message.watch_id !== 0) { writer.varint32(16); writer.exactInt64(message.watch_id); }
   if (message.created !== undefined && message.created) { writer.varint32(24); writer.varint32(1); }
   if (message.canceled !== undefined && message.canceled) { writer.varint32(32); writer.varint32(1); }
   if (message.compact_revision !== undefined && message.compact_revision !== 0) { writer.varint32(40); writer.int64(message.compact_revision); }

@@ -124,7 +124,7 @@ function* readItem(
   return item;
 }
 
-function converted({ kind, detail }: ShapeField, value: JsonScalar | string): unknown {
+function converted({ kind, detail, row }: ShapeField, value: JsonScalar | string): unknown {
   switch (kind) {
     case "bytes":
       return INVALID;
@@ -136,7 +136,10 @@ function converted({ kind, detail }: ShapeField, value: JsonScalar | string): un
       return enumNumber(value, ENUM_VALUES[detail]!);
     case "big":
       return integerBig(value, integerRange(detail));
-    default:
-      return integerNumber(value, integerRange(kind));
+    default: {
+      const range = integerRange(kind);
+      const number = integerNumber(value, range);
+      return row.exact && !Number.isSafeInteger(number) ? integerBig(value, range) : number;
+    }
   }
 }

@@ -100,6 +100,15 @@ export class ProtoReader {
     return (this.#high | 0) * TWO_32 + this.#low;
   }
 
+  /** Returns a signed 64-bit integer as a number if it is a safe integer, and otherwise as a bigint. */
+  exactInt64(end: number): number | bigint {
+    const start = this.position;
+    const value = this.int64(end);
+    if (Number.isSafeInteger(value)) return value;
+    this.position = start;
+    return this.bigInt64(end);
+  }
+
   uint64(end: number): number {
     this.#varint(end);
     return this.#high * TWO_32 + this.#low;

@@ -150,7 +150,7 @@ function isPacked(field: ShapeField, tag: number): boolean {
 /** Reads the value of a field that is not a message. */
 export function readScalar(
   reader: ProtoReader,
-  { kind, detail }: ShapeField,
+  { kind, detail, row }: ShapeField,
   end: number,
 ): unknown {
   switch (kind) {
@@ -161,7 +161,7 @@ export function readScalar(
     case "bool":
       return reader.bool(end);
     case "int64":
-      return reader.int64(end);
+      return row.exact ? reader.exactInt64(end) : reader.int64(end);
     case "uint64":
       return reader.uint64(end);
     case "uint32":

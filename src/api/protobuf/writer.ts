@@ -69,6 +69,11 @@ export class ProtoWriter {
     this.#halves((value - high * TWO_32) >>> 0, high >>> 0);
   }
 
+  exactInt64(value: number | bigint): void {
+    if (typeof value === "number") this.int64(value);
+    else this.bigInt64(value);
+  }
+
   /** Writes a 64-bit integer from a bigint. */
   bigInt64(value: bigint): void {
     const bits = BigInt.asUintN(64, value);

@@ -5,7 +5,7 @@ import { assert } from "../../base/assert.ts";
 import { isOpenEnd, latin1Text } from "../../base/bytes.ts";
 import { OPEN_END } from "./interval-map.ts";
 import { RevisionQueue } from "./revision-queue.ts";
-import { Watcher, type WatcherRequest, type WatchSink } from "./watcher.ts";
+import { Watcher, type WatcherRequest, type WatchId, type WatchSink } from "./watcher.ts";
 
 /** Reason why a watcher cannot be created. */
 export type CreateProblem = "negative-revision" | "empty-range" | "duplicate-id";
@@ -29,7 +29,7 @@ export interface WatcherSetHub {
 
 export class WatcherSet {
   readonly sink: WatchSink;
-  readonly watchers = new Map<number, Watcher>();
+  readonly watchers = new Map<WatchId, Watcher>();
   readonly behind = new RevisionQueue();
   /** Number of synced watchers, which the hub counts. */
   syncedCount = 0;
@@ -87,7 +87,7 @@ export class WatcherSet {
   }
 
   /** Returns whether there was such a watcher. */
-  cancel(id: number): boolean {
+  cancel(id: WatchId): boolean {
     const watcher = this.watchers.get(id);
     if (watcher === undefined || this.#closed) return false;
     this.watchers.delete(id);
@@ -145,7 +145,7 @@ export class WatcherSet {
     return watcher.state === "synced" && this.#hub.revision >= watcher.startRevision;
   }
 
-  #chooseId(wanted: number): number | null {
+  #chooseId(wanted: WatchId): WatchId | null {
     if (wanted !== 0) return this.watchers.has(wanted) ? null : wanted;
     while (this.watchers.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;

@@ -4,6 +4,9 @@ import type { SharedPin } from "./pinned-history.ts";
 import type { RevisionReader } from "./revision-reader.ts";
 import type { WatcherSet } from "./watcher-set.ts";
 
+/** 64-bit id of a watcher. It is a bigint only if it is not a safe integer. */
+export type WatchId = number | bigint;
+
 /** Units of the budget for looking at one watcher or changing its state. */
 export const WATCHER_UNITS = 1;
 
@@ -18,7 +21,7 @@ export interface WatcherRequest {
   /** First revision; 0 for "from now on". */
   readonly startRevision: number;
   /** Id of the watcher; 0 lets the stream choose. */
-  readonly id: number;
+  readonly id: WatchId;
   readonly dropPuts: boolean;
   readonly dropDeletes: boolean;
   readonly withPrevious: boolean;
@@ -44,7 +47,7 @@ export interface WatcherBucket {
 
 export class Watcher {
   readonly owner: WatcherSet;
-  readonly id: number;
+  readonly id: WatchId;
   /** Key, or start of the range, with a character for each byte. */
   readonly start: string;
   /** End of the range, which does not belong to it; null for a single key. */
@@ -78,7 +81,7 @@ export class Watcher {
 
   constructor(
     owner: WatcherSet,
-    id: number,
+    id: WatchId,
     start: string,
     end: string | null,
     nextRevision: number,

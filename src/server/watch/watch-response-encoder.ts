@@ -6,7 +6,7 @@
  */
 import { encodeResponseHeader, ProtoWriter, type ResponseHeaderInit } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
-import type { EventSelection } from "../../mvcc/watch/index.ts";
+import type { EventSelection, WatchId } from "../../mvcc/watch/index.ts";
 import { FragmentPacker } from "./fragment-packer.ts";
 
 /**
@@ -26,7 +26,7 @@ class SharedMessages {
   readonly revision: number;
   /** The encoded header field. */
   readonly header: Uint8Array;
-  readonly messages = new Map<number, Uint8Array>();
+  readonly messages = new Map<WatchId, Uint8Array>();
 
   constructor(revision: number, header: Uint8Array) {
     this.revision = revision;
@@ -43,7 +43,7 @@ export class WatchResponseEncoder {
   }
 
   /** Returns all events in one message. */
-  whole(watchId: number, events: EventSelection, revision: number): Uint8Array {
+  whole(watchId: WatchId, events: EventSelection, revision: number): Uint8Array {
     const shared = this.#shared(events, revision);
     const known = shared.messages.get(watchId);
     if (known !== undefined) return known;
@@ -58,7 +58,7 @@ export class WatchResponseEncoder {
 
   /** Returns the pieces of one message, or of several fragments if it would reach `bytesMax`. */
   pieces(
-    watchId: number,
+    watchId: WatchId,
     events: EventSelection,
     revision: number,
     bytesMax: number,
@@ -73,7 +73,7 @@ export class WatchResponseEncoder {
   }
 
   /** Returns the fields with which a response starts: the header and the watch id. */
-  head(watchId: number, revision: number): Uint8Array {
+  head(watchId: WatchId, revision: number): Uint8Array {
     this.#writeHead(this.#encodeHeader(revision), watchId);
     return this.#head.finish();
   }
@@ -97,13 +97,13 @@ export class WatchResponseEncoder {
   }
 
   /** Writes header and id into the scratch writer. */
-  #writeHead(header: Uint8Array, watchId: number): void {
+  #writeHead(header: Uint8Array, watchId: WatchId): void {
     const head = this.#head;
     head.reset();
     head.raw(header);
     if (watchId !== 0) {
       head.varint32(WATCH_ID_TAG);
-      head.int64(watchId);
+      head.exactInt64(watchId);
     }
   }
 

@@ -32,6 +32,7 @@ import {
   type RevisionReader,
   type Watcher,
   type WatcherSet,
+  type WatchId,
   type WatchSink,
   watchedRange,
 } from "../../mvcc/watch/index.ts";
@@ -41,8 +42,6 @@ import { PROGRESS_NOTIFY_INTERVAL_MS_MIN, type WatchServiceParts } from "./watch
 import { PIECE_UNITS, type WatchResponseEncoder } from "./watch-response-encoder.ts";
 import type { WatchStreamUse } from "./watch-stream-use.ts";
 
-/** Error for ids beyond 2^53. */
-const ID_OUT_OF_RANGE = "mvcc: watch ID beyond 2^53 is not supported";
 /**
  * Watch id in responses that concern no watcher: refused creates, and progress of the whole stream.
  */
@@ -350,12 +349,6 @@ export class WatchSession implements WatchSink, ResponseOutput {
       this.#refuse(CREATE_REASONS["negative-revision"]);
       return;
     }
-    // Beyond 2^53 two ids could become one number, and events would arrive under another watcher's
-    // id.
-    if (!Number.isSafeInteger(request.watch_id)) {
-      this.#refuse(ID_OUT_OF_RANGE);
-      return;
-    }
     const key = request.key.length === 0 ? SMALLEST_KEY : request.key;
     const { context } = this.#call;
     const need = [{ writes: false, key, rangeEnd: request.range_end }];
@@ -403,7 +396,7 @@ export class WatchSession implements WatchSink, ResponseOutput {
     });
   }
 
-  #cancel(watchId: number, reason = ""): void {
+  #cancel(watchId: WatchId, reason = ""): void {
     if (!this.#stream.cancel(watchId)) return;
     if (this.#large?.watcher.state === "closed" && !this.#large.hasBegun) {
       this.#large = null;

@@ -15,7 +15,7 @@ export type WatchStep = {
   | { readonly delete: string }
   | { readonly compact: number }
   | { readonly create: WatchCreateRequestInit }
-  | { readonly cancel: number }
+  | { readonly cancel: number | bigint }
   | { readonly progress: true }
 );
 

@@ -329,5 +329,21 @@ export const WATCH_CASES: readonly WatchCase[] = [
       { create: { key: a, watch_id: 12884901888 }, sees: ["#12884901888 @1 created"] },
     ],
   },
+  {
+    name: "ids keep all of their 64 bits",
+    steps: [
+      { create: { key: a, watch_id: 2n ** 53n }, sees: ["#9007199254740992 @1 created"] },
+      { create: { key: b, watch_id: 2n ** 53n + 1n }, sees: ["#9007199254740993 @1 created"] },
+      { create: { key: c, watch_id: -(2n ** 63n) }, sees: ["#-9223372036854775808 @1 created"] },
+      {
+        create: { key: a, watch_id: 2n ** 53n + 1n },
+        sees: ['#-1 @1 created canceled "mvcc: duplicate watch ID provided on the WatchStream"'],
+      },
+      { put: ["b", "1"], sees: ["#9007199254740993 @2 | PUT b=1(2/2/1)"] },
+      { cancel: 2n ** 53n + 1n, sees: ["#9007199254740993 @2 canceled"] },
+      { put: ["b", "2"], sees: [] },
+      { put: ["a", "1"], sees: ["#9007199254740992 @4 | PUT a=1(4/4/1)"] },
+    ],
+  },
   ...WATCH_HISTORY_CASES,
 ];
