@@ -88,8 +88,11 @@ type ReadLevel = (prefix: Uint8Array) => Promise<Level>;
 async function levelReader(session: Session, request: TreeRequest): Promise<ReadLevel> {
   const { limit, revision } = request;
   const query = `tree&limit=${limit}${revision === 0 ? "" : `&revision=${revision}`}`;
-  const pageOf = (endpoint: string, prefix: Uint8Array) =>
-    memberPage(session, endpoint, `/kv/${urlOfKey(prefix)}?${query}`);
+  const pageOf = (endpoint: string, prefix: Uint8Array) => {
+    // In the path, `fetch` would resolve the dots of a prefix such as "x/../".
+    const name = urlOfKey(prefix).replace(/[&+]/g, encodeURIComponent);
+    return memberPage(session, endpoint, `/kv/?name=${name}&${query}`);
+  };
   for (const endpoint of session.endpoints) {
     const { status } = await pageOf(endpoint, request.prefix);
     if (status !== 200) continue;
