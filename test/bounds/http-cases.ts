@@ -87,6 +87,13 @@ export const HTTP_CASES: Record<string, readonly HttpCase[]> = {
         return { target: "/kv/scratch/?prefix" };
       },
     },
+    {
+      name: "many keys that were seen",
+      request: async (member) => {
+        await putKeys(member, "scratch/", member.size);
+        return { target: "/kv/scratch/?prefix&seen=1000000000" };
+      },
+    },
   ],
   "GET /watch/*": [
     at("/watch/keys/?revision=1", { staysOpen: true, ...GROWS }),

@@ -161,6 +161,18 @@ function consoleTests(): void {
     expect(await read("config/shop/?list=json")).toContain('"lease"');
   });
 
+  test("a deletion takes no key that it has not shown", async () => {
+    await writeKeys(member.url, [["drafts/first", "1"]]);
+    await open("/keys?prefix=drafts/");
+    await press("Delete …");
+    await page.locator("dialog .danger:enabled").waitFor();
+    await writeKeys(member.url, [["drafts/later", "2"]]);
+    await press("Delete");
+    await see("nothing was deleted");
+    expect(await read("drafts/later")).toBe("2");
+    await page.locator("dialog li", { hasText: "later" }).waitFor();
+  });
+
   test("a link to a form shows no form in a read-only console", async () => {
     await using reading = await startFilled("--console=read");
     for (const query of ["key=config/shop/banner&edit", "prefix=config/&new"]) {

@@ -53,6 +53,10 @@ test("a proxy may serve the console below a path of its own", async () => {
   }
 });
 
+test("the page explains why its script may not load behind a proxy", async () => {
+  expect(await (await setup()("/console")).text()).toContain("Host header with its port");
+});
+
 test("a browser that opens the address alone comes to the console, and programs get etcd's answer", async () => {
   const get = setup();
   const page = await get("/", { accept: "text/html,*/*;q=0.8" });

@@ -6,7 +6,9 @@ export function consolePage(root: string, mayWrite: boolean): Promise<string> {
     root,
     mayWrite ? "write" : "read",
     html`<script type="module" src="${root}console/page.js"></script>
-<div id="app"><noscript>The console needs JavaScript. <a href="${root}api">The API</a> works without.</noscript></div>`,
+<div id="app"><noscript>The console needs JavaScript. <a href="${root}api">The API</a> works without.</noscript>
+<p class="not-loaded">The console's script has not loaded. A proxy must pass on the Host header with its port
+(in nginx: <code>proxy_set_header Host $http_host</code>).</p></div>`,
   );
 }
 

@@ -4,7 +4,7 @@
  */
 
 /** Names that no stranger can let point to this address: bare ones, and ends that public name servers never serve. */
-const PRIVATE_NAME = /^[^.]*$|\.(?:localhost|local|internal|svc|home\.arpa)$/i;
+const PRIVATE_NAME = /^[^.]*$|\.(?:localhost|local|internal|svc|home\.arpa)\.?$/i;
 const ADDRESS = /^(?:[0-9.]+|\[.*\])$/;
 
 /** Returns why the request is refused, or null. `ownNames` are the names by which users call the member. */
@@ -15,7 +15,8 @@ export function foreignProblem(
 ): string | null {
   const name = (request.headers.get("host") ?? "").replace(/:[0-9]*$/, "").toLowerCase();
   // A certificate proves the name where there is TLS.
-  if (!isTls && !ADDRESS.test(name) && !PRIVATE_NAME.test(name) && !ownNames.has(name)) {
+  const isOwnName = ownNames.has(name) || ownNames.has(name.replace(/\.$/, ""));
+  if (!isTls && !ADDRESS.test(name) && !PRIVATE_NAME.test(name) && !isOwnName) {
     return `"${name}" may be a name of somebody else: use an address, TLS, or --host-whitelist='*,${name}'`;
   }
   return isFromOtherSite(request, isTls) ? "pages of other sites may not use this address" : null;

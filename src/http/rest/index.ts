@@ -29,7 +29,7 @@ import { EncodedCalls } from "./member-calls.ts";
 import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
-import { checked, namedIn } from "./request-parts.ts";
+import { checked, checkWriteHeaders, namedIn } from "./request-parts.ts";
 import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
 import { watchOperation } from "./watch.ts";
@@ -112,13 +112,16 @@ class Rest {
     const method = request.method === "HEAD" ? "GET" : request.method;
     const operation = operations.find((each) => each.method === method);
     if (operation === undefined) {
-      const Allow = operations.map((each) => each.method).join(", ");
+      const Allow = operations
+        .map((each) => (each.method === "GET" ? "GET, HEAD" : each.method))
+        .join(", ");
       throw new Refusal(405, `use ${Allow}`, { Allow });
     }
     const isFromConsole = request.headers.get("x-requested-with") === "console";
     if (method !== "GET" && isFromConsole && this.#options.isConsoleReadOnly) {
       throw new Refusal(403, "the console is read-only unless the member has --console=write");
     }
+    if (method !== "GET") checkWriteHeaders(operation, request.headers);
     const { name, query: given } = namedIn(info.target, operation.path);
     const query = checked(operation.query, given);
     const isOver = new AbortController();

@@ -1,24 +1,27 @@
 /** Single keys: read, write, delete. The revision of a key is its entity tag. */
 import * as z from "zod/mini";
 import { decodedValue, entry, history, treePage } from "../../api/answers/index.ts";
-import {
-  CompareCompareResult,
-  CompareCompareTarget,
-  type CompareInit,
-  type RequestOpInit,
-  type TxnResponse,
-} from "../../api/index.ts";
+import { CompareCompareResult, CompareCompareTarget, type TxnResponse } from "../../api/index.ts";
 import { prefixRangeEnd } from "../../base/bytes.ts";
 import type { EtcdClient } from "../../client/index.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { entityTag, jsonAnswer, Refusal } from "./answers.ts";
+import { changeIf, isNotModified } from "./conditions.ts";
 import { decodedOf, decodeQuery } from "./decoded.ts";
 import { answerHistory, pastFields, revisionOf } from "./history.ts";
 import { entryTexts, largeJsonResponse, RenderedJson } from "./json-texts.ts";
 import { answerList, listQuery } from "./lists.ts";
 import { hold } from "./member-calls.ts";
 import { exactText } from "./names.ts";
-import { duration, flag, leaseId, type Operation, operation, optional } from "./operation.ts";
+import {
+  duration,
+  flag,
+  leaseId,
+  type Operation,
+  operation,
+  optional,
+  revision,
+} from "./operation.ts";
 import { answerTree } from "./tree.ts";
 
 const MS_PER_SECOND = 1000;
@@ -28,6 +31,13 @@ const CONDITIONS = {
   "If-None-Match": '"*": only if there is no such key.',
 };
 const REFUSED = "The key is in another state. ETag has its revision.";
+
+const listPage = z.strictObject({
+  entries: z.array(z.partial(entry, { value: true })),
+  revision: z.int(),
+  count: z.optional(z.int()),
+  next: z.optional(z.string()),
+});
 
 const readKey = operation({
   method: "GET",
@@ -44,6 +54,7 @@ const readKey = operation({
   }),
   headers: {
     Accept: "application/json: the value with its revision, version and lease.",
+    "If-Match": CONDITIONS["If-Match"],
     "If-None-Match": "Revision that the client has already.",
   },
   answers: {
@@ -51,10 +62,13 @@ const readKey = operation({
     304: "The value is the one that the client has.",
     404: "There is no such key.",
     410: "The revision was compacted, or that of the time.",
+    412: REFUSED,
   },
-  result: z.union([entry, decodedValue, treePage, history]),
+  otherTypes: ["text/plain", "application/octet-stream", "application/x-ndjson"],
+  result: z.union([entry, decodedValue, treePage, history, listPage]),
   async run(call) {
     const { name: key, query, request, encoded, memory } = call;
+    checkReadOptions(query, request.headers);
     const revision = await revisionOf(call);
     const past = { ...call, query: { ...query, revision } };
     if (query.list !== undefined) return answerList(past);
@@ -65,7 +79,7 @@ const readKey = operation({
     const found = (await encoded.range(range)).kvs[0];
     if (found === undefined) throw new Refusal(404, "there is no such key (?list shows others)");
     const headers = { ETag: entityTag(found.mod_revision), Vary: "Accept" };
-    if (revisionOfTag(request.headers.get("if-none-match") ?? "") === found.mod_revision) {
+    if (isNotModified(request.headers, found.mod_revision)) {
       return new Response(null, { status: 304, headers });
     }
     if (query.decode !== undefined) {
@@ -126,7 +140,10 @@ const deleteKey = operation({
   method: "DELETE",
   path: "/kv/{name}",
   summary: "Delete a key, or all keys that begin with the name",
-  query: z.strictObject({ prefix: optional(flag, "Delete all keys that begin with the name.") }),
+  query: z.strictObject({
+    prefix: optional(flag, "Delete all keys that begin with the name."),
+    seen: optional(revision, "With prefix: only if none of them was created after this revision."),
+  }),
   headers: CONDITIONS,
   answers: { 200: "The answer has the number of deleted keys.", 412: REFUSED },
   result: z.strictObject({ deleted: z.int(), revision: z.int() }),
@@ -134,11 +151,15 @@ const deleteKey = operation({
     const isPrefix = query.prefix !== undefined;
     const range_end = isPrefix ? prefixRangeEnd(key) : undefined;
     if (key.length === 0) throw new Refusal(400, "name what is to be deleted");
-    if (isPrefix && conditionsOf(request.headers, key).length > 0) {
+    const { headers } = request;
+    if (isPrefix && (headers.has("if-match") || headers.has("if-none-match"))) {
       throw new Refusal(400, "If-Match and If-None-Match are for single keys");
     }
-    const deletion = { request_delete_range: { key, range_end } };
-    const { header, responses } = await changeIf(client, request.headers, key, deletion);
+    if (!isPrefix && query.seen !== undefined) throw new Refusal(400, "seen needs prefix");
+    const range = { key, range_end };
+    const { header, responses } = await (query.seen === undefined
+      ? changeIf(client, headers, key, { request_delete_range: range })
+      : deleteSeen(client, range, query.seen));
     const deleted = responses[0]!.response_delete_range!.deleted;
     return jsonAnswer({ deleted, revision: header!.revision });
   },
@@ -146,43 +167,29 @@ const deleteKey = operation({
 
 export const keyOperations: readonly Operation[] = [readKey, writeKey, deleteKey];
 
-/** Makes a change if the key is in the state that the headers name. */
-async function changeIf(
+/** Rejects parameters and headers that the chosen kind of read would ignore. */
+function checkReadOptions(query: Readonly<Record<string, unknown>>, headers: Headers): void {
+  const has = (name: string): boolean => query[name] !== undefined;
+  const kinds = ["list", "tree", "history"].filter(has);
+  if (kinds.length > 1) throw new Refusal(400, `${kinds.join(" and ")} exclude each other`);
+  if (kinds.length > 0 && headers.has("if-match")) {
+    throw new Refusal(400, "If-Match is only supported for single keys");
+  }
+  const isMany = has("list") || has("tree");
+  if (has("contains") && !has("list")) throw new Refusal(400, "contains needs list");
+  if (has("after") && !isMany) throw new Refusal(400, "after needs list or tree");
+  if (has("decode") && isMany) throw new Refusal(400, "decode is only for single keys");
+}
+
+/** Deletes the keys of a prefix unless one of them was created after the revision. */
+async function deleteSeen(
   client: EtcdClient,
-  headers: Headers,
-  key: Uint8Array,
-  change: RequestOpInit,
+  range: { readonly key: Uint8Array; readonly range_end: Uint8Array | undefined },
+  seen: number,
 ): Promise<TxnResponse> {
-  const compare = conditionsOf(headers, key);
-  // Without a condition, nothing is read: the user may have no permission for that.
-  const failure = compare.length === 0 ? [] : [{ request_range: { key, keys_only: true } }];
-  const answer = await client.kv.txn({ compare, success: [change], failure });
-  if (answer.succeeded) return answer;
-  const present = answer.responses[0]!.response_range!.kvs[0];
-  if (present === undefined) throw new Refusal(412, "there is no such key");
-  const tag = entityTag(present.mod_revision);
-  throw new Refusal(412, `the key has revision ${present.mod_revision}`, { ETag: tag });
-}
-
-function conditionsOf(headers: Headers, key: Uint8Array): CompareInit[] {
-  const { EQUAL, NOT_EQUAL } = CompareCompareResult;
-  const condition = (name: string, ifEqual: number, ifOther: number): CompareInit[] => {
-    const tag = headers.get(name);
-    if (tag === null) return [];
-    // A key that does not exist has revision 0.
-    const mod_revision = tag === "*" ? 0 : revisionOfTag(tag);
-    if (mod_revision === null) throw new Refusal(400, `${name} must be a revision or *`);
-    const result = tag === "*" ? ifOther : ifEqual;
-    return [{ key, target: CompareCompareTarget.MOD, result, mod_revision }];
-  };
-  return [
-    ...condition("If-Match", EQUAL, NOT_EQUAL),
-    ...condition("If-None-Match", NOT_EQUAL, EQUAL),
-  ];
-}
-
-/** Reads an entity tag. Quotes, which shells take away, may be missing. */
-function revisionOfTag(tag: string): number | null {
-  const digits = /^(?:W\/)?"?([0-9]{1,15})"?$/.exec(tag);
-  return digits === null ? null : Number(digits[1]);
+  const [target, result] = [CompareCompareTarget.CREATE, CompareCompareResult.LESS];
+  const compare = [{ ...range, target, result, create_revision: seen + 1 }];
+  const response = await client.kv.txn({ compare, success: [{ request_delete_range: range }] });
+  if (response.succeeded) return response;
+  throw new Refusal(412, `nothing was deleted, because a key was created after revision ${seen}`);
 }

@@ -8,15 +8,30 @@ import {
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
-import { concatBytes, rangeOfPrefix, utf8 } from "../../base/bytes.ts";
-import { type EtcdClient, keepLeaseAlive, linePrefix, renewLease } from "../../client/index.ts";
+import { concatBytes, EMPTY_BYTES, equalBytes, rangeOfPrefix, utf8 } from "../../base/bytes.ts";
+import {
+  type EtcdClient,
+  firstOf,
+  keepLeaseAlive,
+  linePrefix,
+  renewLease,
+  takePlace,
+} from "../../client/index.ts";
 import { jsonAnswer, Refusal } from "./answers.ts";
-import { duration, leaseId, type Operation, operation, optional } from "./operation.ts";
+import {
+  duration,
+  durationOrZero,
+  leaseId,
+  type Operation,
+  operation,
+  optional,
+} from "./operation.ts";
 
 const TTL_DEFAULT_MS = 60_000;
 const MS_PER_SECOND = 1000;
 const PATH = "/locks/{name}";
 const LOST = "The lock is no longer held with this id.";
+const HELD = "the lock is held";
 const idQuery = z.strictObject({
   id: leaseId.check(z.describe("The id that taking the lock has given.")),
 });
@@ -46,7 +61,10 @@ const takeLock = operation({
       duration,
       "It falls after this time unless it is renewed. One minute by default.",
     ),
-    wait: optional(duration, "Longest time to wait. Without it: as long as the client does."),
+    wait: optional(
+      durationOrZero,
+      "Maximum time to wait for another holder; 0 does not wait. Without it: as long as the client does.",
+    ),
   }),
   answers: {
     200: "The lock is held. Its `id` renews and releases it.",
@@ -59,15 +77,13 @@ const takeLock = operation({
     // The time to live begins when the lock is held.
     const keeper = keepLeaseAlive(client, lease.ID, { onRenewed() {}, onEnd() {} });
     try {
-      const options = { signal, timeoutMs: query.wait };
-      const { key } = await client.lock.lock({ name, lease: lease.ID }, options);
+      const key = await acquire(client, name, lease.ID, query.wait, signal);
       const { TTL: ttl } = await renewLease(client, lease.ID);
       const place = (await client.kv.range({ key, keys_only: true })).kvs[0];
       if (place === undefined) throw errLeaseNotFound;
       return jsonAnswer({ id: lease.ID.toString(16), token: place.create_revision, ttl });
     } catch (error) {
       await client.lease.leaseRevoke({ ID: lease.ID }).catch(() => {});
-      if (error === errContextDeadlineExceeded) throw new Refusal(423, "the lock is held");
       // The lock service leaves only the text of an error.
       throw error instanceof EtcdError ? (errorOfMessage(error.message) ?? error) : error;
     } finally {
@@ -105,6 +121,28 @@ const releaseLock = operation({
 });
 
 export const lockOperations: readonly Operation[] = [readLock, takeLock, renewLock, releaseLock];
+
+/** Returns the key that holds the lock. The time to wait begins once another holder has been seen. */
+async function acquire(
+  client: EtcdClient,
+  name: Uint8Array,
+  lease: bigint,
+  waitMs: number | undefined,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  if (waitMs !== undefined) {
+    const prefix = linePrefix(name);
+    const place = await takePlace(client, { prefix, lease, value: EMPTY_BYTES }, { signal });
+    const { kvs } = await client.kv.range({ ...firstOf(prefix), keys_only: true }, { signal });
+    if (kvs[0] !== undefined && equalBytes(kvs[0].key, place.key)) return place.key;
+    if (waitMs === 0) throw new Refusal(423, HELD);
+  }
+  try {
+    return (await client.lock.lock({ name, lease }, { signal, timeoutMs: waitMs })).key;
+  } catch (error) {
+    throw error === errContextDeadlineExceeded ? new Refusal(423, HELD) : error;
+  }
+}
 
 async function checkHeld(client: EtcdClient, name: Uint8Array, id: bigint): Promise<void> {
   const key = concatBytes([linePrefix(name), utf8(id.toString(16))]);

@@ -119,9 +119,10 @@ export class EncodedCalls {
     return (await this.#caller.unary<EncodedResponse>(PATHS.get(name)!, request, options)).pieces;
   }
 
-  /** Opens a stream whose listener gets each response as an EncodedResponse. */
+  /** Opens a stream whose listener gets each response as an EncodedResponse. It ends without a leader. */
   stream(name: MethodName, listener: StreamListener): Promise<OpenStream> {
-    return this.#caller.stream(PATHS.get(name)!, listener, { signal: this.#signal });
+    const options = { signal: this.#signal, requireLeader: true };
+    return this.#caller.stream(PATHS.get(name)!, listener, options);
   }
 
   /** Reads a range with a small limit. Its keys and values may still have megabytes each. */

@@ -5,6 +5,13 @@ import type { Operation } from "./operation.ts";
 const PROBLEM = { $ref: "#/components/schemas/Problem" };
 const TEXT: Parameter["schema"] = { type: "string" };
 const NAME = "{name}";
+const COMMON_ERRORS = {
+  400: "The request is invalid.",
+  401: "The user is not authenticated.",
+  403: "The user, or the site that sent the request, is not permitted.",
+  503: "The member cannot serve the request now, for example because it has no leader.",
+  default: "Another error.",
+};
 
 export interface Parameter {
   readonly name: string;
@@ -56,24 +63,38 @@ const NAME_IN_PATH: Parameter = { name: "name", in: "path", required: true, sche
 const NAME_IN_QUERY: Parameter = { name: "name", in: "query", required: false, schema: TEXT };
 
 function describe(operation: Operation, name = NAME_IN_PATH): object {
-  const { summary, body, answers, result } = operation;
-  const responses = Object.entries(answers).map(([status, description]) => {
-    const form = Number(status) >= 400 ? PROBLEM : result && schemaOf(result);
-    return [
-      status,
-      { description, ...(form && { content: { "application/json": { schema: form } } }) },
-    ];
-  });
+  const { summary, body, answers } = operation;
+  const statuses = Object.entries({ ...COMMON_ERRORS, ...answers });
+  const responses = statuses.map(([status, description]) => [
+    status,
+    { description, content: contentOf(operation, status) },
+  ]);
   const content =
     body === "bytes"
       ? { "application/octet-stream": {} }
       : body && { "application/json": { schema: schemaOf(body) } };
   return {
+    operationId: idOf(operation) + (name === NAME_IN_QUERY ? "ByQuery" : ""),
     summary,
     parameters: parametersOf(operation, name),
     ...(content && { requestBody: { required: true, content } }),
     responses: Object.fromEntries(responses),
   };
+}
+
+/** Returns a name such as getKv. */
+function idOf({ method, path }: Operation): string {
+  const route = path.split("/")[1]!;
+  return method.toLowerCase() + route[0]!.toUpperCase() + route.slice(1);
+}
+
+function contentOf({ result, otherTypes = [] }: Operation, status: string): object | undefined {
+  if (status === "304") return undefined;
+  if (status !== "200") return { "application/json": { schema: PROBLEM } };
+  const content: Record<string, object> = {};
+  for (const type of otherTypes) content[type] = { schema: TEXT };
+  if (result !== undefined) content["application/json"] = { schema: schemaOf(result) };
+  return content;
 }
 
 export function parametersOf(

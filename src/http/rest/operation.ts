@@ -100,6 +100,8 @@ export interface OperationText {
   readonly answers: Readonly<Record<number, string>>;
   /** Form of its JSON after a success. */
   readonly result?: z.ZodMiniType;
+  /** Media types other than JSON that a successful response may have. */
+  readonly otherTypes?: readonly string[];
 }
 
 export interface Operation extends OperationText {
@@ -134,18 +136,24 @@ export const revision = z.pipe(
 /** Text of a duration or a point in time. */
 export const timeText = z.string().check(z.maxLength(100, "is too long for a time"));
 
-export const duration = z
-  .pipe(
-    timeText,
-    z.transform((text, context) => {
-      const parsed = parseDurationMs(/^[0-9]+$/.test(text) ? `${text}s` : text);
-      if (!("failure" in parsed) && parsed.value > 0) return parsed.value;
-      const message = "must be a duration such as 10s, 5m or 1h";
-      context.issues.push({ code: "custom", message, input: text });
-      return z.NEVER;
-    }),
-  )
-  .check(z.meta({ examples: ["10s"] }));
+function durationOf(mayBeZero: boolean) {
+  return z
+    .pipe(
+      timeText,
+      z.transform((text, context) => {
+        const parsed = parseDurationMs(/^[0-9]+$/.test(text) ? `${text}s` : text);
+        const ms = "failure" in parsed ? -1 : parsed.value;
+        if (ms > 0 || (mayBeZero && ms === 0)) return ms;
+        const message = "must be a duration such as 10s, 5m or 1h";
+        context.issues.push({ code: "custom", message, input: text });
+        return z.NEVER;
+      }),
+    )
+    .check(z.meta({ examples: ["10s"] }));
+}
+
+export const duration = durationOf(false);
+export const durationOrZero = durationOf(true);
 
 /** Leases have their ids in hexadecimal, as in etcdctl. */
 export const leaseId = z.pipe(

@@ -2,12 +2,16 @@
 import type * as z from "zod/mini";
 import { JsonTextError, parseJson } from "../../api/json/index.ts";
 import type { Steps } from "../../base/budget.ts";
-import { latin1Bytes, latin1Text, utf8Text } from "../../base/bytes.ts";
+import { latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { Refusal } from "./answers.ts";
 import { bytesOfUrl } from "./names.ts";
+import type { Operation } from "./operation.ts";
 
 /** Maximum number of parameters of a request. No operation has half as many. */
 const PARAMETERS_MAX = 64;
+
+/** Rejects invalid bytes, and skips a byte order mark. */
+const bodyDecoder = new TextDecoder("utf-8", { fatal: true });
 
 interface Named {
   readonly name: Uint8Array;
@@ -17,9 +21,9 @@ interface Named {
 /** Returns the bytes that stand for `{name}` in the path, or in a parameter where the path has none. */
 export function namedIn(target: string, path: string): Named {
   const query = queryOf(target);
-  const at = path.indexOf("{name}");
-  if (at < 0) return { name: new Uint8Array(0), query };
-  const inPath = decoded(target.split("?", 1)[0]!.slice(at));
+  if (!path.endsWith("{name}")) return { name: new Uint8Array(0), query };
+  // The route may be percent-encoded too, so its length says nothing.
+  const inPath = decoded(target.split("?", 1)[0]!.replace(/^\/[^/]*\/?/, ""));
   if (query.name === undefined) return { name: inPath, query };
   if (inPath.length > 0)
     throw new Refusal(400, "the path has a name already, so ?name is too much");
@@ -36,7 +40,12 @@ function queryOf(target: string): Record<string, string> {
   if (given.length > PARAMETERS_MAX) throw new Refusal(400, "the request has too many parameters");
   for (const field of given) {
     const [name, value] = field.replaceAll("+", " ").split(/=(.*)/s);
-    if (name !== "") fields[name!] = latin1Text(decoded(value ?? ""));
+    if (name === "") continue;
+    const text = latin1Text(decoded(value ?? ""));
+    if (Object.hasOwn(fields, name!) && fields[name!] !== text) {
+      throw new Refusal(400, `the parameter ${name} is given twice with different values`);
+    }
+    fields[name!] = text;
   }
   return fields;
 }
@@ -47,13 +56,41 @@ function decoded(text: string): Uint8Array {
   return bytes;
 }
 
+/** Rejects the headers of a write that would store something unintended if they were ignored. */
+export function checkWriteHeaders(operation: Operation, headers: Headers): void {
+  for (const name of ["If-Match", "If-None-Match"]) {
+    if (headers.has(name) && operation.headers?.[name] === undefined) {
+      throw new Refusal(400, `${name} is only supported for single keys`);
+    }
+  }
+  if (operation.body === undefined) return;
+  if (headers.has("content-range")) {
+    throw new Refusal(400, "Content-Range is not supported: send the whole body");
+  }
+  if (!/^(?:identity)?$/i.test(headers.get("content-encoding") ?? "")) {
+    const message = "Content-Encoding is not supported: without it, the body is taken as it is";
+    throw new Refusal(415, message, { "Accept-Encoding": "identity" });
+  }
+  if (/^multipart\/form-data\b/i.test(headers.get("content-type") ?? "")) {
+    throw new Refusal(415, "forms are not supported: send the content as the body (curl -T FILE)");
+  }
+}
+
 /** Parses a body. `count` is called for each item in it, and throws if there are too many. */
 export function* jsonOf(body: Uint8Array, count: Parameters<typeof parseJson>[1]): Steps<unknown> {
   try {
-    return yield* parseJson(utf8Text(body), count);
+    return yield* parseJson(bodyText(body), count);
   } catch (error) {
     if (!(error instanceof JsonTextError)) throw error;
     throw new Refusal(400, `the body is no JSON: ${error.message}`);
+  }
+}
+
+function bodyText(body: Uint8Array): string {
+  try {
+    return bodyDecoder.decode(body);
+  } catch {
+    throw new Refusal(400, "the body must be encoded in UTF-8");
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { PermissionType } from "../../api/index.ts";
+import { errNoLeader, PermissionType } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
@@ -313,6 +313,7 @@ test("pages of other sites can neither read nor write", async () => {
     "etcd",
     "etcd.default.svc:2379",
     "Store.example",
+    "etcd.default.svc.cluster.local.:2379",
   ]) {
     expect(await statusOf({ host }, "GET")).toBe(200);
   }
@@ -361,4 +362,98 @@ test("a read-only console cannot write by any operation", async () => {
     expect(await text(line, page, '{"then":[{"delete":"a"}]}')).toMatch(/^403 .*--console=write/);
   }
   expect(await text("GET /kv/a", page)).toBe("200 old");
+});
+
+test("a write whose headers or parameters would be ignored is rejected", async () => {
+  const { text } = setup();
+  await text("PUT /%6Bv/a", {}, "old");
+  const txn = '{"then":[{"put":"a","value":"new"}]}';
+  for (const [line, headers, status] of [
+    ["PUT /kv/a", { "content-range": "bytes 6-9/10" }, 400],
+    ["PUT /kv/a", { "content-encoding": "gzip" }, 415],
+    ["PUT /kv/a", { "content-type": "multipart/form-data; boundary=x" }, 415],
+    ["PUT /kv/a?ttl=1h&ttl=1s", {}, 400],
+    ["POST /txn", { "if-match": "1" }, 400],
+    ["POST /locks/a", { "if-none-match": "*" }, 400],
+  ]) {
+    expect(await text(line, headers, txn)).toStartWith(`${status} `);
+  }
+  expect(await text("GET /kv/a")).toBe("200 old");
+  for (const query of ["tree&contains=x", "list&history", "list&decode", "after=a"]) {
+    expect(await text(`GET /kv/a?${query}`)).toStartWith("400 ");
+  }
+});
+
+test("a transaction is read as UTF-8, with or without a byte order mark", async () => {
+  const { text } = setup();
+  const txn = '{"then":[{"put":"city","value":"Köln"}]}';
+  expect(await text("POST /txn", {}, Buffer.from(txn, "latin1"))).toMatch(/^400 .*UTF-8/);
+  expect(await text("POST /txn", {}, utf8(`\ufeff${txn}`))).toStartWith("200 ");
+  expect(await text("GET /kv/city")).toBe("200 Köln");
+  const unordered = '{"if":[{"key":"a","is":"<","exists":true}]}';
+  expect(await text("POST /txn", {}, unordered)).toStartWith("400 ");
+});
+
+test("conditions may list entity tags, and apply to reads", async () => {
+  const { text } = setup();
+  await text("PUT /kv/a", {}, "1");
+  for (const [method, name, tags, status] of [
+    ["GET", "If-Match", '"1", "2"', 200],
+    ["GET", "If-Match", '"1"', 412],
+    ["GET", "If-None-Match", '"other", W/"2"', 304],
+    ["GET", "If-None-Match", "*", 304],
+    ["PUT", "If-Match", '"1", "3"', 412],
+    ["PUT", "If-Match", "", 400],
+    ["PUT", "If-None-Match", '"1", "2"', 412],
+    ["PUT", "If-Match", '"1", "2"', 200],
+  ]) {
+    expect(await text(`${method} /kv/a`, { [name]: tags })).toStartWith(`${status} `);
+  }
+});
+
+test("the deletion of a prefix can spare keys that the client has not seen", async () => {
+  const { text } = setup();
+  await text("PUT /kv/p/a", {}, "1");
+  await text("PUT /kv/p/b", {}, "1");
+  await text("PUT /kv/p/a", {}, "2");
+  expect(await text("DELETE /kv/p/?prefix&seen=2")).toStartWith("412 ");
+  expect(await text("DELETE /kv/p/a?seen=3")).toStartWith("400 ");
+  expect(await text("DELETE /kv/p/?prefix&seen=3")).toContain('"deleted":2');
+});
+
+test("a free lock is taken however short the wait", async () => {
+  const { text, world } = setup();
+  for (const wait of ["0", "1ns"]) {
+    expect(await text(`POST /locks/${wait}?wait=${wait}`)).toStartWith("200 ");
+    expect(await text(`POST /locks/${wait}?wait=${wait}`)).toStartWith("423 ");
+    expect(await text(`GET /locks/${wait}`)).toContain('"waiting":0');
+  }
+  expect(world.member.state.lessor.count()).toBe(2);
+});
+
+test("the description has unique operation ids, errors and the media types of values", async () => {
+  const { text } = setup();
+  const { paths } = JSON.parse((await text("GET /openapi.json")).slice(4));
+  const operations = Object.values(paths).flatMap(Object.values);
+  expect(new Set(operations.map(({ operationId }) => operationId)).size).toBe(operations.length);
+  for (const { responses } of operations) expect(responses).toContainKeys(["400", "401", "503"]);
+  const { content } = paths["/kv/{name}"].get.responses[200];
+  expect(content).toContainKeys(["text/plain", "application/octet-stream", "application/json"]);
+});
+
+test("a watch on a member without a leader ends and says why", async () => {
+  const { ask, text, done, world } = setup();
+  const { node } = world.member.state;
+  const watching = spyOn(world.member.api.watch, "watch");
+  const open = await ask("GET /watch/a");
+  const [, call] = watching.mock.calls[0];
+  expect(call.context.requireLeader).toBe(true);
+  // The gate does this to such streams after three election timeouts.
+  call.fail(errNoLeader);
+  const event = 'event: error\ndata: {"error":"no leader"}\n\n';
+  expect(await done(open.text())).toBe(`id: 1\n\n${event}`);
+  spyOn(node, "leader").mockReturnValue(0n);
+  expect(await text("GET /watch/a")).toStartWith("503 ");
+  expect(await text("GET /watch/a", { "last-event-id": "1" })).toStartWith("503 ");
+  expect(await text("GET /watch/a", { accept: "text/event-stream" })).toBe(`200 ${event}`);
 });

@@ -59,6 +59,10 @@ const condition = z
       (given) => COMPARED.filter((name) => given[name] !== undefined).length === 1,
       `needs one of ${COMPARED.join(", ")}`,
     ),
+    z.refine(
+      ({ exists, is }) => exists === undefined || is === "=" || is === "!=",
+      "exists can only be compared with = or !=",
+    ),
   );
 
 const prefix = z._default(z.boolean(), false).check(z.describe("All keys that begin so."));
@@ -68,7 +72,7 @@ const step = z.union(
     z.strictObject({ get: bytes, prefix, limit: z.optional(number) }),
     z.strictObject({ delete: bytes, prefix }),
   ],
-  "must be {put, value}, {get} or {delete}, each with a key",
+  "must be {put, value}, {get} or {delete}, each with a key; keys and values are strings or {base64}",
 );
 
 function bodyOf<Condition extends z.ZodMiniType, Step extends z.ZodMiniType>(

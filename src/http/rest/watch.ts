@@ -6,6 +6,7 @@ import {
   EventEventType,
   errCompacted,
   errFutureRev,
+  errNoLeader,
   errorOfMessage,
   PieceReader,
 } from "../../api/index.ts";
@@ -14,13 +15,14 @@ import { rangeOfPrefix, utf8Text } from "../../base/bytes.ts";
 import type { EncodedResponse } from "../../client/index.ts";
 import { every } from "../../io/index.ts";
 import { streamedResponse, type Texts } from "../fetch/streamed-response.ts";
-import { Refusal } from "./answers.ts";
+import { Refusal, refusalOf } from "./answers.ts";
 import { entryTexts, jsonTexts } from "./json-texts.ts";
 import { HEADER_TAG, readRevision } from "./member-calls.ts";
 import { type Call, flag, type Operation, operation, optional, revision } from "./operation.ts";
 
 /** Interval of progress events. They keep proxies from closing the connection, and the last id recent. */
 const PROGRESS_MS = 15_000;
+const EVENT_STREAM = "text/event-stream";
 const SLASH = 0x2f;
 const NUL = new Uint8Array([0]);
 
@@ -51,9 +53,10 @@ export const watchOperation: Operation = operation({
     200: "Server-sent events `put` and `delete`. Their ids are revisions, their data is JSON.",
     410: "The revision was compacted.",
   },
+  otherTypes: [EVENT_STREAM],
   run(call) {
     // Without the second header, nginx keeps the events until it has a page of them.
-    const headers = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
+    const headers = { "Content-Type": EVENT_STREAM, "X-Accel-Buffering": "no" };
     return streamedResponse(events(call), headers, call.run);
   },
 });
@@ -84,6 +87,7 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
   stream.send({ create_request });
   const timer = every(client.clock, PROGRESS_MS, () => stream.send({ progress_request: {} }));
   const writer = new EventWriter(seen);
+  let hasBegun = false;
   try {
     while (response !== null || outcome === undefined) {
       if (response === null) {
@@ -93,11 +97,16 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
       const reader = new PieceReader(response.pieces);
       const texts = writer.textsOf(reader, response.restBytes > 0);
       response = null;
+      hasBegun = true;
       memory.add(reader.byteCount);
       yield memory.releasing(reader, texts);
       stream.resume();
     }
-    if (outcome !== null && !call.signal.aborted) throw outcome;
+    if (outcome === null || call.signal.aborted) return;
+    // An EventSource gives up for good at an error status, but reconnects when a stream ends.
+    const isEventSource = call.request.headers.get("accept") === EVENT_STREAM;
+    if (outcome !== errNoLeader || !(hasBegun || isEventSource)) throw outcome;
+    yield [writer.errorText(refusalOf(outcome).message)];
   } finally {
     timer.cancel();
     stream.cancel();
@@ -122,7 +131,8 @@ function endOf(compactRevision: number, cancelReason: string): Refusal | EtcdErr
 /** Fails if the revision is compacted: the watch would find out when the status is sent. */
 async function checkHistory({ client, name }: WatchCall, revision: number): Promise<void> {
   try {
-    await client.kv.range({ key: name.length === 0 ? NUL : name, revision, count_only: true });
+    const key = name.length === 0 ? NUL : name;
+    await client.kv.range({ key, revision, count_only: true, serializable: true });
   } catch (error) {
     if (error !== errFutureRev) throw error;
   }
@@ -160,6 +170,12 @@ class EventWriter {
     if (isCreated) revision = this.#seen ?? revision;
     yield `id: ${this.#openRevision || revision}\n\n`;
     this.#openRevision = 0;
+  }
+
+  /** Returns the last event of a watch that cannot continue. */
+  errorText(error: string): string {
+    const end = this.#openRevision === 0 ? "" : "\n";
+    return `${end}event: error\ndata: ${JSON.stringify({ error })}\n\n`;
   }
 
   *#eventTexts(bytes: Uint8Array): Generator<string, void> {

@@ -22,9 +22,10 @@ interface DeletionProps {
 }
 
 export function Deletion({ name, seen, onClose }: DeletionProps) {
-  const [isShown, setIsShown] = useState(seen !== null);
+  const [shownRevision, setShownRevision] = useState<number | undefined>(undefined);
+  const isShown = seen !== null || shownRevision !== undefined;
   const { isBusy, problem, run } = useAction(async () => {
-    const last = await (seen === null ? deletePrefix(name) : deleteKey(name, seen));
+    const last = await (seen === null ? deletePrefix(name, shownRevision!) : deleteKey(name, seen));
     const revision = String(last);
     onClose();
     goTo(seen === null ? prefixAddress(name, { revision }) : keyAddress(name, { revision }));
@@ -35,7 +36,7 @@ export function Deletion({ name, seen, onClose }: DeletionProps) {
       onClose={onClose}
     >
       {seen === null ? (
-        <Contents prefix={name} onShown={() => setIsShown(true)} />
+        <Contents prefix={name} onShown={setShownRevision} />
       ) : (
         <p>
           <NameText name={name} /> and its value
@@ -61,16 +62,17 @@ const SHOWN_MAX = 10;
 
 interface ContentsProps {
   readonly prefix: KeyName;
-  /** Called when the user sees all keys that would be deleted. */
-  readonly onShown: () => void;
+  /** Called with the revision at which the user sees all keys that would be deleted, if there is one. */
+  readonly onShown: (revision: number | undefined) => void;
 }
 
 function Contents({ prefix, onShown }: ContentsProps) {
   const tree = useTree(prefix);
   const isReadable = tree.data?.isReadable;
+  const revision = tree.data?.revision;
   useEffect(() => {
-    if (isReadable) onShown();
-  }, [isReadable]);
+    onShown(revision);
+  }, [revision]);
   if (isReadable === false) {
     return (
       <p class="problem">

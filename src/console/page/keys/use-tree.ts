@@ -18,6 +18,8 @@ export interface Children {
   readonly entries: readonly TreeEntry[];
   /** Whether the user may read all keys below the prefix. */
   readonly isReadable: boolean;
+  /** Revision that is shown; undefined unless all keys are readable. */
+  readonly revision: number | undefined;
   /** Whether these are all children. */
   readonly isAll: boolean;
   /** Loads more children; null if there are no more. */
@@ -37,6 +39,7 @@ export function useTree(prefix: KeyName): Loaded<Children> {
     count,
     entries,
     isReadable: revision !== undefined,
+    revision,
     isAll,
     showMore: isAll || limit === LIMIT_MAX ? null : showMore,
   };

@@ -81,7 +81,7 @@ function fieldsOf(event: string): Event {
 }
 
 function changeOf({ event, data }: Event): Change | null {
-  if (data === undefined) return null;
+  if (data === undefined || event === "error") return null;
   const { key, ...change } = JSON.parse(data) as RawChange;
   return { ...change, key: nameOfJson(key), type: event as Change["type"] };
 }

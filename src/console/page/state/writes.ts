@@ -66,8 +66,9 @@ export function deleteKey(name: KeyName, { revision }: Seen): Promise<number> {
   return deleted(`/kv/${name}`, { "If-Match": String(revision) });
 }
 
-export function deletePrefix(prefix: KeyName): Promise<number> {
-  return deleted(`/kv/${prefix}?prefix`, {});
+/** Deletes the keys below a prefix, unless one was created after the revision that the user has seen. */
+export function deletePrefix(prefix: KeyName, revision: number): Promise<number> {
+  return deleted(`/kv/${prefix}?prefix&seen=${revision}`, {});
 }
 
 async function deleted(path: string, headers: Record<string, string>): Promise<number> {
