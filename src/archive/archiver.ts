@@ -40,11 +40,13 @@ export interface ArchiverOptions extends ProverParts {
   /** Epoch of the member's files; null if it never archived. */
   readonly epoch: Epoch | null;
   readonly started?: StartedTimeline | undefined;
-  /**
-   * Whether these files never serve before the archive knows of it. Only such a member can promise
-   * at a stop that nothing more will be acknowledged.
-   */
+  /** Whether this instance serves nobody before the archive knows of it. */
   readonly needsArchive: boolean;
+  /**
+   * Whether that holds for the next start on the same files, too; `needsArchive` unless set. Only such a
+   * member can promise at a stop that nothing more will be acknowledged.
+   */
+  readonly keepsNeedingArchive?: boolean;
   /** Whether the member was started with --force-new-cluster. */
   readonly isForced: boolean;
   /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */
@@ -195,7 +197,9 @@ export class Archiver {
   applyLimit(): number {
     const { source, instance } = this.#options;
     if (this.#isTakenOver) return 0;
-    if (!source.isAlone()) return Number.POSITIVE_INFINITY;
+    // The leader keeps waiting for the archive after a synced member has added others.
+    if (!source.isAlone() && !(instance.isSynced && source.leads()))
+      return Number.POSITIVE_INFINITY;
     const committed = source.committed();
     const archived = instance.isSynced ? (this.#writer.position?.last.index ?? 0) : committed;
     if (committed > archived) this.#wake();
@@ -484,7 +488,7 @@ export class Archiver {
 
   /** Records a clean stop, after which the next instance needs neither to wait nor to skip revisions. */
   async #seal(stop: Stop): Promise<void> {
-    const { source, needsArchive } = this.#options;
+    const { source, needsArchive, keepsNeedingArchive = needsArchive } = this.#options;
     const writer = this.#writer;
     const maintenance = this.#maintenance;
     const isDrained = (writer.position?.last.index ?? -1) >= stop.index;
@@ -492,7 +496,7 @@ export class Archiver {
     // A long upload does not delay the seal.
     const isUploading = maintenance.isRestorable === true && maintenance.bases.index > 0;
     if (this.#isOver || !(this.#isAuditedSince(stop) || isUploading)) return;
-    const seal = { state: stop.state, isComplete: needsArchive };
+    const seal = { state: stop.state, isComplete: keepsNeedingArchive };
     this.#ownership.release();
     await writer.write({ limit: 0, isRequired: true, isWaiting: false, seal });
     this.#isSealed = writer.position?.state === stop.state;

@@ -48,7 +48,8 @@ export interface Acquired {
   readonly exclusiveMs: number;
 }
 
-export interface Claim extends Partial<Pick<Takeover, "token" | "successor" | "isPromotion">> {
+export interface Claim
+  extends Partial<Pick<Takeover, "token" | "successor" | "isPromotion" | "revisionBump">> {
   /** Whether the instance has everything that was acknowledged, so that no revision must be skipped. */
   readonly keepsRevision: boolean;
   /** Called with each end of the log that the takeover would follow. May throw to prevent that. */
@@ -138,13 +139,18 @@ async function tryTakeover(
   const epoch = previous.number + 1;
   const nowMs = clock.wallMs();
   const { token = "", successor = "", isPromotion = false, keepsRevision } = claim;
-  const revisionBump = keepsRevision || previous.isComplete ? 0 : unseenRevisions(previous, nowMs);
+  const unseen = keepsRevision || previous.isComplete ? 0 : unseenRevisions(previous, nowMs);
+  const revisionBump = unseen + (claim.revisionBump ?? 0);
   const previousMs = previous.wallMs ?? nowMs;
   if (revisionBump > 0 && nowMs < previousMs - TIME_PRECISION_MS) {
     await recordClockStep(archive, timeline, last.index + 1, previousMs, nowMs);
   }
   // The marker keeps the object from being removed, for a predecessor that is only paused.
-  const marker = previous.state === WriterState.running ? takeoverName(timeline, epoch) : null;
+  // The end of a replaced timeline stays as well, for a member that returns with its old disk.
+  const marker =
+    previous.state === WriterState.running || successor !== ""
+      ? takeoverName(timeline, epoch)
+      : null;
   if (marker !== null) await store.create(marker, EMPTY_BYTES);
   const appended = await appendObject(archive, previous, {
     last,

@@ -1,20 +1,37 @@
-/** Chooses the timelines from which a restore reads if the operator names none. */
+/** Chooses the timeline for a restore or a member without data, and fails rather than guess. */
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
-import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
+import {
+  type CurrentTimeline,
+  gapAncestry,
+  listTimelines,
+  readSwitches,
+} from "./current-timeline.ts";
 import type { Moment } from "./find-moment.ts";
-import { surveyArchive, type TimelineSurvey } from "./survey.ts";
+import { clusterOf } from "./names.ts";
+import { surveyTimeline, type TimelineSurvey } from "./survey.ts";
 
-/** Returns timelines in the order in which they are searched. Throws ArchiveProblem rather than guess. */
+/** Returns timelines in the order in which a restore searches them. Throws ArchiveProblem. */
 export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Promise<string[]> {
-  const names = await archive.timelines();
-  if (names.length < 2) return names;
-  const switches = (await readSwitches(archive)).filter(({ timeline }) => names.includes(timeline));
-  const surveys = (await surveyArchive(archive)).filter(({ moments }) => moments !== null);
+  const switches = await readSwitches(archive);
+  return orderTimelines(archive, await listTimelines(archive, switches[0]), switches, moment);
+}
+
+async function orderTimelines(
+  archive: ArchiveFiles,
+  names: readonly string[],
+  allSwitches: readonly CurrentTimeline[],
+  moment: Moment,
+): Promise<string[]> {
+  if (names.length < 2) return [...names];
+  const switches = allSwitches.filter(({ timeline }) => names.includes(timeline));
   const ancestries = await Promise.all(
     switches.map(({ timeline }) => gapAncestry(archive, timeline)),
   );
   const history = [...new Set(ancestries.flat())].filter((name) => names.includes(name));
+  if (history.length === names.length && moment.kind !== "time") return history;
+  const all = await Promise.all(names.map((name) => surveyTimeline(archive, name)));
+  const surveys = all.filter(({ moments }) => moments !== null);
   let searched = history;
   if (moment.kind === "time" && switches.length > 1) {
     const { first, last } = switchesAround(switches, surveys, moment.wallMs);
@@ -47,8 +64,8 @@ export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Pr
     return `${timeline} (${mark}last written ${time}, revision ${moments!.newest.revision})`;
   });
   throw new ArchiveProblem(
-    `it is not clear which timeline is meant: ${described.join(", ")}. Choose one with --timeline, or for ` +
-      'good with "cairn archive promote"',
+    `it is not clear which timeline is meant: ${described.join(", ")}. Choose one with ` +
+      '"cairn archive promote URL --timeline NAME", or for one restore with --timeline',
   );
 }
 
@@ -75,4 +92,40 @@ function switchesAround(
 function byRecency(one: TimelineSurvey, other: TimelineSurvey): number {
   const isSameCluster = one.timeline.split("-")[0] === other.timeline.split("-")[0];
   return isSameCluster ? (one.timeline < other.timeline ? 1 : -1) : other.begunMs - one.begunMs;
+}
+
+/**
+ * Returns the timeline that a member of this cluster continues if it has no data, or null if the
+ * archive is empty. Throws ArchiveProblem.
+ */
+export async function timelineToContinue(
+  archive: ArchiveFiles,
+  clusterId: bigint,
+): Promise<string | null> {
+  const { url } = archive.store;
+  const switches = await readSwitches(archive);
+  const timelines = await listTimelines(archive, switches[0]);
+  if (timelines.length === 0) return null;
+  const own = timelines.filter((timeline) => clusterOf(timeline) === clusterId);
+  const current = switches[0]?.timeline || undefined;
+  if (current !== undefined && clusterOf(current) === clusterId) {
+    // This member may be the one of a restored cluster that has the same id and was never promoted.
+    await orderTimelines(archive, own, switches, { kind: "newest" });
+    return current;
+  }
+  if (own.length === timelines.length && own.length === 1) return own[0]!;
+  const candidates = own.filter((name) => !switches.some(({ timeline }) => timeline === name));
+  if (candidates.length === 1) return candidates[0]!;
+  if (candidates.length > 1) {
+    throw new ArchiveProblem(
+      `${url} has several timelines of this cluster (${candidates.join(", ")}), and none is marked as current. ` +
+        `Compare them with "cairn archive list", and choose one with "cairn archive promote ${url} --timeline NAME"`,
+    );
+  }
+  // The cluster's id comes from the name and the URL of the member, so one of them has probably changed.
+  throw new ArchiveProblem(
+    `${url} has another cluster (${current ?? timelines.at(-1)}), and this member has no data. To continue that ` +
+      "cluster, start with the --name, --initial-advertise-peer-urls and --initial-cluster-token that it had, or " +
+      `restore it: cairn util restore. For a new cluster, choose another place, such as ${url}/new`,
+  );
 }

@@ -5,12 +5,16 @@
 import { pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
-import { beginEpoch, type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
+import { beginEpoch, type Instance, LEASE_MARGIN, unseenRevisions } from "./begin-epoch.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
 import { damageOf, hasDatabase, timelineOf } from "./find-moment.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "./manifests.ts";
 import { CURRENT, clusterOf, currentName } from "./names.ts";
+import { newestRevision, surveyArchive, surveyTimeline } from "./survey.ts";
 import { endOfTimeline, findEnd, type Position } from "./timeline-end.ts";
+
+/** Revisions that a running member may give out until it is fenced off. */
+const MARGIN_REVISIONS = 1_000_000_000;
 
 export interface CurrentTimeline extends TimelineSwitch {
   readonly number: number;
@@ -99,7 +103,16 @@ export async function promoteTimeline(
   const current = await readCurrent(archive);
   const end = await endOfTimeline(archive, timeline);
   if (successorOf(end) !== "") {
-    await beginEpoch(archive, instance, end, { keepsRevision: true, check: () => {} });
+    // Clients have seen the revisions of the timelines that replaced this one.
+    const { moments } = await surveyTimeline(archive, timeline);
+    const revisionBump =
+      (await safeRevision(archive, current?.timeline || timeline)) -
+      (moments?.newest.revision ?? 0);
+    await beginEpoch(archive, instance, end, {
+      keepsRevision: true,
+      revisionBump,
+      check: () => {},
+    });
   }
   const previous = current?.timeline || null;
   if (previous !== null && previous !== timeline) {
@@ -110,6 +123,24 @@ export async function promoteTimeline(
   }
   if (await markCurrent(archive, current, timeline)) return previous;
   throw new ArchiveProblem("somebody else changed the current timeline at the same time");
+}
+
+/** Returns a revision above all that clients may have seen, although a member still writes `timeline`. */
+export async function safeRevision(archive: ArchiveFiles, timeline: string): Promise<number> {
+  const end = await findEnd(archive, timeline);
+  const unseen = end === null ? 0 : unseenRevisions(end, archive.clock.wallMs());
+  return newestRevision(await surveyArchive(archive)) + unseen + MARGIN_REVISIONS;
+}
+
+/** Returns the names of all timelines, including the current one if its first object is missing. */
+export async function listTimelines(
+  archive: ArchiveFiles,
+  current: CurrentTimeline | null | undefined,
+): Promise<string[]> {
+  const names = await archive.timelines();
+  return !current?.timeline || names.includes(current.timeline)
+    ? names
+    : [...names, current.timeline];
 }
 
 /** Returns the timeline that replaced this one, or "". */
@@ -128,37 +159,6 @@ export async function gapAncestry(archive: ArchiveFiles, timeline: string): Prom
 }
 
 /**
- * Returns the timeline that a member of this cluster continues if it has no data, or null if the
- * archive is empty. Throws ArchiveProblem rather than guess.
- */
-export async function timelineToContinue(
-  archive: ArchiveFiles,
-  clusterId: bigint,
-): Promise<string | null> {
-  const timelines = await archive.timelines();
-  const own = timelines.filter((timeline) => clusterOf(timeline) === clusterId);
-  if (own.length === timelines.length && own.length < 2) return own[0] ?? null;
-  const { url } = archive.store;
-  const switches = await readSwitches(archive);
-  const current = switches[0]?.timeline || undefined;
-  if (current !== undefined && clusterOf(current) === clusterId) return current;
-  const candidates = own.filter((name) => !switches.some(({ timeline }) => timeline === name));
-  if (candidates.length === 1) return candidates[0]!;
-  if (candidates.length > 1) {
-    throw new ArchiveProblem(
-      `${url} has several timelines of this cluster (${candidates.join(", ")}), and none is marked as current. ` +
-        `Compare them with "cairn archive list", and choose one with "cairn archive promote ${url} --timeline NAME"`,
-    );
-  }
-  // The cluster's id comes from the name and the URL of the member, so one of them has probably changed.
-  throw new ArchiveProblem(
-    `${url} has another cluster (${current ?? timelines.at(-1)}), and this member has no data. To continue that ` +
-      "cluster, start with the --name, --initial-advertise-peer-urls and --initial-cluster-token that it had, or " +
-      `restore it: cairn util restore. For a new cluster, choose another place, such as ${url}/new`,
-  );
-}
-
-/**
  * Returns the timelines that hold the history of a cluster, the latest first. `known` is the timeline
  * that the cluster writes, which tells a copy from the original with the same id.
  */
@@ -167,9 +167,10 @@ export async function lineageOf(
   clusterId: bigint,
   known: string = "",
 ): Promise<string[]> {
-  const timelines = await archive.timelines();
+  const switches = await readSwitches(archive);
+  const timelines = await listTimelines(archive, switches[0]);
   const exists = (name: string): boolean => timelines.includes(name);
-  const history = (await readSwitches(archive)).map(({ timeline }) => timeline).filter(exists);
+  const history = switches.map(({ timeline }) => timeline).filter(exists);
   const ancestries = await Promise.all(history.map((name) => gapAncestry(archive, name)));
   const lineage = [...new Set(ancestries.flat())].filter(exists);
   if (exists(known) && !lineage.includes(known))

@@ -3,7 +3,8 @@ import { beforeEach, expect, test } from "bun:test";
 import { ObjectStoreError } from "../io/index.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { beginEpoch } from "./begin-epoch.ts";
-import { promoteTimeline, readCurrent, timelineToContinue } from "./current-timeline.ts";
+import { timelineToContinue } from "./choose-timeline.ts";
+import { promoteTimeline, readCurrent } from "./current-timeline.ts";
 import { logAfter } from "./log-files.ts";
 import { Pruner } from "./pruning.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
@@ -210,7 +211,9 @@ test("a copy neither becomes current nor prunes production, until it is promoted
   Object.assign(copy, { isLeading: true, isAloneInCluster: true, appliedIndex: 1 });
   await log.advance(700_000);
   expect([member.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([true, false]);
-  expect(await timelineToContinue(log.files, member.clusterId)).toBe(timeline);
+  await expect(timelineToContinue(log.files, member.clusterId)).rejects.toThrow(
+    `${timeline} (current`,
+  );
   await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("not clear which timeline");
   // Release 0.2.0 would take the copy over, so it must not be able to read its base.
   const { bases } = await log.files.listing(copy.epoch!.timeline, "base");
@@ -273,4 +276,21 @@ test("a stop after a long outage is recorded as clean", async () => {
   fixture.store.faults = {};
   await stop(member);
   expect(await endOfTimeline(log.files, timeline)).toMatchObject({ leaseMs: 0, isComplete: true });
+});
+
+test("a synced leader still waits for the archive after it has added a member", async () => {
+  const { member } = await startAlone({ isSynced: true });
+  member.isAloneInCluster = false;
+  fixture.store.faults = { next: () => "refused" };
+  await writeEvery(1000, 2, member);
+  expect(member.archiver.applyLimit()).toBe(1);
+});
+
+test("only one instance continues if the archive is emptied after an unnoticed takeover", async () => {
+  const { member } = await startAlone({ isSynced: true });
+  const { member: clone } = await startAlone({ isSynced: true, epoch: member.epoch });
+  expect(member.takenOver).toBeNull();
+  fixture.store.objects.clear();
+  await log.advance(100_000);
+  expect([member, clone].filter(({ takenOver }) => takenOver === null)).toHaveLength(1);
 });

@@ -8,13 +8,14 @@ export {
 } from "./archive-problem.ts";
 export { Archiver, type ArchiverOptions, type StartedTimeline } from "./archiver.ts";
 export { type BegunEpoch, beginCluster, beginEpoch, type Instance } from "./begin-epoch.ts";
+export { timelineToContinue } from "./choose-timeline.ts";
 export {
   lineageOf,
+  listTimelines,
   markCurrent,
   promoteTimeline,
   readCurrent,
   successorOf,
-  timelineToContinue,
 } from "./current-timeline.ts";
 export { EncryptedStore } from "./encrypted-store.ts";
 export type { ObjectTools } from "./envelope.ts";

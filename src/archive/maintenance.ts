@@ -265,7 +265,12 @@ export class Maintenance {
       wallMs: clock.wallMs(),
       ...this.#begun,
     };
-    const rest = { start, replay: null, isComplete: false, creator: instance.id };
+    const rest = {
+      start,
+      replay: null,
+      isComplete: false,
+      creator: `${instance.id}-${archive.randomId()}`,
+    };
     if (!(await archive.createTimeline(timeline, { ...begun, ...rest }))) return;
     logger.warn("something removes objects of the archive: look for rules that expire them", {
       archive: archive.store.url,

@@ -33,7 +33,7 @@ export interface Timeline {
   readonly origin: TimelineOrigin;
   /** Random id that tells this timeline from one with the same name; empty for release 0.2.0. */
   readonly id: string;
-  /** Instance that wrote this object. It differs from `id` if the object was lost and written again. */
+  /** Id of the instance that wrote this object, with a random suffix if it was lost and written again. */
   readonly creator: string;
   /** Epoch of the parent at the time of a gap. */
   readonly parentEpoch: number;

@@ -183,7 +183,7 @@ export class Ownership {
     try {
       const { creator } = await archive.timeline(timeline);
       if (position()?.timeline !== timeline) return false;
-      const isForeign = creator !== (this.#creator ?? creator) && creator !== instance.id;
+      const isForeign = creator !== (this.#creator ?? creator) && !creator.startsWith(instance.id);
       if (isForeign && isAlone) throw new TakenOver(null);
       this.#creator = creator;
     } catch (error) {

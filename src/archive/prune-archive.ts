@@ -6,7 +6,7 @@ import { promoteTimeline, readCurrent, readSwitches } from "./current-timeline.t
 import { WriterState } from "./log-object.ts";
 import { clusterOf } from "./names.ts";
 import { Pruner, removeTimeline } from "./pruning.ts";
-import { surveyArchive } from "./survey.ts";
+import { surveyArchive, surveyTimeline } from "./survey.ts";
 import { findEnd } from "./timeline-end.ts";
 
 export interface Pruned {
@@ -47,7 +47,8 @@ export async function pruneTimeline(
   const pruner = new Pruner(archive, cutoffMs, archive.clock.wallMs() - cutoffMs);
   const current = await readCurrent(archive);
   const isKept = !current?.timeline || current.timeline === timeline || timelines.length === 1;
-  if (isKept || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
+  const isLast = isKept || (await surveyTimeline(archive, current!.timeline)).missing !== null;
+  if (isLast || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
   return removeTimeline(archive, timeline);
 }
 

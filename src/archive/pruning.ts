@@ -2,26 +2,17 @@
  * Removes what is older than the retention. An object is old only if two clocks say so: the one that
  * wrote its timestamp compared with the caller's, and the store's own.
  */
-import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { readTimeFilter } from "./clock-steps.ts";
 import { gapAncestry, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
-import {
-  CLOCK_PROBES,
-  clusterOf,
-  type Listing,
-  type LogFile,
-  takeoverName,
-  timelineObject,
-} from "./names.ts";
+import { clusterOf, type Listing, type LogFile, takeoverName, timelineObject } from "./names.ts";
 import { hasAllParts } from "./restorability.ts";
 import { outdated } from "./retention.ts";
+import { readStoreTime } from "./store-time.ts";
 import { surveyTimeline } from "./survey.ts";
 
-/** Age at which the probe of another process counts as left over. */
-const PROBE_MS_MAX = 3_600_000;
 const REMOVALS_AT_ONCE = 8;
 
 export class Pruner {
@@ -65,7 +56,8 @@ export class Pruner {
   async pruneOthers(own: string): Promise<number> {
     const archive = this.#archive;
     const others = (await archive.timelines()).filter((timeline) => timeline !== own);
-    if (others.length === 0) return 0;
+    // The others may be all that is left.
+    if (others.length === 0 || (await surveyTimeline(archive, own)).missing !== null) return 0;
     const switches = await readSwitches(archive);
     const ancestry = await gapAncestry(archive, own);
     const isCurrent = switches[0]?.timeline === own;
@@ -111,22 +103,11 @@ export class Pruner {
 
   async #isOld(wallMs: number, modifiedMs: number): Promise<boolean> {
     if (wallMs > this.#cutoffMs) return false;
-    this.#storeNowMs ??= await this.#readStoreTime();
-    return modifiedMs <= this.#storeNowMs - this.#retentionMs;
-  }
-
-  /** Returns 0 if the store does not show the probe, so that nothing counts as old. */
-  async #readStoreTime(): Promise<number> {
-    const { store, clock } = this.#archive;
-    const probe = `${CLOCK_PROBES}${this.#archive.randomId()}`;
-    await store.create(probe, EMPTY_BYTES);
-    const probes = await store.list(CLOCK_PROBES);
-    const nowMs = probes.find(({ name }) => name === probe)?.modifiedMs ?? 0;
-    this.skewMs = nowMs - clock.wallMs();
-    for (const { name, modifiedMs } of probes) {
-      if (name === probe || modifiedMs < nowMs - PROBE_MS_MAX) await store.remove(name);
+    if (this.#storeNowMs === null) {
+      this.#storeNowMs = await readStoreTime(this.#archive);
+      this.skewMs = this.#storeNowMs - this.#archive.clock.wallMs();
     }
-    return nowMs;
+    return modifiedMs <= this.#storeNowMs - this.#retentionMs;
   }
 }
 

@@ -5,24 +5,21 @@ import type { Disk } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
-import { type Instance, unseenRevisions } from "./begin-epoch.ts";
-import { markCurrent, promoteTimeline, readCurrent } from "./current-timeline.ts";
+import type { Instance } from "./begin-epoch.ts";
+import { markCurrent, promoteTimeline, readCurrent, safeRevision } from "./current-timeline.ts";
 import { type Mark, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
 import { clusterOf, nextTimeline, timelinesOf } from "./names.ts";
 import { removeTimeline } from "./pruning.ts";
 import { type Restored, type RestoreOptions, restoreDatabase } from "./restore-database.ts";
-import { newestRevision, surveyArchive } from "./survey.ts";
+import { withMemberClock } from "./store-time.ts";
 import {
   appendObject,
-  endOfTimeline,
   OWNERSHIP_LEASE_MS,
   type Position,
   startOfTimeline,
 } from "./timeline-end.ts";
 
-/** Revisions that the running member may give out until it is fenced off. */
-const MARGIN_REVISIONS = 1_000_000_000;
 const PAGE_CACHE_BYTES = 32 << 20;
 
 export interface RolledBack {
@@ -36,16 +33,17 @@ export interface RolledBack {
 
 /** `options.path` is a temporary file. The archive is unchanged for its readers until the last step. */
 export async function rollBack(
-  archive: ArchiveFiles,
+  given: ArchiveFiles,
   instance: Instance,
   options: RestoreOptions,
 ): Promise<RolledBack> {
-  const timelines = await archive.timelines();
-  const current = await readCurrent(archive);
+  const timelines = await given.timelines();
+  const current = await readCurrent(given);
   const previous = current?.timeline || (timelines.length === 1 ? timelines[0] : undefined);
   if (previous === undefined) {
     throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
   }
+  const archive = await withMemberClock(given, previous);
   const restored = await restoreDatabase(archive, options);
   const memberCount = restored.state.membership.members().length;
   if (memberCount !== 1 || clusterOf(restored.timeline) !== clusterOf(previous)) {
@@ -125,12 +123,6 @@ async function uploadBase(
   } finally {
     database.close();
   }
-}
-
-/** Returns a revision above all that clients may have seen. */
-async function safeRevision(archive: ArchiveFiles, previous: string): Promise<number> {
-  const unseen = unseenRevisions(await endOfTimeline(archive, previous), archive.clock.wallMs());
-  return newestRevision(await surveyArchive(archive)) + unseen + MARGIN_REVISIONS;
 }
 
 async function raiseRevision(

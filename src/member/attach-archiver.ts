@@ -1,9 +1,9 @@
 /** Connects an archiver with an opened member. The simulator uses the same wiring. */
 import { EtcdError, GrpcCode } from "../api/index.ts";
-import { Archiver, type ArchiverOptions, type TakenOver } from "../archive/index.ts";
+import { Archiver, type ArchiverOptions, type Epoch, type TakenOver } from "../archive/index.ts";
 import type { Disk } from "../io/index.ts";
 import type { StateFeed } from "../server/index.ts";
-import { readEpoch, writeEpoch } from "./epoch-file.ts";
+import { isRestored, readEpoch, writeEpoch } from "./epoch-file.ts";
 import type { ArchivedStart } from "./take-over.ts";
 
 /** Maximum wait for the archive before a member that can do without it serves clients. */
@@ -13,7 +13,8 @@ const STOP_MS = 8000;
 /** Maximum wait for the remaining time of all leases to be recorded. */
 const CHECKPOINT_MS = 1000;
 
-type Derived = keyof ArchivedStart | "onProgress" | "onEpoch" | "onTakenOver";
+type Derived =
+  keyof ArchivedStart | "keepsNeedingArchive" | "onProgress" | "onEpoch" | "onTakenOver";
 
 export interface AttachOptions extends Omit<ArchiverOptions, Derived> {
   readonly feed: StateFeed;
@@ -37,6 +38,15 @@ export interface AttachedArchiver {
 export function attachArchiver(options: AttachOptions): AttachedArchiver {
   const { feed, start, disk, memberDirectory, clock, logger } = options;
   const { needsArchive } = start;
+  const wasRestored = isRestored(readEpoch(disk, memberDirectory));
+  const keepsNeedingArchive =
+    needsArchive && (start.instance.isSynced || options.isInMemory || wasRestored);
+  const save = (epoch: Epoch, isNeeded: boolean): void =>
+    writeEpoch(disk, memberDirectory, {
+      ...epoch,
+      needsArchive: isNeeded,
+      isRestored: wasRestored,
+    });
   const ready = Promise.withResolvers<void>();
   const archiver: Archiver = new Archiver({
     ...options,
@@ -45,12 +55,15 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       feed.resume();
       if (archiver.isReady()) ready.resolve();
     },
-    onEpoch: (epoch) => writeEpoch(disk, memberDirectory, { ...epoch, needsArchive }),
+    keepsNeedingArchive,
+    // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
+    onEpoch: (epoch) =>
+      save(epoch, epoch.pendingToken === undefined ? keepsNeedingArchive : needsArchive),
     onTakenOver: (error) => stepDown(options, error),
   });
   // The flag must be on the disk before the archive relies on it.
   if (start.epoch !== null && start.started === undefined && needsArchive) {
-    writeEpoch(disk, memberDirectory, { ...start.epoch, needsArchive });
+    save(start.epoch, true);
   }
   feed.keepFor(archiver);
   feed.fenceBy(archiver);

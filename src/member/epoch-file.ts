@@ -11,7 +11,7 @@ const FILE = "archive.json";
 
 /**
  * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
- * files must not serve before the archive has recorded it.
+ * files must not serve before the archive has recorded it, and `isRestored` that they came from it.
  */
 const STORED = z.object({
   timeline: z.string(),
@@ -19,6 +19,7 @@ const STORED = z.object({
   timelineId: z.optional(z.string()),
   pendingToken: z.optional(z.string()),
   needsArchive: z.optional(z.boolean()),
+  isRestored: z.optional(z.boolean()),
   takenOver: z.optional(z.string()),
 });
 
@@ -51,4 +52,10 @@ export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpo
   }
   disk.rename(`${path}.next`, path);
   disk.syncDirectory(memberDirectory);
+}
+
+/** Returns whether a member's files came from the archive. In release 0.2.0, only those had an epoch. */
+export function isRestored(stored: StoredEpoch | null): boolean {
+  if (stored === null) return false;
+  return stored.needsArchive === undefined ? stored.epoch > 0 : stored.isRestored === true;
 }

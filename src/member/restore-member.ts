@@ -140,7 +140,7 @@ async function restoreFrom(
   if (disk.exists(indexPath)) disk.rename(indexPath, `${next}/snap/index.cairn`);
   disk.syncDirectory(`${next}/snap`);
   makeLog(options, timeline, next);
-  writeEpoch(disk, next, { ...taken!.epoch, needsArchive: true });
+  writeEpoch(disk, next, { ...taken!.epoch, needsArchive: true, isRestored: true });
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });
   return { ...taken!, earlier };

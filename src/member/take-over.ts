@@ -8,6 +8,7 @@ import {
   type ArchiveFiles,
   ArchiveProblem,
   beginCluster,
+  clusterOf,
   type Epoch,
   findEnd,
   type Instance,
@@ -37,7 +38,7 @@ import {
   storedMembersOf,
 } from "../server/index.ts";
 import { LogReader } from "../wal/index.ts";
-import { readEpoch, type StoredEpoch, writeEpoch } from "./epoch-file.ts";
+import { isRestored, readEpoch, type StoredEpoch, writeEpoch } from "./epoch-file.ts";
 import { restoreMember } from "./restore-member.ts";
 
 /** Time for the archive to tell whether a member that can do without it was replaced. */
@@ -110,9 +111,11 @@ function decide(
     // the two would do so for ever.
     throw new StartProblem(`${own.takenOver}. To take it back, start with an empty data directory`);
   }
-  // In release 0.2.0, only a member that was restored from the archive had an epoch.
-  const isCache = own !== null && (own.needsArchive ?? own.epoch > 0);
-  const needsArchive = instance.isSynced || isCache || options.isInMemory === true;
+  const needsArchive =
+    instance.isSynced ||
+    options.isInMemory === true ||
+    own?.needsArchive === true ||
+    isRestored(own);
   const start = { archive, options, instance, own, needsArchive };
   return hasLog(options) ? startWithLog(start) : startWithoutLog(start);
 }
@@ -122,7 +125,9 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   const asBefore = { instance, epoch: own, needsArchive };
   const { memberCount, appliedIndex } = storedState(options);
   if (memberCount > 1 && instance.isSynced) {
-    options.logger.warn("--archive-sync has no effect while the cluster has several members");
+    options.logger.warn(
+      "--archive-sync is for a single member: with several, only this member waits for the archive, while it leads",
+    );
   }
   // One member cannot take over a cluster of several.
   if (memberCount > 1) return { ...asBefore, needsArchive: instance.isSynced };
@@ -138,7 +143,10 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   }
   if (successorOf(end) !== "" || isTakenOver(own, end)) {
     logger.warn("another instance took this cluster over");
-    return restore(start, successorOf(end) || own.timeline);
+    // The successor may have been replaced and pruned since.
+    const clusterId = clusterOf(own.timeline);
+    const current = successorOf(end) === "" ? null : await timelineToContinue(archive, clusterId);
+    return restore(start, current ?? own.timeline);
   }
   if (!hasEntry(options, appliedIndex, end.last.index) || hasDiverged(start, end)) {
     logger.warn("the disk lacks writes that the archive has");
@@ -208,7 +216,12 @@ async function restore(
     instance,
     timeline,
   );
-  const idleMs = idleSince(previous, options.clock.wallMs());
+  // This machine's clock may be ahead, so the store must agree.
+  const [stopMs = 0, startMs = 0] = [previous.number, started.end.number].map(
+    (number) => started.log?.listing.logs.find(({ first }) => first === number)?.modifiedMs,
+  );
+  const storedMs = stopMs > 0 && startMs >= stopMs ? startMs - stopMs : Number.POSITIVE_INFINITY;
+  const idleMs = Math.min(idleSince(previous, options.clock.wallMs()), storedMs);
   return { instance, epoch, needsArchive: true, started, idleMs, earlier };
 }
 

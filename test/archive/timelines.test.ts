@@ -1,6 +1,6 @@
 // Operators roll back, promote and lose members, with the real programs.
 import { afterAll, expect } from "bun:test";
-import { renameSync, writeFileSync } from "node:fs";
+import { readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../cairn-command.ts";
 import { runProgram } from "../e2e/run-program.ts";
@@ -119,3 +119,39 @@ longTest("a lease runs out across instances that each live shorter than it", asy
   }
   await instance.stop();
 });
+
+longTest(
+  "a rollback holds after pruning, and if the first object of its timeline is lost",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${place}/archive`;
+    const flags = [`--archive=${archive}`, `--data-dir=${place}/data`];
+    const first = await startMember(...flags);
+    const good = await first.put("good");
+    await first.put("bad");
+    await first.stop();
+    await run("archive", "rollback", archive, `--revision=${good}`);
+    const timelines = join(place, "archive", "timelines");
+    const current = join(timelines, readdirSync(timelines).sort()[1]!);
+    renameSync(current, join(place, "away"));
+    expect((await run("archive", "verify", archive)).code).toBe(1);
+    expect((await run("archive", "rehearse", archive)).stdout).toMatch(/revision \d{10}/);
+    renameSync(join(place, "away"), current);
+    while (readdirSync(timelines).length > 1) await run("archive", "prune", archive, "--keep=1s");
+    const second = await startMember(...flags);
+    expect(await second.get()).toBe("good");
+    await second.stop();
+  },
+);
+
+longTest(
+  "a member starts without its archive once --archive-sync has been turned off",
+  async () => {
+    const place = newDirectory();
+    const flags = [`--archive=file://${place}/archive`, `--data-dir=${place}/data`];
+    await (await startMember(...flags, "--archive-sync")).stop();
+    await (await startMember(...flags)).stop();
+    const stored = await Bun.file(`${place}/data/member/archive.json`).json();
+    expect(stored).toMatchObject({ needsArchive: false });
+  },
+);

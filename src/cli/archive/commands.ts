@@ -3,11 +3,12 @@ import { hostname } from "node:os";
 import {
   ArchiveProblem,
   type Instance,
+  listTimelines,
   promoteTimeline,
   pruneTimeline,
   pruneTimelines,
   readCurrent,
-  surveyArchive,
+  surveyTimeline,
   type TimelineSurvey,
   verifyTimeline,
 } from "../../archive/index.ts";
@@ -33,7 +34,7 @@ async function withArchive(
   warnOfUnusedEndpoint(flags, flags.words[0]!, io);
   const { files, store } = opened;
   try {
-    const timelines = await files.timelines();
+    const timelines = await listTimelines(files, await readCurrent(files));
     if (timelines.length === 0) throw new ArchiveProblem(`${store.url} holds no archive`);
     await run(opened, timelines);
   } catch (error) {
@@ -47,8 +48,8 @@ async function withArchive(
 
 export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
   const { io } = context;
-  return withArchive(context, flags, async ({ files }) => {
-    const surveys = await surveyArchive(files);
+  return withArchive(context, flags, async ({ files }, timelines) => {
+    const surveys = await Promise.all(timelines.map((each) => surveyTimeline(files, each)));
     const header = ["timeline", "from", "to", "revisions", "bases", "objects", "size"];
     io.stdout.write(tableText(header, surveys.map(rowOf)));
     const current = await readCurrent(files);
