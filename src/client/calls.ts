@@ -93,5 +93,6 @@ async function sendAll(
     stream.endSending();
   } catch (error) {
     answers.end(error as EtcdError);
+    stream.cancel();
   }
 }

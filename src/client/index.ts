@@ -35,6 +35,15 @@ export type {
   TlsOptions,
 } from "./options.ts";
 export { isTlsByDefault } from "./options.ts";
+export {
+  callback,
+  checkOptions,
+  nonNegative,
+  type Rules,
+  reject,
+  string,
+  tagOf,
+} from "./public/arguments.ts";
 export { etcdErrorOf, rpcErrorText, statusOf } from "./status.ts";
 export type { WatchClient } from "./watch.ts";
 export type { WatchHandle, WatchListener } from "./watcher.ts";

@@ -1,3 +1,13 @@
+import { fileURLToPath } from "node:url";
+import {
+  callback,
+  checkOptions,
+  nonNegative,
+  type Rules,
+  reject,
+  string,
+  tagOf,
+} from "../client/index.ts";
 import { type ConnectOptions, connect, type Kv } from "../client/public/index.ts";
 import { onFreePorts } from "./free-ports.ts";
 import { Keeper } from "./keeper.ts";
@@ -31,6 +41,25 @@ export interface LocalMember extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
+/** Checks the setting `flags` and returns a copy without the undefined ones. */
+export function checkFlags(flags: unknown, name: string): unknown {
+  if (tagOf(flags) !== "Object") reject(name, "an object", flags);
+  const entries = Object.entries(flags as object).filter(([, value]) => value !== undefined);
+  for (const [flag, value] of entries) {
+    if (value === null || typeof value === "function" || tagOf(value) === "Object") {
+      reject(`the flag ${flag}`, "a string, a number or a boolean", value);
+    }
+  }
+  return Object.fromEntries(entries);
+}
+
+const RULES: Rules<MemberSettings> = {
+  dataDir: (value, name) => (value instanceof URL ? fileURLToPath(value) : string(value, name)),
+  port: nonNegative,
+  flags: checkFlags,
+  onLog: callback,
+};
+
 /**
  * Starts a member of a cluster of one.
  *
@@ -38,7 +67,8 @@ export interface LocalMember extends AsyncDisposable {
  * await using member = await startMember({ dataDir: "data" });
  * const kv = member.connect();
  */
-export function startMember(settings: MemberSettings = {}): Promise<LocalMember> {
+export async function startMember(given?: MemberSettings): Promise<LocalMember> {
+  const settings = checkOptions("startMember", given, RULES);
   const { port } = settings;
   return port === undefined
     ? onFreePorts(1, ([free]) => start(settings, free!))

@@ -6,11 +6,13 @@ import {
   type RequestOpInit,
   type ResponseOp,
 } from "../../api/index.ts";
+import { callback, checkOptions, integer, reject } from "./arguments.ts";
 import type { Entry } from "./entry.ts";
 import { leaseId } from "./entry.ts";
 import type { Lease } from "./lease.ts";
+import { NO_RULES, PUT_OPERATION_RULES } from "./option-rules.ts";
 import type { Scope } from "./scope.ts";
-import { bytesOf, type Key, type Value } from "./values.ts";
+import { type Key, ownBytesOf, type Value } from "./values.ts";
 
 /**
  * A condition of `kv.if`.
@@ -43,16 +45,18 @@ export function comparison<Operand>(make: (operand: Operand) => CompareInit): Co
   return { is: by(EQUAL), isNot: by(NOT_EQUAL), isAbove: by(GREATER), isBelow: by(LESS) };
 }
 
-export function compareRevision(key: Uint8Array, mod_revision: number): CompareInit {
+/** A missing operand, as in `is(entry?.revision)`, stands for a missing key. */
+export function compareRevision(key: Uint8Array, revision: number): CompareInit {
+  const mod_revision = integer(revision ?? 0, "a revision");
   return { key, target: CompareCompareTarget.MOD, mod_revision };
 }
 
 export function compareVersion(key: Uint8Array, version: number): CompareInit {
-  return { key, target: CompareCompareTarget.VERSION, version };
+  return { key, target: CompareCompareTarget.VERSION, version: integer(version ?? 0, "a version") };
 }
 
 export function compareValue(key: Uint8Array, value: Value): CompareInit {
-  return { key, target: CompareCompareTarget.VALUE, value: bytesOf(value) };
+  return { key, target: CompareCompareTarget.VALUE, value: ownBytesOf(value) };
 }
 
 /**
@@ -104,8 +108,11 @@ export interface PutOperationOptions {
  */
 export class Operations {
   readonly #scope: Scope;
+  readonly #writes: Set<Operation<unknown>>;
 
-  constructor(scope: Scope) {
+  /** Every write that is created is added to `writes`. @internal */
+  constructor(scope: Scope, writes: Set<Operation<unknown>>) {
+    this.#writes = writes;
     this.#scope = scope;
   }
 
@@ -115,9 +122,10 @@ export class Operations {
    * @example
    * (t) => t.get("a")
    */
-  get(key: Key): Operation<Entry | null> {
+  get(key: Key, options?: never): Operation<Entry | null> {
+    checkOptions<object>("t.get", options, NO_RULES);
     return {
-      request: { request_range: { key: this.#scope.keyOf(key) } },
+      request: { request_range: { key: this.#scope.ownKeyOf(key) } },
       resultOf: ({ response_range }) => {
         const kv = response_range?.kvs[0];
         return kv === undefined ? null : this.#scope.entryOf(kv);
@@ -131,13 +139,10 @@ export class Operations {
    * @example
    * (t) => t.put("a", { json: [1, 2] })
    */
-  put(key: Key, value: Value, { lease }: PutOperationOptions = {}): Operation<void> {
-    return {
-      request: {
-        request_put: { key: this.#scope.keyOf(key), value: bytesOf(value), lease: idOf(lease) },
-      },
-      resultOf: () => {},
-    };
+  put(key: Key, value: Value, options?: PutOperationOptions): Operation<void> {
+    const lease = idOf(checkOptions("t.put", options, PUT_OPERATION_RULES).lease);
+    const request_put = { key: this.#scope.ownKeyOf(key), value: ownBytesOf(value), lease };
+    return this.#write({ request: { request_put }, resultOf: () => {} });
   }
 
   /**
@@ -146,11 +151,17 @@ export class Operations {
    * @example
    * (t) => t.delete("a")
    */
-  delete(key: Key): Operation<boolean> {
-    return {
-      request: { request_delete_range: { key: this.#scope.keyOf(key) } },
+  delete(key: Key, options?: never): Operation<boolean> {
+    checkOptions<object>("t.delete", options, NO_RULES);
+    return this.#write({
+      request: { request_delete_range: { key: this.#scope.ownKeyOf(key) } },
       resultOf: ({ response_delete_range }) => (response_delete_range?.deleted ?? 0) > 0,
-    };
+    });
+  }
+
+  #write<Result>(operation: Operation<Result>): Operation<Result> {
+    this.#writes.add(operation);
+    return operation;
   }
 }
 
@@ -159,7 +170,36 @@ export function idOf(lease: Lease | string | undefined): bigint {
   return leaseId(typeof lease === "string" ? lease : lease.id);
 }
 
-export function operationsOf(branch: Branch | undefined): readonly Operation<unknown>[] {
-  if (branch === undefined) return [];
-  return "request" in branch ? [branch] : branch;
+type MakeBranch = (operations: Operations) => Branch;
+
+/** Runs the functions of both branches, and rejects writes that they create but do not return. */
+export function branchesOf(scope: Scope, then: MakeBranch, otherwise?: MakeBranch): Branch[] {
+  const unused = new Set<Operation<unknown>>();
+  const operations = new Operations(scope, unused);
+  const branches = [then, otherwise ?? (() => [])].map((make) => {
+    callback(make, "a branch of kv.if");
+    return make(operations) ?? [];
+  });
+  for (const operation of branches.flatMap(operationsOf)) {
+    if (typeof operation?.resultOf !== "function") {
+      reject("the result of a branch of kv.if", "operations such as t.put(…)", operation);
+    }
+    unused.delete(operation);
+  }
+  if (unused.size === 0) return branches;
+  throw new TypeError(
+    "a branch of kv.if must return every write that it creates: (t) => [t.put(…), t.delete(…)]",
+  );
+}
+
+export function operationsOf(branch: Branch): readonly Operation<unknown>[] {
+  return Array.isArray(branch) ? branch : [branch as Operation<unknown>];
+}
+
+export function comparesOf(conditions: Condition | readonly Condition[]): CompareInit[] {
+  const list: readonly Condition[] = Array.isArray(conditions) ? conditions : [conditions];
+  return Array.from(list, (condition) => {
+    if (condition?.compare?.key instanceof Uint8Array) return condition.compare;
+    return reject("a condition", 'like kv.revision("a").is(7)', condition);
+  });
 }

@@ -1,8 +1,21 @@
+import { utf8Text } from "../../base/bytes.ts";
 import { SystemClock } from "../../io/index.ts";
 import { Client } from "../client.ts";
 import { parseEndpoint } from "../endpoint.ts";
+import type { TlsOptions as ClientTlsOptions } from "../options.ts";
+import {
+  abortSignal,
+  checkOptions,
+  type Rules,
+  reject,
+  string,
+  tagOf,
+  warnOnce,
+} from "./arguments.ts";
 import { Kv } from "./kv.ts";
 import type { KvOptions } from "./kv-options.ts";
+import { duration } from "./option-rules.ts";
+import { binaryOf, type Key, keyBytesOf } from "./values.ts";
 
 /**
  * Certificates of a connection. URLs that begin with https need none if the system knows the authority.
@@ -12,10 +25,10 @@ import type { KvOptions } from "./kv-options.ts";
  */
 export interface TlsOptions {
   /** Certificate authorities in PEM. Default: those of the system. */
-  readonly ca?: string | undefined;
+  readonly ca?: string | Uint8Array | undefined;
   /** Certificate of this client and its key, in PEM. */
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
   /** Name that the servers' certificates must have. Default: the host of each URL. */
   readonly serverName?: string | undefined;
   /** False accepts any certificate. */
@@ -39,35 +52,89 @@ export interface ConnectOptions extends KvOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+function pem(value: unknown, name: string): string {
+  if (Array.isArray(value)) return value.map((each) => pem(each, name)).join("\n");
+  const bytes = binaryOf(value);
+  return bytes === null ? string(value, `tls.${name}`) : utf8Text(bytes);
+}
+
+const TLS_RULES: Rules<TlsOptions> = {
+  ca: pem,
+  cert: pem,
+  key: pem,
+  serverName: string,
+  // Nothing but `false` itself may turn the verification off.
+  rejectUnauthorized: (value, name) =>
+    typeof value === "boolean" ? value : reject(name, "true or false", value),
+};
+
+const CONNECT_RULES: Rules<ConnectOptions> = {
+  namespace: (value) => keyBytesOf(value as Key),
+  timeout: duration,
+  user: string,
+  password: string,
+  token: string,
+  tls: (value) => {
+    if (typeof value === "boolean") return value ? {} : undefined;
+    return checkOptions("tls", value as TlsOptions, TLS_RULES);
+  },
+  signal: abortSignal,
+};
+
 /**
  * Makes a client of a cluster. It connects with the first call, to all members in turns.
  *
  * @example
  * const kv = connect(["https://a:2379", "https://b:2379"], { user: "ann", password: "secret", tls: { ca } });
  */
-export function connect(urls: string | readonly string[], options: ConnectOptions = {}): Kv {
-  const { tls, user, password, token, signal } = options;
-  const endpoints = typeof urls === "string" ? urls.split(",") : urls;
-  if (!Array.isArray(endpoints) || !endpoints.some(isUsable)) {
-    const given = JSON.stringify(urls);
-    throw new TypeError(`connect needs URLs such as "http://127.0.0.1:2379", not ${given}`);
-  }
+export function connect(
+  urls: string | URL | readonly (string | URL)[],
+  options?: ConnectOptions,
+): Kv {
+  options = checkOptions("connect", options, CONNECT_RULES);
+  const { tls, token, signal } = options;
+  const { endpoints, credentials } = parseUrls(urls);
+  const { user, password } = options.user === undefined ? { ...options, ...credentials } : options;
   const client = new Client({
     clock: new SystemClock(),
     endpoints,
     user,
     password,
     token,
-    tls: tls && { ...tls, skipVerify: tls.rejectUnauthorized === false },
+    tls: tls && { ...(tls as ClientTlsOptions), skipVerify: tls.rejectUnauthorized === false },
     // The members know what they take (--max-request-bytes).
     sendBytesMax: Number.POSITIVE_INFINITY,
   });
   const kv = new Kv(client, options);
   if (signal?.aborted) client.close();
-  else signal?.addEventListener("abort", () => client.close(), { once: true });
+  else signal?.addEventListener("abort", () => void kv.close(), { once: true });
   return kv;
 }
 
-function isUsable(url: unknown): boolean {
-  return typeof url === "string" && !("failure" in parseEndpoint(url, false));
+type Credentials = Pick<ConnectOptions, "user" | "password">;
+
+/** Separates the endpoints from a user and password in their URLs. */
+function parseUrls(urls: unknown): { endpoints: string[]; credentials: Credentials } {
+  const list: unknown[] = typeof urls === "string" ? urls.split(",") : [urls].flat();
+  let credentials: Credentials = {};
+  const names = list.map((url) => {
+    if (typeof url !== "string" && tagOf(url) !== "URL") return "";
+    const text = String(url).trim();
+    const [, scheme, user, password, rest] =
+      /^(https?:\/\/)([^:/]*):([^/]*)@(.*)$/.exec(text) ?? [];
+    if (rest === undefined) return text;
+    credentials = { user: decodeURIComponent(user!), password: decodeURIComponent(password!) };
+    return scheme + rest;
+  });
+  const endpoints = names.filter(isUsable);
+  const shown = JSON.stringify(names.filter((name) => !isUsable(name)));
+  if (endpoints.length === 0) {
+    throw new TypeError(`connect needs URLs such as "http://127.0.0.1:2379", not ${shown}`);
+  }
+  if (endpoints.length < names.length) warnOnce(`connect ignores the invalid URLs ${shown}`);
+  return { endpoints, credentials };
+}
+
+function isUsable(url: string): boolean {
+  return url !== "" && !("failure" in parseEndpoint(url, false));
 }

@@ -1,18 +1,22 @@
 import type { EtcdApi, RequestOpInit, ResponseOp } from "../../api/index.ts";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { EMPTY_BYTES, type KeyRange } from "../../base/bytes.ts";
 import type { EtcdClient } from "../etcd-client.ts";
 import { firstOf, linePrefix } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
+import { checkOptions } from "./arguments.ts";
+import { checkedCalls } from "./checked-calls.ts";
 import {
   type Branch,
+  branchesOf,
   type Comparison,
   type Condition,
   compareRevision,
+  comparesOf,
   compareValue,
   compareVersion,
   comparison,
   idOf,
-  Operations,
+  type Operations,
   operationsOf,
   type ResultOf,
 } from "./conditions.ts";
@@ -22,6 +26,15 @@ import type { DeleteOptions, GetOptions, KvOptions, PutOptions, PutResult } from
 import { Lease } from "./lease.ts";
 import { type ListOptions, pagesOf } from "./list.ts";
 import { Lock, type LockOptions } from "./lock.ts";
+import {
+  CALL_RULES,
+  DELETE_RULES,
+  GET_RULES,
+  LIST_RULES,
+  LOCK_RULES,
+  PUT_RULES,
+  WATCH_RULES,
+} from "./option-rules.ts";
 import { type CallOptions, Scope } from "./scope.ts";
 import { runTransaction, type Transaction, type TransactionOptions } from "./transaction.ts";
 import {
@@ -30,6 +43,7 @@ import {
   type Key,
   keyBytesOf,
   millisecondsOf,
+  ownBytesOf,
   type Value,
 } from "./values.ts";
 import { type Change, changesOf, type WatchOptions } from "./watch.ts";
@@ -46,13 +60,14 @@ const TIMEOUT_DEFAULT_MS = 10_000;
  */
 export class Kv {
   readonly #scope: Scope;
+  #etcd: EtcdApi<EtcdCallOptions> | null = null;
 
   /** Used by `connect` and members in the same process. @internal */
   constructor(client: EtcdClient, options: KvOptions | Scope = {}) {
     if (options instanceof Scope) this.#scope = options;
     else {
       const { namespace, timeout = TIMEOUT_DEFAULT_MS } = options;
-      const prefix = namespace === undefined ? EMPTY_BYTES : keyBytesOf(namespace);
+      const prefix = namespace === undefined ? EMPTY_BYTES : new Uint8Array(keyBytesOf(namespace));
       this.#scope = new Scope(client, prefix, millisecondsOf(timeout));
     }
   }
@@ -64,7 +79,8 @@ export class Kv {
    * const entry = await kv.get("config");
    * const config = entry?.json<Config>() ?? defaults;
    */
-  async get(key: Key, options: GetOptions = {}): Promise<Entry | null> {
+  async get(key: Key, options?: GetOptions): Promise<Entry | null> {
+    options = checkOptions("get", options, GET_RULES);
     const { at: revision = 0, mayBeOld: serializable = false } = options;
     const request = { key: this.#scope.keyOf(key), revision, serializable };
     const { kvs } = await this.#scope.calls.range(request, this.#scope.optionsOf(options));
@@ -78,7 +94,8 @@ export class Kv {
    * await kv.put("greeting", "hello");
    * await kv.put("config", { json: { level: 3 } }, { ifRevision: entry.revision });
    */
-  async put(key: Key, value: Value, options: PutOptions = {}): Promise<PutResult> {
+  async put(key: Key, value: Value, options?: PutOptions): Promise<PutResult> {
+    options = checkOptions("put", options, PUT_RULES);
     const { ifRevision, returnOld: prev_kv = false } = options;
     const bytes = this.#scope.keyOf(key);
     const request = { key: bytes, value: bytesOf(value), lease: idOf(options.lease), prev_kv };
@@ -96,7 +113,8 @@ export class Kv {
    * @example
    * await kv.delete("greeting");
    */
-  async delete(key: Key, options: DeleteOptions = {}): Promise<boolean> {
+  async delete(key: Key, options?: DeleteOptions): Promise<boolean> {
+    options = checkOptions("delete", options, DELETE_RULES);
     const bytes = this.#scope.keyOf(key);
     const request = { key: bytes };
     if (options.ifRevision !== undefined) {
@@ -115,7 +133,8 @@ export class Kv {
    * @example
    * await kv.deleteAll("sessions/");
    */
-  async deleteAll(prefix: Key, options: CallOptions = {}): Promise<number> {
+  async deleteAll(prefix: Key, options?: CallOptions): Promise<number> {
+    options = checkOptions("deleteAll", options, CALL_RULES);
     const range = this.#scope.rangeOf(prefix);
     return (await this.#scope.calls.deleteRange(range, this.#scope.optionsOf(options))).deleted;
   }
@@ -127,8 +146,12 @@ export class Kv {
    * @example
    * for await (const order of kv.list("orders/")) console.log(order.key, order.text());
    */
-  async *list(prefix: Key, options: ListOptions = {}): AsyncGenerator<Entry, void, void> {
-    for await (const { kvs } of pagesOf(this.#scope, this.#scope.rangeOf(prefix), options)) {
+  list(prefix: Key, options?: ListOptions): AsyncGenerator<Entry, void, void> {
+    return this.#list(this.#scope.rangeOf(prefix), checkOptions("list", options, LIST_RULES));
+  }
+
+  async *#list(range: KeyRange, options: ListOptions): AsyncGenerator<Entry, void, void> {
+    for await (const { kvs } of pagesOf(this.#scope, range, options)) {
       for (const kv of kvs) yield this.#scope.entryOf(kv);
     }
   }
@@ -139,7 +162,8 @@ export class Kv {
    * @example
    * const open = await kv.count("orders/");
    */
-  async count(prefix: Key, options: GetOptions = {}): Promise<number> {
+  async count(prefix: Key, options?: GetOptions): Promise<number> {
+    options = checkOptions("count", options, GET_RULES);
     const { at: revision = 0, mayBeOld: serializable = false } = options;
     const range = this.#scope.rangeOf(prefix);
     const request = { ...range, revision, serializable, count_only: true };
@@ -155,9 +179,10 @@ export class Kv {
    *   if (change.type === "put") apply(change.entry.json());
    * }
    */
-  watch(prefix: Key, options: WatchOptions = {}): AsyncGenerator<Change, void, void> {
+  watch(prefix: Key, options?: WatchOptions): AsyncGenerator<Change, void, void> {
+    options = checkOptions("watch", options, WATCH_RULES);
     const range = options.exact
-      ? { key: this.#scope.keyOf(prefix), range_end: EMPTY_BYTES }
+      ? { key: this.#scope.ownKeyOf(prefix), range_end: EMPTY_BYTES }
       : this.#scope.rangeOf(prefix);
     return changesOf(this.#scope, range, options);
   }
@@ -176,17 +201,16 @@ export class Kv {
     conditions: Condition | readonly Condition[],
     then: (operations: Operations) => Then,
     otherwise?: (operations: Operations) => Else,
-    options: CallOptions = {},
+    options?: CallOptions,
   ): Promise<
     | { succeeded: true; result: ResultOf<Then>; revision: number }
     | { succeeded: false; result: ResultOf<Else>; revision: number }
   > {
-    const operations = new Operations(this.#scope);
-    const branches = [then(operations), otherwise?.(operations)];
+    options = checkOptions("if", options, CALL_RULES);
+    const branches = branchesOf(this.#scope, then, otherwise);
     const [success, failure] = branches.map(operationsOf);
-    const list = "compare" in conditions ? [conditions] : conditions;
     const request = {
-      compare: list.map(({ compare }) => compare),
+      compare: comparesOf(conditions),
       success: success!.map(({ request }) => request),
       failure: failure!.map(({ request }) => request),
     };
@@ -194,7 +218,7 @@ export class Kv {
     const { succeeded } = answer;
     const ran = succeeded ? success! : failure!;
     const results = answer.responses.map((response, at) => ran[at]!.resultOf(response));
-    const isList = Array.isArray(branches[succeeded ? 0 : 1] ?? []);
+    const isList = Array.isArray(branches[succeeded ? 0 : 1]);
     const result = (isList ? results : results[0]) as never;
     return { succeeded, result, revision: answer.header!.revision };
   }
@@ -206,7 +230,7 @@ export class Kv {
    * await kv.if(kv.revision("owner").is(0), (t) => t.put("owner", "me"));
    */
   revision(key: Key): Comparison<number> {
-    const bytes = this.#scope.keyOf(key);
+    const bytes = this.#scope.ownKeyOf(key);
     return comparison((revision) => compareRevision(bytes, revision));
   }
 
@@ -217,7 +241,7 @@ export class Kv {
    * await kv.if(kv.version("config").isAbove(0), (t) => t.delete("config"));
    */
   version(key: Key): Comparison<number> {
-    const bytes = this.#scope.keyOf(key);
+    const bytes = this.#scope.ownKeyOf(key);
     return comparison((version) => compareVersion(bytes, version));
   }
 
@@ -228,7 +252,7 @@ export class Kv {
    * await kv.if(kv.value("state").is("open"), (t) => t.put("state", "closed"));
    */
   value(key: Key): Comparison<Value> {
-    const bytes = this.#scope.keyOf(key);
+    const bytes = this.#scope.ownKeyOf(key);
     return comparison((value) => compareValue(bytes, value));
   }
 
@@ -244,7 +268,7 @@ export class Kv {
    */
   transaction<Result>(
     work: (transaction: Transaction) => Promise<Result>,
-    options: TransactionOptions = {},
+    options?: TransactionOptions,
   ): Promise<Result> {
     return runTransaction(this.#scope, work, options);
   }
@@ -256,7 +280,8 @@ export class Kv {
    * await using lease = await kv.lease("10s");
    * await kv.put("services/web/1", "10.0.0.1:80", { lease });
    */
-  lease(ttl: Duration, options: CallOptions = {}): Promise<Lease> {
+  async lease(ttl: Duration, options?: CallOptions): Promise<Lease> {
+    options = checkOptions("lease", options, CALL_RULES);
     return Lease.grant(this.#scope, ttl, options);
   }
 
@@ -267,8 +292,9 @@ export class Kv {
    * await using lock = await kv.lock("jobs/daily", { signal: AbortSignal.timeout(5000) });
    * await runJob(lock.signal);
    */
-  lock(name: Key, options: LockOptions = {}): Promise<Lock> {
-    return Lock.acquire(this.#scope, name, null, options);
+  async lock(name: Key, options?: LockOptions): Promise<Lock> {
+    options = checkOptions("lock", options, LOCK_RULES);
+    return Lock.acquire(this.#scope, linePrefix(this.#scope.keyOf(name)), EMPTY_BYTES, options);
   }
 
   /**
@@ -280,13 +306,19 @@ export class Kv {
    *   await schedule({ signal: term.signal, fencingToken: term.token });
    * }
    */
-  async *elect(
-    name: Key,
-    value: Value,
-    options: LockOptions = {},
+  elect(name: Key, value: Value, options?: LockOptions): AsyncGenerator<Lock, void, void> {
+    options = checkOptions("elect", options, LOCK_RULES);
+    const bytes = value === null ? EMPTY_BYTES : ownBytesOf(value);
+    return this.#terms(linePrefix(this.#scope.keyOf(name)), bytes, options);
+  }
+
+  async *#terms(
+    prefix: Uint8Array,
+    value: Uint8Array,
+    options: LockOptions,
   ): AsyncGenerator<Lock, void, void> {
     for (;;) {
-      const term = await Lock.acquire(this.#scope, name, value, options);
+      const term = await Lock.acquire(this.#scope, prefix, value, options);
       try {
         yield term;
       } finally {
@@ -301,7 +333,8 @@ export class Kv {
    * @example
    * console.log(String(await kv.leader("scheduler")));
    */
-  async leader(name: Key, options: CallOptions = {}): Promise<Entry | null> {
+  async leader(name: Key, options?: CallOptions): Promise<Entry | null> {
+    options = checkOptions("leader", options, CALL_RULES);
     const request = firstOf(linePrefix(this.#scope.keyOf(name)));
     const { kvs } = await this.#scope.calls.range(request, this.#scope.optionsOf(options));
     return kvs.length === 0 ? null : this.#scope.entryOf(kvs[0]!);
@@ -326,7 +359,8 @@ export class Kv {
    * const { leader } = await kv.etcd.status();
    */
   get etcd(): EtcdApi<EtcdCallOptions> {
-    return this.#scope.calls;
+    this.#etcd ??= checkedCalls(this.#scope.calls);
+    return this.#etcd;
   }
 
   /**

@@ -1,6 +1,7 @@
 import { EtcdError } from "../../api/index.ts";
 import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../lease-keeper.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
+import { warnOnce } from "./arguments.ts";
 import { leaseId, leaseText } from "./entry.ts";
 import { LeaseLostError, publicError } from "./errors.ts";
 import type { CallOptions, Held, Scope } from "./scope.ts";
@@ -99,5 +100,8 @@ export class Lease implements Held {
 function secondsOf(life: Duration): number {
   const seconds = Math.ceil(millisecondsOf(life) / 1000);
   if (seconds < 1) throw new TypeError("a lease lives at least one second");
+  if (typeof life === "number" && life < 1000) {
+    warnOnce(`a time to live of ${life} means milliseconds; write "${life}s" for seconds`);
+  }
   return seconds;
 }

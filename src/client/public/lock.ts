@@ -1,20 +1,12 @@
 /** Locks and elections: places in a line of keys, each bound to a lease. */
-import { EMPTY_BYTES } from "../../base/bytes.ts";
-import {
-  linePrefix,
-  type Newcomer,
-  type Place,
-  takePlace,
-  untilDeleted,
-  waitForTurn,
-} from "../line.ts";
+import { type Newcomer, type Place, takePlace, untilDeleted, waitForTurn } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { abortWith } from "./abort-with.ts";
 import { leaseId } from "./entry.ts";
 import { LeaseLostError, publicError } from "./errors.ts";
 import { Lease } from "./lease.ts";
 import type { Scope } from "./scope.ts";
-import { bytesOf, type Duration, type Key, type Value } from "./values.ts";
+import type { Duration } from "./values.ts";
 
 /**
  * Options of `kv.lock` and `kv.elect`.
@@ -65,17 +57,15 @@ export class Lock {
   /** Waits for the turn. Used by `kv.lock` and `kv.elect`. @internal */
   static async acquire(
     scope: Scope,
-    name: Key,
-    value: Value | null,
+    prefix: Uint8Array,
+    value: Uint8Array,
     { ttl = TTL_DEFAULT, signal }: LockOptions,
   ): Promise<Lock> {
     const waiting = signal ?? new AbortController().signal;
-    const prefix = linePrefix(scope.keyOf(name));
-    const bytes = value === null ? EMPTY_BYTES : bytesOf(value);
     try {
       for (;;) {
         const lease = await Lease.await(scope, ttl, waiting);
-        const newcomer = { prefix, lease: leaseId(lease.id), value: bytes };
+        const newcomer = { prefix, lease: leaseId(lease.id), value };
         const place = await waitInLine(scope, newcomer, lease, waiting);
         if (place !== null) return new Lock(scope, lease, place);
       }

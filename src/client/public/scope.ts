@@ -79,6 +79,11 @@ export class Scope {
     return this.prefix.length === 0 ? bytes : concatBytes([this.prefix, bytes]);
   }
 
+  /** Like `keyOf`, for a key that is kept while the caller may reuse its buffer. */
+  ownKeyOf(key: Key): Uint8Array {
+    return typeof key === "string" ? this.keyOf(key) : new Uint8Array(this.keyOf(key));
+  }
+
   rangeOf(prefix: Key): KeyRange {
     return rangeOfPrefix(concatBytes([this.prefix, keyBytesOf(prefix)]));
   }

@@ -2,11 +2,13 @@
 import type { KeyValue, RequestOpInit } from "../../api/index.ts";
 import { latin1Text } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
+import { callback, checkOptions, limit, type Rules, reject } from "./arguments.ts";
 import { compareRevision, idOf, type PutOperationOptions } from "./conditions.ts";
 import type { Entry } from "./entry.ts";
 import { CompactedError, ConflictError } from "./errors.ts";
+import { CALL_RULES, NO_RULES, PUT_OPERATION_RULES } from "./option-rules.ts";
 import type { CallOptions, Scope } from "./scope.ts";
-import { bytesOf, type Key, type Value } from "./values.ts";
+import { type Key, ownBytesOf, type Value } from "./values.ts";
 
 /**
  * Options of `kv.transaction`.
@@ -18,6 +20,11 @@ export interface TransactionOptions extends CallOptions {
   /** How often the work is tried before a `ConflictError`. Default: 100. */
   readonly tries?: number | undefined;
 }
+
+const TRANSACTION_RULES: Rules<TransactionOptions> = {
+  ...CALL_RULES,
+  tries: (value, name) => limit(value, name) || reject(name, "1 or greater", value),
+};
 
 const TRIES_DEFAULT = 100;
 const PAUSE_MS_MAX = 250;
@@ -38,6 +45,8 @@ export class Transaction {
   #revision: Promise<number> | null = null;
   readonly #reads = new Map<string, { readonly key: Uint8Array; readonly kv: KeyValue | null }>();
   readonly #writes = new Map<string, RequestOpInit>();
+  #isFinished = false;
+  #isCompacted = false;
 
   /** Used by the client. @internal */
   constructor(scope: Scope, options: CallOptions) {
@@ -51,8 +60,9 @@ export class Transaction {
    * @example
    * const stock = await t.get("stock");
    */
-  async get(name: Key): Promise<Entry | null> {
-    const key = this.#scope.keyOf(name);
+  async get(name: Key, options?: never): Promise<Entry | null> {
+    checkOptions<object>("t.get", options, NO_RULES);
+    const key = this.#scope.ownKeyOf(name);
     const id = latin1Text(key);
     const written = this.#writes.get(id);
     if (written !== undefined) return this.#written(key, written);
@@ -70,10 +80,10 @@ export class Transaction {
    * @example
    * t.put("stock", "7");
    */
-  put(name: Key, value: Value, { lease }: PutOperationOptions = {}): void {
-    const key = this.#scope.keyOf(name);
-    const request_put = { key, value: bytesOf(value), lease: idOf(lease) };
-    this.#writes.set(latin1Text(key), { request_put });
+  put(name: Key, value: Value, options?: PutOperationOptions): void {
+    const lease = idOf(checkOptions("t.put", options, PUT_OPERATION_RULES).lease);
+    const key = this.#scope.ownKeyOf(name);
+    this.#write(key, { request_put: { key, value: ownBytesOf(value), lease } });
   }
 
   /**
@@ -82,13 +92,38 @@ export class Transaction {
    * @example
    * t.delete("stock");
    */
-  delete(name: Key): void {
-    const key = this.#scope.keyOf(name);
-    this.#writes.set(latin1Text(key), { request_delete_range: { key } });
+  delete(name: Key, options?: never): void {
+    checkOptions<object>("t.delete", options, NO_RULES);
+    const key = this.#scope.ownKeyOf(name);
+    this.#write(key, { request_delete_range: { key } });
   }
 
-  /** Writes what was noted. Returns false if a key that was read has changed. @internal */
-  async commit(): Promise<boolean> {
+  #write(key: Uint8Array, operation: RequestOpInit): void {
+    if (this.#isFinished) {
+      throw new TypeError("the transaction has already finished; its function must await all work");
+    }
+    this.#writes.set(latin1Text(key), operation);
+  }
+
+  /** Runs the work once and commits it. Returns null if it must be retried. @internal */
+  async attempt<Result>(
+    work: (transaction: Transaction) => Promise<Result>,
+  ): Promise<{ result: Result } | null> {
+    let result: Result;
+    try {
+      result = await work(this);
+    } catch (error) {
+      // Only a compaction of the transaction's own reads is cured by another attempt.
+      if (this.#isCompacted && error instanceof CompactedError) return null;
+      throw error;
+    } finally {
+      this.#isFinished = true;
+    }
+    return (await this.#commit()) ? { result } : null;
+  }
+
+  /** Writes what was noted. Returns false if a key that was read has changed. */
+  async #commit(): Promise<boolean> {
     // All reads are of one revision already.
     if (this.#writes.size === 0) return true;
     const compare = Array.from(this.#reads.values(), ({ key, kv }) =>
@@ -109,15 +144,20 @@ export class Transaction {
         this.#revision = null;
       });
     }
-    return (await answer).kvs[0] ?? null;
+    try {
+      return (await answer).kvs[0] ?? null;
+    } catch (error) {
+      this.#isCompacted ||= error instanceof CompactedError;
+      throw error;
+    }
   }
 
   #written(key: Uint8Array, { request_put: put }: RequestOpInit): Entry | null {
     if (put === undefined) return null;
     const { value, lease } = put as { value: Uint8Array; lease: bigint };
     return this.#scope.entryOf({
-      key,
-      value,
+      key: key.slice(),
+      value: value.slice(),
       lease,
       mod_revision: 0,
       create_revision: 0,
@@ -129,8 +169,10 @@ export class Transaction {
 export async function runTransaction<Result>(
   scope: Scope,
   work: (transaction: Transaction) => Promise<Result>,
-  options: TransactionOptions,
+  given: TransactionOptions | undefined,
 ): Promise<Result> {
+  callback(work, "the work of a transaction");
+  const options = checkOptions("transaction", given, TRANSACTION_RULES);
   const { tries = TRIES_DEFAULT } = options;
   for (let number = 0; number < tries; number++) {
     // Many who try at the same time, again and again, would let only one through each time.
@@ -141,14 +183,8 @@ export async function runTransaction<Result>(
         options.signal,
       );
     }
-    const transaction = new Transaction(scope, options);
-    try {
-      const result = await work(transaction);
-      if (await transaction.commit()) return result;
-    } catch (error) {
-      // The revision of the reads was compacted meanwhile.
-      if (!(error instanceof CompactedError)) throw error;
-    }
+    const outcome = await new Transaction(scope, options).attempt(work);
+    if (outcome !== null) return outcome.result;
   }
   throw new ConflictError(`others changed the keys of the transaction in each of ${tries} tries`);
 }

@@ -1,5 +1,6 @@
 /** Texts, bytes and JSON as keys and values, and lengths of time. */
 import { utf8 } from "../../base/bytes.ts";
+import { tagOf } from "./arguments.ts";
 
 /**
  * A key: text, which is UTF-8, or bytes.
@@ -25,20 +26,62 @@ export type Value = string | Uint8Array | { readonly json: unknown };
  */
 export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
 
-export function bytesOf(value: Value): Uint8Array {
-  if (typeof value === "string") return utf8(value);
+/** Encodes text as UTF-8. Half a surrogate pair would become U+FFFD, so that different keys would collide. */
+export function encodeText(text: string): Uint8Array {
+  if (text.isWellFormed()) return utf8(text);
+  throw new TypeError("this string has an unpaired surrogate, which UTF-8 cannot represent");
+}
+
+/** Returns binary data without copying it, or null if the value is something else. */
+export function binaryOf(value: unknown): Uint8Array | null {
   if (value instanceof Uint8Array) return value;
-  const text = typeof value === "object" && value !== null ? JSON.stringify(value.json) : undefined;
+  const tag = tagOf(value);
+  if (tag === "ArrayBuffer") return new Uint8Array(value as ArrayBuffer);
+  if (tag !== "Uint8Array") return null;
+  const { buffer, byteOffset, length } = value as Uint8Array;
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
+/** The result may be the caller's buffer, so it must be encoded before the call returns. */
+export function bytesOf(value: Value): Uint8Array {
+  if (typeof value === "string") return encodeText(value);
+  return binaryOf(value) ?? utf8(jsonOf(value));
+}
+
+/** Like `bytesOf`, for bytes that are kept while the caller may reuse its buffer. */
+export function ownBytesOf(value: Value): Uint8Array {
+  const binary = typeof value === "string" ? null : binaryOf(value);
+  return binary === null ? bytesOf(value) : new Uint8Array(binary);
+}
+
+function jsonOf(value: unknown): string {
+  const { json } = Object(value) as { json?: unknown };
+  const text = JSON.stringify(json);
   if (text === undefined) {
     throw new TypeError("a value is a text, a Uint8Array, or { json: … } with what JSON can hold");
   }
-  return utf8(text);
+  for (const [name, other] of Object.entries(value as object)) {
+    if (name === "json" || other === undefined) continue;
+    throw new TypeError(`"${name}" next to "json" in a value would not be stored`);
+  }
+  // A replacer is slow, so it runs only if the text has a trace of something that was lost.
+  if (LOSS_TRACE.test(text)) JSON.stringify(json, rejectLoss);
+  return text;
+}
+
+const LOSS_TRACE = /null|\{\}|\{"0":/;
+const LOST_IN_JSON = /^(?:(?:Weak)?(?:Map|Set)|Promise|RegExp|Blob|ArrayBuffer|DataView|\w+Array)$/;
+
+function rejectLoss(_name: string, value: unknown): unknown {
+  const isNumber = typeof value === "number";
+  if (isNumber ? Number.isFinite(value) : !LOST_IN_JSON.test(tagOf(value))) return value;
+  throw new TypeError(`JSON cannot hold ${isNumber ? value : `a value of type ${tagOf(value)}`}`);
 }
 
 export function keyBytesOf(key: Key): Uint8Array {
-  if (typeof key === "string") return utf8(key);
-  if (key instanceof Uint8Array) return key;
-  throw new TypeError("a key is a text or a Uint8Array");
+  const bytes = typeof key === "string" ? encodeText(key) : binaryOf(key);
+  if (bytes === null) throw new TypeError("a key is a text or a Uint8Array");
+  return bytes;
 }
 
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
@@ -46,7 +89,7 @@ const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 
 export function millisecondsOf(duration: Duration): number {
   const parts = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(String(duration));
   const ms = parts === null ? Number(duration) : Number(parts[1]) * UNITS[parts[2]!]!;
-  if (typeof duration === "string" && parts === null) invalid(duration);
+  if (parts === null && !["number", "bigint"].includes(typeof duration)) invalid(duration);
   if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) invalid(duration);
   return ms;
 }

@@ -63,6 +63,9 @@ export function changesOf(
   range: KeyRange,
   options: WatchOptions,
 ): AsyncGenerator<Change, void, void> {
+  if (options.snapshot && options.after !== undefined) {
+    throw new TypeError('a watch starts either with a "snapshot" or "after" a revision, not both');
+  }
   return options.snapshot ? fromSnapshot(scope, range, options) : follow(scope, range, options);
 }
 

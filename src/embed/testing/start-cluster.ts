@@ -2,12 +2,13 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { callback, checkOptions, type Rules } from "../../client/index.ts";
 import { type ConnectOptions, connect, type Kv } from "../../client/public/index.ts";
 import { onFreePorts } from "../free-ports.ts";
 import { Keeper } from "../keeper.ts";
 import { MemberProcess } from "../member-process.ts";
 import { MemberError } from "../member-run.ts";
-import { type MemberSettings, textsOf } from "../start-member.ts";
+import { checkFlags, type MemberSettings, textsOf } from "../start-member.ts";
 import { PeerLinks } from "./peer-links.ts";
 
 export interface ClusterSettings extends Pick<MemberSettings, "flags"> {
@@ -35,6 +36,8 @@ export interface Cluster extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
+const RULES: Rules<ClusterSettings> = { members: Number, flags: checkFlags, onLog: callback };
+
 const HEALTH_POLL_MS = 20;
 const HEALTH_TIMEOUT_MS = 1000;
 const HEAL_MS_MAX = 60_000;
@@ -50,7 +53,8 @@ const HEAL_MS_MAX = 60_000;
  * await kv.put("still", "works");
  * await cluster.heal();
  */
-export async function startCluster(settings: ClusterSettings = {}): Promise<Cluster> {
+export async function startCluster(given?: ClusterSettings): Promise<Cluster> {
+  const settings = checkOptions("startCluster", given, RULES);
   const { members = 3 } = settings;
   if (!Number.isInteger(members) || members < 1) {
     throw new RangeError(`members must be a whole number from 1 on, not ${members}`);

@@ -1,0 +1,164 @@
+// Arguments as plain JavaScript can pass them.
+
+import { afterAll, beforeEach, expect, spyOn, test } from "bun:test";
+import { until } from "../../../test/until.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { FakeMember } from "../testing/fake-member.ts";
+import { CompactedError, connect } from "./index.ts";
+
+const seen = [];
+const server = await FakeMember.start((name, request, call) => {
+  seen.push({ name, request });
+  const header = { revision: 9 };
+  if (name === "LeaseKeepAlive") call.send({ ID: 1n, TTL: 10 });
+  else if (name === "LeaseGrant") call.answer({ header, ID: 1n, TTL: 10 });
+  else if (name === "Txn") {
+    const responses = request.success.map(() => ({ response_put: { header } }));
+    call.answer({ header, succeeded: true, responses });
+  } else if (name !== "Watch") call.answer({ header });
+});
+const kv = connect(server.endpoint);
+const last = () => seen.at(-1).request;
+const always = kv.revision("a").is(0);
+
+beforeEach(() => {
+  seen.length = 0;
+});
+afterAll(async () => {
+  await kv.close();
+  server.stop();
+});
+
+test.each([
+  () => kv.get("a", { at: "10m" }),
+  () => kv.get("a", { at: Number.NaN }),
+  () => kv.get("a", AbortSignal.abort()),
+  () => kv.get("a", { signal: new AbortController() }),
+  () => kv.get("a", { timeout: true }),
+  () => kv.put("a", "b", 60),
+  () => kv.put("a", "b", { ttl: "2s" }),
+  () => kv.put("a", "b", { ifRevison: 0 }),
+  () => kv.put("a", "b", { ifRevision: 1.5 }),
+  () => kv.put("a", "b", { id: "1", release() {} }),
+  () => kv.put("a\ud800", "b"),
+  () => kv.put("a", "b\ud800"),
+  () => kv.put("a", { json: 1, ttl: 5 }),
+  () => kv.put("a", { json: { tags: new Set([1]) } }),
+  () => kv.put("a", { json: [Number.NaN] }),
+  () => kv.delete("a", { prefix: true }),
+  () => kv.deleteAll("a", { limit: 1 }),
+  () => kv.deleteAll("a", { ifRevision: 3 }),
+  () => kv.list("a", { limit: "ten" }),
+  () => kv.watch("a", { snapshot: true, after: 3 }),
+  () => kv.lock("a", { timeout: "1s" }),
+  () => kv.revision("a").is("seven"),
+  () => kv.if(true, (t) => t.put("a", "b")),
+  () => kv.if(always, (t) => void t.put("a", "b")),
+  () => kv.if(always, (t) => t.put("a", "b") && t.get("a")),
+  () => kv.if(always, async (t) => t.put("a", "b")),
+  () => kv.if(always, (t) => t.delete("a", { ifRevision: 3 })),
+  () => kv.transaction(async (t) => t.put("a", "b", { ifRevision: 0 })),
+  () => kv.transaction(async () => {}, { tries: 0 }),
+  () => kv.etcd.deleteRange({ key: 1, range_end: 2 }),
+  () => kv.etcd.deleteRange({ key: "a", prefix: true }),
+  () => kv.etcd.put({ key: "a", TTL: 5 }),
+  () => kv.etcd.put({ key: "a", lease: 2 ** 60 }),
+  () => kv.etcd.range({ key: "a", sort_order: "down" }),
+  () => kv.etcd.txn({ success: { request_put: { key: "a" } } }),
+  () => kv.etcd.txn({ success: [{ request_put: {}, request_range: {} }] }),
+  () => kv.etcd.status({}, { timeout: "1s" }),
+  () => Array.fromAsync(kv.etcd.watch([{ create_request: { key: 7 } }])),
+  () => connect(server.endpoint, { username: "ann" }),
+  () => connect(server.endpoint, { tls: { rejectUnauthorized: "false" } }),
+])("invalid call %# is rejected before anything is sent", async (call) => {
+  await expect((async () => call())()).rejects.toBeInstanceOf(TypeError);
+  expect(seen).toEqual([]);
+});
+
+test("arguments with an obvious meaning are converted", async () => {
+  await kv.etcd.deleteRange({ key: "a", rangeEnd: "b" });
+  expect([last().key, last().range_end].map(utf8Text)).toEqual(["a", "b"]);
+  await kv.etcd.range({ key: "a", limit: 3n, sort_order: "DESCEND" });
+  expect(last()).toMatchObject({ limit: 3, sort_order: 2 });
+  await kv.etcd.leaseRevoke(await kv.etcd.leaseGrant({ TTL: "10" }));
+  expect(last()).toEqual({ ID: 1n });
+  await kv.get("a", { at: "7" });
+  expect(last().revision).toBe(7);
+  await kv.put("a", new Uint8Array([98]).buffer, { lease: null, ttl: undefined });
+  expect(utf8Text(last().value)).toBe("b");
+  await kv.put("a", { json: { a: null, b: {}, c: [] } });
+  expect(utf8Text(last().value)).toBe('{"a":null,"b":{},"c":[]}');
+  await using other = connect(new URL(`http://${server.endpoint}`));
+  expect(await other.get("a")).toBeNull();
+});
+
+test("a harmless unknown option causes one warning", async () => {
+  const warn = spyOn(console, "warn").mockImplementation(() => {});
+  for (let i = 0; i < 2; i++) await kv.get("a", { traceId: 1 });
+  const { calls } = warn.mock;
+  expect(calls).toEqual([['cairn-kv: get has no option "traceId", so it is ignored']]);
+  warn.mockRestore();
+});
+
+test("the caller may reuse its buffers as soon as a call returns", async () => {
+  const buffer = Buffer.from("0");
+  const fill = (t) => ["1", "2"].map((text) => buffer.write(text) && t.put(buffer, buffer));
+  const written = () =>
+    last().success.map(({ request_put: { key, value } }) => utf8Text(key) + utf8Text(value));
+  await kv.transaction(async (t) => fill(t));
+  expect(written()).toEqual(["11", "22"]);
+  await kv.if(always, fill);
+  expect(written()).toEqual(["11", "22"]);
+
+  await using scoped = connect(server.endpoint, { namespace: buffer });
+  const condition = kv.value(buffer).is(buffer);
+  const entries = kv.list(buffer);
+  const put = kv.put(buffer, buffer);
+  buffer.write("x");
+  await put;
+  expect(last()).toMatchObject({ key: utf8("2"), value: utf8("2") });
+  await kv.if(condition, () => []);
+  expect(last().compare[0]).toMatchObject({ key: utf8("2"), value: utf8("2") });
+  await entries.next();
+  expect(utf8Text(last().key)).toBe("2");
+  await scoped.get("a");
+  expect(utf8Text(last().key)).toBe("2a");
+});
+
+test("a write to a finished transaction throws", async () => {
+  const finished = await kv.transaction(async (t) => t);
+  expect(() => finished.put("a", "b")).toThrow("already finished");
+});
+
+test("a transaction does not retry a CompactedError of the caller", async () => {
+  let runs = 0;
+  const work = async () => {
+    runs++;
+    throw new CompactedError("compacted");
+  };
+  await expect(kv.transaction(work, { tries: 2 })).rejects.toMatchObject({ code: "COMPACTED" });
+  expect(runs).toBe(1);
+});
+
+test("the signal of a client releases its leases", async () => {
+  const controller = new AbortController();
+  await connect(server.endpoint, { signal: controller.signal }).lease("10s");
+  controller.abort();
+  await until(() => seen.some(({ name }) => name === "LeaseRevoke"));
+  expect(last()).toEqual({ ID: 1n });
+});
+
+test("a user and password in the URL are used", async () => {
+  let login = null;
+  const guarded = await FakeMember.start((name, request, call) => {
+    if (name === "Authenticate") {
+      login = request;
+      call.answer({ token: "t" });
+    } else if (login === null) call.finish(3, "etcdserver: user name is empty");
+    else call.answer({});
+  });
+  await using client = connect(`http://ann:a%40b@${guarded.endpoint}`);
+  await client.get("a");
+  guarded.stop();
+  expect(login).toEqual({ name: "ann", password: "a@b" });
+});
