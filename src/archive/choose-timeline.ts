@@ -80,8 +80,8 @@ function switchesAround(
 ): { first: number; last: number } {
   const wasWrittenLater = (name: string): boolean =>
     surveys.some(({ timeline, moments }) => timeline === name && moments!.newest.wallMs > timeMs);
-  const inEffect = switches.findIndex(({ wallMs }) => wallMs <= timeMs);
-  const last = inEffect < 0 ? switches.length - 1 : inEffect;
+  const last = switches.findIndex(({ wallMs }) => wallMs <= timeMs);
+  if (last < 0) return { first: switches.length - 1, last: switches.length - 1 };
   const first = switches.findLastIndex(
     ({ timeline }, at) => at <= last && wasWrittenLater(timeline),
   );
