@@ -27,6 +27,7 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
     "a takeover that lands on the name of a removed object counts",
     "synced",
     edit("begin-epoch.ts", "if ((newestFile(listing)?.last ?? 0) > epoch) return null;", ""),
+    edit("maintenance.ts", "this.#deps.onOvertaken();", ";"),
   ],
   [
     "a cloned disk that finds foreign objects begins a timeline of its own",
