@@ -82,10 +82,17 @@ function switchesAround(
     surveys.some(({ timeline, moments }) => timeline === name && moments!.newest.wallMs > timeMs);
   const last = switches.findIndex(({ wallMs }) => wallMs <= timeMs);
   if (last < 0) return { first: switches.length - 1, last: switches.length - 1 };
-  const first = switches.findLastIndex(
-    ({ timeline }, at) => at <= last && wasWrittenLater(timeline),
-  );
-  return { first: Math.max(0, first), last };
+  // A restored cluster serves before it is promoted, but it cannot have begun before its predecessor.
+  const mayHaveServed = ({ timeline: name }: CurrentTimeline): boolean =>
+    surveys.some(({ timeline, begunMs }) => timeline === name && begunMs >= switches[last]!.wallMs);
+  let first = last;
+  while (
+    first > 0 &&
+    !wasWrittenLater(switches[first]!.timeline) &&
+    mayHaveServed(switches[first - 1]!)
+  )
+    first--;
+  return { first, last };
 }
 
 /** Within a cluster the numbers count, because the members' clocks may differ. */

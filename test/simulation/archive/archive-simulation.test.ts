@@ -28,6 +28,6 @@ test("the archive keeps its guarantees under faults", () => {
 // A change of the simulation gives these seeds other runs. `mutants.ts --archive` finds new ones.
 test.each([
   ["a cloned disk whose log has diverged is restored", 4, "synced"],
-  ["a time before the first timeline was marked is not restored from a later one", 5, "cluster"],
+  ["a timeline that began under a slow clock does not answer for earlier times", 5, "cluster"],
   ["a stop notices an archive that was emptied during an upload", 2338, "backup"],
 ] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));
