@@ -9,6 +9,7 @@ import { parseArgs } from "node:util";
 import { MODES } from "./profile.ts";
 import { runArchiveSeed } from "./run.ts";
 
+const SEEDS_PER_REPORT = 100;
 const SEEDS_PER_FULL_COLLECTION = 100;
 
 const { values } = parseArgs({
@@ -43,6 +44,7 @@ while (seeds < Number(values.seeds) && (failed === 0 || values.keepGoing)) {
   // The garbage collector underestimates the buffers of members and disks, and would run too late.
   if (seeds % SEEDS_PER_FULL_COLLECTION === 0) Bun.gc(true);
   else edenGC();
+  if (seeds % SEEDS_PER_REPORT === 0) console.error(`${seeds} seeds done`);
   events += run.events;
   for (const [name, count] of run.counts) counts.set(name, (counts.get(name) ?? 0) + count);
   const crashes = rejections
