@@ -133,6 +133,7 @@ export class Archiver {
       isOwner: () => this.#writer.isOwner && source.isAlone(),
       requireObject: () => {
         this.#isObjectRequired = true;
+        this.#wake();
       },
       onOvertaken: () => {
         this.#hasFollowed = true;
@@ -186,6 +187,7 @@ export class Archiver {
     const { source, needsArchive } = this.#options;
     if (this.#isTakenOver || this.#isSealed) return false;
     if (!source.isAlone()) return true;
+    if (this.#maintenance.isEmptied) return false;
     return this.#writer.isOwner ? this.#ownership.isHeld() : !needsArchive;
   }
 

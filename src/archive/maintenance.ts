@@ -3,11 +3,11 @@
  * what this member wrote, and writes a new base if objects are missing or one is due. It also marks
  * the timeline as current where that is this member's decision, and applies the retention.
  */
-import { Backoff, type Clock, type Logger } from "../io/index.ts";
+import { Backoff, type Clock, type Logger, pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { isArchiveError } from "./archive-problem.ts";
 import { BaseWriter, isBaseDue } from "./base-writer.ts";
-import type { Instance } from "./begin-epoch.ts";
+import { type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
 import type { BufferSizes } from "./buffer-sizes.ts";
 import { CLOCK_SKEW_MS_MAX } from "./clock-steps.ts";
 import { gapAncestry, markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts";
@@ -21,7 +21,7 @@ import { basesOf, Pruner, removeLogs } from "./pruning.ts";
 import { findMissing } from "./restorability.ts";
 import { cautiousCutoff, crowded, newestFile, replaced } from "./retention.ts";
 import { TakenOver } from "./taken-over.ts";
-import type { Position } from "./timeline-end.ts";
+import { OWNERSHIP_LEASE_MS, type Position } from "./timeline-end.ts";
 
 const AUDIT_MS = 300_000;
 /** Delay of the first audit after a restore, which has just read everything. */
@@ -32,6 +32,8 @@ const AUDITS_PER_MERGE = 4;
 const EAGER_MERGE_FILES = 6;
 /** Maximum time between two runs of the retention, each of which reads all manifests. */
 const PRUNE_MS_MAX = 3_600_000;
+/** Time for the writer to replace a missing last object. */
+const OBJECT_WAIT_MS = 200;
 const RETRY_MS_MIN = 1000;
 const RETRY_MS_MAX = 300_000;
 /** Maximum delay of a retry while the timeline cannot be restored. */
@@ -66,6 +68,8 @@ export class Maintenance {
   isRestorable: boolean | null = null;
   /** Whether this is the archive's current timeline; null until that is settled. */
   isCurrent: boolean | null = null;
+  /** Whether a synced member has found its archive emptied, and does not know yet who owns it. */
+  isEmptied = false;
   /** Monotonic time at which the latest audit with a result began. */
   auditedMs = Number.NEGATIVE_INFINITY;
   readonly bases: BaseWriter;
@@ -195,12 +199,20 @@ export class Maintenance {
       logger.error("objects of the archive are missing; archiving the database again", fields);
     }
     this.isRestorable = missing === null;
+    // A corrupt first object is never replaced, so only the first such audit waits.
+    this.isEmptied =
+      !this.isEmptied && begun === null && missing !== null && this.#deps.instance.isSynced;
     this.auditedMs = startMs;
     onChange();
     if (begun === null) await this.#rewriteBeginning(end);
+    if (this.isEmptied) {
+      // The record of a takeover may be gone, too. A successor then writes until its lease ends.
+      await pause(clock, OWNERSHIP_LEASE_MS * LEASE_MARGIN);
+      return this.#scheduleAudit();
+    }
     if (listedNumber < end.number) {
       this.#deps.requireObject();
-      this.#retryAtMs = clock.monotonicMs() + RETRY_MS_MIN;
+      this.#retryAtMs = clock.monotonicMs() + OBJECT_WAIT_MS;
       this.#scheduleAudit();
       return;
     }
@@ -227,8 +239,10 @@ export class Maintenance {
       return false;
     }
     // One object may be on its way, and a member that stops may have added a few.
-    if (listedNumber > position.number + 1) this.#deps.onOvertaken();
-    return true;
+    if (listedNumber <= position.number + 1) return true;
+    const isOwner = this.#deps.isOwner();
+    this.#deps.onOvertaken();
+    return !isOwner;
   }
 
   /** `unusable` are the existing bases if the timeline cannot be restored from them, and null otherwise. */
