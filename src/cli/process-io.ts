@@ -21,6 +21,10 @@ export function processIo(): CommandIo {
 
 function descriptorOutput(descriptor: number): CommandOutput {
   return {
+    // Few commands ask, so the others do not load the module.
+    get isTTY() {
+      return process.getBuiltinModule("node:tty").isatty(descriptor);
+    },
     write(data) {
       const bytes = typeof data === "string" ? Buffer.from(data) : data;
       for (let at = 0; at < bytes.length; ) at += writeSome(descriptor, bytes, at);

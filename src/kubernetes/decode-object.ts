@@ -227,7 +227,7 @@ function readScalar(reader: ProtoReader, type: string, end: number): unknown {
     case "b":
       return reader.bool(end);
     case "i":
-      return reader.int64(end);
+      return integerOf(reader.bigInt64(end));
     case "d":
       return new Float64Array(BigUint64Array.of(reader.fixed64(end)).buffer)[0];
     case "y":
@@ -237,15 +237,19 @@ function readScalar(reader: ProtoReader, type: string, end: number): unknown {
   }
 }
 
+function integerOf(value: bigint): number | bigint {
+  return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}
+
 function numberOf(values: Values, field: number): number {
-  return (values.get(field) ?? 0) as number;
+  return Number(values.get(field) ?? 0);
 }
 
 /** A time that is not set has no seconds. */
 function timeText(values: Values, fraction: string): string | null {
-  const seconds = values.get(1) as number | undefined;
+  const seconds = values.get(1) as number | bigint | undefined;
   if (seconds === undefined) return null;
-  const date = new Date(seconds * 1000);
+  const date = new Date(Number(seconds) * 1000);
   if (Number.isNaN(date.getTime())) return `${seconds} seconds after 1970`;
   return `${date.toISOString().slice(0, -".000Z".length)}${fraction}Z`;
 }

@@ -3,6 +3,7 @@
  * their key, texts folded after 80 columns and in the quotes that the library chooses.
  */
 import { budget, type Steps } from "../base/budget.ts";
+import { hasEntries, scalarText } from "../base/exact-number.ts";
 import { TextBuilder } from "../base/text-builder.ts";
 
 const WIDTH = 80;
@@ -72,7 +73,7 @@ class YamlWriter {
   *value(value: unknown, indent: number, place: Place): Steps<void> {
     if (budget.isSpent()) yield;
     const isInKey = place === "key";
-    const isMap = typeof value === "object" && value !== null && !Array.isArray(value);
+    const isMap = hasEntries(value) && !Array.isArray(value);
     const keys = isMap ? Object.keys(value) : [];
     if (Array.isArray(value) && value.length > 0) {
       yield* this.#list(value, place === "dash" ? indent + 2 : indent, isInKey);
@@ -83,8 +84,7 @@ class YamlWriter {
       if (isInKey) this.#write(" ");
       yield* this.#text(value, indent + 2, true);
     } else {
-      const text = typeof value === "bigint" ? String(value) : JSON.stringify(value);
-      this.#write((isInKey ? " " : "") + text);
+      this.#write((isInKey ? " " : "") + scalarText(value));
     }
   }
 

@@ -1,2 +1,9 @@
 export { formsOf, readableValue, type StoredValue } from "./readable-value.ts";
-export { type ShownValue, shownValue, type ValueType, writerOf } from "./shown-value.ts";
+export {
+  type Manager,
+  readManagers,
+  type ShownValue,
+  shownValue,
+  type ValueType,
+  writerOf,
+} from "./shown-value.ts";

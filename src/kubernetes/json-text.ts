@@ -1,4 +1,5 @@
 import { budget, type Steps } from "../base/budget.ts";
+import { hasEntries, scalarText } from "../base/exact-number.ts";
 import { TextBuilder } from "../base/text-builder.ts";
 
 /** Writes a value as JSON in lines, with integers of any size. Begins no more entries once the text is too long. */
@@ -11,8 +12,7 @@ export function* jsonText(value: unknown, lengthMax: number): Steps<string> {
   const quoted = (text: string): string => JSON.stringify(text.slice(0, lengthMax));
   function* write(item: unknown, indent: string): Steps<void> {
     if (typeof item === "string") return append(quoted(item));
-    if (typeof item === "bigint") return append(String(item));
-    if (typeof item !== "object" || item === null) return append(JSON.stringify(item));
+    if (!hasEntries(item)) return append(scalarText(item));
     const names = Array.isArray(item) ? null : Object.keys(item);
     const count = (names ?? (item as unknown[])).length;
     const [first, last] = names === null ? "[]" : "{}";

@@ -2,6 +2,7 @@
 import { setMember } from "../api/json/index.ts";
 import { budget, type Steps } from "../base/budget.ts";
 import { utf8Text } from "../base/bytes.ts";
+import { exactNumber } from "../base/exact-number.ts";
 import { ComplexValueError, type ItemCounter } from "./decode-limits.ts";
 
 /** Maximum size of a list or map that is the key of a map, and is therefore shown as JSON. */
@@ -22,6 +23,11 @@ export function* decodeMessagePack(bytes: Uint8Array, counter: ItemCounter): Ste
 
 function isCollection(code: number): boolean {
   return (code >= 0x80 && code < 0xa0) || (code >= 0xdc && code <= 0xdf);
+}
+
+/** JSON would show NaN and the infinities as null. */
+function floatOf(value: number): number | string {
+  return Number.isFinite(value) ? value : String(value);
 }
 
 class MessagePackReader {
@@ -51,8 +57,8 @@ class MessagePackReader {
     if (code < 0x80) return code;
     if (code < 0xc0) return utf8Text(this.#take(code & 0x1f));
     if (code >= 0xe0) return code - 256;
-    if (code >= 0xcc && code <= 0xcf) return this.#unsigned(1 << (code - 0xcc));
-    if (code >= 0xd0 && code <= 0xd3) return this.#signed(1 << (code - 0xd0));
+    if (code >= 0xcc && code <= 0xce) return this.#unsigned(1 << (code - 0xcc));
+    if (code >= 0xd0 && code <= 0xd2) return this.#signed(1 << (code - 0xd0));
     if (code >= 0xd4 && code <= 0xd8) return this.#extension(1 << (code - 0xd4));
     switch (code) {
       case 0xc0:
@@ -62,9 +68,13 @@ class MessagePackReader {
       case 0xc3:
         return true;
       case 0xca:
-        return this.#view.getFloat32(this.#skip(4));
+        return floatOf(this.#view.getFloat32(this.#skip(4)));
       case 0xcb:
-        return this.#view.getFloat64(this.#skip(8));
+        return floatOf(this.#view.getFloat64(this.#skip(8)));
+      case 0xcf:
+        return exactNumber(String(this.#view.getBigUint64(this.#skip(8))));
+      case 0xd3:
+        return exactNumber(String(this.#view.getBigInt64(this.#skip(8))));
       case 0xc4:
       case 0xc5:
       case 0xc6:
@@ -121,15 +131,13 @@ class MessagePackReader {
   #unsigned(length: number): number {
     const at = this.#skip(length);
     if (length === 1) return this.#view.getUint8(at);
-    if (length === 2) return this.#view.getUint16(at);
-    return length === 4 ? this.#view.getUint32(at) : Number(this.#view.getBigUint64(at));
+    return length === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at);
   }
 
   #signed(length: number): number {
     const at = this.#skip(length);
     if (length === 1) return this.#view.getInt8(at);
-    if (length === 2) return this.#view.getInt16(at);
-    return length === 4 ? this.#view.getInt32(at) : Number(this.#view.getBigInt64(at));
+    return length === 2 ? this.#view.getInt16(at) : this.#view.getInt32(at);
   }
 
   #take(length: number): Uint8Array {

@@ -5,6 +5,7 @@ import { JsonTextError, parseJson } from "../api/json/index.ts";
 import { budget, runSteps, type Steps } from "../base/budget.ts";
 import { byteSizeText } from "../base/byte-size.ts";
 import { utf8Text } from "../base/bytes.ts";
+import { exactNumber, hasEntries } from "../base/exact-number.ts";
 import { ComplexValueError, type DecodeLimits, ItemCounter, TOOL_LIMITS } from "./decode-limits.ts";
 import { decodeObject, isKubernetesObject, type JsonObject } from "./decode-object.ts";
 import { goYaml } from "./go-yaml.ts";
@@ -100,7 +101,7 @@ function* plainForms(value: Uint8Array, counter: ItemCounter): Steps<ValueForms>
     if (provider !== undefined) return { ...none, text: encrypted(provider, key!) };
     const plain = { ...none, text };
     if (!/^\s*[[{]/.test(text)) return plain;
-    return withData(plain, yield* parseJson(text, (_, depth) => counter.add(depth)));
+    return withData(plain, yield* parseJson(text, (_, depth) => counter.add(depth), exactNumber));
   } catch (error) {
     if (!(error instanceof ComplexValueError || error instanceof JsonTextError)) throw error;
     const form = isKubernetes ? "an object of Kubernetes" : "MessagePack";
@@ -146,7 +147,7 @@ type KubernetesObject = JsonObject & { readonly metadata: JsonObject };
 function isObject(value: unknown): value is KubernetesObject {
   const { apiVersion, kind, metadata } = Object(value) as JsonObject;
   const isNamed = typeof apiVersion === "string" && typeof kind === "string";
-  return isNamed && typeof metadata === "object" && metadata !== null && !Array.isArray(metadata);
+  return isNamed && hasEntries(metadata) && !Array.isArray(metadata);
 }
 
 /** Changes the metadata of the object, because a copy of a large one would take too long. */

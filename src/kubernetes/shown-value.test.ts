@@ -31,7 +31,8 @@ test("a small value may not unpack to any size", () => {
 });
 
 test("JSON in lines is that of other programs", () => {
-  const property = fc.property(fc.jsonValue(), (value) => {
+  const property = fc.property(fc.json(), (text) => {
+    const value = JSON.parse(text);
     expect(runSteps(jsonText(value, Number.POSITIVE_INFINITY))).toBe(
       JSON.stringify(value, null, 2),
     );
@@ -80,4 +81,15 @@ test("indentation does not multiply a text beyond the limit", () => {
   const lines = `"a":${'{"a":'.repeat(90)}"${"a\\n".repeat(50_000)}"${"}".repeat(90)}`;
   const steps = shownValue({ value: objectWith(lines), mod_revision: 7 }, 100_000);
   expect(runSteps(steps)!.text.length).toBeWithin(100_001, 101_000);
+});
+
+test("numbers are shown as they are stored", () => {
+  const numbers = ["1.10", "0.12345678901234567891", "1e400", "-0", "1541815603606036481"];
+  const list = `[${numbers.join(",")}]`;
+  expect(shown(utf8(list)).text.replace(/\s/g, "")).toBe(list);
+  expect(shown(objectWith(`"a":${list}`)).text).toContain(`- ${numbers.join("\n- ")}\n`);
+  const packed = Buffer.from("93cfffffffffffffffffd38000000000000001ca7f800000", "hex");
+  expect(shown(packed).text.replace(/\s/g, "")).toBe(
+    '[18446744073709551615,-9223372036854775807,"Infinity"]',
+  );
 });

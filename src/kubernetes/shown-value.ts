@@ -57,10 +57,23 @@ export function* shownValue(
   return { type, types, text: shown, managers };
 }
 
-/** Returns the name of the program that wrote an object of Kubernetes last, or "". */
-export function* writerOf({ value }: StoredValue): Steps<string> {
+/** Returns the programs that manage the fields of an object of Kubernetes, the latest first. */
+export function* readManagers(value: Uint8Array): Steps<readonly Manager[]> {
   const { object } = yield* readForms(value, MEMBER_LIMITS);
-  return managersOf(object?.metadata.managedFields)[0]?.name ?? "";
+  return managersOf(object?.metadata.managedFields);
+}
+
+/**
+ * Returns the name of the program that made a change, or "" if that is not certain. The latest time
+ * does not tell, because scaling and removing fields record none. So exactly one program must have
+ * an entry that the previous revision lacks.
+ */
+export function writerOf(before: readonly Manager[], after: readonly Manager[]): string {
+  const idOf = ({ name, operation, subresource, time }: Manager): string =>
+    `${name}\n${operation}\n${subresource}\n${time}`;
+  const known = new Set(before.map(idOf));
+  const names = new Set(after.filter((each) => !known.has(idOf(each))).map(({ name }) => name));
+  return names.size === 1 ? [...names][0]! : "";
 }
 
 function managersOf(managedFields: unknown): Manager[] {

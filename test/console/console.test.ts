@@ -173,6 +173,20 @@ function consoleTests(): void {
     await page.locator("dialog li", { hasText: "later" }).waitFor();
   });
 
+  test("a last line break counts as a change, and is copied", async () => {
+    await writeKeys(member.url, [["token", "word"]]);
+    await writeKeys(member.url, [["token", "word\n"]]);
+    await open("/keys?key=token");
+    await page.evaluate(() => {
+      navigator.clipboard.writeText = async (text) => void Object.assign(window, { copied: text });
+    });
+    await press("Copy the value");
+    expect(await page.evaluate(() => window.copied)).toBe("word\n");
+    await page.getByRole("link", { name: "What changed" }).click();
+    await see("The size changed from 4 bytes to 5 bytes.");
+    expect(await page.innerText("article")).not.toContain("same value");
+  });
+
   test("a link to a form shows no form in a read-only console", async () => {
     await using reading = await startFilled("--console=read");
     for (const query of ["key=config/shop/banner&edit", "prefix=config/&new"]) {

@@ -15,21 +15,33 @@ import {
  */
 export type CountItem = (itemsBefore: number, depth: number) => void;
 
+type ToNumber = (text: string) => unknown;
+
 /** Integers that become a bigint. Converting longer ones would take more than linear time. */
 const LARGE_INTEGER = /^-?\d{1,1000}$/;
 
 /**
- * Returns what `JSON.parse` does, except that integers beyond 2^53 are bigints. Throws a
- * JsonTextError for invalid or too deeply nested JSON.
+ * Returns what `JSON.parse` does, except that integers beyond 2^53 are bigints. `toNumber` converts
+ * the text of the other numbers that are not short integers. Throws a JsonTextError for invalid or
+ * too deeply nested JSON.
  */
-export function* parseJson(text: string, count: CountItem): Steps<unknown> {
+export function* parseJson(
+  text: string,
+  count: CountItem,
+  toNumber: ToNumber = Number,
+): Steps<unknown> {
   const json = new JsonText(text, 0, true);
-  const value = yield* readValue(json, count, 1);
+  const value = yield* readValue(json, count, toNumber, 1);
   if (!json.skipSpace()) throw new JsonTextError("unexpected text after top-level value");
   return value;
 }
 
-function* readValue(json: JsonText, count: CountItem, depth: number): Steps<unknown> {
+function* readValue(
+  json: JsonText,
+  count: CountItem,
+  toNumber: ToNumber,
+  depth: number,
+): Steps<unknown> {
   if (json.charge()) yield;
   const code = json.peek();
   if (code === QUOTE) return yield* json.string();
@@ -37,7 +49,7 @@ function* readValue(json: JsonText, count: CountItem, depth: number): Steps<unkn
     const items: unknown[] = [];
     for (let hasMore = json.enter(); hasMore; hasMore = json.nextElement()) {
       count(items.length, depth);
-      items.push(yield* readValue(json, count, depth + 1));
+      items.push(yield* readValue(json, count, toNumber, depth + 1));
     }
     return items;
   }
@@ -48,7 +60,7 @@ function* readValue(json: JsonText, count: CountItem, depth: number): Steps<unkn
       count(memberCount++, depth);
       const name = yield* json.name();
       json.charge();
-      setMember(members, name, yield* readValue(json, count, depth + 1));
+      setMember(members, name, yield* readValue(json, count, toNumber, depth + 1));
     }
     return members;
   }
@@ -56,7 +68,7 @@ function* readValue(json: JsonText, count: CountItem, depth: number): Steps<unkn
   if (!(scalar instanceof NumberText)) return scalar;
   const number = Number(scalar.text);
   const isRounded = !Number.isSafeInteger(number) && LARGE_INTEGER.test(scalar.text);
-  return isRounded ? BigInt(scalar.text) : number;
+  return isRounded ? BigInt(scalar.text) : toNumber(scalar.text);
 }
 
 /** Sets a member with any name. An assignment to `__proto__` would change the prototype instead. */

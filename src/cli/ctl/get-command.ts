@@ -96,8 +96,9 @@ export const getCommand: Command<ControlContext> = {
       if (format !== "simple") badArguments("--decode is only for `--write-out=simple`");
       const { readableRecords } = await import("../output/readable-records.ts");
       const isList = request.range_end!.length > 0;
-      const text = readableRecords(response.kvs, isList, flags.flag("show-managed-fields"));
-      context.io.stdout.write(text);
+      const { stdout } = context.io;
+      const showsManagers = flags.flag("show-managed-fields");
+      stdout.write(readableRecords(response.kvs, isList, showsManagers, stdout.isTTY === true));
     });
   },
 };

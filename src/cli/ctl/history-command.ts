@@ -106,15 +106,15 @@ async function changeText(change: KeyChange, before: KeyChange | null): Promise<
   const { valueDiff, writerText } = await import("./past/value-text.ts");
   const kv = change.event!.kv!;
   const kind = kindOf(change);
-  const writer = kind === "deleted" ? "" : writerText(kv);
+  const recordOf = (each: KeyChange | null): KeyValue | undefined =>
+    each === null || each.event!.type === 1 ? undefined : each.event!.kv!;
+  const writer = kind === "deleted" ? "" : writerText(recordOf(before), kv);
   const lines = [
     `revision ${kv.mod_revision} (${kind})`,
     ...(change.second > 0 ? [`Date:   ${timeText(change.second)}`] : []),
     ...(writer === "" ? [] : [`Writer: ${writer}`]),
     ...(kv.lease === 0n ? [] : [`Lease:  ${leaseText(kv.lease)}`]),
   ];
-  const recordOf = (each: KeyChange | null): KeyValue | undefined =>
-    each === null || each.event!.type === 1 ? undefined : each.event!.kv!;
   const shown = kind === "deleted" ? [] : valueDiff(recordOf(before), kv);
   const body = shown.map((line) => `    ${line}\n`).join("");
   return `${lines.join("\n")}\n${body === "" ? "" : `\n${body}`}`;

@@ -1,4 +1,5 @@
 /** Compares two JSON values, and names what is different by its place in them. */
+import { hasEntries } from "../../base/exact-number.ts";
 
 type Parts = ReadonlyMap<string, unknown>;
 
@@ -19,7 +20,8 @@ function compare(place: string, before: unknown, after: unknown, changes: string
     else if (after === undefined) changes.push(`${place} is gone`);
     else if (before !== after) {
       const [from, to] = [before, after].map((value) => JSON.stringify(value, asText));
-      changes.push(`${place}: ${from} → ${to}`);
+      // Exact numbers are objects, which differ even if their texts do not.
+      if (from !== to || typeof before !== typeof after) changes.push(`${place}: ${from} → ${to}`);
     }
     return;
   }
@@ -30,11 +32,15 @@ function compare(place: string, before: unknown, after: unknown, changes: string
 
 /** Fields of a map; items of a list by their names, so that one more in front changes nothing else. */
 function partsOf(value: unknown): Parts | null {
-  if (typeof value !== "object" || value === null) return null;
+  if (!hasEntries(value)) return null;
   if (!Array.isArray(value)) return new Map(Object.entries(value));
-  const names = value.map((item) => String(item?.name ?? item?.type ?? ""));
+  const names = value.map((item) => nameOf(item?.name ?? item?.type ?? ""));
   const isNamed = !names.includes("") && new Set(names).size === names.length;
   return new Map(value.map((item, i) => [isNamed ? names[i]! : String(i), item]));
+}
+
+function nameOf(name: unknown): string {
+  return typeof name === "object" ? JSON.stringify(name, asText) : String(name);
 }
 
 function asText(_name: string, value: unknown): unknown {

@@ -30,3 +30,14 @@ test("people see when a key changed, and what is different", () => {
   expect(shown({ kv: record("x".repeat(99), 1) })[1]).toBe(`          ${"x".repeat(29)}…`);
   expect(shown({ type: 1, kv: record("", 0) })).toEqual([expect.stringContaining("delete  a")]);
 });
+
+test("only equal bytes are called the same value", () => {
+  const change = (before: string, after: string) =>
+    shown({ kv: record(after, 2), prev_kv: record(before, 1) }, 80)
+      .slice(1)
+      .join()
+      .trim();
+  expect(change('[1.1,{"name":2.50}]', '[1.10,{"name":2.50}]')).toBe("0: 1.1 → 1.10");
+  expect(change("[1]", "[ 1 ]")).toStartWith("(changed");
+  expect(change("[1]", "[1]")).toBe("(the same value)");
+});

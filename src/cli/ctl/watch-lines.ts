@@ -3,6 +3,7 @@
  * within an object of Kubernetes or in JSON, not the whole value.
  */
 import type { Event, KeyValue, WatchResponse } from "../../api/index.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import type { formsOf } from "../../kubernetes/index.ts";
 import { fitText } from "../output/fit-text.ts";
@@ -40,6 +41,12 @@ export class WatchLines {
   }
 
   #changes(before: KeyValue, after: KeyValue): string[] {
+    if (equalBytes(before.value, after.value)) return ["(the same value)"];
+    const changes = this.#visibleChanges(before, after);
+    return changes.length > 0 ? changes : ["(changed in a way that is not shown here)"];
+  }
+
+  #visibleChanges(before: KeyValue, after: KeyValue): string[] {
     const [old, now] = [this.#formsOf(before.value), this.#formsOf(after.value)];
     if (old.data !== undefined && now.data !== undefined) return changesBetween(old.data, now.data);
     const [from, to] = [this.#valueText(before), this.#valueText(after)];
@@ -55,7 +62,6 @@ export class WatchLines {
   #lines(changes: readonly string[]): string {
     const shown = changes.slice(0, CHANGES_MAX);
     const left = changes.length - shown.length;
-    if (changes.length === 0) shown.push("(the same value)");
     if (left > 0) shown.push(`… ${left} more`);
     return shown.map((line) => `          ${fitText(line, this.#columns() - 10)}\n`).join("");
   }

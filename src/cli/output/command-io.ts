@@ -6,6 +6,7 @@ export interface CommandIo {
 }
 
 export interface CommandOutput {
+  readonly isTTY?: boolean;
   write(data: string | Uint8Array): unknown;
 }
 

@@ -90,3 +90,21 @@ test("the history of an object names its writers, without the values", async () 
   expect(answer).not.toContain("value");
   expect(await text(`GET ${next}`)).toContain('"writer":"kubectl"');
 });
+
+test("the history names a writer only if the change shows who it was", async () => {
+  const { text, world } = setup();
+  const deployer = { manager: "deployer", time: "2026-01-01T00:00:00Z" };
+  const scaler = { manager: "scaler", subresource: "scale" };
+  for (const managedFields of [[deployer], [deployer, scaler], [deployer, scaler]]) {
+    const object = { apiVersion: "v1", kind: "A", metadata: { managedFields } };
+    await text("PUT /kv/web", {}, JSON.stringify(object));
+  }
+  const writers = async () =>
+    JSON.parse((await text("GET /kv/web?history&decode")).slice(4)).entries.map(
+      ({ writer }) => writer ?? "",
+    );
+  expect(await writers()).toEqual(["", "scaler", "deployer"]);
+  world.member.api.kv.compact({ revision: 3, physical: false }, newTestCall());
+  await world.settle();
+  expect(await writers()).toEqual(["", ""]);
+});

@@ -1,5 +1,6 @@
 /** The past of keys: all changes of one, and the revision that belongs to a time. */
-import type { KeyChange } from "../../api/index.ts";
+import { errCompacted, type KeyChange, type KeyValue } from "../../api/index.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parsePointInTime } from "../../base/point-in-time.ts";
 import { historyProblem, revisionAtRequest } from "../../client/index.ts";
 import { Refusal } from "./answers.ts";
@@ -44,28 +45,22 @@ export async function revisionOf({ query, client, signal }: PastCall): Promise<n
 }
 
 export async function answerHistory(call: PastCall, revision: number): Promise<Response> {
-  const { name: key, query, client, signal, memory, runAlone } = call;
+  const { name: key, query, client, signal, memory } = call;
   const { limit, decode, stale } = query;
   const serializable = stale !== undefined;
   const found = await client.history.keyHistory({ key, revision, limit, serializable }, { signal });
-  // The table of Kubernetes' fields is large, and most members never need it.
-  const decoder = decode === undefined ? null : await import("../../kubernetes/index.ts");
   const sizeOf = ({ event }: KeyChange): number => event!.kv!.key.length + event!.kv!.value.length;
   hold(
     memory,
     found.changes.reduce((sum, change) => sum + sizeOf(change), 0),
   );
-  const entries: ReturnType<typeof entryOfChange>[] = [];
-  for (const change of found.changes) {
+  const writers = decode === undefined ? null : await writersOf(call, found.changes);
+  const entries = found.changes.map((change, i) => {
     const { type, kv } = change.event!;
-    let shown = {};
-    if (type === 0 && decoder === null) shown = { value: kv!.value };
-    else if (type === 0) {
-      const writer = await runAlone(decoder!.writerOf(kv!));
-      shown = { bytes: kv!.value.length, ...(writer !== "" && { writer }) };
-    }
-    entries.push(entryOfChange(change, shown));
-  }
+    if (type !== 0) return entryOfChange(change, {});
+    if (writers === null) return entryOfChange(change, { value: kv!.value });
+    return entryOfChange(change, { bytes: kv!.value.length, writer: writers[i] || undefined });
+  });
   const nextPage = () =>
     pagePath(key, [
       "history",
@@ -76,6 +71,38 @@ export async function answerHistory(call: PastCall, revision: number): Promise<R
     ]);
   const next = found.more ? { next: nextPage() } : {};
   return largeJsonResponse(call, { compacted: found.compact_revision, entries, ...next });
+}
+
+/** Returns the program that made each change of an object of Kubernetes, or "". The latest change is first. */
+async function writersOf(call: PastCall, changes: readonly KeyChange[]): Promise<string[]> {
+  // The table of Kubernetes' fields is large, and most members never need it.
+  const { readManagers, writerOf } = await import("../../kubernetes/index.ts");
+  const records = changes.map(({ event }) => event!.kv!).reverse();
+  if (records.length === 0) return [];
+  const older = await valueBefore(call, records[0]!);
+  let before = older === null ? null : await call.runAlone(readManagers(older));
+  const writers: string[] = [];
+  for (const { value } of records) {
+    const after = await call.runAlone(readManagers(value));
+    writers.push(before === null ? "" : writerOf(before, after));
+    before = after;
+  }
+  return writers.reverse();
+}
+
+/** Returns the value that a change replaced, or null if it was compacted. */
+async function valueBefore(
+  { encoded, name: key }: PastCall,
+  { version, mod_revision }: KeyValue,
+): Promise<Uint8Array | null> {
+  if (version <= 1) return EMPTY_BYTES;
+  try {
+    const { kvs } = await encoded.range({ key, revision: mod_revision - 1, serializable: true });
+    return kvs[0]?.value ?? null;
+  } catch (error) {
+    if (error === errCompacted) return null;
+    throw error;
+  }
 }
 
 function entryOfChange({ event, second }: KeyChange, shown: object) {

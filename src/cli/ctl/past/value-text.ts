@@ -1,13 +1,15 @@
 /** Values and their changes for people. Loaded on demand, because the table of Kubernetes' fields is large. */
 import type { KeyValue } from "../../../api/index.ts";
 import { runSteps } from "../../../base/budget.ts";
-import { readableValue, writerOf } from "../../../kubernetes/index.ts";
+import { readableValue, readManagers, writerOf } from "../../../kubernetes/index.ts";
 import { plainLine } from "../../output/plain-line.ts";
 import { lineDiff } from "./line-diff.ts";
 
-/** Returns the name of the program that wrote an object of Kubernetes, or "". */
-export function writerText(kv: KeyValue): string {
-  return plainLine(runSteps(writerOf(kv)));
+/** Returns the name of the program that wrote an object of Kubernetes, or "" if it is not known. */
+export function writerText(before: KeyValue | undefined, after: KeyValue): string {
+  if (before === undefined && after.version !== 1) return "";
+  const old = before === undefined ? [] : runSteps(readManagers(before.value));
+  return plainLine(writerOf(old, runSteps(readManagers(after.value))));
 }
 
 /** Returns the changed lines of a value. A missing one has no lines. */

@@ -51,7 +51,8 @@ async function printKeys(context: UtilityContext, flags: FlagSet): Promise<void>
       return;
     }
     const { readableRecords } = await import("../../output/readable-records.ts");
-    stdout.write(readableRecords(records, isList, flags.flag("show-managed-fields")));
+    const showsManagers = flags.flag("show-managed-fields");
+    stdout.write(readableRecords(records, isList, showsManagers, stdout.isTTY === true));
   } finally {
     file.close();
   }

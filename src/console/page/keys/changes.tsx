@@ -9,7 +9,8 @@ interface ChangesProps {
 
 /** Shows two texts side by side, or one above the other on small screens. */
 export function Changes({ before, after }: ChangesProps) {
-  if (before === after) return <p class="empty">Both revisions have the same value.</p>;
+  // A form may leave out white space, managed fields or the end of a long value.
+  if (before === after) return <p class="empty">No difference is visible in this form.</p>;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it.
     <section class="difference" tabIndex={0} aria-label="Changes">

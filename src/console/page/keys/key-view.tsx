@@ -9,7 +9,7 @@ import type { KeyName } from "../state/key-name.ts";
 import type { ValueForm } from "../state/keys.ts";
 import { type Loaded, useData } from "../state/use-data.ts";
 import { mayWrite, useWrites } from "../state/writes.ts";
-import { countText } from "../text/format.ts";
+import { countOf, countText } from "../text/format.ts";
 import { Breadcrumb } from "./breadcrumb.tsx";
 import { Changes } from "./changes.tsx";
 import { Editor } from "./editor.tsx";
@@ -134,6 +134,14 @@ function ChangesSince({ name, since, form, value }: ChangesSinceProps) {
         From revision {countText(data.revision)} to {countText(value.revision)}.{" "}
         <a href={keyAddress(name, { revision: String(value.revision) })}>Show the value</a>
       </p>
+      {(data.isPart || value.isPart) && (
+        <p class="note">Only the beginning is compared, because the value is long.</p>
+      )}
+      {data.bytes !== value.bytes && (
+        <p class="note">
+          The size changed from {countOf(data.bytes, "byte")} to {countOf(value.bytes, "byte")}.
+        </p>
+      )}
       <Changes before={withoutRevision(data)} after={withoutRevision(value)} />
     </>
   );
