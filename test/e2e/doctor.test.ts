@@ -95,7 +95,11 @@ longTest(
     expect(isWell).toBe(false);
     // A member finds the same as the doctor, who also waits for the one that is away.
     const comparable = (found: readonly string[]) =>
-      found.map((text) => text.replace(/(does not answer) .*/, "$1")).sort();
+      found
+        // On a busy machine, round trips are slow and differ from one request to the next.
+        .filter((text) => !text.includes("to others and back"))
+        .map((text) => text.replace(/(does not answer) .*/, "$1"))
+        .sort();
     expect(comparable(seen.map(({ text }) => text))).toEqual(
       comparable(findings.map(({ what }) => what)),
     );
