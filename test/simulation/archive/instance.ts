@@ -79,6 +79,8 @@ export class Instance {
   closedMs = Number.POSITIVE_INFINITY;
   endMs = Number.POSITIVE_INFINITY;
   ending: Ending | null = null;
+  /** Whether it refused to start because a copy has later writes than the current timeline. */
+  isUndecided = false;
   member: Member | null = null;
   /** Whether it has found out that it was replaced. An instance in memory stays up then. */
   isReplaced = false;
@@ -283,6 +285,7 @@ export class Instance {
     world.note(`${this.name} ends: ${ending} ${reason}`);
     this.#stage.count(`ended: ${ending}`);
     this.ending = ending;
+    this.isUndecided = reason.includes("which timeline");
     this.endMs = nowMs;
     this.closedMs = Math.min(this.closedMs, nowMs);
     this.#isListening = false;

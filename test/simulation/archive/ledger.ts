@@ -156,13 +156,13 @@ export class Ledger {
     this.#generation++;
   }
 
-  /** Counts the writes of a copy as production's from now on. */
-  adopt(copy: Ledger, keys: ReadonlySet<string>): void {
+  /** Counts the writes of a copy as production's, acknowledged at `ackMs`. */
+  adopt(copy: Ledger, keys: ReadonlySet<string>, ackMs: number): void {
     const { nowMs } = this.#stage;
     for (const [key, write] of copy.writes) {
       if (this.writes.has(key)) continue;
       const droppedMs = keys.has(key) ? NEVER : nowMs;
-      this.writes.set(key, { ...write, ackMs: nowMs, droppedMs });
+      this.writes.set(key, { ...write, ackMs, droppedMs });
     }
   }
 

@@ -1,5 +1,5 @@
 /** Plays the operator and the platform: deploys, restarts, stops and restores production. */
-import { ArchiveProblem } from "../../../src/archive/index.ts";
+import { ArchiveProblem, readCurrent } from "../../../src/archive/index.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { type Bucket, LINK_FAULTS } from "./bucket.ts";
@@ -24,6 +24,8 @@ import {
 const STOP_MS_MAX = 45_000;
 /** Time in which production must work again once the faults have ended. */
 const RECOVERY_MS_MAX = 90_000;
+/** A promotion waits out the old owner's lease. */
+const PROMOTION_MS_MAX = 4000;
 const REVISION_BUMP = 1e12;
 /** A faster store would make a flood of writes too expensive to simulate. */
 const FLOOD_LATENCY_MS_MIN = 20;
@@ -294,7 +296,7 @@ export class Operator {
     const promoted = ending === "stopped" && (await restore(files, { kind: "newest" }, timeline));
     if (timeline === "" || !promoted || promoted instanceof ArchiveProblem) return;
     this.#ledger.restored(promoted.keys, this.#fleet.running);
-    this.#ledger.adopt(ledger, promoted.keys);
+    this.#ledger.adopt(ledger, promoted.keys, this.#stage.nowMs + PROMOTION_MS_MAX);
     await promote(files, timeline);
     await this.#replaceRetired(this.#random.chance(0.5) ? instance.disk : null);
   }
@@ -423,6 +425,7 @@ export class Operator {
         for (const instance of fleet.latest()) if (!instance.isUp) fleet.restart(instance);
       } else if (fleet.running.length === 0) {
         const last = fleet.instances.at(-1)!;
+        if (last.isUndecided) await this.#confirmCurrent();
         const needsDisk = this.#restores.coveredFromMs > this.#stage.nowMs;
         const isUsable = last.ending !== "refused" && this.#random.chance(0.5);
         if (needsDisk || isUsable) fleet.restart(last);
@@ -434,6 +437,15 @@ export class Operator {
       await this.#wait(1000, 3000);
     }
     this.#stage.report("no-progress", "production does not start");
+  }
+
+  /** Ends the copies, and tells the archive that its current timeline is still the right one. */
+  async #confirmCurrent(): Promise<void> {
+    const { files } = this.#bucket;
+    for (const instance of this.#copies.flatMap(({ running }) => running)) instance.kill();
+    await this.#wait(1000, 2000);
+    this.#stage.announce("confirm the current timeline");
+    await promote(files, (await readCurrent(files))!.timeline);
   }
 
   /** Ends all faults, and waits until every late request has arrived and production works. */

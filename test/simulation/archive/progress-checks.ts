@@ -61,6 +61,7 @@ export async function checkStart(
   const hasRival = instances.some(
     (other) => other !== instance && Math.min(other.readyMs, other.endMs) >= startMs,
   );
+  if (instance.isUndecided) return;
   if (hasRival || instance.ending === "killed" || !stage.isCalm(startMs, stage.nowMs)) return;
   stage.count("checked: start");
   if (isReady === undefined) stage.report("takeover-slow", `${name} does not serve in time`);
