@@ -1,7 +1,12 @@
 import { expect, test } from "bun:test";
-import { greetingOf, otherPortsOf } from "./greeting.ts";
+import { allowsHints, greetingOf, otherPortsOf } from "./greeting.ts";
 
-const greet = (url: string, program = "etcd", environment = {}, console: "auto" | "off" = "auto") =>
+const greet = (
+  url: string,
+  program = "cairn",
+  environment = {},
+  console: "auto" | "off" = "auto",
+) =>
   greetingOf(
     { "listen-client-urls": [url], console, "enable-grpc-gateway": true },
     program,
@@ -18,14 +23,13 @@ test("the command to try belongs to the one that started the member", () => {
   expect(greet(url, "cairn", { npm_lifecycle_event: "npx" })).toContain(
     "terminal: npx cairn-kv ctl put",
   );
-  expect(greet(url, "dist/etcd")).toContain("terminal: dist/etcdctl put");
-  expect(greet(url, "etcd", {}, "off")).not.toContain("browser");
+  expect(greet(url, "cairn", {}, "off")).not.toContain("browser");
   expect(greet(url, "./cairn")).toContain("terminal: ./cairn ctl put");
 });
 
 test("another address is named, and none that stands for all", () => {
   expect(greet("http://0.0.0.0:12379")).toContain("--endpoints=http://127.0.0.1:12379 put");
-  expect(greet("http://[::]:2379")).toContain("terminal: etcdctl put");
+  expect(greet("http://[::]:2379")).toContain("terminal: cairn ctl put");
 });
 
 test("with TLS no command is given that would fail", () => {
@@ -48,4 +52,10 @@ test("beside an etcd with the same ports, others are named", () => {
   expect(otherPortsOf(config, "no space left on device", {})).toBe("");
   const own = { ...config, "listen-peer-urls": ["http://10.0.0.1:2380"] };
   expect(otherPortsOf(own, problem, {})).toBe("");
+});
+
+test("hints appear neither in a JSON log nor under the name etcd", () => {
+  expect(allowsHints({ "log-format": "console" }, "cairn")).toBeTrue();
+  expect(allowsHints({ "log-format": "json" }, "cairn")).toBeFalse();
+  expect(allowsHints({ "log-format": "console" }, "/usr/bin/etcd")).toBeFalse();
 });

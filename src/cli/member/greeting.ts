@@ -3,7 +3,16 @@ import type { Config } from "../../member/settings/index.ts";
 
 /** Addresses that mean every address of the machine. */
 const ANY_ADDRESS = /^(\w+:\/\/)(?:0\.0\.0\.0|\[::\])(?=:)/;
+const ETCD_PROGRAM = /(^|\/)etcd$/;
 const DEFAULT_URL = /^http:\/\/(?:localhost|127\.0\.0\.1):2379$/;
+
+/**
+ * Returns whether plain text may follow the log on a terminal. Containers often have a terminal too,
+ * and programs that read their output expect only JSON, or only what etcd prints.
+ */
+export function allowsHints(config: Pick<Config, "log-format">, program: string): boolean {
+  return config["log-format"] === "console" && !ETCD_PROGRAM.test(program);
+}
 
 /** Says where the member listens, how to stop it, and what to try next. */
 export function greetingOf(
@@ -47,5 +56,5 @@ function clientOf(
 ): string {
   if (environment.npm_lifecycle_event === "start") return "npm run --silent ctl --";
   if (environment.npm_lifecycle_event === "npx") return "npx cairn-kv ctl";
-  return /(^|\/)etcd$/.test(program) ? `${program}ctl` : `${program} ctl`;
+  return `${program} ctl`;
 }

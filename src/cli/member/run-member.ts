@@ -20,7 +20,7 @@ import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts
 import { TlsConfigError } from "../../tls/index.ts";
 import { ownProgram } from "../own-program.ts";
 import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";
-import { greetingOf, otherPortsOf } from "./greeting.ts";
+import { allowsHints, greetingOf, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "./refuse.ts";
@@ -55,18 +55,19 @@ export async function runMember(
     stopped: () => process.exit(EXIT_OK),
   };
   dieOfQuit(log);
+  const showsHints = process.stderr.isTTY && allowsHints(config, process.argv0);
   try {
     if (findPeers === undefined) await startMember(config, host);
     else await startWithPeers(config, host, findPeers);
   } catch (error) {
     const status = failOf(error, log);
-    if (process.stderr.isTTY) {
+    if (showsHints) {
       process.stderr.write(otherPortsOf(config, (error as Error).message, process.env));
     }
     return status;
   }
   notifySupervisor(process.env.NOTIFY_SOCKET ?? "", log);
-  if (process.stderr.isTTY) {
+  if (showsHints) {
     process.stderr.write(greetingOf(config, process.argv0, process.env));
   }
   return STAYS;
