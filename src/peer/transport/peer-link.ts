@@ -240,6 +240,11 @@ export class PeerLink implements ConnectionOwner {
       "peer-url": url,
       "peer-version": serverVersion,
     });
+    // Bitnami's start script waits for this line of etcd.
+    this.#logger.info("established TCP streaming connection with remote peer", {
+      "local-member-id": this.#services.memberId.toString(16),
+      "remote-peer-id": this.member.toString(16),
+    });
     connection.ping(this.#activeSinceMs);
     connection.receive(head);
   }

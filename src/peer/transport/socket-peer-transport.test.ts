@@ -146,6 +146,8 @@ describe("connections", () => {
     const again = await start({ id: b.id });
     join(a, again);
     await until(() => a.isConnectedTo(again) && again.isConnectedTo(a));
+    const established = "established TCP streaming connection with remote peer";
+    await until(() => texts(again).includes(established));
     a.transport.send([a.beat(b.id, 5)]);
     await until(() => again.messages.length === 1);
     expect(a.transport.statistics()[0]!.counters.disconnects).toBe(1);
