@@ -5,6 +5,7 @@
 import { readFile } from "node:fs/promises";
 import { base64Bytes } from "../../base/bytes.ts";
 import { fileErrorText } from "../../base/file-error-text.ts";
+import { plainUtf8 } from "../../base/plain-utf8.ts";
 import type { Clock } from "../clock.ts";
 import type { Logger } from "../logger.ts";
 import type { ObjectKey, ObjectKeys } from "../object-keys.ts";
@@ -89,7 +90,8 @@ export class KeyList implements ObjectKeys {
 
 async function readKeys({ kind, text }: KeySource): Promise<readonly ObjectKey[] | string> {
   try {
-    return keysOf(kind === "file" ? await readFile(text, "utf8") : await outputOf(text));
+    const bytes = kind === "file" ? await readFile(text) : await outputOf(text);
+    return keysOf(plainUtf8(bytes).toString());
   } catch (error) {
     return kind === "file" ? fileErrorText("open", text, error) : (error as Error).message;
   }
@@ -101,7 +103,7 @@ async function readKeys({ kind, text }: KeySource): Promise<readonly ObjectKey[]
  */
 function keysOf(text: string): readonly ObjectKey[] | string {
   const keys: ObjectKey[] = [];
-  for (const [at, line] of text.split("\n").entries()) {
+  for (const [at, line] of text.split(/\r\n|\r|\n/).entries()) {
     const word = line.trim();
     if (word === "" || word.startsWith("#")) continue;
     if (!KEY.test(word)) {
@@ -116,12 +118,12 @@ function keysOf(text: string): readonly ObjectKey[] | string {
  * Returns the output of a command. No message has it, because it may be a key. The command may have
  * a password, so it is passed in the environment, which `ps` does not show.
  */
-async function outputOf(command: string): Promise<string> {
+async function outputOf(command: string): Promise<Buffer> {
   const { execFile } = await import("node:child_process");
   const options = {
     timeout: COMMAND_MS,
     maxBuffer: OUTPUT_BYTES_MAX,
-    encoding: "utf8",
+    encoding: "buffer",
     env: { ...process.env, CAIRN_KEY_COMMAND: command },
   } as const;
   return new Promise((resolve, reject) => {
@@ -132,7 +134,7 @@ async function outputOf(command: string): Promise<string> {
         reject(new Error("there is no /bin/sh to run it; --archive-key-file needs none"));
         return;
       }
-      const said = stderr.trim().slice(-SAID_CHARACTERS_MAX);
+      const said = stderr.toString().trim().slice(-SAID_CHARACTERS_MAX);
       const why = error.killed ? "gave no answer in time" : `ended with status ${error.code}`;
       reject(new Error(`the command ${why}${said === "" ? "" : `: ${said}`}`));
     });
