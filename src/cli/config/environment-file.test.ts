@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { readEnvironmentFile } from "./environment-file.ts";
 
+const read = (text: string) => readEnvironmentFile(Buffer.from(text));
+
 test.each([
   ['ETCD_NAME="m1"\nexport ETCD_DEBUG=true\n# ETCD_X=1\n', { ETCD_NAME: "m1", ETCD_DEBUG: "true" }],
   ["ETCD_NAME=m1\rETCD_DEBUG='a b'\r", { ETCD_NAME: "m1", ETCD_DEBUG: "a b" }],
@@ -9,13 +11,24 @@ test.each([
     { ETCD_INITIAL_CLUSTER: "a=http://a:1,b=http://b:1" },
   ],
 ])("readEnvironmentFile reads %j", (text, variables) => {
-  expect(readEnvironmentFile(text)).toEqual({ variables, problems: [] });
+  const file = read(text);
+  expect([file?.variables, file?.problems]).toEqual([variables, []]);
 });
 
 test("readEnvironmentFile tells of comments that are part of a value", () => {
-  const file = readEnvironmentFile('ETCD_NAME="m1"  # the first\nETCD_DEBUG="a # b"\n');
+  const file = read('ETCD_NAME="m1"  # the first\nETCD_DEBUG="a # b"\n');
   expect(file?.problems).toEqual([
     "the comment behind ETCD_NAME is a part of its value: put it on its own line",
   ]);
-  expect(readEnvironmentFile("name: m1\n")).toBeNull();
+  expect(read("name: m1\n")).toBeNull();
+});
+
+test("readEnvironmentFile warns of lines that systemd drops", () => {
+  expect(read("ETCD_NAME=m1\nexport ETCD_DATA_DIR=/a\n")?.warnings).toEqual([
+    'systemd ignores ETCD_DATA_DIR because its line begins with "export"',
+  ]);
+  expect(read("\ufeffETCD_NAME=m1\n")?.warnings).toEqual([expect.stringContaining("order mark")]);
+  expect(read("\ufeff# A comment\nETCD_NAME=m1\n")?.warnings).toEqual([]);
+  const wide = readEnvironmentFile(Buffer.from("\ufeffETCD_NAME=m1\n", "utf16le"));
+  expect(wide?.warnings).toEqual([expect.stringContaining("UTF-16")]);
 });

@@ -1,25 +1,39 @@
 /** Reads ETCD_ variables from a file as systemd does, which starts members with it. */
+import { plainUtf8 } from "../../base/plain-utf8.ts";
 
 export interface EnvironmentFile {
   readonly variables: Readonly<Record<string, string>>;
   readonly problems: readonly string[];
+  /** Lines that systemd drops, although other programs that read such files may accept them. */
+  readonly warnings: readonly string[];
 }
 
-const VARIABLE = /^\s*(?:export\s+)?(ETCD_\w+)\s*=\s*(.*?)\s*$/;
+const VARIABLE = /^\s*(export\s+)?(ETCD_\w+)\s*=\s*(.*?)\s*$/;
 const QUOTED = /^(["'])(.*)\1$/;
 
 /** Returns null for a file without such variables. */
-export function readEnvironmentFile(text: string): EnvironmentFile | null {
+export function readEnvironmentFile(bytes: Uint8Array): EnvironmentFile | null {
+  const plain = plainUtf8(bytes);
+  const text = plain.toString();
+  const warnings: string[] = [];
+  if (bytes[0] === 0xff || bytes[0] === 0xfe) {
+    warnings.push("systemd cannot read a file in UTF-16: save it as UTF-8");
+  } else if (plain.length < bytes.length && VARIABLE.test(text.split(/[\r\n]/, 1)[0]!)) {
+    warnings.push("systemd ignores the first line because of its byte order mark: remove the mark");
+  }
   const variables: Record<string, string> = {};
   const problems: string[] = [];
   // A backslash at the end of a line joins it with the next one.
   for (const line of text.replace(/\\(\r\n|\r|\n)/g, "").split(/\r\n|\r|\n/)) {
-    const [, name, value = ""] = VARIABLE.exec(line) ?? [];
+    const [, exported, name, value = ""] = VARIABLE.exec(line) ?? [];
     if (name === undefined) continue;
+    if (exported !== undefined) {
+      warnings.push(`systemd ignores ${name} because its line begins with "export"`);
+    }
     variables[name] = value.replace(QUOTED, "$2");
     if (!QUOTED.test(value) && /\s#/.test(value)) {
       problems.push(`the comment behind ${name} is a part of its value: put it on its own line`);
     }
   }
-  return Object.keys(variables).length === 0 ? null : { variables, problems };
+  return Object.keys(variables).length === 0 ? null : { variables, problems, warnings };
 }

@@ -5,7 +5,6 @@
  */
 import { readFileSync } from "node:fs";
 import { fileErrorText } from "../../base/file-error-text.ts";
-import { plainUtf8 } from "../../base/plain-utf8.ts";
 import { checkSettings } from "./check-settings.ts";
 import { readEnvironmentFile } from "./environment-file.ts";
 
@@ -26,16 +25,17 @@ export async function runConfig([word, ...args]: readonly string[]): Promise<num
   }
   const [first = ""] = args;
   if (first === "" || first.startsWith("-")) return say(await checkSettings(args, process.env));
-  let text: string;
+  let bytes: Uint8Array;
   try {
-    text = plainUtf8(readFileSync(first)).toString();
+    bytes = readFileSync(first);
   } catch (error) {
     process.stderr.write(`Error: ${fileErrorText("open", first, error)}\n`);
     return 1;
   }
-  const file = readEnvironmentFile(text);
+  const file = readEnvironmentFile(bytes);
   const rest = args.slice(1);
   if (file !== null) {
+    for (const warning of file.warnings) process.stderr.write(`Warning: ${warning}\n`);
     const { report, problems } = await checkSettings(rest, file.variables);
     return say({ report, problems: [...file.problems, ...problems] });
   }
