@@ -30,7 +30,8 @@ export function compileExecutable(target: Target | null): string {
     "--no-compile-autoload-bunfig",
     "--define",
     "process.env.NODE_ENV='\"production\"'",
-    "--compile-exec-argv=--disallow-code-generation-from-strings=strict",
+    // Like etcd's programs, connections without a CA file trust the authorities of the system.
+    "--compile-exec-argv=--disallow-code-generation-from-strings=strict --use-system-ca",
     `--outfile=${outfile}`,
   ];
   if (target !== null) args.push(`--target=${target.name}`);
