@@ -41,6 +41,13 @@ import { startFields } from "./start-fields.ts";
 /** File descriptors reserved for the member itself; clients get the rest. The number is etcd's. */
 const RESERVED_DESCRIPTORS = 150;
 
+/**
+ * Time after which a member that is not ready opens its client ports. Otherwise a supervisor that
+ * probes them would never start the members that are missing for a quorum. During a normal restart
+ * the ports stay closed, so that clients fail over at once.
+ */
+const EARLY_OPENING_MS = 3000;
+
 /** Problem of the process or its certificates that keeps the member from listening. */
 export class ListenerProblem extends StartProblem {
   override name = "ListenerProblem";
@@ -145,6 +152,7 @@ async function serve(
   const early = [...listeners.peer, ...listeners.metrics];
   await Promise.all(early.map((listener) => listener.start()));
   for (const address of config["listen-metrics-urls"]) log.info("serving metrics", { address });
+  for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   await peers.meet?.(member.edge);
   running.archive = opened?.archive(running, host) ?? null;
   await new Promise<void>((ready, refuse) => member.start(ready, refuse));

@@ -113,6 +113,14 @@ export const divergences: readonly Divergence[] = [
       "the watcher, with the reason",
   },
   {
+    id: "client-port-before-ready",
+    section: "clusters",
+    topic: "Connections to a member that is not ready, such as one that waits for a quorum",
+    etcd: "Are accepted at once, and wait until it is ready",
+    cairn:
+      "Are refused for the first 3 seconds, and with `--socket-reuse-port` until it is ready. Later ones are accepted, and wait for up to 10 seconds",
+  },
+  {
     id: "api-level",
     section: "newer",
     topic: "Version in Status, `/version` and metrics",

@@ -3,9 +3,11 @@
 
 import { afterAll, describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { makeAuthority } from "../certificates.ts";
 import { freePort } from "../reference-etcd.ts";
+import { until } from "../until.ts";
 import {
   health,
   memberFlags,
@@ -18,6 +20,16 @@ import {
 afterAll(removeServerDirectories);
 
 const READY = "ready to serve client requests";
+
+function acceptsConnections(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(port, "127.0.0.1", () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.on("error", () => resolve(false));
+  });
+}
 
 describe("a running server", () => {
   test.each([["SIGTERM", "terminated"] as const, ["SIGINT", "interrupt"] as const])(
@@ -143,7 +155,7 @@ describe("a running server", () => {
     const [status, text] = await page("/readyz");
     expect(status).toBe(503);
     expect(text).toContain("[-]linearizable_read failed: etcdserver: request timed out\n");
-    expect(fetch(client!)).rejects.toThrow();
+    await until(() => acceptsConnections(ports[0]!));
     member.signal("SIGTERM");
     expect((await member.ended).signal).toBe("SIGTERM");
   });

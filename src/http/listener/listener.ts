@@ -16,6 +16,7 @@ import {
   type Logger,
   pause,
   ResponsiveClock,
+  type Timer,
 } from "../../io/index.ts";
 import {
   type CertificateReload,
@@ -84,6 +85,8 @@ const DEFAULT_HANDSHAKE_TIMEOUT_MS = 10_000;
 const DEFAULT_HEADER_TIMEOUT_MS = 5 * 60_000;
 /** Connections with an expired certificate end at the second check. */
 const DEFAULT_CERTIFICATE_CHECK_MS = 25_000;
+/** Maximum time that a connection waits for `start`. Without a reader, its end may go unnoticed. */
+const HELD_MS_MAX = 10_000;
 const POLL_INTERVAL_MS = 10;
 /** Time to wait for close events, which come in later turns of the event loop. */
 const CLOSE_WAIT_MS_MAX = 1000;
@@ -115,6 +118,10 @@ export class Listener implements SessionServices {
   #releaseTls: (() => void) | null = null;
   #dirty: Http2Session[] = [];
   #stopping = false;
+  #listening: Promise<void> | null = null;
+  #earlyOpening: Timer | null = null;
+  /** Functions that continue the connections which wait for `start`; null if none have to wait. */
+  #held: Set<() => void> | null = null;
 
   constructor(options: ListenerOptions) {
     this.#options = options;
@@ -152,8 +159,32 @@ export class Listener implements SessionServices {
     return this.#connectionCount > 0 ? 0 : this.clock.monotonicMs() - this.#idleSinceMs;
   }
 
-  /** Starts to listen. Rejects with the system's error, or with TlsConfigError. */
+  /**
+   * Opens the port after `delayMs` unless `start` was called by then. TCP probes then succeed, but
+   * no request is read before `start`.
+   */
+  openEarly(delayMs: number): void {
+    const { descriptor, reusePort } = this.#options;
+    // A supervisor's socket is open already, and on a shared port another process may be serving.
+    if (descriptor !== undefined || reusePort === true || this.#stopping) return;
+    this.#earlyOpening = this.clock.setTimer(delayMs, () => {
+      this.#held = new Set();
+      this.#listening = Promise.try(() => this.#listen());
+      // A failure is reported by `start`.
+      this.#listening.catch(() => {});
+    });
+  }
+
+  /** Starts to serve. Rejects with the system's error, or with TlsConfigError. */
   start(): Promise<void> {
+    this.#earlyOpening?.cancel();
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const resume of held) resume();
+    return this.#listening ?? this.#listen();
+  }
+
+  #listen(): Promise<void> {
     const secure = this.#address.tls ? this.#tlsServer() : null;
     const { alsoPlain = false } = this.#options;
     if (alsoPlain) this.#upgrades = secure;
@@ -176,6 +207,7 @@ export class Listener implements SessionServices {
   /** Accepts no more connections, gives running calls at most `graceMs` to finish, and closes everything. */
   async stop(graceMs: number): Promise<void> {
     this.#stopping = true;
+    this.#earlyOpening?.cancel();
     this.#releaseTls?.();
     this.#certificates?.stop();
     this.#server?.close();
@@ -296,7 +328,28 @@ export class Listener implements SessionServices {
   }
 
   #onPlain(socket: Socket): void {
-    if (!this.#admit(socket)) return;
+    if (this.#admit(socket)) this.#whenStarted(socket, () => this.#startPlain(socket));
+  }
+
+  #whenStarted(socket: Socket, serve: () => void): void {
+    const held = this.#held;
+    if (held === null) {
+      serve();
+      return;
+    }
+    const timer = this.clock.setTimer(HELD_MS_MAX, () => socket.destroy());
+    const resume = (): void => {
+      timer.cancel();
+      if (!socket.destroyed) serve();
+    };
+    held.add(resume);
+    socket.on("close", () => {
+      timer.cancel();
+      held.delete(resume);
+    });
+  }
+
+  #startPlain(socket: Socket): void {
     this.#peek(socket, {
       peerAddress: peerAddressOf(socket),
       peerName: "",
@@ -335,8 +388,10 @@ export class Listener implements SessionServices {
       httpVersion: "1.1",
       requests: this.pool.requests.open(),
     };
-    if (socket.alpnProtocol === "h2") this.#startHttp2(socket, info, null);
-    else this.#peek(socket, info);
+    this.#whenStarted(socket, () => {
+      if (socket.alpnProtocol === "h2") this.#startHttp2(socket, info, null);
+      else this.#peek(socket, info);
+    });
   }
 
   /** Waits for enough bytes to know the protocol. */

@@ -1,0 +1,70 @@
+import { afterEach, expect, test } from "bun:test";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { until } from "../../../test/until.ts";
+import { Background, silentLogger } from "../../io/index.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { Listener } from "./listener.ts";
+
+const cleanups: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+});
+
+function setup(reusePort = false) {
+  const clock = new SimClock();
+  const served: string[] = [];
+  const listener = new Listener({
+    clock,
+    background: new Background(clock),
+    logger: silentLogger,
+    url: "http://127.0.0.1:0",
+    reusePort,
+    fetch: (request) => {
+      served.push(request.url);
+      return new Response("served");
+    },
+  });
+  cleanups.push(async () => {
+    await until(() => listener.connectionCount === 0);
+    await listener.stop(0);
+  });
+  listener.openEarly(1000);
+  const port = () => (listener.address as { port?: number }).port;
+  const request = async () => {
+    await until(() => port() !== undefined);
+    const socket = connect(port()!, "127.0.0.1").on("error", () => {});
+    cleanups.push(() => socket.destroy());
+    socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+    await until(() => listener.connectionCount === 1);
+    return socket;
+  };
+  return { clock, listener, served, port, request };
+}
+
+test("a port that opens early accepts connections, and serves them after the start", async () => {
+  const { clock, listener, served, port, request } = setup();
+  expect(port()).toBeUndefined();
+  clock.advance(1000);
+  const socket = await request();
+  expect(served).toEqual([]);
+  await listener.start();
+  expect(String(await once(socket, "data"))).toStartWith("HTTP/1.1 200");
+});
+
+test("a connection does not wait for the start for ever", async () => {
+  const { clock, listener, served, request } = setup();
+  clock.advance(1000);
+  await request();
+  clock.advance(10_000);
+  await until(() => listener.connectionCount === 0);
+  expect(served).toEqual([]);
+});
+
+test.each(["stopped", "shared"])("the port of a %s listener does not open early", async (kind) => {
+  const { clock, listener, port } = setup(kind === "shared");
+  if (kind === "stopped") await listener.stop(0);
+  clock.advance(1000);
+  await new Promise(setImmediate);
+  expect(port()).toBeUndefined();
+});
