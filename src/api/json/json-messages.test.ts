@@ -5,6 +5,7 @@ import protobuf from "protobufjs";
 import { runSteps } from "../../base/budget.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { runs } from "../../io/testing/test-seed.ts";
+import { encodeWatchRequest } from "../generated/messages.ts";
 import { METHODS } from "../generated/methods.ts";
 import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS } from "../generated/tables.ts";
 import { camelName } from "../message-shape.ts";
@@ -245,3 +246,15 @@ test("damaged bodies are answered, never thrown at", () => {
     { numRuns: runs(1500) },
   );
 });
+
+test.each([7, Number.MAX_SAFE_INTEGER, 2n ** 53n, 2n ** 53n + 1n, -(2n ** 63n)])(
+  "the watch id %p stays exact in JSON and in stepwise decoding",
+  (watch_id) => {
+    const request = { cancel_request: { watch_id } };
+    const body = Buffer.from(`{"cancel_request":{"watch_id":${watch_id}}}`);
+    expect(decodeJsonNow("WatchRequest", body)).toMatchObject({ message: request });
+    const bytes = encoded(encodeWatchRequest, request);
+    expect(runSteps(decodeInSteps("WatchRequest", bytes, openMeter()))).toMatchObject(request);
+    expect(jsonText("WatchResponse", { watch_id })).toBe(`{"watch_id":"${watch_id}"}`);
+  },
+);
