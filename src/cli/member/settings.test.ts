@@ -426,6 +426,8 @@ test.each([
     "v2-deprecation",
   ].map((key) => `${key}: ""`),
   "log-outputs: []",
+  "watch-progress-notify-interval: 0",
+  "warning-unary-request-duration: 0",
   "self-signed-cert-validity: 0",
 ])("%s in a file means the default", (line) => {
   expect(configOf(fromFile(line))).toEqual(configOf(fromFile("")));

@@ -118,6 +118,11 @@ function fillDefaults(
   if (values["backend-batch-limit"] === 0) values["backend-batch-limit"] = 10_000;
   if (values["compaction-batch-limit"] === 0) values["compaction-batch-limit"] = 1000;
   if (values["compaction-sleep-interval"] === 0) values["compaction-sleep-interval"] = 10;
+  if (values["warning-unary-request-duration"] === 0)
+    values["warning-unary-request-duration"] = 300;
+  if ((values["watch-progress-notify-interval"] as number) <= 0) {
+    values["watch-progress-notify-interval"] = 600_000;
+  }
   if (values["auto-compaction-retention"] === "") values["auto-compaction-retention"] = "0";
   if (!given.values.has("initial-cluster")) {
     const peers = values["initial-advertise-peer-urls"] as string[];
