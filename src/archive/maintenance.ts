@@ -81,6 +81,8 @@ export class Maintenance {
   #isRunning = false;
   #auditDueMs = 0;
   #auditedNumber = 0;
+  /** Log object before which only an audit merges, so that a start does not read its files twice. */
+  #mergeFromNumber = 0;
   #retryAtMs = 0;
   #prunedMs = Number.NEGATIVE_INFINITY;
   /** Start of this process, or the latest jump of its wall clock. */
@@ -102,6 +104,7 @@ export class Maintenance {
     this.#auditedNumber = end.number;
     if (log === null) return;
     this.#merger.refresh(end.timeline, log.listing, log.after);
+    this.#mergeFromNumber = end.number + this.#mergeCount();
     this.#auditDueMs = this.#deps.clock.monotonicMs() + FIRST_AUDIT_MS;
   }
 
@@ -143,14 +146,16 @@ export class Maintenance {
       this.#auditDueMs = nowMs + AUDIT_MS;
       this.#auditedNumber = position.number;
       void this.#run(this.#audit(position));
-    } else if (isOwner() && this.#merger.isDue(this.#mergeCount())) {
-      void this.#run(this.#merger.merge(this.#mergeCount()));
+    } else if (isOwner() && position.number >= this.#mergeFromNumber) {
+      const count = this.#mergeCount();
+      if (this.#merger.isDue(count)) void this.#run(this.#merger.merge(count));
     }
   }
 
   #switchTo(timeline: string): void {
     this.#timeline = timeline;
     this.#begun = null;
+    this.#mergeFromNumber = 0;
     this.forget();
   }
 
@@ -226,8 +231,10 @@ export class Maintenance {
     ) {
       await this.#writeBase(end, null);
     }
-    await removeLogs(archive, listing, replaced(listing));
-    await this.#merger.merge(this.#mergeCount());
+    // The log grows during the removals, and a successor would have to read each new object.
+    const merge = (): Promise<boolean> => this.#merger.merge(this.#mergeCount());
+    await removeLogs(archive, listing, replaced(listing), merge);
+    await merge();
     await this.#prune(timeline);
   }
 
