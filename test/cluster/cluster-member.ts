@@ -105,7 +105,8 @@ export class ClusterMember {
     this.#child = Bun.spawn({
       cmd: [
         ...this.command,
-        ...["--name", this.name, "--data-dir", this.dataDirectory],
+        ...["--name", this.name],
+        ...(flags.includes("--in-memory") ? [] : ["--data-dir", this.dataDirectory]),
         ...["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
         ...["--listen-peer-urls", `http://127.0.0.1:${peerPort}`],
         ...["--initial-advertise-peer-urls", this.advertisedPeerUrl],

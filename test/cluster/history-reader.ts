@@ -18,6 +18,10 @@ export class HistoryReader {
   readonly #revisions: RevisionChanges[] = [];
   #compactedRevision = 0;
 
+  get revisions(): readonly RevisionChanges[] {
+    return this.#revisions;
+  }
+
   get lastRevision(): number {
     return this.#revisions.at(-1)?.revision ?? firstRevision;
   }
