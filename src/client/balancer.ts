@@ -1,6 +1,7 @@
 /**
  * Chooses the connection for the next call: round robin over the endpoints that are up, waiting while none
- * is. All endpoints are dialed while somebody waits, so that a dead first one costs nothing.
+ * is. All endpoints are dialed while somebody waits, so that a dead first one costs nothing. Lost connections
+ * are dialed again in the background, so that an alternative is ready when the next member fails.
  */
 import { EtcdError, GrpcCode } from "../api/index.ts";
 import type { Timer } from "../io/index.ts";
@@ -92,7 +93,7 @@ export class Balancer {
     const abort = () => giveUp(new EtcdError(GrpcCode.Canceled, "context canceled"));
     signal?.addEventListener("abort", abort);
     waiter.forgetSignal = () => signal?.removeEventListener("abort", abort);
-    for (const connection of this.#connections) connection.open();
+    for (const connection of this.#connections) connection.demand();
   }
 
   #deadlineError(): EtcdError {
@@ -115,6 +116,7 @@ export class Balancer {
     for (let i = 0; i < count; i++) {
       const place = (this.#next + i) % count;
       const connection = this.#connections[place]!;
+      if (connection.state === "idle") connection.open();
       if (connection.state !== "ready") continue;
       chosen ??= place;
       if (!connection.isDoubted) {
@@ -128,9 +130,10 @@ export class Balancer {
   }
 
   #changed(connection: Connection): void {
-    if (this.#waiters.size === 0) return;
-    if (connection.state === "idle") connection.open();
-    else if (connection.state === "ready") {
+    if (this.#waiters.size === 0) {
+      if (connection.state === "idle" && this.#connections.length > 1) connection.openLater();
+    } else if (connection.state !== "ready") connection.demand();
+    else {
       for (const waiter of [...this.#waiters]) {
         const ready = this.#nextReady();
         if (ready === null) return;

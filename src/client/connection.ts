@@ -13,11 +13,11 @@ import { dial } from "./dial.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { KeepaliveSettings } from "./keepalive.ts";
 import type { PeerAddresses, TlsOptions } from "./options.ts";
+import { newBackoff, RETRY_DELAY_MS_MAX } from "./retry.ts";
 
 const READING = "error reading from server: ";
-const REDIAL_FIRST_MS = 100;
-const REDIAL_MAX_MS = 3000;
-const REDIAL_FACTOR = 1.6;
+/** Delay before a connection that no call waits for is dialed again. */
+const BACKGROUND_DIAL_MS = 250;
 
 export interface ConnectionSettings extends KeepaliveSettings {
   readonly tls: TlsOptions | undefined;
@@ -40,7 +40,9 @@ export class Connection {
   readonly #draining = new Set<ClientSession>();
   #abandonDial: (() => void) | null = null;
   #timer: Timer | null = null;
-  #pauseMs = REDIAL_FIRST_MS;
+  readonly #backoff = newBackoff();
+  /** End of the pause after a failure, until a call waits for it. */
+  #unawaitedPauseEndMs: number | null = null;
 
   constructor(endpoint: Endpoint, settings: ConnectionSettings, onChange: () => void) {
     this.endpoint = endpoint;
@@ -51,6 +53,7 @@ export class Connection {
   /** Starts connecting unless that is done, under way or waiting for its turn. */
   open(): void {
     if (this.state !== "idle") return;
+    this.#stopTimer();
     this.#change("connecting");
     const { clock, dialTimeoutMs } = this.#settings;
     if (dialTimeoutMs > 0) {
@@ -62,6 +65,21 @@ export class Connection {
       onOpen: (socket) => this.#start(socket),
       onFailure: (text) => this.#failed(`transport: ${text}`),
     });
+  }
+
+  /** Connects for a call that waits, which keeps the program alive during the pause after a failure. */
+  demand(): void {
+    this.open();
+    if (this.state !== "waiting" || this.#unawaitedPauseEndMs === null) return;
+    this.#pause(Math.max(0, this.#unawaitedPauseEndMs - this.#settings.clock.monotonicMs()));
+    this.#unawaitedPauseEndMs = null;
+  }
+
+  /** Connects an idle connection soon, unless the program exits first. */
+  openLater(): void {
+    this.#stopTimer();
+    this.#timer = this.#settings.clock.setTimer(BACKGROUND_DIAL_MS, () => this.open());
+    this.#timer.unref?.();
   }
 
   /** Returns the session for a new call; null when the connection cannot take one now. */
@@ -95,7 +113,7 @@ export class Connection {
       onReady: () => {
         if (this.#session !== session) return;
         this.#stopTimer();
-        this.#pauseMs = REDIAL_FIRST_MS;
+        this.#backoff.reset();
         this.#change("ready");
       },
       onGoAway: () => this.#drain(session),
@@ -139,13 +157,20 @@ export class Connection {
     session?.end(why);
     this.peer = null;
     this.lastFailure = `connection error: desc = "${why}"`;
-    this.#timer = this.#settings.clock.setTimer(this.#pauseMs, () => {
+    const pauseMs = this.#backoff.nextMs(RETRY_DELAY_MS_MAX);
+    this.#unawaitedPauseEndMs = this.#settings.clock.monotonicMs() + pauseMs;
+    this.#pause(pauseMs).unref?.();
+    this.#settings.onDialFailed?.(this.endpoint.name, why);
+    this.#change("waiting");
+  }
+
+  #pause(delayMs: number): Timer {
+    this.#stopTimer();
+    this.#timer = this.#settings.clock.setTimer(delayMs, () => {
       this.#timer = null;
       this.#change("idle");
     });
-    this.#pauseMs = Math.min(this.#pauseMs * REDIAL_FACTOR, REDIAL_MAX_MS);
-    this.#settings.onDialFailed?.(this.endpoint.name, why);
-    this.#change("waiting");
+    return this.#timer;
   }
 
   #stopTimer(): void {

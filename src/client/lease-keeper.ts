@@ -10,14 +10,15 @@ import {
   errLeaseNotFound,
   GrpcCode,
   type LeaseKeepAliveResponse,
-  type LeaseTimeToLiveResponse,
 } from "../api/index.ts";
 import type { Timer } from "../io/index.ts";
-import { type Caller, isTemporary, isTokenError, type OpenStream } from "./caller.ts";
+import type { Caller, OpenStream } from "./caller.ts";
 import { openAnswers } from "./calls.ts";
 import type { CallOptions } from "./options.ts";
+import { newBackoff, prepareRetry } from "./retry.ts";
 
-const REOPEN_PAUSE_MS = 500;
+/** Lower than for other retries, because the lease runs out in the meantime. */
+const REOPEN_DELAY_MS_MAX = 500;
 const FIRST_ANSWER_MS = 5000;
 const MS_PER_SECOND = 1000;
 /** Part of the life that is left for clocks that run apart and for timers that fire late. */
@@ -90,6 +91,7 @@ class Keeper {
   #lifeMs = 0;
   #sentAtMs = 0;
   readonly #over = new AbortController();
+  readonly #backoff = newBackoff();
 
   constructor(caller: Caller, id: bigint, listener: LeaseListener, isBackground: boolean) {
     this.#caller = caller;
@@ -134,8 +136,7 @@ class Keeper {
       onClose: (error: EtcdError | null) => this.#closed(error),
     };
     // While no member can be reached, the call waits for one, but no longer than the lease lives.
-    const options = { isBackground: this.#isBackground, signal: this.#over.signal };
-    this.#caller.stream("/etcdserverpb.Lease/LeaseKeepAlive", listener, options).then(
+    this.#caller.stream("/etcdserverpb.Lease/LeaseKeepAlive", listener, this.#options).then(
       (stream) => {
         this.#stream = stream;
         if (!this.#isEnded) this.#renew();
@@ -151,6 +152,10 @@ class Keeper {
     this.#next?.cancel();
     this.#sleepCheck?.cancel();
     this.#listener.onEnd(error);
+  }
+
+  get #options(): CallOptions {
+    return { isBackground: this.#isBackground, signal: this.#over.signal, awaitsLeader: true };
   }
 
   get #isEnded(): boolean {
@@ -187,6 +192,7 @@ class Keeper {
       return;
     }
     this.#isAsked = false;
+    this.#backoff.reset();
     this.extend(this.#sentAtMs, response.TTL * MS_PER_SECOND);
     this.#listener.onRenewed(response);
     this.#later(this.#lifeMs / 3, () => this.#renew());
@@ -196,21 +202,13 @@ class Keeper {
     this.#stream = null;
     this.#isAsked = false;
     if (this.#isEnded) return;
-    if (error === null || isTemporary(error)) this.#later(REOPEN_PAUSE_MS, () => this.open());
-    else if (isTokenError(error)) this.#renewToken();
-    else this.end(error);
-  }
-
-  /** Asks for the lease, because the caller gets a new token for a call with one answer. */
-  #renewToken(): void {
-    this.#caller
-      .unary<LeaseTimeToLiveResponse>("/etcdserverpb.Lease/LeaseTimeToLive", { ID: this.#id })
-      .then(
-        ({ TTL }) => {
-          if (TTL <= 0) this.end(null);
-          else if (!this.#isEnded) this.#later(REOPEN_PAUSE_MS, () => this.open());
-        },
-        (error: EtcdError) => this.end(error),
-      );
+    const reopen = () => {
+      if (!this.#isEnded) this.#later(this.#backoff.nextMs(REOPEN_DELAY_MS_MAX), () => this.open());
+    };
+    if (error === null) reopen();
+    else {
+      const prepared = prepareRetry(this.#caller, error, this.#options);
+      prepared.then(reopen, (fatal: EtcdError) => this.end(fatal));
+    }
   }
 }

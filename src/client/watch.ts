@@ -11,12 +11,11 @@ import { GrpcCode } from "../api/index.ts";
 import type { Caller, OpenStream } from "./caller.ts";
 import { MessageQueue } from "./message-queue.ts";
 import type { CallOptions } from "./options.ts";
+import { newBackoff, RETRY_DELAY_MS_MAX } from "./retry.ts";
 import { Watcher, type WatchHandle, type WatchListener } from "./watcher.ts";
 
 const WATCH_PATH = "/etcdserverpb.Watch/Watch";
 const PROGRESS_WATCH_ID = -1;
-const REOPEN_FIRST_MS = 50;
-const REOPEN_MAX_MS = 3000;
 const WATCHERS_MAX = 1_000_000;
 
 export class WatchClient {
@@ -28,7 +27,7 @@ export class WatchClient {
   #stream: OpenStream | null = null;
   #opening = false;
   #lastId = 0;
-  #reopenMs = REOPEN_FIRST_MS;
+  readonly #backoff = newBackoff();
 
   constructor(caller: Caller, options: Pick<CallOptions, "token"> = {}) {
     this.#caller = caller;
@@ -121,7 +120,7 @@ export class WatchClient {
   }
 
   #answer(response: WatchResponse): void {
-    this.#reopenMs = REOPEN_FIRST_MS;
+    this.#backoff.reset();
     if (response.created) {
       const watcher = this.#creating.shift();
       if (watcher !== undefined) this.#deliver(watcher, response);
@@ -155,9 +154,8 @@ export class WatchClient {
       for (const watcher of watchers) watcher.end(error);
       return;
     }
-    this.#caller.clock.setTimer(this.#reopenMs, () => {
+    this.#caller.clock.setTimer(this.#backoff.nextMs(RETRY_DELAY_MS_MAX), () => {
       if (this.#watchers.size > 0 && this.#stream === null) this.#open();
     });
-    this.#reopenMs = Math.min(this.#reopenMs * 2, REOPEN_MAX_MS);
   }
 }

@@ -40,6 +40,11 @@ export class Keeper {
     input.on("error", () => {}); // somebody ended the shell
   }
 
+  /** Whether members are killed when this process exits. */
+  get isActive(): boolean {
+    return this.#shell !== null;
+  }
+
   add(pid: number): void {
     this.#running.add(pid);
     this.#tell();

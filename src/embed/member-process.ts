@@ -12,6 +12,8 @@ export class MemberProcess extends MemberRun {
     super(options);
     const child = spawn(executablePath(), ["server", ...argumentsOf(options.flags)], {
       argv0: "cairn", // in a release archive, the file has the name of another program
+      // Ctrl-C signals the whole process group, but the program may need its member to shut down.
+      detached: keeper.isActive,
       env: environment(),
       stdio: ["ignore", "ignore", "pipe"],
     });

@@ -6,10 +6,10 @@ import type { Random } from "./random.ts";
 
 export class Backoff {
   readonly #delayMsMin: number;
-  readonly #random: Random;
+  readonly #random: Pick<Random, "uint32">;
   #failures = 0;
 
-  constructor(delayMsMin: number, random: Random) {
+  constructor(delayMsMin: number, random: Pick<Random, "uint32">) {
     this.#delayMsMin = delayMsMin;
     this.#random = random;
   }

@@ -4,7 +4,7 @@ import { SystemClock } from "./system-clock.ts";
 test("a timer never fires before its time for want of a fraction", () => {
   const setTimeoutSpy = spyOn(globalThis, "setTimeout");
   try {
-    new SystemClock().setTimer(99.4, () => {}).cancel();
+    new SystemClock(setTimeout).setTimer(99.4, () => {}).cancel();
     expect(setTimeoutSpy.mock.calls[0]![1]).toBe(100);
   } finally {
     setTimeoutSpy.mockRestore();
@@ -25,7 +25,7 @@ test("a timer of a month does not fire at once", () => {
   try {
     const monthMs = 30 * 24 * 3600 * 1000;
     let count = 0;
-    new SystemClock().setTimer(monthMs, () => count++);
+    new SystemClock(setTimeout).setTimer(monthMs, () => count++);
     fires[0]!();
     expect([delays, count]).toEqual([[2 ** 31 - 1, monthMs - (2 ** 31 - 1)], 0]);
     fires[1]!();

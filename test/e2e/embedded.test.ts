@@ -88,3 +88,25 @@ test("nothing is left of a cluster whose program was killed", async () => {
   };
   await until(async () => !(await isLeft()));
 });
+
+test("a member is not in the program's process group, which Ctrl-C signals", async () => {
+  const door = join(repositoryDirectory, "src", "embed", "testing", "index.ts");
+  const program = `
+    const { startCluster } = await import(${JSON.stringify(door)});
+    const cluster = await startCluster({ members: 1 });
+    await new Promise((resolve) => {
+      process.on("SIGINT", resolve);
+      process.kill(-process.pid, "SIGINT");
+    });
+    const kv = cluster.connect();
+    for (let i = 0; i < 20; i++) await kv.put("state", "saved");
+    console.log(String(await kv.get("state")));
+    await cluster.stop();`;
+  const child = Bun.spawn([process.execPath, "-e", program], { detached: true });
+  expect(await new Response(child.stdout).text()).toBe("saved\n");
+});
+
+test("a misspelled setting is rejected", async () => {
+  await expect(startMember({ datadir: "data" })).rejects.toThrow('did you mean "dataDir"');
+  await expect(startCluster({ member: 1 })).rejects.toThrow('did you mean "members"');
+});

@@ -151,6 +151,11 @@ export const exceptions: readonly Exception[] = [
     reason: "composition roots read flags, files and terminals",
   },
   {
+    path: /^src\/io\/system-clock\.ts$/,
+    imports: /^node:(perf_hooks|timers)$/,
+    reason: "the fake timers of test frameworks replace the global functions",
+  },
+  {
     path: /^src\/embed\//,
     imports: /^node:/,
     reason: "a program's side of its members: processes, ports and folders, in Node, Bun and Deno",

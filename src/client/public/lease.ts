@@ -1,4 +1,4 @@
-import { EtcdError } from "../../api/index.ts";
+import { EtcdError, errLeaseNotFound, errTimeout } from "../../api/index.ts";
 import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../lease-keeper.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { warnOnce } from "./arguments.ts";
@@ -44,7 +44,9 @@ export class Lease implements Held {
   static async grant(scope: Scope, life: Duration, options: CallOptions): Promise<Lease> {
     const seconds = secondsOf(life);
     try {
-      return await Lease.#grant(scope, seconds, scope.optionsOf(options));
+      return await scope.persist(scope.optionsOf(options), (each) =>
+        Lease.#grant(scope, seconds, each),
+      );
     } catch (error) {
       throw publicError(error, false, options.signal);
     }
@@ -53,7 +55,7 @@ export class Lease implements Held {
   /** Waits for members that can grant it. Used by locks. @internal */
   static await(scope: Scope, life: Duration, signal: AbortSignal): Promise<Lease> {
     const seconds = secondsOf(life);
-    return scope.persist(signal, (options) => Lease.#grant(scope, seconds, options));
+    return scope.persist({ signal }, (options) => Lease.#grant(scope, seconds, options));
   }
 
   static async #grant(scope: Scope, seconds: number, options: EtcdCallOptions): Promise<Lease> {
@@ -64,7 +66,10 @@ export class Lease implements Held {
     // The grant may have been repeated for a while, so only a renewal tells how much life is left.
     const { clock } = scope.etcd;
     const startMs = clock.monotonicMs();
-    const { TTL } = await renewLease(scope.etcd, ID, options);
+    const { TTL } = await renewLease(scope.etcd, ID, options).catch((error: Error) => {
+      // The lease expired before its first renewal, so another one is needed.
+      throw error.message === errLeaseNotFound.message ? errTimeout : error;
+    });
     return new Lease(scope, ID, TTL * 1000 - (clock.monotonicMs() - startMs));
   }
 
@@ -79,7 +84,7 @@ export class Lease implements Held {
     this.#end(new LeaseLostError("the lease was released"));
     this.#keeper.stop();
     const request = { ID: leaseId(this.id) };
-    const options = { timeoutMs: RELEASE_TIMEOUT_MS, mayRepeat: true };
+    const options = { timeoutMs: RELEASE_TIMEOUT_MS, mayRepeat: true, awaitsLeader: true };
     try {
       await this.#scope.etcd.lease.leaseRevoke(request, options);
     } catch (error) {

@@ -27,6 +27,7 @@ export interface ListOptions extends CallOptions {
 }
 
 export interface Page {
+  readonly clusterId: bigint;
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
 }
@@ -41,6 +42,7 @@ export async function* pagesOf(
   scope: Scope,
   range: KeyRange,
   options: ListOptions,
+  read = (request: RangeRequestInit) => scope.calls.range(request, scope.optionsOf(options)),
 ): AsyncGenerator<Page, void, void> {
   let { key, range_end } = range;
   let revision = options.at ?? 0;
@@ -53,7 +55,7 @@ export async function* pagesOf(
     const request: RangeRequestInit = { key, range_end, revision, limit, keys_only, sort_order };
     let page: RangeResponse;
     try {
-      page = await scope.calls.range(request, scope.optionsOf(options));
+      page = await read(request);
     } catch (error) {
       // The next values may be a thousand times as large as those before.
       if (!(error instanceof KvError && error.code === "LIMIT") || limit === 1) throw error;
@@ -62,7 +64,7 @@ export async function* pagesOf(
     }
     const { header, kvs, more } = page;
     revision ||= header?.revision ?? 0;
-    yield { revision, kvs };
+    yield { clusterId: header?.cluster_id ?? 0n, revision, kvs };
     left -= kvs.length;
     if (!more || kvs.length === 0) return;
     const last = kvs[kvs.length - 1]!.key;

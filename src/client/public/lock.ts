@@ -1,9 +1,11 @@
 /** Locks and elections: places in a line of keys, each bound to a lease. */
+import { errLeaseNotFound, type KeyValue, type RangeRequestInit } from "../../api/index.ts";
+import { utf8Text } from "../../base/bytes.ts";
 import { type Newcomer, type Place, takePlace, untilDeleted, waitForTurn } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { abortWith } from "./abort-with.ts";
 import { leaseId } from "./entry.ts";
-import { LeaseLostError, publicError } from "./errors.ts";
+import { KvError, LeaseLostError, publicError } from "./errors.ts";
 import { Lease } from "./lease.ts";
 import type { Scope } from "./scope.ts";
 import type { Duration } from "./values.ts";
@@ -89,6 +91,13 @@ export class Lock {
   }
 }
 
+/** Rejects an ordinary key below the name of a lock or election. It has no lease, so it would block forever. */
+export function checkContender({ key, lease }: KeyValue): void {
+  if (lease !== 0n) return;
+  const problem = `the key "${utf8Text(key)}" is stored below the name of this lock or election`;
+  throw new KvError("INVALID", `${problem}; choose a name that is not a prefix of your data`);
+}
+
 /** Returns the place once it is first, or null if it was lost with its lease or by hand. */
 async function waitInLine(
   scope: Scope,
@@ -100,14 +109,19 @@ async function waitInLine(
   const { signal } = end;
   const forget = [waiting, lease.signal].map((each) => abortWith(end, each));
   try {
-    const place = await scope.persist(signal, async (options) => {
+    const place = await scope.persist({ signal }, async (options) => {
       const taken = await takePlace(scope.etcd, newcomer, options);
-      await waitForTurn(scope.etcd, taken, options);
-      return taken;
+      await waitForTurn(scope.etcd, taken, options, async (request: RangeRequestInit) => {
+        const response = await scope.etcd.kv.range(request, options);
+        response.kvs.forEach(checkContender);
+        return response;
+      });
+      return (await revisionWith(scope, taken, options)) === null ? null : taken;
     });
-    if ((await revisionWith(scope, place, { signal })) !== null) return place;
+    if (place !== null) return place;
   } catch (error) {
-    const isLost = lease.signal.aborted && !waiting.aborted;
+    const isExpired = lease.signal.aborted || (error as Error).message === errLeaseNotFound.message;
+    const isLost = isExpired && !waiting.aborted;
     await lease.release();
     if (!isLost) throw error;
   } finally {
@@ -129,8 +143,7 @@ async function revisionWith(
 
 /** Resolves once the key of the place is deleted. */
 function untilGone(scope: Scope, place: Place, signal: AbortSignal): Promise<void> {
-  return scope.persist(signal, async (given) => {
-    const options = { ...given, isBackground: true };
+  return scope.persist({ signal, isBackground: true }, async (options) => {
     for (;;) {
       const seen = await revisionWith(scope, place, options);
       if (seen === null) return;

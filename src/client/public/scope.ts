@@ -1,11 +1,10 @@
 /** Parts that the client's methods share: calls, the namespace before all keys, and what ends with the client. */
-import { EtcdError, type KeyValue } from "../../api/index.ts";
+import type { KeyValue } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
-import { pause } from "../../io/index.ts";
-import { isTemporary } from "../caller.ts";
 import { type Calls, callsOf } from "../calls.ts";
 import type { EtcdClient } from "../etcd-client.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
+import { retry } from "../retry.ts";
 import { Entry } from "./entry.ts";
 import { CanceledError, publicError } from "./errors.ts";
 import { type Duration, type Key, keyBytesOf, millisecondsOf } from "./values.ts";
@@ -27,8 +26,6 @@ export interface CallOptions {
 export interface Held {
   release(): Promise<void>;
 }
-
-const RETRY_PAUSE_MS = 250;
 
 export class Scope {
   readonly etcd: EtcdClient;
@@ -111,19 +108,14 @@ export class Scope {
     return { signal, timeoutMs, awaitsLeader: mayBeOld !== true };
   }
 
-  /** Repeats work that may be done twice while members come and go, until the signal aborts. */
-  async persist<Result>(
-    signal: AbortSignal,
-    work: (options: EtcdCallOptions) => Promise<Result>,
+  /** Retries a step that is safe to repeat, until the options end it or the client is closed. */
+  persist<Result>(
+    options: EtcdCallOptions,
+    step: (options: EtcdCallOptions) => Promise<Result>,
   ): Promise<Result> {
-    for (;;) {
+    return retry(this.etcd, options, (current) => {
       this.#checkOpen();
-      try {
-        return await work({ signal, requireLeader: true });
-      } catch (error) {
-        if (!(error instanceof EtcdError) || signal.aborted || !isTemporary(error)) throw error;
-      }
-      await pause(this.etcd.clock, RETRY_PAUSE_MS, signal);
-    }
+      return step(current);
+    });
   }
 }

@@ -1,18 +1,20 @@
 /** Follows changes over lost connections and members, without a gap or a repetition. */
 import {
-  EtcdError,
   type Event,
   EventEventType,
-  errorOfMessage,
+  type RangeRequestInit,
+  type ResponseHeader,
   type WatchResponse,
 } from "../../api/index.ts";
 import { type KeyRange, latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
-import { isTemporary, isTokenError } from "../caller.ts";
 import { watchOnce } from "../line.ts";
+import type { CallOptions as EtcdCallOptions } from "../options.ts";
+import { newBackoff, prepareRetry, RETRY_DELAY_MS_MAX } from "../retry.ts";
 import { abortWith } from "./abort-with.ts";
+import { warnOnce } from "./arguments.ts";
 import type { Entry } from "./entry.ts";
-import { CompactedError, publicError } from "./errors.ts";
+import { CompactedError, KvError, publicError } from "./errors.ts";
 import { pagesOf } from "./list.ts";
 import type { Scope } from "./scope.ts";
 
@@ -23,7 +25,7 @@ import type { Scope } from "./scope.ts";
  * for await (const change of kv.watch("config", { after: entry.revision })) reload(change);
  */
 export interface WatchOptions {
-  /** Begin with the first change after this revision. Default: now. */
+  /** Begin with the first change after this revision. Default: the revision when `watch` is called. */
   readonly after?: number | undefined;
   /**
    * Begins with the existing keys, as puts. If history is compacted while the watch has no
@@ -55,64 +57,119 @@ export interface Change {
   readonly before: Entry | null;
 }
 
-const REOPEN_FIRST_MS = 50;
-const REOPEN_MAX_MS = 3000;
+/** The cluster no longer has the history that the watch has delivered. */
+class RestoredError extends CompactedError {}
+
+/** The latest state that a watch has seen. Both numbers are 0 before the first response. */
+interface Seen {
+  clusterId: bigint;
+  revision: number;
+}
 
 export function changesOf(
   scope: Scope,
   range: KeyRange,
   options: WatchOptions,
 ): AsyncGenerator<Change, void, void> {
-  if (options.snapshot && options.after !== undefined) {
+  const { snapshot, after } = options;
+  if (snapshot && after !== undefined) {
     throw new TypeError('a watch starts either with a "snapshot" or "after" a revision, not both');
   }
-  return options.snapshot ? fromSnapshot(scope, range, options) : follow(scope, range, options);
+  let isStarted = false;
+  // A generator does nothing until its loop starts. If that is not at once, the current revision is noted for it.
+  const start = Promise.resolve()
+    .then(async () => {
+      if (isStarted || snapshot || after !== undefined) return after;
+      const limits = { ...scope.optionsOf({ signal: options.signal }), isBackground: true };
+      return (await currentHeader(scope, range, limits))?.revision;
+    })
+    .catch(() => undefined); // The watch itself retries or reports the failure.
+
+  // The watch ends with its signal, and with the client.
+  async function* changes(): AsyncGenerator<Change, void, void> {
+    isStarted = true;
+    const end = new AbortController();
+    const { signal } = end;
+    const resource = { release: async () => end.abort() };
+    scope.hold(resource);
+    const forget = options.signal === undefined ? null : abortWith(end, options.signal);
+    try {
+      if (snapshot) yield* fromSnapshot(scope, range, { ...options, signal });
+      else {
+        const seen = { clusterId: 0n, revision: 0 };
+        yield* follow(scope, range, seen, { ...options, signal, after: await start });
+      }
+    } catch (error) {
+      throw publicError(error, false, signal);
+    } finally {
+      forget?.();
+      scope.drop(resource);
+    }
+  }
+  return changes();
 }
 
-/** The watch ends with its signal, and with the client. */
+/** Returns the header of a linearizable read, which has the cluster's latest revision. */
+async function currentHeader(
+  scope: Scope,
+  { key }: KeyRange,
+  options: EtcdCallOptions,
+): Promise<ResponseHeader | undefined> {
+  return (await scope.etcd.kv.range({ key, count_only: true }, options)).header;
+}
+
 async function* follow(
   scope: Scope,
   range: KeyRange,
-  { signal, ...options }: WatchOptions,
-): AsyncGenerator<Change, void, void> {
-  const end = new AbortController();
-  const resource = { release: async () => end.abort() };
-  try {
-    scope.hold(resource);
-  } catch (error) {
-    throw publicError(error, false, signal);
-  }
-  const forget = signal === undefined ? null : abortWith(end, signal);
-  try {
-    yield* followUntil(end.signal, scope, range, options);
-  } finally {
-    forget?.();
-    scope.drop(resource);
-  }
-}
-
-async function* followUntil(
-  signal: AbortSignal,
-  scope: Scope,
-  range: KeyRange,
-  { after, withBefore = false }: WatchOptions,
+  seen: Seen,
+  { after, snapshot, signal, withBefore = false }: WatchOptions,
 ): AsyncGenerator<Change, void, void> {
   let next = after === undefined ? 0 : after + 1;
-  let pauseMs = REOPEN_FIRST_MS;
+  const options = { signal, awaitsLeader: true };
+  const backoff = newBackoff();
   for (;;) {
     const create = { ...range, start_revision: next, prev_kv: withBefore, progress_notify: true };
     try {
-      for await (const response of watchOnce(scope.etcd, create, { signal, requireLeader: true })) {
-        pauseMs = REOPEN_FIRST_MS;
+      for await (const response of watchOnce(scope.etcd, create, options)) {
+        if (response.created && differs(seen, response.header)) {
+          // The member may only be behind the others, so a linearizable read decides.
+          checkHistory(seen, await currentHeader(scope, range, options), snapshot === true);
+        }
+        backoff.reset();
+        seen.clusterId ||= response.header?.cluster_id ?? 0n;
+        seen.revision = Math.max(seen.revision, response.header?.revision ?? 0);
         for (const event of response.events) yield changeOf(scope, event);
         next = nextRevision(response, next);
       }
     } catch (error) {
-      await recover(scope, range, error, signal);
+      await prepareRetry(scope.etcd, error, options);
     }
-    await pause(scope.etcd.clock, pauseMs, signal);
-    pauseMs = Math.min(pauseMs * 2, REOPEN_MAX_MS);
+    await pause(scope.etcd.clock, backoff.nextMs(RETRY_DELAY_MS_MAX), signal);
   }
+}
+
+function differs(seen: Seen, header: ResponseHeader | undefined): boolean {
+  if (header === undefined) return false;
+  return (
+    header.revision < seen.revision ||
+    (seen.clusterId !== 0n && header.cluster_id !== seen.clusterId)
+  );
+}
+
+/** Throws if the cluster has been restored or replaced. */
+function checkHistory(seen: Seen, header: ResponseHeader | undefined, canResync: boolean): void {
+  if (header === undefined || !differs(seen, header)) return;
+  if (header.revision < seen.revision) {
+    throw new RestoredError(
+      `the cluster went back from revision ${seen.revision} to ${header.revision}; it was probably restored`,
+    );
+  }
+  if (canResync) throw new RestoredError("the cluster ID has changed");
+  // A migration changes the ID but keeps all revisions, and watches are meant to survive it.
+  warnOnce(
+    "the cluster ID has changed; if the cluster was restored, watches may have missed changes",
+  );
+  seen.clusterId = header.cluster_id;
 }
 
 /** Returns the first revision that the watch has not seen. */
@@ -122,27 +179,6 @@ function nextRevision({ created, header, events }: WatchResponse, next: number):
   // An older start is still being caught up with, while a notice of progress comes after all events.
   if (created && next > 0) return next;
   return Math.max(next, (header?.revision ?? 0) + 1);
-}
-
-/** Returns if the watch can continue. */
-async function recover(
-  scope: Scope,
-  range: KeyRange,
-  error: unknown,
-  signal: AbortSignal,
-): Promise<void> {
-  const shown = error instanceof EtcdError ? withoutCode(error) : error;
-  if (!(shown instanceof EtcdError) || signal.aborted) throw publicError(shown, false, signal);
-  if (isTemporary(shown)) return;
-  if (!isTokenError(shown)) throw publicError(shown, false, signal);
-  // A call with one answer gets a new token on its way.
-  await scope.calls.range({ ...range, count_only: true }, scope.optionsOf({ signal }));
-}
-
-/** Members cancel a watch with a text in which gRPC's code stands, too. */
-function withoutCode(error: EtcdError): EtcdError {
-  const text = /^rpc error: code = \w+ desc = (.*)$/s.exec(error.message)?.[1];
-  return text === undefined ? error : (errorOfMessage(text) ?? new EtcdError(error.code, text));
 }
 
 function changeOf(scope: Scope, { type, kv, prev_kv }: Event): Change {
@@ -162,29 +198,41 @@ async function* fromSnapshot(
   const known = new Map<string, number>();
   for (;;) {
     try {
-      const after = yield* differences(scope, range, known, options.signal);
-      for await (const change of follow(scope, range, { ...options, after })) {
+      const seen = yield* differences(scope, range, known, options.signal);
+      for await (const change of follow(scope, range, seen, { ...options, after: seen.revision })) {
         const { keyBytes, revision } = change.entry;
         if (change.type === "put") known.set(latin1Text(keyBytes), revision);
         else known.delete(latin1Text(keyBytes));
         yield change;
       }
     } catch (error) {
-      if (!(error instanceof CompactedError)) throw error;
+      if (!(publicError(error, false) instanceof CompactedError)) throw error;
+      // After a restore, the same revision can stand for another value.
+      if (error instanceof RestoredError) for (const key of known.keys()) known.set(key, 0);
     }
   }
 }
 
-/** Yields how the keys differ from the known ones, and returns the revision at which they do. */
+/** Yields how the keys differ from the known ones, and returns the state that was read. */
 async function* differences(
   scope: Scope,
   range: KeyRange,
   known: Map<string, number>,
   signal: AbortSignal | undefined,
-): AsyncGenerator<Change, number, void> {
+): AsyncGenerator<Change, Seen, void> {
   const gone = new Set(known.keys());
   let revision = 0;
-  for await (const page of pagesOf(scope, range, { signal })) {
+  let clusterId = 0n;
+  const read = (request: RangeRequestInit) =>
+    scope.persist({ signal }, (options) =>
+      // A page that exceeds the memory limit is not retried, but read in smaller parts.
+      scope.etcd.kv.range(request, options).catch((error: unknown) => {
+        const shown = publicError(error, false, signal);
+        throw shown instanceof KvError && shown.code === "LIMIT" ? shown : error;
+      }),
+    );
+  for await (const page of pagesOf(scope, range, {}, read)) {
+    clusterId = page.clusterId;
     revision = page.revision;
     for (const kv of page.kvs) {
       const entry = scope.entryOf(kv);
@@ -199,5 +247,5 @@ async function* differences(
     known.delete(key);
     yield { type: "delete", entry: scope.deletedEntry(latin1Bytes(key), revision), before: null };
   }
-  return revision;
+  return { clusterId, revision };
 }

@@ -1,0 +1,182 @@
+// Long operations continue through transient failures of each of their steps.
+
+import { afterEach, expect, jest, test } from "bun:test";
+import { connect as connectSocket, createServer } from "node:net";
+import { until } from "../../../test/until.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { FakeMember } from "../testing/fake-member.ts";
+import { connect } from "./index.ts";
+
+const open = [];
+afterEach(async () => {
+  for (const close of open.splice(0).reverse()) await close();
+});
+
+async function member(onRequest) {
+  const started = await FakeMember.start(onRequest);
+  open.push(() => started.stop());
+  return started.endpoint;
+}
+
+function client(endpoints, options) {
+  const kv = connect(endpoints, options);
+  open.push(() => kv.close());
+  return kv;
+}
+
+const header = { cluster_id: 1n, revision: 5 };
+const entry = (value, mod_revision = 5) => ({ key: utf8("k"), value: utf8(value), mod_revision });
+
+/** Responds like a member on which every lock is free. */
+function serveLock(name, request, call) {
+  if (name === "LeaseGrant") call.answer({ ID: 1n, TTL: 60 });
+  else if (name === "LeaseKeepAlive") call.send({ ID: 1n, TTL: 60 });
+  else if (name === "Authenticate") call.answer({ token: "t" });
+  else if (name === "Range" && request.range_end.length === 0) {
+    call.answer({ header, kvs: [{ key: request.key, create_revision: 5, lease: 1n }] });
+  } else if (name !== "Watch") call.answer({ header });
+}
+
+test("a lost connection is dialed again while another one is up, without any call", async () => {
+  const serve = (id) => (_name, _request, call) => call.answer({ header: { member_id: id } });
+  const [first, second] = [await member(serve(1n)), await member(serve(2n))];
+  const sockets = [];
+  const relay = createServer((socket) => {
+    const upstream = connectSocket(Number(second.split(":")[1]), "127.0.0.1");
+    for (const each of [socket, upstream]) each.on("error", () => {});
+    socket.pipe(upstream).pipe(socket);
+    sockets.push(socket);
+  });
+  await new Promise((resolve) => relay.listen(0, "127.0.0.1", resolve));
+  open.push(() => relay.close());
+  const kv = client([first, `127.0.0.1:${relay.address().port}`]);
+  const reachesSecond = async () => (await kv.etcd.status()).header.member_id === 2n;
+  await until(reachesSecond);
+  sockets[0].destroy();
+  await until(() => sockets.length === 2);
+  await until(reachesSecond);
+  expect(sockets.length).toBe(2);
+});
+
+test.each([
+  [2, "not a primary lessor"],
+  [2, "etcdserver: too many requests"],
+  [16, "etcdserver: invalid auth token"],
+])("a lock survives error %d, %s, in each step", async (code, message) => {
+  const counts = new Map();
+  const withoutLeader = [];
+  const endpoint = await member((name, request, call) => {
+    const step = name === "Range" ? `Range ${request.limit} ${request.count_only}` : name;
+    const count = (counts.get(step) ?? 0) + 1;
+    counts.set(step, count);
+    if (name !== "Authenticate" && call.headers.hasleader !== "true") withoutLeader.push(name);
+    const isSpared = name === "Authenticate" || name === "LeaseRevoke" || request.count_only;
+    // The third renewal is the first one of the background keeper.
+    const fails = !isSpared && (count === 1 || (name === "LeaseKeepAlive" && count === 3));
+    if (fails) call.finish(code, message);
+    else serveLock(name, request, call);
+  });
+  const lock = await client(endpoint, { user: "ann", password: "secret" }).lock("job");
+  await until(() => lock.signal.aborted || counts.get("LeaseKeepAlive") >= 4);
+  expect([lock.signal.aborted, counts.get("LeaseGrant")]).toEqual([false, 3]);
+  await lock.release();
+  expect(withoutLeader).toEqual([]);
+});
+
+test("a lease retries its first renewal", async () => {
+  let renewals = 0;
+  const endpoint = await member((name, request, call) => {
+    if (name === "LeaseKeepAlive" && renewals++ === 0) call.finish(2, "not a primary lessor");
+    else serveLock(name, request, call);
+  });
+  expect((await client(endpoint).lease("60s")).signal.aborted).toBe(false);
+});
+
+test("a rejected token is an error if the client cannot log in", async () => {
+  const endpoint = await member((_name, _request, call) =>
+    call.finish(16, "etcdserver: invalid auth token"),
+  );
+  const kv = client(endpoint, { token: "expired" });
+  for (const call of [() => kv.lock("job"), () => kv.watch("k").next()]) {
+    await expect(call()).rejects.toMatchObject({ code: "DENIED" });
+  }
+});
+
+test("a lock or election over ordinary data is rejected", async () => {
+  const endpoint = await member((name, request, call) => {
+    if (name === "Range") call.answer({ header, kvs: [{ key: utf8("users/1/name") }] });
+    else serveLock(name, request, call);
+  });
+  const kv = client(endpoint);
+  await expect(kv.leader("users/1")).rejects.toMatchObject({ code: "INVALID" });
+  await expect(kv.lock("users/1")).rejects.toMatchObject({ code: "INVALID" });
+});
+
+test("the snapshot of a watch is retried after a timeout", async () => {
+  let reads = 0;
+  const endpoint = await member((_name, _request, call) => {
+    if (reads++ === 0) call.finish(4, "context deadline exceeded");
+    else call.answer({ header, kvs: [entry("v")] });
+  });
+  const { value } = await client(endpoint).watch("k", { snapshot: true }).next();
+  expect(value.entry.text()).toBe("v");
+});
+
+test("a watch starts when it is called, not when its loop starts", async () => {
+  let isRead = false;
+  const endpoint = await member((name, request, call) => {
+    isRead = true;
+    if (name === "Range") call.answer({ header });
+    else call.send({ header, events: [{ kv: entry("v", request.create_request.start_revision) }] });
+  });
+  const changes = client(endpoint).watch("k");
+  await until(() => isRead);
+  expect((await changes.next()).value.entry.revision).toBe(6);
+});
+
+/** Starts a member that drops the first watch, and has another state from then on. */
+function changingMember(watchHeader, readHeader) {
+  let isChanged = false;
+  return member((name, _request, call) => {
+    if (name === "Range") {
+      const kvs = [entry(isChanged ? "restored" : "old", 3)];
+      call.answer({ header: isChanged ? readHeader : header, kvs });
+    } else if (isChanged) {
+      call.send({ header: watchHeader, created: true });
+      call.send({ header: watchHeader, events: [{ kv: entry("next", 6) }] });
+    } else {
+      isChanged = true;
+      call.send({ header, created: true });
+      call.finish(14, "etcdserver: server stopped");
+    }
+  });
+}
+
+const older = { cluster_id: 1n, revision: 3 };
+
+test("a plain watch throws after a restore, but not on a member that is behind", async () => {
+  const restored = client(await changingMember(older, older)).watch("k");
+  await expect(restored.next()).rejects.toMatchObject({ code: "COMPACTED" });
+  const behind = client(await changingMember(older, header)).watch("k");
+  expect((await behind.next()).value.entry.text()).toBe("next");
+});
+
+test.each([
+  ["a smaller revision", older],
+  ["another cluster ID", { cluster_id: 2n, revision: 5 }],
+])("a watch with a snapshot starts over after %s", async (_what, changed) => {
+  const changes = client(await changingMember(changed, changed)).watch("k", { snapshot: true });
+  const next = async () => (await changes.next()).value.entry.text();
+  expect([await next(), await next()]).toEqual(["old", "restored"]);
+});
+
+test("calls do not use timers that a test has replaced", async () => {
+  const kv = client(await member((_name, _request, call) => call.answer({ header })));
+  await kv.get("k");
+  const spies = [jest.spyOn(globalThis, "setTimeout"), jest.spyOn(globalThis, "setImmediate")];
+  const put = kv.put("k", "v");
+  for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+  const counts = spies.map((spy) => spy.mock.calls.length);
+  for (const spy of spies) spy.mockRestore();
+  expect([counts, (await put).revision]).toEqual([[0, 0], 5]);
+});
