@@ -116,7 +116,7 @@ export class Balancer {
     for (let i = 0; i < count; i++) {
       const place = (this.#next + i) % count;
       const connection = this.#connections[place]!;
-      if (connection.state === "idle") connection.open();
+      connection.refresh();
       if (connection.state !== "ready") continue;
       chosen ??= place;
       if (!connection.isDoubted) {

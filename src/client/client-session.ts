@@ -106,6 +106,14 @@ export class ClientSession implements StreamHost, PingedConnection {
     if (!this.#isOver) this.#keepalive.probe();
   }
 
+  checkFrozen(): void {
+    this.#keepalive.checkFrozen();
+  }
+
+  retire(): void {
+    this.#goAway(STREAM_ID_MAX);
+  }
+
   sendPing(): void {
     this.#output.ping();
   }

@@ -2,8 +2,8 @@
  * A client of a cluster. Made by command lines, benchmarks and tests; everything it needs from outside comes in
  * by its options. `close` ends all calls.
  */
-import { type AuthenticateResponse, EtcdError, errAuthNotEnabled } from "../api/index.ts";
-import type { ClientMethod } from "./caller.ts";
+import { type AuthenticateResponse, EtcdError, errAuthNotEnabled, GrpcCode } from "../api/index.ts";
+import { type ClientMethod, UnsentError } from "./caller.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import { type CallOptions, type ClientOptions, DIAL_TIMEOUT_DEFAULT_MS } from "./options.ts";
 import { SocketCaller } from "./socket-caller.ts";
@@ -63,8 +63,19 @@ export class Client extends EtcdClient {
     this.#logInCaller?.close();
   }
 
+  #password(): string {
+    try {
+      return this.options.currentPassword?.() ?? this.options.password ?? "";
+    } catch (error) {
+      // A password file can be unreadable for a moment, which must not end leases and watches.
+      const message = `failed to get the password: ${(error as Error).message}`;
+      throw new UnsentError(GrpcCode.Unavailable, message);
+    }
+  }
+
   async #authenticate(caller: SocketCaller): Promise<string | null> {
-    const { user = "", password = "", dialTimeoutMs = DIAL_TIMEOUT_DEFAULT_MS } = this.options;
+    const { user = "", dialTimeoutMs = DIAL_TIMEOUT_DEFAULT_MS } = this.options;
+    const password = this.#password();
     try {
       const { token } = await caller.unary<AuthenticateResponse>(
         "/etcdserverpb.Auth/Authenticate",

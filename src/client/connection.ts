@@ -21,6 +21,7 @@ const BACKGROUND_DIAL_MS = 250;
 
 export interface ConnectionSettings extends KeepaliveSettings {
   readonly tls: TlsOptions | undefined;
+  readonly currentTls?: () => TlsOptions;
   readonly dialTimeoutMs: number;
   readonly onDialFailed?: (endpoint: string, why: string) => void;
 }
@@ -61,10 +62,21 @@ export class Connection {
         this.#failed("transport: Error while dialing: context deadline exceeded"),
       );
     }
-    this.#abandonDial = dial(this.endpoint, this.#settings.tls, {
-      onOpen: (socket) => this.#start(socket),
-      onFailure: (text) => this.#failed(`transport: ${text}`),
-    });
+    try {
+      this.#abandonDial = dial(this.endpoint, this.#settings.currentTls?.() ?? this.#settings.tls, {
+        onOpen: (socket) => this.#start(socket),
+        onFailure: (text) => this.#failed(`transport: ${text}`),
+      });
+    } catch (error) {
+      // Certificates can be unreadable for a moment while they are renewed.
+      this.#failed(`transport: authentication handshake failed: ${(error as Error).message}`);
+    }
+  }
+
+  /** Replaces a connection that was lost, or that may have been lost while the process was frozen. */
+  refresh(): void {
+    this.#session?.checkFrozen();
+    this.open();
   }
 
   /** Connects for a call that waits, which keeps the program alive during the pause after a failure. */

@@ -24,6 +24,8 @@ export interface ClientOptions {
   readonly endpoints: readonly string[];
   /** If set, endpoints without a scheme use TLS, too. */
   readonly tls?: TlsOptions;
+  /** Returns the certificates for each new connection, instead of `tls`. */
+  readonly currentTls?: () => TlsOptions;
   /** Bounds one attempt to connect, up to the server's first settings frame; 0: no limit. */
   readonly dialTimeoutMs?: number;
   /** Pings while calls are open; values under 10 s act as 10 s, because servers punish faster ones. */
@@ -31,6 +33,8 @@ export interface ClientOptions {
   readonly keepaliveTimeoutMs?: number;
   readonly user?: string;
   readonly password?: string;
+  /** Returns the password for each login, instead of `password`. */
+  readonly currentPassword?: () => string;
   /** A token to send with every call instead of logging in. */
   readonly token?: string;
   readonly sendBytesMax?: number;

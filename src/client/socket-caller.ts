@@ -83,6 +83,7 @@ export class SocketCaller implements Caller {
     this.#balancer = new Balancer(options.endpoints, {
       clock: options.clock,
       tls: options.tls,
+      currentTls: options.currentTls,
       dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_DEFAULT_MS,
       keepaliveTimeMs: Math.max(KEEPALIVE_TIME_MIN_MS, options.keepaliveTimeMs ?? 0),
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_DEFAULT_MS,

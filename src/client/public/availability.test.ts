@@ -4,6 +4,8 @@ import { afterEach, expect, jest, test } from "bun:test";
 import { connect as connectSocket, createServer } from "node:net";
 import { until } from "../../../test/until.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { SystemClock } from "../../io/index.ts";
+import { Client } from "../client.ts";
 import { FakeMember } from "../testing/fake-member.ts";
 import { connect } from "./index.ts";
 
@@ -37,19 +39,25 @@ function serveLock(name, request, call) {
   } else if (name !== "Watch") call.answer({ header });
 }
 
-test("a lost connection is dialed again while another one is up, without any call", async () => {
-  const serve = (id) => (_name, _request, call) => call.answer({ header: { member_id: id } });
-  const [first, second] = [await member(serve(1n)), await member(serve(2n))];
+/** Relays connections to an endpoint, and collects their sockets. */
+async function relayTo(endpoint) {
   const sockets = [];
   const relay = createServer((socket) => {
-    const upstream = connectSocket(Number(second.split(":")[1]), "127.0.0.1");
+    const upstream = connectSocket(Number(endpoint.split(":")[1]), "127.0.0.1");
     for (const each of [socket, upstream]) each.on("error", () => {});
     socket.pipe(upstream).pipe(socket);
     sockets.push(socket);
   });
   await new Promise((resolve) => relay.listen(0, "127.0.0.1", resolve));
   open.push(() => relay.close());
-  const kv = client([first, `127.0.0.1:${relay.address().port}`]);
+  return { relayed: `127.0.0.1:${relay.address().port}`, sockets };
+}
+
+test("a lost connection is dialed again while another one is up, without any call", async () => {
+  const serve = (id) => (_name, _request, call) => call.answer({ header: { member_id: id } });
+  const first = await member(serve(1n));
+  const { relayed, sockets } = await relayTo(await member(serve(2n)));
+  const kv = client([first, relayed]);
   const reachesSecond = async () => (await kv.etcd.status()).header.member_id === 2n;
   await until(reachesSecond);
   sockets[0].destroy();
@@ -179,4 +187,46 @@ test("calls do not use timers that a test has replaced", async () => {
   const counts = spies.map((spy) => spy.mock.calls.length);
   for (const spy of spies) spy.mockRestore();
   expect([counts, (await put).revision]).toEqual([[0, 0], 5]);
+});
+
+test("the first call after the process was frozen uses a new connection", async () => {
+  let frozenMs = 0;
+  class FreezingClock extends SystemClock {
+    monotonicMs() {
+      return super.monotonicMs() + frozenMs;
+    }
+  }
+  const { relayed, sockets } = await relayTo(await member(serveLock));
+  const raw = new Client({ clock: new FreezingClock(), endpoints: [relayed] });
+  open.push(() => raw.close());
+  const counts = [];
+  for (const ms of [0, 0, 60_000, 0]) {
+    frozenMs += ms;
+    await raw.kv.put({ key: utf8("k") });
+    counts.push(sockets.length);
+  }
+  expect(counts).toEqual([1, 1, 2, 2]);
+});
+
+test("each login asks for the current password", async () => {
+  let password = "old";
+  const endpoint = await member((name, request, call) => {
+    if (name === "Authenticate") call.answer({ token: request.password });
+    else if (call.headers.token === password) call.answer({ header });
+    else call.finish(16, "etcdserver: invalid auth token");
+  });
+  const kv = client(endpoint, { user: "ann", password: () => password });
+  await kv.put("k", "v");
+  password = "new";
+  expect((await kv.put("k", "v")).revision).toBe(5);
+});
+
+test("each connection asks for the current certificates, and a failure is retried", async () => {
+  let calls = 0;
+  const tls = () => {
+    if (++calls === 2) throw new Error("the file is being replaced");
+    return {};
+  };
+  await client(`http://${await member(serveLock)}`, { tls }).put("k", "v");
+  expect(calls).toBe(3);
 });

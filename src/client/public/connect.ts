@@ -44,10 +44,12 @@ export interface TlsOptions {
 export interface ConnectOptions extends KvOptions {
   /** Name and password. Tokens are fetched and renewed by themselves. */
   readonly user?: string | undefined;
-  readonly password?: string | undefined;
+  /** A function is called for each login, so that it can return a new password. */
+  readonly password?: string | (() => string) | undefined;
   /** Token to send instead of logging in. */
   readonly token?: string | undefined;
-  readonly tls?: TlsOptions | undefined;
+  /** A function is called for each new connection, so that it can return renewed certificates. */
+  readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   /** Closes the client when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -68,16 +70,18 @@ const TLS_RULES: Rules<TlsOptions> = {
     typeof value === "boolean" ? value : reject(name, "true or false", value),
 };
 
+function clientTlsOf(given: TlsOptions): ClientTlsOptions {
+  const tls = checkOptions("tls", given, TLS_RULES);
+  return { ...(tls as ClientTlsOptions), skipVerify: tls.rejectUnauthorized === false };
+}
+
 const CONNECT_RULES: Rules<ConnectOptions> = {
   namespace: (value) => keyBytesOf(value as Key),
   timeout: duration,
   user: string,
-  password: string,
+  password: (value, name) => (typeof value === "function" ? value : string(value, name)),
   token: string,
-  tls: (value) => {
-    if (typeof value === "boolean") return value ? {} : undefined;
-    return checkOptions("tls", value as TlsOptions, TLS_RULES);
-  },
+  tls: (value) => (value === true ? {} : value || undefined),
   signal: abortSignal,
 };
 
@@ -95,13 +99,17 @@ export function connect(
   const { tls, token, signal } = options;
   const { endpoints, credentials } = parseUrls(urls);
   const { user, password } = options.user === undefined ? { ...options, ...credentials } : options;
+  const currentTls = typeof tls === "function" ? () => clientTlsOf(tls()) : undefined;
   const client = new Client({
     clock: new SystemClock(),
     endpoints,
     user,
-    password,
+    password: typeof password === "string" ? password : undefined,
+    currentPassword:
+      typeof password === "function" ? () => string(password(), "password") : undefined,
     token,
-    tls: tls && { ...(tls as ClientTlsOptions), skipVerify: tls.rejectUnauthorized === false },
+    tls: tls && clientTlsOf(typeof tls === "function" ? tls() : tls),
+    currentTls,
     // The members know what they take (--max-request-bytes).
     sendBytesMax: Number.POSITIVE_INFINITY,
   });
