@@ -116,7 +116,7 @@ test("a lock or election over ordinary data is rejected", async () => {
     else serveLock(name, request, call);
   });
   const kv = client(endpoint);
-  await expect(kv.leader("users/1")).rejects.toMatchObject({ code: "INVALID" });
+  expect(await kv.leader("users/1")).toBeNull();
   await expect(kv.lock("users/1")).rejects.toMatchObject({ code: "INVALID" });
 });
 

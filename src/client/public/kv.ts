@@ -25,7 +25,7 @@ import { ConflictError } from "./errors.ts";
 import type { DeleteOptions, GetOptions, KvOptions, PutOptions, PutResult } from "./kv-options.ts";
 import { Lease } from "./lease.ts";
 import { type ListOptions, pagesOf } from "./list.ts";
-import { checkContender, Lock, type LockOptions } from "./lock.ts";
+import { Lock, type LockOptions } from "./lock.ts";
 import {
   CALL_RULES,
   DELETE_RULES,
@@ -337,8 +337,8 @@ export class Kv {
     options = checkOptions("leader", options, CALL_RULES);
     const request = firstOf(linePrefix(this.#scope.keyOf(name)));
     const { kvs } = await this.#scope.calls.range(request, this.#scope.optionsOf(options));
-    kvs.forEach(checkContender);
-    return kvs.length === 0 ? null : this.#scope.entryOf(kvs[0]!);
+    // A key without a lease is ordinary data, and nobody can be elected behind it.
+    return kvs.length === 0 || kvs[0]!.lease === 0n ? null : this.#scope.entryOf(kvs[0]!);
   }
 
   /**

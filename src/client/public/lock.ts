@@ -92,7 +92,7 @@ export class Lock {
 }
 
 /** Rejects an ordinary key below the name of a lock or election. It has no lease, so it would block forever. */
-export function checkContender({ key, lease }: KeyValue): void {
+function checkContender({ key, lease }: KeyValue): void {
   if (lease !== 0n) return;
   const problem = `the key "${utf8Text(key)}" is stored below the name of this lock or election`;
   throw new KvError("INVALID", `${problem}; choose a name that is not a prefix of your data`);
