@@ -47,6 +47,8 @@ export interface ArchiverOptions extends ProverParts {
    * member can promise at a stop that nothing more will be acknowledged.
    */
   readonly keepsNeedingArchive?: boolean;
+  /** Whether the member has joined a running cluster without data. */
+  readonly hasJoined?: boolean | undefined;
   /** Whether the member was started with --force-new-cluster. */
   readonly isForced: boolean;
   /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */

@@ -9,7 +9,7 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
 import { type Acquired, beginEpoch, type Instance } from "./begin-epoch.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
-import { gapAncestry, successorOf } from "./current-timeline.ts";
+import { gapAncestry, readCurrent, successorOf } from "./current-timeline.ts";
 import { type DigestTools, digestOf } from "./envelope.ts";
 import { damageOf, timelineOf } from "./find-moment.ts";
 import { type EntryIdentity, type Mark, type Takeover, WriterState } from "./log-object.ts";
@@ -59,6 +59,8 @@ export interface WriterDeps {
   readonly objectBytes: number;
   /** Whether an operator made this member a cluster of its own, which may have lost archived entries. */
   readonly isForced: boolean;
+  /** Whether this member has joined a running cluster without data. */
+  readonly hasJoined?: boolean | undefined;
   /** Stores the member's epoch durably. */
   readonly saveEpoch: (epoch: Epoch) => void;
   /** Called when this instance has taken over or begun a timeline. */
@@ -101,8 +103,8 @@ export class TimelineWriter {
    */
   async locate(mayBeAhead: boolean): Promise<void> {
     const found = await this.#search(mayBeAhead);
-    if (found?.relation !== "continues") return;
-    this.position = found.end;
+    if (found === null || found.relation === "unrelated") return;
+    if (found.relation === "continues") this.position = found.end;
     // Epochs change only while a member is alone, and then it takes over instead.
     if (!this.#deps.source.isAlone()) this.#save(found.end, found.begun);
   }
@@ -267,10 +269,21 @@ export class TimelineWriter {
   /** Returns whether this member wrote a timeline, or the one that it continues after a gap. */
   async #isOwn(timeline: string, begun: Timeline | null): Promise<boolean> {
     const own = this.#own;
-    if (own === null) return false;
+    if (own === null) return this.#isJoined(timeline);
     if (timeline === own.timeline) return isSameTimeline(own, begun);
     if (begun?.origin !== "gap") return false;
     return (await gapAncestry(this.#deps.archive, timeline)).includes(own.timeline);
+  }
+
+  /**
+   * A member that has joined may have no entry to compare, because its log begins with a snapshot. It
+   * takes the current timeline for its cluster's, unless a later one may be that of a copy.
+   */
+  async #isJoined(timeline: string): Promise<boolean> {
+    const { archive, source, hasJoined } = this.#deps;
+    if (hasJoined !== true || source.isAlone()) return false;
+    const latest = (await archive.timelines(timelinesOf(source.clusterId))).at(-1);
+    return timeline === latest && timeline === (await readCurrent(archive))?.timeline;
   }
 
   /** Throws TakenOver if another instance took over this member's timeline. */

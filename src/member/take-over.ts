@@ -54,6 +54,7 @@ export interface ArchivedStart {
   readonly epoch: Epoch | null;
   /** See `ArchiverOptions`. */
   readonly needsArchive: boolean;
+  readonly hasJoined?: boolean;
   readonly started?: StartedTimeline;
   /** Time for which the cluster was scaled to zero. */
   readonly idleMs?: number;
@@ -167,7 +168,8 @@ async function startWithoutLog(start: Start): Promise<ArchivedStart> {
   const { archive, options, instance, own, needsArchive } = start;
   const { disk, dataDirectory, clusterToken, newDigest } = options;
   const byName = parseInitialCluster(options.initialCluster);
-  const asMember = { instance, epoch: null, needsArchive: instance.isSynced };
+  const hasJoined = options.initialClusterState !== "new" || options.remoteCluster !== undefined;
+  const asMember = { instance, epoch: null, needsArchive: instance.isSynced, hasJoined };
   if (options.initialClusterState !== "new") return asMember;
   const { clusterId } = initialClusterOf(byName, clusterToken, newDigest);
   if (byName.size > 1) {
