@@ -222,6 +222,14 @@ function readSection(
     const name = section.keys.get(inner.toLowerCase());
     const line = lineOf(...inner.split("."));
     if (item === null || item === undefined) continue;
+    if (name === undefined && /^allowed(cn|hostname)$/i.test(inner) && item !== "") {
+      // Ignoring a restriction would admit more certificates than etcd does.
+      const advice = "use allowed-cn or allowed-hostname in client- or peer-transport-security";
+      return inLine(
+        line,
+        new ConfigProblem("verify", `${key}.${inner} is not supported: ${advice}`),
+      );
+    }
     if (name === undefined) {
       warnOf(given, UNKNOWN_KEY, { key: `${key}.${inner}`, line: String(line) });
       continue;

@@ -397,6 +397,12 @@ test("a file names revocation lists by the fields of etcd's structs", () => {
   expect([config["client-crl-file"], config["peer-crl-file"]]).toEqual(["a", "b"]);
 });
 
+test("a restriction of certificates that is not supported is rejected, not ignored", () => {
+  expect(fromFile("PeerTLSInfo: {AllowedCN: peer}")).toMatchObject({
+    message: expect.stringContaining("use allowed-cn"),
+  });
+});
+
 test("feature gates accumulate over flags, old names and keys of a file", () => {
   const old = "experimental-initial-corrupt-check";
   const second = "--feature-gates=CompactHashCheck=true";
