@@ -90,6 +90,8 @@ export class TimelineWriter {
   #own: Epoch | null;
   /** Digest of the last object that this instance created. */
   #ownDigest: Uint8Array | null = null;
+  /** Timelines that the latest search has compared with this member's log. */
+  #searched: ReadonlySet<string> = new Set();
 
   /** `own` is the epoch of the member's files; null if it never archived. */
   constructor(deps: WriterDeps, own: Epoch | null) {
@@ -241,6 +243,7 @@ export class TimelineWriter {
     const listed = isAlone ? [] : await archive.timelines(timelinesOf(source.clusterId));
     const isOfCluster = own !== null && clusterOf(own.timeline) === source.clusterId;
     const names = new Set([...listed, ...(isOfCluster ? [own.timeline] : [])].sort().reverse());
+    this.#searched = names;
     for (const timeline of names) {
       const begun = await timelineOf(archive, timeline).catch((error: unknown) => {
         // A copy of this cluster may use keys of its own.
@@ -325,6 +328,8 @@ export class TimelineWriter {
     // The name of a timeline that was removed is not used again.
     const used = [...timelines, ...(this.#own === null ? [] : [this.#own.timeline])];
     const latest = used.filter((name) => clusterOf(name) === clusterId).sort();
+    // The previous leader may have begun this cluster's timeline since the search.
+    if (!source.isAlone() && latest.some((name) => !this.#searched.has(name))) return false;
     const timeline = nextTimeline(clusterId, latest.at(-1) ?? "");
     const isSynced = instance.isSynced && source.isAlone();
     const begun: Timeline = {

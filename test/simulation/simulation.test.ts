@@ -66,8 +66,8 @@ test("clusters keep their promises", () => {
 });
 
 // Each found a fault: skipped revisions, half-read objects, a busy loop, writes that were shown too early, and an old state
-// that passed for the newest one because a clock was wrong. In the last one, a member that has joined becomes the leader.
-for (const [at, seed] of [13, 27, 147, 112, 234, 39].entries()) {
+// that passed for the newest one because a clock was wrong. In the last two, a new leader took itself for a restored copy.
+for (const [at, seed] of [13, 27, 147, 112, 234, 39, 66].entries()) {
   test.skipIf(!isTried(at))(
     `an archive gives back every moment of its cluster, and replaced members acknowledge nothing: seed ${seed}`,
     () => {
