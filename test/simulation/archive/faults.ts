@@ -145,7 +145,8 @@ export class Faults {
     this.#stage.announce(isSuspend ? "suspend" : "pause", details);
     this.#stage.trouble(durationMs);
     instance.process.pause();
-    if (isSuspend) instance.process.drift(0);
+    // The current turn may still set timers, which would never fire on a clock that stands still.
+    if (isSuspend) this.#stage.world.after(0, () => instance.process.drift(0));
     this.#resumes.push(this.#stage.world.after(durationMs, () => resume(instance)));
   }
 

@@ -209,7 +209,7 @@ export class RestoreChecks {
    */
   #hasKnownTime(write: Write, madeMs: number, instances: readonly Instance[]): boolean {
     const errorsOf = ({ instance, beginMs, ackMs }: Write): ClockError[] =>
-      (this.#profile.mode === "cluster" ? instances : [instance])
+      (this.#profile.mode === "cluster" || ackMs > madeMs ? instances : [instance])
         .flatMap(({ clockErrors, endMs }) =>
           clockErrors.map((error) => ({ ...error, toMs: Math.min(error.toMs, endMs) })),
         )
