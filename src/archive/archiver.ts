@@ -242,7 +242,8 @@ export class Archiver {
 
   /** Returns whether no object of the latest state is missing; null if this member does not know. */
   isRestorable(): boolean | null {
-    return this.#isWriter() ? this.#maintenance.isRestorable : null;
+    const { isDenied, isRestorable } = this.#maintenance;
+    return this.#isWriter() ? !isDenied && isRestorable : null;
   }
 
   /** Returns whether this member writes the current timeline; null if it does not know. */

@@ -39,6 +39,12 @@ async function orderTimelines(
     if (first > 0) return [...kept].filter((name) => names.includes(name));
     searched = history.filter((name) => kept.has(name));
   }
+  // Timelines of release 0.2.0 that began before the first current one hold the earlier times.
+  const rootMs = all.find(({ timeline }) => timeline === history.at(-1))?.begunMs ?? 0;
+  const earlier = surveys.filter(({ timeline, origin, begunMs }) => {
+    return origin === "unknown" && begunMs < rootMs && !history.includes(timeline);
+  });
+  searched = [...searched, ...earlier.sort(byRecency).map(({ timeline }) => timeline)];
   // An archive of release 0.2.0 has no current timeline.
   const chosen =
     history.length > 0 ? searched : surveys.toSorted(byRecency).map(({ timeline }) => timeline);

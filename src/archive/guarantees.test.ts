@@ -9,7 +9,7 @@ import { logAfter } from "./log-files.ts";
 import { Pruner } from "./pruning.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
-import { endOfTimeline } from "./timeline-end.ts";
+import { appendObject, endOfTimeline } from "./timeline-end.ts";
 
 const DAY_MS = 86_400_000;
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
@@ -293,4 +293,20 @@ test("only one instance continues if the archive is emptied after an unnoticed t
   fixture.store.objects.clear();
   await log.advance(100_000);
   expect([member, clone].filter(({ takenOver }) => takenOver === null)).toHaveLength(1);
+});
+
+test("a restore rejects a log object that another history has put into the timeline", async () => {
+  const { member, timeline } = await startAlone();
+  await writeEvery(2000, 2, member);
+  const end = await endOfTimeline(log.files, timeline);
+  const foreign = { ...end, instance: "other", entries: [], marks: [] };
+  await appendObject(log.files, { ...end, digest: new Uint8Array(32) }, foreign);
+  await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("does not continue");
+});
+
+test("an archive that may not be listed does not count as restorable", async () => {
+  const { member } = await startAlone();
+  fixture.store.list = () => Promise.reject(new ObjectStoreError("403 AccessDenied"));
+  await log.advance(310_000);
+  expect(member.archiver.isRestorable()).toBe(false);
 });

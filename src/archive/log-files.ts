@@ -1,4 +1,5 @@
 /** Decides which files of a timeline hold the log after a number, and reads them ahead. */
+import { equalBytes } from "../base/bytes.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
 import { ArchiveProblem, MissingObject } from "./archive-problem.ts";
 import type { Listing, LogFile } from "./names.ts";
@@ -46,9 +47,17 @@ export async function* readLog(
 ): AsyncGenerator<ReadLogObject> {
   let reached = number;
   let left = log;
+  let digest: Uint8Array | null = null;
   for (;;) {
     try {
       for await (const object of readFiles(archive, left.files, reached)) {
+        // Another cluster with the same id may have written here, for example before a late mount.
+        if (digest !== null && !equalBytes(digest, object.previousDigest)) {
+          throw new ArchiveProblem(
+            `log object ${object.number} does not continue the one before it`,
+          );
+        }
+        digest = object.digest;
         reached = object.number;
         yield object;
       }

@@ -3,7 +3,7 @@
  * what this member wrote, and writes a new base if objects are missing or one is due. It also marks
  * the timeline as current where that is this member's decision, and applies the retention.
  */
-import { Backoff, type Clock, type Logger, pause } from "../io/index.ts";
+import { Backoff, type Clock, type Logger, ObjectStoreError, pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { isArchiveError } from "./archive-problem.ts";
 import { BaseWriter, isBaseDue } from "./base-writer.ts";
@@ -24,6 +24,8 @@ import { TakenOver } from "./taken-over.ts";
 import { OWNERSHIP_LEASE_MS, type Position } from "./timeline-end.ts";
 
 const AUDIT_MS = 300_000;
+/** Time between two audits while an operator may promote the timeline at any time. */
+const PROMOTION_CHECK_MS = 30_000;
 /** Delay of the first audit after a restore, which has just read everything. */
 const FIRST_AUDIT_MS = 5000;
 /** Audits while the log objects for a merge are written. */
@@ -70,6 +72,8 @@ export class Maintenance {
   isCurrent: boolean | null = null;
   /** Whether a synced member has found its archive emptied, and does not know yet who owns it. */
   isEmptied = false;
+  /** Whether the store has rejected the latest audit for a reason that a retry does not overcome. */
+  isDenied = false;
   /** Monotonic time at which the latest audit with a result began. */
   auditedMs = Number.NEGATIVE_INFINITY;
   readonly bases: BaseWriter;
@@ -191,7 +195,11 @@ export class Maintenance {
     const startMs = clock.monotonicMs();
     const begun = await timelineOf(archive, timeline);
     this.#begun = begun ?? this.#begun;
-    const logs = await archive.listing(timeline, "base", "log", "merged", "takeover");
+    const listed = archive.listing(timeline, "base", "log", "merged", "takeover");
+    const logs = await listed.catch((error: unknown) => {
+      this.isDenied = error instanceof ObjectStoreError && !error.isTransient;
+      throw error;
+    });
     const newest = await wholeBase(archive, timeline, logs.bases.toReversed());
     const { parts } = await archive.listing(timeline, partsOf(newest?.mark.index ?? 0));
     const listing = { ...logs, parts };
@@ -207,6 +215,7 @@ export class Maintenance {
     // A corrupt first object is never replaced, so only the first such audit waits.
     this.isEmptied =
       !this.isEmptied && begun === null && missing !== null && this.#deps.instance.isSynced;
+    this.isDenied = false;
     this.auditedMs = startMs;
     onChange();
     if (begun === null) await this.#rewriteBeginning(end);
@@ -316,6 +325,7 @@ export class Maintenance {
       });
     }
     this.isCurrent = isCurrent;
+    if (!isCurrent) this.#auditDueMs = archive.clock.monotonicMs() + PROMOTION_CHECK_MS;
     onChange();
   }
 

@@ -1,7 +1,7 @@
 /** Finds the end of an archived log, and creates the object after it. */
 import { paced } from "../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
-import { MissingObject } from "./archive-problem.ts";
+import { ArchiveProblem, isDamage, MissingObject } from "./archive-problem.ts";
 import { ObjectKind, sealObject } from "./envelope.ts";
 import { encodeLogObject, type LogObject, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
@@ -35,6 +35,12 @@ export async function endOfTimeline(archive: ArchiveFiles, timeline: string): Pr
     try {
       return endAfter(timeline, await lastObject(archive, file, await archive.read(file.name)));
     } catch (error) {
+      if (isDamage(error) && !(error instanceof MissingObject)) {
+        throw new ArchiveProblem(
+          `${error.message}. If a member has this log on its disk and no other instance has run since, remove ` +
+            "that object, and the member archives its entries again",
+        );
+      }
       if (!(error instanceof MissingObject) || attempt === READ_ATTEMPTS) throw error;
     }
   }

@@ -1,5 +1,4 @@
 /** Reads every object of an archive and names what is damaged or missing. */
-import { equalBytes } from "../base/bytes.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import type { StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
@@ -90,17 +89,13 @@ class Verification {
   /** Each object after `before` must name the one before it, and continue its entries. */
   async #verifyLog(listing: Listing, before: number): Promise<void> {
     const log = logAfter(listing, before);
-    let previous: { readonly digest: Uint8Array; readonly index: number } | null = null;
+    let previousIndex: number | null = null;
     for await (const object of readLog(this.#archive, this.#timeline, log, before)) {
-      const { number, previousDigest, digest, entries, last } = object;
-      const isNext =
-        previous === null ||
-        (equalBytes(previous.digest, previousDigest) &&
-          last.index - entries.length === previous.index);
-      if (!isNext) {
+      const { number, entries, last } = object;
+      if (previousIndex !== null && last.index - entries.length !== previousIndex) {
         throw new ArchiveProblem(`log object ${number} does not continue the one before it`);
       }
-      previous = { digest, index: last.index };
+      previousIndex = last.index;
       this.#onBytes(entries.reduce((sum, { data }) => sum + data.length, 0));
     }
     // After damage, all of them are looked at one by one.

@@ -325,7 +325,8 @@ const archive = each("archive", "Could the archive restore the newest state?", (
     return { severity: "fault", what, remedy };
   }
   if (report.archive.lacksObjects) {
-    const what = "The archive cannot restore the latest state, because objects are missing.";
+    const what =
+      "The archive cannot restore the latest state: objects are missing or cannot be listed.";
     const remedy = `See the log of ${name}, which archives the database again. Look for rules that expire objects.`;
     return { severity: "fault", what, remedy };
   }
