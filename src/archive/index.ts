@@ -32,6 +32,7 @@ export {
   restoreDatabase,
 } from "./restore-database.ts";
 export { rollBack } from "./rollback.ts";
+export { storedAge } from "./store-time.ts";
 export {
   newestRevision,
   surveyArchive,

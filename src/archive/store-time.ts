@@ -2,8 +2,9 @@
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Clock } from "../io/index.ts";
 import { ArchiveFiles } from "./archive-files.ts";
+import { isArchiveError } from "./archive-problem.ts";
 import { CLOCK_PROBES } from "./names.ts";
-import { endOfTimeline } from "./timeline-end.ts";
+import { endOfTimeline, type Position } from "./timeline-end.ts";
 
 /** Age at which the probe of another process counts as left over. */
 const PROBE_MS_MAX = 3_600_000;
@@ -45,4 +46,20 @@ export async function withMemberClock(
     soon: (fire) => clock.soon(fire),
   };
   return new ArchiveFiles(store, tools, corrected);
+}
+
+/** Returns the age of the last log object by the store's clock, or 0 if the store does not tell. */
+export async function storedAge(
+  archive: ArchiveFiles,
+  { timeline, number }: Position,
+): Promise<number> {
+  try {
+    const last = (await archive.listing(timeline, "log")).logs.find(
+      ({ first }) => first === number,
+    );
+    return last?.modifiedMs ? Math.max(0, (await readStoreTime(archive)) - last.modifiedMs) : 0;
+  } catch (error) {
+    if (!isArchiveError(error)) throw error;
+    return 0;
+  }
 }

@@ -119,7 +119,7 @@ export class TimelineWriter {
     const { begun, relation } = found;
     let { end } = found;
     if (relation === "unrelated" && !isForced) {
-      // Another instance went on from a copy of this disk. The restart finds that it is out of date.
+      // Another instance continued from a copy of this disk. The restart finds that it is out of date.
       if (source.isAlone()) throw new TakenOver(null, !this.isOwner);
       return this.#begin("copy", null);
     }

@@ -19,6 +19,7 @@ import {
   MissingKey,
   type Position,
   type StartedTimeline,
+  storedAge,
   successorOf,
   TakenOver,
   timelineOf,
@@ -154,7 +155,8 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     return restore(start, own.timeline);
   }
   const hasRunSince = hasEntry(options, appliedIndex, end.last.index + 1);
-  return { ...asBefore, idleMs: hasRunSince ? 0 : idleSince(end, clock.wallMs()) };
+  const idleMs = hasRunSince ? 0 : idleSince(end, clock.wallMs());
+  return { ...asBefore, idleMs: idleMs > 0 ? Math.min(idleMs, await storedAge(archive, end)) : 0 };
 }
 
 /** Returns null if the archive does not have the member's timeline. */
