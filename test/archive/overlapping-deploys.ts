@@ -31,8 +31,8 @@ const FATES = { running: null, paused: "SIGSTOP", killed: "SIGKILL", stopped: "S
 type Fate = keyof typeof FATES;
 /** Maximum time from the start of the new instance to the signal. */
 const SIGNAL_MS_MAX = 1500;
-/** Time for which an instance serves alone before the next one starts. */
-const SERVE_MS = 600;
+/** Maximum time for which an instance serves alone. Leases start again at a takeover, and need time to expire. */
+const SERVE_MS_MAX = 3000;
 const POLL_MS = 50;
 /** A lease that never expires, which replaced instances are asked to renew. */
 const PROBE_LEASE = 999_999n;
@@ -125,7 +125,7 @@ async function deploy(round: number): Promise<void> {
   await removeOldest(`${round - 1}`);
   await reader.extend(next.client);
   console.log(`round ${round}: old instance ${fate}, ${ms} ms, revision ${reader.lastRevision}`);
-  await Bun.sleep(SERVE_MS);
+  await Bun.sleep(random.next() * SERVE_MS_MAX);
 }
 
 try {
@@ -159,7 +159,6 @@ console.log(
     `${reader.lastRevision} revisions; the lock was held ${locks.holdings.length} times and moved to a new instance ` +
     `${locks.movedCount} times; ${locks.renewalCount} renewals`,
 );
-for (const [text, count] of load.errors) console.log(`${count} times: ${text}`);
 const history = reader.history();
 await Bun.write(join(place, "history.v8"), serialize({ entries, history: reader.revisions }));
 violations.push(...locks.check(), ...checkStore(entries, history));

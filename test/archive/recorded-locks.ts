@@ -15,7 +15,7 @@ import type { Violation } from "../simulation/checkers/violations.ts";
 const KEY = "lock";
 const TTL_SECONDS = 2;
 const PAUSE_MS = 250;
-const HOLD_MS_MAX = 8000;
+const HOLD_MS_MAX = 4000;
 const CALL_MS = 1500;
 /** Share of the holders that let their lease expire instead of revoking it. */
 const ABANDONED_PART = 0.2;
@@ -153,7 +153,12 @@ export class RecordedLocks {
       const isReleased = !random.chance(ABANDONED_PART);
       const untilMs = isReleased ? Math.min(validMs, performance.now()) : validMs;
       if (fromMs !== null && fromMs < untilMs) this.holdings.push({ lease, fromMs, untilMs });
-      if (isReleased) await this.#recorder.call(client, { kind: "lease-revoke", lease });
+      while (isReleased && !this.#isStopped) {
+        if ((await this.#recorder.call(client, { kind: "lease-revoke", lease })) !== null) break;
+        await Bun.sleep(PAUSE_MS);
+        client.close();
+        client = memberClient(pick());
+      }
     } finally {
       client.close();
     }
