@@ -44,13 +44,15 @@ export async function readTimeFilter(
     const isBeforeStart = toMs < begunMs - CLOCK_SKEW_MS_MAX && fromMs <= futureMs;
     const isConfirmed = fromMs > futureMs && !isBehindStore;
     const wentBehind = (isBehindStore && !wasAhead) || isBeforeStart;
-    return { index, fromMs, toMs, trustsBefore: wentBehind, trustsAfter: isConfirmed };
+    // The earlier clock may have been ahead as well. No right timestamp is later than the step itself.
+    const stepMs = isBehindStore ? modifiedMs + TIME_PRECISION_MS : fromMs;
+    // Likewise, the later clock may be behind although the earlier one was ahead.
+    const trustedFromMs = isConfirmed ? Math.min(fromMs, modifiedMs - TIME_PRECISION_MS) : fromMs;
+    return { index, trustedUntilMs: wentBehind ? stepMs : toMs, trustedFromMs };
   });
   return ({ index, wallMs }) =>
     wallMs <= futureMs &&
     steps.every((step) =>
-      index < step.index
-        ? step.trustsBefore || wallMs <= step.toMs
-        : step.trustsAfter || wallMs >= step.fromMs,
+      index < step.index ? wallMs <= step.trustedUntilMs : wallMs >= step.trustedFromMs,
     );
 }
