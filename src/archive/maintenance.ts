@@ -9,7 +9,7 @@ import { isArchiveError } from "./archive-problem.ts";
 import { BaseWriter, isBaseDue } from "./base-writer.ts";
 import { type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
 import type { BufferSizes } from "./buffer-sizes.ts";
-import { CLOCK_SKEW_MS_MAX } from "./clock-steps.ts";
+import { CLOCK_SKEW_MS_MAX, TIME_PRECISION_MS } from "./clock-steps.ts";
 import { gapAncestry, markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts";
 import { beginningOf, timelineOf, wholeBase } from "./find-moment.ts";
 import { LogMerger } from "./log-merger.ts";
@@ -234,8 +234,11 @@ export class Maintenance {
     if (missing !== null && !(await this.#writeBase(end, listing.bases)))
       return this.#scheduleAudit();
     await this.#settleCurrent(timeline);
+    // A clock that has just gone back makes a base look due, and would give it a time that nothing contradicts.
+    const isClockInOrder = clock.wallMs() >= (end.wallMs ?? 0) - TIME_PRECISION_MS;
     if (
       missing === null &&
+      isClockInOrder &&
       isBaseDue(listing, newest, end.last.index, clock.wallMs(), this.bases.tookMs)
     ) {
       await this.#writeBase(end, null);
