@@ -270,7 +270,8 @@ longTest("an archive is encrypted, and read with the keys that wrote it alone", 
   const target = join(place, "restored.db");
   const restore = (flag: string) =>
     run(...cairnCommand("util"), "restore", `--from=${archive}`, `--to-snapshot=${target}`, flag);
-  expect((await restore(`--archive-key-command=echo ${newKey}`)).stderr).toMatch(id);
+  // Merging may have encrypted the older objects again, but the latest ones always need the new key.
+  expect((await restore(`--archive-key-command=head -1 ${file}`)).stderr).toMatch(id);
   expect(existsSync(target)).toBe(false);
   expect((await restore(keyFlag)).code).toBe(0);
   const keys = await run(...cairnCommand("util"), "get", target, "", "--prefix");
@@ -278,6 +279,6 @@ longTest("an archive is encrypted, and read with the keys that wrote it alone", 
   const verified = await run(...cairnCommand("archive"), "verify", archive, keyFlag);
   expect([verified.code, verified.stdout]).toEqual([
     0,
-    expect.stringContaining("/log/0000000000000001 is not"),
+    expect.stringMatching(/\/base\/\d+ is not encrypted/),
   ]);
 });
