@@ -11,7 +11,7 @@ import { type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
 import type { BufferSizes } from "./buffer-sizes.ts";
 import { CLOCK_SKEW_MS_MAX, TIME_PRECISION_MS } from "./clock-steps.ts";
 import { gapAncestry, markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts";
-import { beginningOf, timelineOf, wholeBase } from "./find-moment.ts";
+import { beginningOf, hasDatabase, timelineOf, wholeBase } from "./find-moment.ts";
 import { LogMerger } from "./log-merger.ts";
 import type { LogSource } from "./log-source.ts";
 import type { Timeline } from "./manifests.ts";
@@ -349,7 +349,12 @@ export class Maintenance {
         });
       }
     }
-    if (current !== null) return ancestry.includes(current);
+    if (current !== null) {
+      if (ancestry.includes(current)) return true;
+      // Only the name of the current timeline may have survived when the archive was emptied.
+      const isOnly = (await archive.timelines()).every((name) => ancestry.includes(name));
+      return isOnly && this.#begun?.origin === "first" && !(await hasDatabase(archive, current));
+    }
     if (this.isCurrent === true) return true;
     const root = await timelineOf(archive, ancestry.at(-1)!);
     return root?.origin !== "copy" || (await archive.timelines()).length <= ancestry.length;

@@ -31,6 +31,7 @@ test.each([
   ["a timeline that began under a slow clock does not answer for earlier times", 5, "cluster"],
   ["a stop notices an archive that was emptied during an upload", 2338, "backup"],
   ["wrong clocks around an idle stop do not expire a lease", 1708, undefined],
+  ["a cluster replaces a current timeline of which only the name is left", 2630, undefined],
   ["no base is dated by a clock that has just gone back", 612, undefined],
   ["a clock that was ahead is not trusted because the next one is behind", 5926, undefined],
 ] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));
