@@ -43,7 +43,8 @@ In a file, as in etcd:
 - Settings of certificates are in \`client-transport-security\` and \`peer-transport-security\`, without \`peer-\`. There are also the
   sections \`socket-options\` and \`discovery-config\`.
 - \`allowed-cn\` and \`allowed-hostname\` work in both sections. Each item of these lists is one name, which can contain commas.
-- Revocation lists are set by \`CRLFile\` in the sections \`ClientTLSInfo\` and \`PeerTLSInfo\`.
+- Revocation lists are set by \`CRLFile\` in the sections \`ClientTLSInfo\` and \`PeerTLSInfo\`. \`AllowedCN\` and \`AllowedHostname\` are rejected
+  there; use \`allowed-cn\` and \`allowed-hostname\`.
 - An empty list of URLs, hosts or log outputs means the default. To turn off a listener, use the flag with an empty value.
 
 Settings that begin with **cairn:** are unknown to etcd. These settings of etcd have no effect, and the log says so if they are set:

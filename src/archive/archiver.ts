@@ -47,7 +47,7 @@ export interface ArchiverOptions extends ProverParts {
    * member can promise at a stop that nothing more will be acknowledged.
    */
   readonly keepsNeedingArchive?: boolean;
-  /** Whether the member has joined a running cluster without data. */
+  /** Whether the member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
   /** Whether the member was started with --force-new-cluster. */
   readonly isForced: boolean;

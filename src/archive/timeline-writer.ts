@@ -59,7 +59,7 @@ export interface WriterDeps {
   readonly objectBytes: number;
   /** Whether an operator made this member a cluster of its own, which may have lost archived entries. */
   readonly isForced: boolean;
-  /** Whether this member has joined a running cluster without data. */
+  /** Whether this member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
   /** Stores the member's epoch durably. */
   readonly saveEpoch: (epoch: Epoch) => void;

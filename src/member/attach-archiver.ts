@@ -3,7 +3,7 @@ import { EtcdError, GrpcCode } from "../api/index.ts";
 import { Archiver, type ArchiverOptions, type Epoch, type TakenOver } from "../archive/index.ts";
 import type { Disk } from "../io/index.ts";
 import type { StateFeed } from "../server/index.ts";
-import { isRestored, readEpoch, writeEpoch } from "./epoch-file.ts";
+import { isRestored, readEpoch, rememberJoin, writeEpoch } from "./epoch-file.ts";
 import type { ArchivedStart } from "./take-over.ts";
 
 /** Maximum wait for the archive before a member that can do without it serves clients. */
@@ -56,6 +56,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       if (archiver.isReady()) ready.resolve();
     },
     keepsNeedingArchive,
+    hasJoined: rememberJoin(disk, memberDirectory, start.hasJoined === true),
     // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
     onEpoch: (epoch) =>
       save(epoch, epoch.pendingToken === undefined ? keepsNeedingArchive : needsArchive),

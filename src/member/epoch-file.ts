@@ -8,6 +8,7 @@ import { parseStored } from "../base/stored-json.ts";
 import type { Disk } from "../io/index.ts";
 
 const FILE = "archive.json";
+const JOINED_FILE = "archive.joined";
 
 /**
  * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
@@ -58,4 +59,16 @@ export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpo
 export function isRestored(stored: StoredEpoch | null): boolean {
   if (stored === null) return false;
   return stored.needsArchive === undefined ? stored.epoch > 0 : stored.isRestored === true;
+}
+
+/**
+ * Returns whether the member first started without data, and records it if it does so now. Such a
+ * member may not learn its timeline before a restart, but it is known not to be a restored copy.
+ */
+export function rememberJoin(disk: Disk, memberDirectory: string, isJoining: boolean): boolean {
+  const path = `${memberDirectory}/${JOINED_FILE}`;
+  if (!isJoining) return disk.exists(path);
+  disk.open(path, { create: true }).close();
+  disk.syncDirectory(memberDirectory);
+  return true;
 }

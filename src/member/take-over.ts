@@ -170,8 +170,7 @@ async function startWithoutLog(start: Start): Promise<ArchivedStart> {
   const { archive, options, instance, own, needsArchive } = start;
   const { disk, dataDirectory, clusterToken, newDigest } = options;
   const byName = parseInitialCluster(options.initialCluster);
-  const hasJoined = options.initialClusterState !== "new" || options.remoteCluster !== undefined;
-  const asMember = { instance, epoch: null, needsArchive: instance.isSynced, hasJoined };
+  const asMember = { instance, epoch: null, needsArchive: instance.isSynced, hasJoined: true };
   if (options.initialClusterState !== "new") return asMember;
   const { clusterId } = initialClusterOf(byName, clusterToken, newDigest);
   if (byName.size > 1) {

@@ -67,7 +67,7 @@ export class ArchiveCheck {
     }
     if (!this.isWhole()) this.#report("archive-late", "the newest writes are not archived");
     if (this.#found.length > 0) return this.#found;
-    const newest = this.#restore({ kind: "newest" }, this.#surveys().at(-1)!.timeline);
+    const newest = this.#restore({ kind: "newest" }, "");
     const state = stateFingerprint({ state: newest });
     const expected = stateFingerprint(this.#leader);
     if (state !== expected) this.#report("archive-newest", `${state} instead of ${expected}`);
