@@ -285,8 +285,11 @@ export class TimelineWriter {
   async #isJoined(timeline: string): Promise<boolean> {
     const { archive, source, hasJoined } = this.#deps;
     if (hasJoined !== true || source.isAlone()) return false;
-    const latest = (await archive.timelines(timelinesOf(source.clusterId))).at(-1);
-    return timeline === latest && timeline === (await readCurrent(archive))?.timeline;
+    const timelines = await archive.timelines(timelinesOf(source.clusterId));
+    if (timeline !== timelines.at(-1)) return false;
+    // The first timeline is marked as current only once it has a base.
+    const current = await readCurrent(archive);
+    return current === null ? timelines.length === 1 : timeline === current.timeline;
   }
 
   /** Throws TakenOver if another instance took over this member's timeline. */
