@@ -91,7 +91,7 @@ export class Ownership {
     if (this.isWaiting()) awaitEnd();
   }
 
-  /** Gives the lease up for good, before a clean stop is recorded. */
+  /** Releases the lease permanently, before a clean stop is recorded. */
   release(): void {
     this.#isReleased = true;
   }

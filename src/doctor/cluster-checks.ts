@@ -140,7 +140,7 @@ const quorum: ClusterCheck = {
       const what = `As seen from here, the cluster has lost quorum and rejects writes. ${count}`;
       const remedy =
         "Start the other members, or repair the network: behind a partition they may still accept " +
-        "writes. Only if you have confirmed that they are lost for good, restore one member with " +
+        "writes. Only if you have confirmed that they are permanently lost, restore one member with " +
         "cairn util snapshot restore FILE, or start it with --force-new-cluster";
       return [{ severity: "fault", what, remedy }];
     }

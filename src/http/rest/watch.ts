@@ -103,7 +103,7 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
       stream.resume();
     }
     if (outcome === null || call.signal.aborted) return;
-    // An EventSource gives up for good at an error status, but reconnects when a stream ends.
+    // An EventSource stops retrying after an error status, but reconnects when a stream ends.
     const isEventSource = call.request.headers.get("accept") === EVENT_STREAM;
     if (outcome !== errNoLeader || !(hasBegun || isEventSource)) throw outcome;
     yield [writer.errorText(refusalOf(outcome).message)];
