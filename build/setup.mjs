@@ -35,12 +35,14 @@ const onlyMember = (isBuild || process.argv.includes("--member")) && !all.every(
 const ofMember = isBuild || libraries.every(isThere) ? [...OF_MEMBER, ...libraries] : OF_MEMBER;
 
 if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
+  // Other package managers set this variable to their own program.
   const npm = process.env.npm_execpath;
-  const [command, lead] = npm ? [process.execPath, [npm]] : ["npm", []];
+  const [command, lead] = npm?.endsWith("npm-cli.js") ? [process.execPath, [npm]] : ["npm", []];
   const wanted = ofMember.map((name) => `${name}@${devDependencies[name]}`);
+  // The tools are needed even if the project that installs this one from git omits its own.
   const args = onlyMember
     ? ["install", "--no-save", "--omit=dev", "--save-prod", ...wanted]
-    : [existsSync(modules) ? "install" : "ci"];
+    : [isThere(".package-lock.json") ? "install" : "ci", "--include=dev", "--include=optional"];
   execFileSync(command, [...lead, ...args, "--no-audit", "--no-fund", "--loglevel=error"], {
     cwd: root,
     // `npm pack --os=… --cpu=…` packs for another machine, but on this one.

@@ -1,4 +1,7 @@
-/** Writes the types of a library: the declaration files that its entry needs, as a tree beside `NAME.d.ts`. */
+/**
+ * Writes the types of the libraries: one tree of declaration files, which `NAME.d.ts` and `NAME.d.cts` both export.
+ * With a tree for each module system, a `Kv` from a CommonJS file would not be assignable to a `Kv` in an ES module.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -9,12 +12,12 @@ const source = join(root, "src");
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />\n';
 const SPECIFIER = /(\bfrom |\bimport\()"(\.[^"]+)\.ts"/g;
 
-/** `entry` is a file below src, such as `client/public/index.ts`. */
-export function writeDeclarations(name: string, entry: string, directory: string): void {
+/** `entries` has a file below src for the name of each library, such as `client/public/index.ts`. */
+export function writeDeclarations(entries: Record<string, string>, directory: string): void {
   const emitted = mkdtempSync(join(tmpdir(), "cairn-types-"));
   try {
-    emit(entry, emitted);
-    const waiting = [entry.replace(/\.ts$/, "")];
+    emit(Object.values(entries), emitted);
+    const waiting = [...new Set(Object.values(entries))].map((entry) => entry.replace(/\.ts$/, ""));
     const done = new Set(waiting);
     for (const module of waiting) {
       const text = readFileSync(join(emitted, `${module}.d.ts`), "utf8");
@@ -27,15 +30,20 @@ export function writeDeclarations(name: string, entry: string, directory: string
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, text.replace(SPECIFIER, '$1"$2.js"'));
     }
-    const door = `./types/${entry.replace(/\.ts$/, ".js")}`;
-    writeFileSync(join(directory, `${name}.d.ts`), `${DISPOSABLE}export * from "${door}";\n`);
+    // An ES module can import CommonJS with every setting of the compiler, but not the other way round.
+    writeFileSync(join(directory, "types", "package.json"), '{ "type": "commonjs" }\n');
+    for (const [name, entry] of Object.entries(entries)) {
+      const text = `${DISPOSABLE}export * from "./types/${entry.replace(/\.ts$/, ".js")}";\n`;
+      writeFileSync(join(directory, `${name}.d.ts`), text);
+      writeFileSync(join(directory, `${name}.d.cts`), text);
+    }
   } finally {
     rmSync(emitted, { recursive: true });
   }
 }
 
-/** Lets the compiler write the declarations of everything that the entry imports. */
-function emit(entry: string, directory: string): void {
+/** Lets the compiler write the declarations of everything that the entries import. */
+function emit(entries: readonly string[], directory: string): void {
   const settings = {
     extends: join(root, "tsconfig.json"),
     compilerOptions: {
@@ -48,11 +56,11 @@ function emit(entry: string, directory: string): void {
       types: [join(root, "node_modules", "bun-types")],
     },
     include: [],
-    files: [join(source, entry)],
+    files: entries.map((entry) => join(source, entry)),
   };
   const settingsPath = join(directory, "tsconfig.json");
   writeFileSync(settingsPath, JSON.stringify(settings));
   const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
   const { exitCode, stdout } = Bun.spawnSync([process.execPath, compiler, "-p", settingsPath]);
-  if (exitCode !== 0) throw new Error(`types of ${entry}: ${stdout}`);
+  if (exitCode !== 0) throw new Error(`cannot write the type declarations: ${stdout}`);
 }

@@ -1,6 +1,6 @@
 /**
  * `bun build/client/main.ts DIRECTORY` writes the libraries `cairn-kv/client`, `cairn-kv/member` and `cairn-kv/testing`
- * there: JavaScript for Node, Bun and Deno, one file each without other packages, and their types.
+ * there: JavaScript for Node, Bun and Deno, without other packages, as an ES module and as CommonJS, and their types.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -14,36 +14,54 @@ export const LIBRARIES = {
   testing: "embed/testing/index.ts",
 };
 
-/** Makes the other libraries import the client's file, so that programs see each of its classes once. */
-const sharedClient: BunPlugin = {
-  name: "shared client",
-  setup({ onResolve }) {
-    onResolve({ filter: /\/client\/public\/index\.ts$/ }, ({ kind }) =>
-      kind === "import-statement" ? { path: "./client.js", external: true } : undefined,
-    );
-  },
+const EXTENSIONS = { esm: "js", cjs: "cjs" };
+type Format = keyof typeof EXTENSIONS;
+
+/** In CommonJS, Bun would replace `import.meta.url` and `__filename` with a path of the machine that builds. */
+const COMMONJS = {
+  banner: '"use strict";\nvar ownFile = typeof __filename === "string" ? __filename : undefined;',
+  define: { "import.meta.url": "ownFile" },
 };
+
+/** Makes the other libraries import the client's file, so that programs see each of its classes once. */
+function sharedClient(format: Format): BunPlugin {
+  const path = `./client.${EXTENSIONS[format]}`;
+  return {
+    name: "shared client",
+    setup({ onResolve }) {
+      onResolve({ filter: /\/client\/public\/index\.ts$/ }, ({ kind }) =>
+        kind === "import-statement" ? { path, external: true } : undefined,
+      );
+    },
+  };
+}
 
 const source = join(import.meta.dir, "..", "..", "src");
 
 /** Writes all libraries and their types. */
 export async function writeLibraries(directory: string): Promise<void> {
   mkdirSync(directory, { recursive: true });
-  for (const [name, entry] of Object.entries(LIBRARIES)) {
-    await writeLibrary(name as keyof typeof LIBRARIES, directory);
-    writeDeclarations(name, entry, directory);
+  for (const name of Object.keys(LIBRARIES) as (keyof typeof LIBRARIES)[]) {
+    await writeLibrary(name, directory, "esm");
+    await writeLibrary(name, directory, "cjs");
   }
+  writeDeclarations(LIBRARIES, directory);
 }
 
 /** Writes the JavaScript of one library. */
-export async function writeLibrary(name: keyof typeof LIBRARIES, directory: string): Promise<void> {
+export async function writeLibrary(
+  name: keyof typeof LIBRARIES,
+  directory: string,
+  format: Format = "esm",
+): Promise<void> {
   await Bun.build({
     entrypoints: [join(source, LIBRARIES[name])],
     outdir: directory,
-    naming: `${name}.js`,
+    naming: `${name}.${EXTENSIONS[format]}`,
     target: "node",
-    format: "esm",
-    plugins: [sharedClient],
+    format,
+    ...(format === "cjs" && COMMONJS),
+    plugins: [sharedClient(format)],
   });
 }
 

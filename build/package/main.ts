@@ -2,7 +2,7 @@
  * Makes what `npm` packs of this repository:
  *
  *   --whole     `lib` with the executable for this machine in it, for a git install
- *   --release   `lib`, a package for each platform with its executable, and the package.json that names them; `npm pack`
+ *   --release   `lib`, a package for each platform with its executable, and a package.json without the tools; `npm pack`
  *               runs this first, and restore.mjs at the end. With --os and --cpu, npm's own flags, it makes the package of
  *               one platform only.
  */

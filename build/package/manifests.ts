@@ -1,5 +1,5 @@
 /** The package.json of each package that `npm pack` writes. */
-import { TARGETS, type Target } from "../targets.ts";
+import type { Target } from "../targets.ts";
 
 /** The repository's own package.json. */
 export interface Manifest {
@@ -22,16 +22,17 @@ export function toJson(value: object): string {
 /** The manifest of a release archive, which has its executable inside: that of the clone without its tools. */
 export function archiveManifest(manifest: Manifest): object {
   const { private: _isPrivate, scripts: _scripts, devDependencies: _tools, ...kept } = manifest;
-  return kept;
+  return { ...kept, bin: { cairn: "lib/command.js" } };
 }
 
-/** The manifest of the package `cairn-kv`, whose executables are packages of their own. */
+/**
+ * The manifest of the package `cairn-kv`, whose executables are packages of their own. It must not depend on them,
+ * not even optionally: they are in no public registry, so anybody could publish other code under their names.
+ */
 export function mainManifest(manifest: Manifest): object {
-  const platforms = TARGETS.map((target) => [platformName(target), manifest.version]);
   return {
     ...archiveManifest(manifest),
     files: [...manifest.files, "!lib/cairn", "!lib/cairn.exe", "!lib/member-thread-*"],
-    optionalDependencies: Object.fromEntries(platforms),
   };
 }
 

@@ -1,31 +1,72 @@
 /**
- * Finds the executable that a package brings along. npm installs it as a package of its own for each
- * platform; a git install has it beside this code, a release archive one folder above.
+ * Finds the executable. A git install, a release archive and a clone have it inside of the package `cairn-kv`. With the
+ * files of `npm pack`, it is in a package for the platform, which the project installs beside `cairn-kv`.
+ *
+ * This code may have been bundled into a program, so it resolves the package by name instead of using relative paths.
  */
-import { statSync } from "node:fs";
-import { createRequire } from "node:module";
-import { fileURLToPath } from "node:url";
+import { readFileSync, realpathSync, statSync } from "node:fs";
+import nodeModule from "node:module";
+import { dirname, join } from "node:path";
+import { MemberError } from "./member-run.ts";
 
 const SUFFIX = process.platform === "win32" ? ".exe" : "";
-/** Places relative to the folder `lib` of a package, and to `src/embed` of a clone. */
-const NEIGHBOURS = ["./cairn", "../etcd", "../../dist/cairn"];
+const PLATFORM = `${process.platform}-${process.arch}`;
 
 /** Returns the path of the executable for this platform, or throws an error that says how to get it. */
 export function executablePath(): string {
-  const platform = `${process.platform}-${process.arch}`;
-  const name = `@cairn-kv/${platform}`;
-  try {
-    return createRequire(import.meta.url).resolve(`${name}/cairn${SUFFIX}`);
-  } catch {
-    // Not installed by npm as a package.
+  // A bundler that writes CommonJS leaves this undefined.
+  const own: string | undefined = import.meta.url;
+  const places = own?.endsWith(".ts") ? ["dist/cairn"] : ["lib/cairn", "etcd"];
+  // The working directory is left out, because whoever controls it could supply the executable.
+  return findExecutable([own, process.argv[1]], places);
+}
+
+/** `origins` are the files from which packages are resolved, and `places` are relative to the package `cairn-kv`. */
+export function findExecutable(
+  origins: readonly (string | undefined)[],
+  places: readonly string[],
+): string {
+  const main = findManifest("cairn-kv", origins);
+  if (main === undefined) {
+    throw new MemberError(
+      "cannot find the package cairn-kv, which has the executable. " +
+        "A bundled program needs it in a node_modules directory beside or above the bundle",
+    );
   }
-  const paths = NEIGHBOURS.map((path) =>
-    fileURLToPath(new URL(`${path}${SUFFIX}`, import.meta.url)),
-  );
-  const found = paths.find((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
-  if (found !== undefined) return found;
-  throw new Error(
-    `cairn has no executable for ${platform} here. It is in the package ${name}, which npm leaves out ` +
-      "with --omit=optional, on a Linux without glibc, and where there is none for the platform",
-  );
+  const paths = places.map((place) => join(dirname(main), `${place}${SUFFIX}`));
+  const own = paths.find((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+  if (own !== undefined) return own;
+
+  const name = `@cairn-kv/${PLATFORM}`;
+  const version = versionOf(main);
+  const advice = `Install the file cairn-kv-${PLATFORM}-${version}.tgz, which "npm pack" writes in cairn's repository`;
+  const platform = findManifest(name, [main, ...origins]);
+  if (platform === undefined) {
+    throw new MemberError(`cairn's executable for ${PLATFORM} is not installed. ${advice}`);
+  }
+  if (versionOf(platform) !== version) {
+    throw new MemberError(
+      `${name} has version ${versionOf(platform)}, but cairn-kv has version ${version}. ${advice}`,
+    );
+  }
+  return join(dirname(platform), `cairn${SUFFIX}`);
+}
+
+function findManifest(name: string, origins: readonly (string | undefined)[]): string | undefined {
+  // Bundlers replace a call of `createRequire` that they recognize with their own module table.
+  const requireFrom = Reflect.get(nodeModule, "createRequire");
+  for (const origin of origins) {
+    if (origin === undefined) continue;
+    try {
+      const path = realpathSync(origin.startsWith("file:") ? new URL(origin) : origin);
+      return requireFrom(path).resolve(`${name}/package.json`);
+    } catch {
+      // The package is not visible from this file, or a bundler has made up the file's name.
+    }
+  }
+  return undefined;
+}
+
+function versionOf(manifestPath: string): string {
+  return JSON.parse(readFileSync(manifestPath, "utf8")).version;
 }

@@ -1,4 +1,5 @@
 /** A member that runs for this program: it is followed by its log. */
+import { shareAcrossCopies } from "../base/shared-class.ts";
 
 const LAST_LINES = 20;
 /** Line of the log that follows when clients can connect. */
@@ -6,6 +7,10 @@ const READY = '"msg":"ready to serve client requests"';
 
 /** The member could not start, or ended by itself. The message has the member's own words. */
 export class MemberError extends Error {
+  static {
+    shareAcrossCopies(MemberError, "MemberError");
+  }
+
   override name = "MemberError";
 }
 

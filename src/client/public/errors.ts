@@ -6,6 +6,7 @@ import {
   errRequestTooManyRequests,
   GrpcCode,
 } from "../../api/index.ts";
+import { shareAcrossCopies } from "../../base/shared-class.ts";
 import { CompactedHistoryError, isTokenError, UnsentError } from "../caller.ts";
 
 /**
@@ -38,6 +39,10 @@ export type ErrorCode =
  * }
  */
 export class KvError extends Error {
+  static {
+    shareAcrossCopies(KvError, "KvError");
+  }
+
   readonly code: ErrorCode;
   /** Whether the failed write may have changed the store. Always false for reads. */
   readonly mayHaveHappened: boolean;
@@ -59,6 +64,10 @@ export class KvError extends Error {
  * });
  */
 export class ConflictError extends KvError {
+  static {
+    shareAcrossCopies(ConflictError, "ConflictError");
+  }
+
   constructor(message: string) {
     super("CONFLICT", message);
     this.name = "ConflictError";
@@ -72,6 +81,10 @@ export class ConflictError extends KvError {
  * if (error instanceof CompactedError) startOver(error.oldestRevision);
  */
 export class CompactedError extends KvError {
+  static {
+    shareAcrossCopies(CompactedError, "CompactedError");
+  }
+
   /** Oldest revision that can still be read; 0 if the cluster did not say. */
   readonly oldestRevision: number;
 
@@ -90,6 +103,10 @@ export class CompactedError extends KvError {
  * lock.signal.addEventListener("abort", () => console.log(lock.signal.reason.code)); // LEASE_LOST
  */
 export class LeaseLostError extends KvError {
+  static {
+    shareAcrossCopies(LeaseLostError, "LeaseLostError");
+  }
+
   constructor(message = "the lease is lost") {
     super("LEASE_LOST", message);
     this.name = "LeaseLostError";
@@ -103,6 +120,10 @@ export class LeaseLostError extends KvError {
  * if (error instanceof UnavailableError && !error.mayHaveHappened) await tryLater();
  */
 export class UnavailableError extends KvError {
+  static {
+    shareAcrossCopies(UnavailableError, "UnavailableError");
+  }
+
   constructor(message: string, mayHaveHappened = false) {
     super("UNAVAILABLE", message, mayHaveHappened);
     this.name = "UnavailableError";
@@ -118,6 +139,10 @@ export class UnavailableError extends KvError {
  * });
  */
 export class TimeoutError extends KvError {
+  static {
+    shareAcrossCopies(TimeoutError, "TimeoutError");
+  }
+
   constructor(message: string, mayHaveHappened = false) {
     super("TIMEOUT", message, mayHaveHappened);
     this.name = "TimeoutError";
@@ -132,6 +157,10 @@ export class TimeoutError extends KvError {
  * if (error instanceof CanceledError) return;
  */
 export class CanceledError extends KvError {
+  static {
+    shareAcrossCopies(CanceledError, "CanceledError");
+  }
+
   constructor(message: string, mayHaveHappened = false, cause?: unknown) {
     super("CANCELED", message, mayHaveHappened, cause);
     this.name = "AbortError";
