@@ -13,7 +13,7 @@ import {
 import type { CallOptions } from "./options.ts";
 
 export interface KeyChild {
-  /** A key, or a prefix that ends in its slash. */
+  /** A key, or a prefix that ends in its separator. */
   readonly name: Uint8Array;
   /** End of the range that begins with the name and holds the keys of the child. */
   readonly rangeEnd: Uint8Array;
@@ -25,6 +25,8 @@ export interface KeyChild {
 
 export interface ChildrenRequest {
   readonly prefix: Uint8Array;
+  /** ASCII characters, each of which ends a level. The default is a slash. */
+  readonly separators?: Uint8Array | undefined;
   /** The children begin behind the one of this name. */
   readonly after?: Uint8Array | undefined;
   /** Part of the prefix whose keys count; without it, all do. */
@@ -42,7 +44,7 @@ interface KeyReader {
   ): Promise<Pick<RangeResponse, "kvs" | "count" | "more">>;
 }
 
-const SLASH = 0x2f;
+const SLASH = new Uint8Array([0x2f]);
 const NUL = new Uint8Array([0]);
 const NOTHING = { kvs: [], count: 0, more: false };
 /** Keys in one answer. More than one is read only where keys stand side by side. */
@@ -51,11 +53,18 @@ const KEYS_MAX = 500;
 /** Yields the children in the order of their keys. */
 export async function* childrenOf(
   kv: KeyReader,
-  { prefix, after = EMPTY_BYTES, within, revision, serializable }: ChildrenRequest,
+  {
+    prefix,
+    after = EMPTY_BYTES,
+    separators = SLASH,
+    within,
+    revision,
+    serializable,
+  }: ChildrenRequest,
   options?: CallOptions,
 ): AsyncGenerator<KeyChild, void, void> {
   const { key: start, range_end } = within ?? { key: prefix, range_end: prefixRangeEnd(prefix) };
-  const first = after.length === 0 ? start : childOf(after, prefix).rangeEnd;
+  const first = after.length === 0 ? start : childOf(after, prefix, separators).rangeEnd;
   let key = compareBytes(first, start) < 0 ? start : first;
   /** A child whose end was not in the last answer. `count` is the number of all keys from its first one on. */
   let open: KeyChild | null = null;
@@ -67,7 +76,7 @@ export async function* childrenOf(
     if (open !== null) yield { ...open, count: open.count - count };
     open = null;
     for (let at = 0; at < kvs.length; ) {
-      const child = childOf(kvs[at]!.key, prefix);
+      const child = childOf(kvs[at]!.key, prefix, separators);
       const end = endOfChild(kvs, at, child.rangeEnd);
       if (end === kvs.length && more) open = { ...child, count: count - at };
       else yield { ...child, count: end - at };
@@ -81,11 +90,19 @@ export async function* childrenOf(
 }
 
 /**
- * Returns the child that a key belongs to. A slash in front belongs to the first part: "/registry/" is a child of "".
+ * Returns the child that a key belongs to. A leading separator belongs to the first part: "/a/" is a child of "".
  */
-function childOf(key: Uint8Array, prefix: Uint8Array): Omit<KeyChild, "count"> {
-  const isFolder = prefix.length === 0 || prefix.at(-1) === SLASH;
-  const length = key.indexOf(SLASH, prefix.length + (isFolder ? 1 : 0)) + 1;
+function childOf(
+  key: Uint8Array,
+  prefix: Uint8Array,
+  separators: Uint8Array,
+): Omit<KeyChild, "count"> {
+  const isFolder = prefix.length === 0 || separators.includes(prefix.at(-1)!);
+  let length = 0;
+  for (const separator of separators) {
+    const end = key.indexOf(separator, prefix.length + (isFolder ? 1 : 0)) + 1;
+    if (end > 0 && (length === 0 || end < length)) length = end;
+  }
   if (length === 0) return { name: key, rangeEnd: concatBytes([key, NUL]), isKey: true };
   const name = key.subarray(0, length);
   return { name, rangeEnd: prefixRangeEnd(name), isKey: length === key.length };

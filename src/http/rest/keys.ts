@@ -45,6 +45,10 @@ const readKey = operation({
   summary: "Read a value, or see which keys begin with the name",
   query: z.extend(listQuery, {
     tree: optional(flag, "Prefixes and keys right below the name, with the number of their keys."),
+    separator: optional(
+      z.string().check(z.regex(/^[ -~]{1,8}$/, "must be 1 to 8 ASCII characters")),
+      "With tree: each of these characters ends a level. The default is a slash.",
+    ),
     ...decodeQuery,
     ...pastFields,
     stale: optional(
@@ -176,7 +180,16 @@ function checkReadOptions(query: Readonly<Record<string, unknown>>, headers: Hea
     throw new Refusal(400, "If-Match is only supported for single keys");
   }
   const isMany = has("list") || has("tree");
-  if (has("contains") && !has("list")) throw new Refusal(400, "contains needs list");
+  const ofList = ["contains", "search", "exact"].find(has);
+  if (ofList !== undefined && !has("list")) throw new Refusal(400, `${ofList} needs list`);
+  if (has("ignore-case") && !has("contains") && !has("search")) {
+    throw new Refusal(400, "ignore-case needs contains or search");
+  }
+  if (has("separator") && !has("tree")) throw new Refusal(400, "separator needs tree");
+  const partial = ["keys", "limit", "after"].find(has);
+  if (query.list === "export" && partial !== undefined) {
+    throw new Refusal(400, `list=export and ${partial} exclude each other`);
+  }
   if (has("after") && !isMany) throw new Refusal(400, "after needs list or tree");
   if (has("decode") && isMany) throw new Refusal(400, "decode is only for single keys");
 }

@@ -3,8 +3,15 @@ import * as z from "zod/mini";
 import type { KeyValue } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { compareBytes, concatBytes, latin1Bytes, prefixRangeEnd } from "../../base/bytes.ts";
+import {
+  asciiJson,
+  exportHeader,
+  exportTrailer,
+  matcherOf,
+  SEARCH_BYTES_MAX,
+} from "../../transfer/index.ts";
 import { streamedResponse, type Texts } from "../fetch/streamed-response.ts";
-import { JSON_TYPE, numbersOf } from "./answers.ts";
+import { JSON_TYPE, numbersOf, Refusal } from "./answers.ts";
 import { entryTexts, jsonTexts, pathAfter, type RenderedJson } from "./json-texts.ts";
 import { hold } from "./member-calls.ts";
 import { pagePath, urlOfField, urlOfKey, urlTexts } from "./names.ts";
@@ -18,14 +25,28 @@ const PART_BYTES = 64 * 1024;
 const KEYS_MAX = 500;
 /** Any value may be as large as a request, whatever the size of those before it. */
 const ENTRIES_MAX = 16;
+/** Number of bytes that are searched at once, and that are searched for one budget unit. */
+const SEARCH_WINDOW_BYTES = 16 * 1024;
+const SEARCH_BYTES_PER_UNIT = 256;
+const NDJSON_TYPE = "application/x-ndjson";
+
+const searchText = z
+  .string()
+  .check(
+    z.minLength(1, "must not be empty"),
+    z.maxLength(SEARCH_BYTES_MAX, `must have at most ${SEARCH_BYTES_MAX} bytes`),
+  );
 
 export const listQuery = z.strictObject({
   list: optional(
-    z.enum(["", "json", "ndjson"], "must be json, ndjson or without a value"),
-    "Names, one a line, as they stand in URLs; or json or ndjson for entries with values.",
+    z.enum(["", "json", "ndjson", "export"], "must be json, ndjson, export or without a value"),
+    "Names, one a line, as they stand in URLs. json and ndjson add values; export is a file for an import.",
   ),
   keys: optional(flag, "With json or ndjson: entries without their values."),
   contains: optional(z.string().check(z.minLength(1)), "List only names that contain this text."),
+  search: optional(searchText, "List only keys whose value contains this text."),
+  "ignore-case": optional(flag, "With contains or search: ignore the case of ASCII letters."),
+  exact: optional(flag, "List only the key with exactly this name."),
   limit: optional(revision, "Longest list or tree."),
   after: optional(z.string(), "Begin behind this name. `next` of an answer has it."),
 });
@@ -44,9 +65,8 @@ export function answerList(call: ListCall): Promise<Response> {
     streamedResponse(rendered(call, keysOnly, render), { "Content-Type": type }, call.run);
   const keysOnly = keys !== undefined;
   if (list === "json") return respond(JSON_TYPE, keysOnly, jsonList(call));
-  if (list === "ndjson") {
-    return respond("application/x-ndjson", keysOnly, (part) => lines(part, keysOnly));
-  }
+  if (list === "ndjson") return respond(NDJSON_TYPE, keysOnly, (part) => lines(part, keysOnly));
+  if (list === "export") return respond(NDJSON_TYPE, false, exportFile(call));
   return respond("text/plain; charset=utf-8", true, names);
 }
 
@@ -57,11 +77,15 @@ async function* rendered(
   render: (part: Part) => Texts,
 ): AsyncGenerator<Texts, void, void> {
   for await (const part of partsOf(call, keysOnly)) {
-    const bytes = part.kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    const bytes = byteCountOf(part);
     hold(call.memory, bytes);
     yield render(part);
     call.memory.release(bytes);
   }
+}
+
+function byteCountOf({ kvs }: Part): number {
+  return kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
 }
 
 function* names({ kvs }: Part): Generator<string, void> {
@@ -76,6 +100,19 @@ function* lines({ kvs }: Part, keysOnly: boolean): Generator<string, void> {
     yield* textsOf(record, keysOnly);
     yield "\n";
   }
+}
+
+function exportFile({ name, query }: ListCall): (part: Part) => Texts {
+  let isFirst = true;
+  let count = 0;
+  return function* (part) {
+    if (isFirst)
+      yield exportHeader({ key: name, isPrefix: query.exact === undefined }, part.revision);
+    isFirst = false;
+    for (const text of lines(part, false)) yield asciiJson(text);
+    count += part.kvs.length;
+    if (part.end !== null) yield exportTrailer(count);
+  };
 }
 
 function jsonList(call: ListCall): (part: Part) => Texts {
@@ -104,12 +141,15 @@ function textsOf(record: KeyValue, keysOnly: boolean): Texts {
 }
 
 function nextPage({ name, query }: ListCall, last: Uint8Array, revision: number): RenderedJson {
-  const { limit, keys, contains, stale } = query;
+  const { limit, keys, contains, search, exact, stale } = query;
   const path = pagePath(name, [
     "list=json",
     keys !== undefined && "keys",
     stale !== undefined && "stale",
     contains !== undefined && `contains=${urlOfField(latin1Bytes(contains))}`,
+    search !== undefined && `search=${urlOfField(latin1Bytes(search))}`,
+    query["ignore-case"] !== undefined && "ignore-case",
+    exact !== undefined && "exact",
     `limit=${limit}`,
     `revision=${revision}`,
   ]);
@@ -133,7 +173,12 @@ function partsOf(call: ListCall, keys_only: boolean): Parts {
   const { name, query } = call;
   const start = query.after === undefined ? name : behind(latin1Bytes(query.after));
   const first = compareBytes(start, name) < 0 ? name : start;
-  const range = { key: first.length === 0 ? NUL : first, range_end: prefixRangeEnd(name) };
+  const range_end = query.exact === undefined ? prefixRangeEnd(name) : behind(name);
+  const range = { key: first.length === 0 ? NUL : first, range_end };
+  if (query.exact !== undefined && name.length === 0) throw new Refusal(400, "exact needs a name");
+  if (query.search !== undefined || query["ignore-case"] !== undefined) {
+    return scannedMatchesOf(call, range, keys_only);
+  }
   const read = query.contains === undefined ? allOf : matchesOf;
   return read(call, range, keys_only);
 }
@@ -165,6 +210,59 @@ async function* allOf(call: ListCall, range: Span, keys_only: boolean): Parts {
       partCount = Math.min(Math.ceil((partCount * PART_BYTES) / bytes / 2), partCountMax);
     }
   }
+}
+
+/** Reads every key that the user may read, because no index has values or names in lower case. */
+async function* scannedMatchesOf(call: ListCall, range: Span, keys_only: boolean): Parts {
+  const { query, run, memory } = call;
+  const { spans, revision, count } = await readablePart(call, range);
+  const filter = filterOf(query);
+  const scan = { ...call, query: { revision, stale: "" } };
+  let left = query.limit || Number.POSITIVE_INFINITY;
+  for (const span of spans) {
+    for await (const part of allOf(scan, span, keys_only && query.search === undefined)) {
+      const bytes = byteCountOf(part);
+      hold(memory, bytes);
+      const kvs = (await run(filter(part.kvs))).slice(0, left);
+      memory.release(bytes);
+      left -= kvs.length;
+      if (kvs.length > 0) yield { kvs, revision, count, end: left === 0 ? "limit" : null };
+      if (left === 0) return;
+    }
+  }
+  yield { kvs: [], revision, count, end: "all" };
+}
+
+function filterOf(query: ListCall["query"]): (kvs: readonly KeyValue[]) => Steps<KeyValue[]> {
+  const ignoresCase = query["ignore-case"] !== undefined;
+  const matchesKey = searchOf(query.contains, ignoresCase);
+  const matchesValue = searchOf(query.search, ignoresCase);
+  return function* (kvs) {
+    const found: KeyValue[] = [];
+    for (const kv of kvs) {
+      if ((yield* matchesKey(kv.key)) && (yield* matchesValue(kv.value))) found.push(kv);
+    }
+    return found;
+  };
+}
+
+/** Returns a search that pauses within long values. Without a text, everything matches. */
+function searchOf(
+  text: string | undefined,
+  ignoresCase: boolean,
+): (bytes: Uint8Array) => Steps<boolean> {
+  const matches = text === undefined ? null : matcherOf(latin1Bytes(text), ignoresCase);
+  return function* (bytes) {
+    if (matches === null) return true;
+    for (let at = 0; at < bytes.length; at += SEARCH_WINDOW_BYTES) {
+      // The windows overlap, so that a match across their boundary is found.
+      const window = bytes.subarray(at, at + SEARCH_WINDOW_BYTES + text!.length);
+      budget.spend(1 + window.length / SEARCH_BYTES_PER_UNIT);
+      if (budget.isSpent()) yield;
+      if (matches(window)) return true;
+    }
+    return false;
+  };
 }
 
 /** Searches the names first, and reads only what was found. */

@@ -4,7 +4,7 @@ import { compareBytes, copyBytes, latin1Bytes, rangeOfPrefix } from "../../base/
 import { childrenOf, type KeyChild } from "../../client/index.ts";
 import { largeJsonResponse, pathAfter, type RenderedJson } from "./json-texts.ts";
 import { hold } from "./member-calls.ts";
-import { pagePath } from "./names.ts";
+import { pagePath, urlOfField } from "./names.ts";
 import type { Call } from "./operation.ts";
 import { type ReadablePart, readablePart } from "./readable-part.ts";
 import { runSettled } from "./run-settled.ts";
@@ -17,6 +17,7 @@ const NAME_BYTES_MAX = 4 * 1024 * 1024;
 const CHILD_UNITS = 3;
 
 interface TreeQuery {
+  readonly separator?: string | undefined;
   readonly limit?: number | undefined;
   readonly after?: string | undefined;
   readonly revision?: number | undefined;
@@ -73,7 +74,8 @@ async function* childrenIn(
   { spans, revision }: ReadablePart,
 ): AsyncGenerator<KeyChild, void, void> {
   const after = query.after === undefined ? undefined : latin1Bytes(query.after);
-  const asked = { prefix, after, revision, serializable: true };
+  const separators = query.separator === undefined ? undefined : latin1Bytes(query.separator);
+  const asked = { prefix, after, separators, revision, serializable: true };
   let last = null as KeyChild | null;
   for (const within of spans) {
     for await (const child of childrenOf(encoded, { ...asked, within })) {
@@ -90,9 +92,10 @@ async function* childrenIn(
 
 /** A page shows the newest keys, unless a revision was asked for. */
 function nextPage({ name, query }: Call<TreeQuery>, last: Uint8Array): RenderedJson {
-  const { limit, revision, stale } = query;
+  const { limit, revision, stale, separator } = query;
   const path = pagePath(name, [
     "tree",
+    separator && `separator=${urlOfField(latin1Bytes(separator))}`,
     stale !== undefined && "stale",
     limit && `limit=${limit}`,
     revision && `revision=${revision}`,

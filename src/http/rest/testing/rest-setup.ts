@@ -74,12 +74,8 @@ export function setup(world: MemberWorld = new MemberWorld().start(), messageByt
       own === method && target.startsWith(path.replace("{name}", ""));
     const result = OPERATIONS.find(isCalled)?.result;
     const isJson = response.headers.get("content-type")?.includes("json") === true;
-    if (
-      response.status === 200 &&
-      isJson &&
-      result !== undefined &&
-      !target.includes("list=ndjson")
-    ) {
+    const isLines = /list=(?:ndjson|export)/.test(target);
+    if (response.status === 200 && isJson && result !== undefined && !isLines) {
       result.parse(await done(response.clone().json()));
     }
     return response;

@@ -1,0 +1,189 @@
+/** Writes keys in guarded transactions that fit the limits of the cluster. */
+import { compare, quote } from "./bytes.ts";
+import { ATTEMPTS_MAX, Limits, readKeys, withRetries } from "./reads.ts";
+import {
+  type Guard,
+  type KeyRecord,
+  type Store,
+  type Transaction,
+  TransferError,
+} from "./store.ts";
+
+/** Upper bound of the bytes that the encoding adds for the guards and operations of one key. */
+const OVERHEAD_BYTES = 96;
+
+/** A key to write, with the state in which it must still be. */
+export interface Write extends KeyRecord {
+  /** Modification revision that the key must have, or 0 if it must not exist. */
+  readonly expected: number;
+  /** Key that is deleted in the same transaction. */
+  readonly source?: Guard | undefined;
+  /** True if the key already has the value, so that only the source is deleted. */
+  readonly isPresent?: boolean;
+}
+
+/** "gone" means that the lease has ended or the source was deleted. Only "written" changes anything. */
+export type WriteOutcome = "written" | "destinationChanged" | "sourceChanged" | "gone";
+
+export function isSameRecord(a: KeyRecord, b: KeyRecord | undefined): boolean {
+  return b !== undefined && a.lease === b.lease && compare(a.value, b.value) === 0;
+}
+
+export class BatchWriter<Item extends Write> {
+  /** Number of transactions that were committed. */
+  transactions = 0;
+  /** Revision of the last of them. */
+  revision = 0;
+  readonly limits = new Limits();
+  readonly #store: Store;
+  readonly #report: (write: Item, outcome: WriteOutcome) => void;
+  #pending: Item[] = [];
+
+  /** `report` is called exactly once for each write, unless an error ends the work. */
+  constructor(store: Store, report: (write: Item, outcome: WriteOutcome) => void) {
+    this.#store = store;
+    this.#report = report;
+  }
+
+  /** Adds writes, and commits the batches that are full. No key may be added twice. */
+  async add(writes: readonly Item[], signal?: AbortSignal): Promise<void> {
+    this.#pending.push(...writes);
+    while (this.#batchLength() < this.#pending.length && !signal?.aborted) await this.#commitNext();
+  }
+
+  /** Commits the remaining writes. */
+  async flush(signal?: AbortSignal): Promise<void> {
+    while (this.#pending.length > 0 && !signal?.aborted) await this.#commitNext();
+  }
+
+  /** Returns how many of the pending writes fit into one transaction. The first always counts. */
+  #batchLength(): number {
+    let operations = 0;
+    let bytes = 0;
+    const end = this.#pending.findIndex((write, i) => {
+      operations += operationsOf(write);
+      bytes += bytesOf(write);
+      return i > 0 && (operations > this.limits.operationsMax || bytes > this.limits.bytesMax);
+    });
+    return end < 0 ? this.#pending.length : end;
+  }
+
+  async #commitNext(): Promise<void> {
+    const batch = this.#pending.splice(0, this.#batchLength());
+    let left: readonly Item[];
+    try {
+      left = await this.#commit(batch);
+    } catch (error) {
+      left = await this.#recover(batch, error);
+    }
+    this.#pending.unshift(...left);
+  }
+
+  /** Returns the writes that have to be tried again. */
+  async #commit(batch: readonly Item[]): Promise<readonly Item[]> {
+    const store = this.#store;
+    const transaction = transactionOf(batch);
+    let mayBeApplied = false;
+    for (let round = 0; round < ATTEMPTS_MAX; round++) {
+      // A retry is safe, because the guards fail if the previous attempt was applied.
+      const revision = await withRetries(store, (attempt) => {
+        mayBeApplied ||= attempt > 1;
+        return store.commit(transaction);
+      });
+      if (revision !== null) {
+        this.transactions++;
+        this.revision = revision;
+        for (const write of batch) this.#report(write, "written");
+        return [];
+      }
+      const left = await this.#withoutConflicts(batch, mayBeApplied);
+      if (left.length < batch.length) return left;
+    }
+    throw new TransferError("the destination keys are being created and deleted continuously");
+  }
+
+  /** Finds out which guards failed, reports those writes, and returns the others. */
+  async #withoutConflicts(batch: readonly Item[], mayBeApplied: boolean): Promise<Item[]> {
+    const keys = batch.flatMap(({ key, source }) => (source ? [key, source.key] : [key]));
+    const records = (await readKeys(this.#store, this.limits, keys)).values();
+    const left: Item[] = [];
+    let wasApplied = false;
+    for (const write of batch) {
+      const destination = records.next().value;
+      const source = write.source && records.next().value;
+      const isSourceIntact = source?.revision === write.source?.revision;
+      if (isSourceIntact && (destination?.revision ?? 0) === write.expected) left.push(write);
+      else if (
+        mayBeApplied &&
+        isSameRecord(write, destination) &&
+        (write.source === undefined || !isSourceIntact)
+      ) {
+        wasApplied = true;
+        this.revision = Math.max(this.revision, destination!.revision);
+        this.#report(write, "written");
+      } else if (isSourceIntact) this.#report(write, "destinationChanged");
+      else this.#report(write, source === undefined ? "gone" : "sourceChanged");
+    }
+    if (wasApplied) this.transactions++;
+    return left;
+  }
+
+  /** Adapts to a rejected transaction, and returns the writes that have to be tried again. */
+  async #recover(batch: readonly Item[], error: unknown): Promise<readonly Item[]> {
+    const failure = this.#store.failureOf(error);
+    const halfOf = (size: (write: Write) => number): number =>
+      batch.reduce((sum, write) => sum + size(write), 0) >> 1;
+    if (failure === "leaseNotFound") return this.#withoutEndedLeases(batch, error);
+    if (failure === "tooManyOperations" && batch.length > 1) {
+      this.limits.operationsMax = halfOf(operationsOf);
+    } else if (failure !== "tooLarge") throw error;
+    else if (batch.length > 1) this.limits.bytesMax = halfOf(bytesOf);
+    else {
+      const name = quote(batch[0]!.key);
+      throw new TransferError(`the key ${name} does not fit into a request (--max-request-bytes)`);
+    }
+    return batch;
+  }
+
+  async #withoutEndedLeases(batch: readonly Item[], error: unknown): Promise<Item[]> {
+    const isAlive = leaseChecker(this.#store);
+    const left: Item[] = [];
+    for (const write of batch) {
+      if (write.lease === undefined || (await isAlive(write.lease))) left.push(write);
+      else this.#report(write, "gone");
+    }
+    if (left.length === batch.length) throw error;
+    return left;
+  }
+}
+
+/** Maximum number of leases whose state is remembered. */
+const KNOWN_LEASES_MAX = 10_000;
+
+/** Returns a function that checks whether a lease exists, and caches the result. */
+export function leaseChecker(store: Store): (lease: string) => Promise<boolean> {
+  const known = new Map<string, boolean>();
+  return async (lease) => {
+    const isAlive = known.get(lease) ?? (await withRetries(store, () => store.isLeaseAlive(lease)));
+    if (known.size === KNOWN_LEASES_MAX) known.clear();
+    known.set(lease, isAlive);
+    return isAlive;
+  };
+}
+
+function operationsOf({ source }: Write): number {
+  return source === undefined ? 1 : 2;
+}
+
+function bytesOf({ key, value, source }: Write): number {
+  return OVERHEAD_BYTES + 2 * (key.length + (source?.key.length ?? 0)) + value.length;
+}
+
+function transactionOf(batch: readonly Write[]): Transaction {
+  const sources = batch.flatMap(({ source }) => source ?? []);
+  return {
+    guards: [...batch.map(({ key, expected }) => ({ key, revision: expected })), ...sources],
+    puts: batch.filter(({ isPresent }) => !isPresent),
+    deletes: sources.map(({ key }) => key),
+  };
+}

@@ -1,0 +1,64 @@
+/** Byte strings without `Buffer`, which `base/bytes.ts` needs and browsers do not have. */
+import type { JsonBytes } from "../api/answers/index.ts";
+
+/** Number of bytes that are passed to `String.fromCharCode` at once. */
+const CHUNK_BYTES = 8192;
+
+const encoder = new TextEncoder();
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+export function compare(a: Uint8Array, b: Uint8Array): number {
+  const length = Math.min(a.length, b.length);
+  let at = 0;
+  while (at < length && a[at] === b[at]) at++;
+  return at < length ? a[at]! - b[at]! : a.length - b.length;
+}
+
+export function startsWith(bytes: Uint8Array, prefix: Uint8Array): boolean {
+  return compare(bytes.subarray(0, prefix.length), prefix) === 0;
+}
+
+export function join(first: Uint8Array, second: Uint8Array): Uint8Array {
+  const joined = new Uint8Array(first.length + second.length);
+  joined.set(first);
+  joined.set(second, first.length);
+  return joined;
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  let binary = "";
+  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+    binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + CHUNK_BYTES));
+  }
+  return btoa(binary);
+}
+
+export function toJson(bytes: Uint8Array): JsonBytes {
+  try {
+    return strictDecoder.decode(bytes);
+  } catch {
+    return { base64: toBase64(bytes) };
+  }
+}
+
+/** Throws if the base64 is invalid. */
+export function fromJson(json: JsonBytes): Uint8Array {
+  if (typeof json === "string") return encoder.encode(json);
+  const binary = atob(json.base64);
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
+  return bytes;
+}
+
+/** Escapes everything but printable ASCII in a piece of JSON that has no line breaks between tokens. */
+export function asciiJson(json: string): string {
+  return json.replace(
+    /[\x7f-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
+/** Quotes a key for an error message, without characters that a terminal would interpret. */
+export function quote(key: Uint8Array): string {
+  return asciiJson(JSON.stringify(toJson(key.subarray(0, 200))));
+}

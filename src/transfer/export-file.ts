@@ -1,0 +1,206 @@
+/** The export format: a header line, the lines of `?list=ndjson`, and a last line with their number. */
+import type { JsonBytes } from "../api/answers/index.ts";
+import { asciiJson, compare, fromJson, join, quote, startsWith, toJson } from "./bytes.ts";
+import { scan } from "./reads.ts";
+import { type KeyRecord, type Selection, type Store, TransferError } from "./store.ts";
+
+const FORMAT = "cairn-export";
+const VERSION = 1;
+const LINE_LENGTH_MAX = 64 * 1024 * 1024;
+const RECORD_FIELDS = ["key", "value", "lease", "revision", "created", "version"];
+const EVERYTHING: Selection = { key: new Uint8Array(0), isPrefix: true };
+
+function lineOf(json: object): string {
+  return `${asciiJson(JSON.stringify(json))}\n`;
+}
+
+export function exportHeader({ key, isPrefix }: Selection, revision: number): string {
+  const selected = isPrefix ? "prefix" : "key";
+  return lineOf({ format: FORMAT, version: VERSION, [selected]: toJson(key), revision });
+}
+
+export function exportTrailer(count: number): string {
+  return lineOf({ end: true, count });
+}
+
+export interface ExportPart {
+  readonly text: string;
+  /** Number of keys so far. */
+  readonly count: number;
+  readonly revision: number;
+}
+
+/** Yields the file for a selection at one revision. It fails if that revision is compacted meanwhile. */
+export async function* exportKeys(
+  store: Store,
+  selection: Selection,
+  revision = 0,
+): AsyncGenerator<ExportPart, void, void> {
+  let count = 0;
+  for await (const page of scan(store, selection, { revision })) {
+    let text = count === 0 ? exportHeader(selection, page.revision) : "";
+    for (const { key, value, revision, created, version, lease } of page.records) {
+      text += lineOf({ key: toJson(key), value: toJson(value), revision, created, version, lease });
+    }
+    count += page.records.length;
+    if (!page.hasMore) text += exportTrailer(count);
+    yield { text, count, revision: page.revision };
+  }
+}
+
+export interface ImportFile {
+  /** Returns the content from its beginning. An import reads it once to plan and once to write. */
+  open(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /** Whether to accept bare lines without a header, in which a truncation cannot be detected. */
+  readonly allowsBareLines?: boolean;
+}
+
+export interface FilePart {
+  /** Key or prefix that was exported. */
+  readonly selection: Selection;
+  readonly records: readonly KeyRecord[];
+}
+
+/** Yields the records of a file, and throws a TransferError where it is invalid or ends early. */
+export async function* readExport(file: ImportFile): AsyncGenerator<FilePart, void, void> {
+  const parser = new ExportParser(file.allowsBareLines === true);
+  for await (const lines of linesOf(file)) {
+    const records = lines.flatMap((line) => parser.parse(line) ?? []);
+    if (parser.selection !== undefined) yield { selection: parser.selection, records };
+  }
+  parser.finish();
+}
+
+/** Decodes UTF-8, or UTF-16 with a byte order mark as Windows PowerShell writes it. */
+async function* linesOf(file: ImportFile): AsyncGenerator<string[], void, void> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let start: Uint8Array = new Uint8Array(0);
+  let rest = "";
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    decoder ??= new TextDecoder(encodingOf(bytes) as "utf-8", { fatal: true });
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch {
+      throw new TransferError(`the file is truncated or is not valid ${decoder.encoding}`);
+    }
+  };
+  for await (let chunk of file.open()) {
+    if (decoder === undefined) {
+      chunk = start = join(start, chunk);
+      if (start.length < 2) continue;
+      start = new Uint8Array(0);
+    }
+    const lines = decode(chunk, true).split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop()!;
+    if (rest.length > LINE_LENGTH_MAX) throw new TransferError("a line of the file is too long");
+    yield lines;
+  }
+  yield [rest + decode(start, false)];
+}
+
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+class ExportParser {
+  selection: Selection | undefined;
+  readonly #allowsBareLines: boolean;
+  #lineNumber = 0;
+  #count = 0;
+  #previousKey: Uint8Array | undefined;
+  #hasHeader = false;
+  #hasEnded = false;
+
+  constructor(allowsBareLines: boolean) {
+    this.#allowsBareLines = allowsBareLines;
+  }
+
+  /** Returns the record of a line, if it has one. */
+  parse(line: string): KeyRecord | undefined {
+    this.#lineNumber++;
+    if (line.trim() === "") return undefined;
+    if (this.#hasEnded) this.#fail("the file continues after the end of the export");
+    const fields = this.#fieldsOf(line);
+    if (this.selection === undefined) {
+      this.#hasHeader = fields.format === FORMAT;
+      this.selection = this.#hasHeader ? this.#header(fields) : EVERYTHING;
+      if (this.#hasHeader) return undefined;
+      if (!this.#allowsBareLines) {
+        this.#fail("the export header is missing, so the file cannot be checked for completeness");
+      }
+    }
+    if (fields.end !== true) return this.#record(fields, this.selection);
+    if (fields.count !== this.#count) {
+      this.#fail(`the file has ${this.#count} keys, but its last line has another count`);
+    }
+    this.#hasEnded = true;
+    return undefined;
+  }
+
+  finish(): void {
+    if (this.selection === undefined) throw new TransferError("the file is empty");
+    if (this.#hasHeader && !this.#hasEnded) {
+      throw new TransferError(`the file is truncated: it ends after ${this.#count} keys`);
+    }
+  }
+
+  #fieldsOf(line: string): Fields {
+    let json: unknown;
+    try {
+      json = JSON.parse(line);
+    } catch {
+      this.#fail("invalid JSON; the file is truncated or is not an export");
+    }
+    if (typeof json !== "object" || json === null) this.#fail("expected a JSON object");
+    return json as Fields;
+  }
+
+  #header(fields: Fields): Selection {
+    if (fields.version !== VERSION) this.#fail("this version of the format needs a newer cairn");
+    const isPrefix = "prefix" in fields;
+    return { key: this.#bytes(fields, isPrefix ? "prefix" : "key"), isPrefix };
+  }
+
+  #record(fields: Fields, selection: Selection): KeyRecord {
+    const unknown = Object.keys(fields).find((name) => !RECORD_FIELDS.includes(name));
+    if (unknown !== undefined) this.#fail(`unknown field ${quote(fromJson(unknown))}`);
+    const key = this.#bytes(fields, "key");
+    if (key.length === 0) this.#fail("the key is empty");
+    if (!(selection.isPrefix ? startsWith(key, selection.key) : !compare(key, selection.key))) {
+      this.#fail(`the key ${quote(key)} is outside of ${quote(selection.key)} in the header`);
+    }
+    // The order reveals duplicates without keeping all keys in memory.
+    if (this.#previousKey !== undefined && compare(this.#previousKey, key) >= 0) {
+      this.#fail(`the key ${quote(key)} is repeated or not in ascending order`);
+    }
+    const { lease } = fields;
+    const isLease = typeof lease === "string" && /^-?[1-9a-f][0-9a-f]{0,15}$/.test(lease);
+    if (lease !== undefined && !isLease) this.#fail("lease must be a lease ID in hexadecimal");
+    this.#previousKey = key;
+    this.#count++;
+    return { key, value: this.#bytes(fields, "value"), lease };
+  }
+
+  #bytes(fields: Fields, name: string): Uint8Array {
+    const json = fields[name];
+    // Encoding would replace an unpaired surrogate silently.
+    const isValid =
+      typeof json === "string"
+        ? !/\p{Surrogate}/u.test(json)
+        : typeof (json as Fields | null | undefined)?.base64 === "string";
+    if (!isValid) this.#fail(`${name} must be a Unicode string or {"base64": ...}`);
+    try {
+      return fromJson(json as JsonBytes);
+    } catch {
+      this.#fail(`${name} has invalid base64`);
+    }
+  }
+
+  #fail(reason: string): never {
+    throw new TransferError(`line ${this.#lineNumber}: ${reason}`);
+  }
+}

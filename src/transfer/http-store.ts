@@ -1,0 +1,99 @@
+/** A store that uses the HTTP API of a member. */
+import type { JsonBytes } from "../api/answers/index.ts";
+import { fromJson, toBase64 } from "./bytes.ts";
+import { failureOfMessage, type Store, type StoredRecord } from "./store.ts";
+
+/** Statuses of a network error, of a proxy without its member, and of a member without a leader. */
+const UNAVAILABLE_STATUSES: readonly unknown[] = [0, 502, 503, 504];
+
+/** Sends a request. For a failure it throws an error with the member's message and a `status`, 0 without a response. */
+export type Send = (path: string, options?: RequestInit) => Promise<Response>;
+
+interface JsonRecord extends Omit<StoredRecord, "key" | "value"> {
+  readonly key: JsonBytes;
+  readonly value: JsonBytes;
+}
+
+interface ListResponse {
+  readonly entries: readonly JsonRecord[];
+  readonly revision: number;
+  readonly next?: string;
+}
+
+interface TxnResponse {
+  readonly succeeded: boolean;
+  readonly revision: number;
+  readonly results: readonly { readonly entries?: readonly JsonRecord[] }[];
+}
+
+export function httpStore(send: Send, sleep: Store["sleep"]): Store {
+  const json = async <Body>(path: string, options?: RequestInit): Promise<Body> => {
+    const response = await send(path, options);
+    try {
+      return (await response.json()) as Body;
+    } catch (error) {
+      throw Object.assign(new Error("the response was cut off", { cause: error }), { status: 0 });
+    }
+  };
+  const txn = (body: object): Promise<TxnResponse> =>
+    json("/txn", { method: "POST", body: JSON.stringify(body) });
+  return {
+    async readPage({ key, isPrefix, after, revision, limit }) {
+      // Unlike a get, a list returns the revision even if the key is missing.
+      let path = `/kv/?name=${urlField(key)}&list=json&limit=${limit}`;
+      if (!isPrefix) path += "&exact";
+      if (after !== undefined) path += `&after=${urlField(after)}`;
+      if (revision !== 0) path += `&revision=${revision}`;
+      const list = await json<ListResponse>(path);
+      const records = list.entries.map(recordOf);
+      return { records, revision: list.revision, hasMore: list.next !== undefined };
+    },
+    async readKeys(keys) {
+      // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
+      const { results } = await txn({ then: keys.map((key) => ({ get: base64(key) })) });
+      return results.map(({ entries }) => entries?.[0] && recordOf(entries[0]));
+    },
+    async commit({ guards, puts, deletes }) {
+      const { succeeded, revision } = await txn({
+        if: guards.map(({ key, revision }) => ({ key: base64(key), revision })),
+        // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
+        then: [
+          ...puts.map(({ key, value, lease }) => ({
+            put: base64(key),
+            value: base64(value),
+            lease,
+          })),
+          ...deletes.map((key) => ({ delete: base64(key) })),
+        ],
+      });
+      return succeeded ? revision : null;
+    },
+    async isLeaseAlive(lease) {
+      return (await json<{ leases: readonly object[] }>(`/leases?id=${lease}`)).leases.length > 0;
+    },
+    failureOf(error) {
+      const { status, message = "" } = error as { status?: number; message?: string };
+      if (status === 413) return "tooLarge";
+      // A full database also has status 503, but waiting does not help.
+      const isUnavailable = UNAVAILABLE_STATUSES.includes(status) && !/space|quota/.test(message);
+      return failureOfMessage(message) ?? (isUnavailable ? "unavailable" : undefined);
+    },
+    sleep,
+  };
+}
+
+/** Unlike a JSON string, base64 has a size that does not depend on the content. */
+function base64(bytes: Uint8Array): JsonBytes {
+  return { base64: toBase64(bytes) };
+}
+
+function urlField(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => {
+    const character = String.fromCharCode(byte);
+    return /[\w./:-]/.test(character) ? character : `%${byte.toString(16).padStart(2, "0")}`;
+  }).join("");
+}
+
+function recordOf(json: JsonRecord): StoredRecord {
+  return { ...json, key: fromJson(json.key), value: fromJson(json.value) };
+}

@@ -1,0 +1,34 @@
+export { BatchWriter, leaseChecker, type Write } from "./batch-writer.ts";
+export { asciiJson } from "./bytes.ts";
+export {
+  type ExportPart,
+  exportHeader,
+  exportKeys,
+  exportTrailer,
+  type ImportFile,
+} from "./export-file.ts";
+export { httpStore, type Send } from "./http-store.ts";
+export { scan } from "./reads.ts";
+export { matcherOf, SEARCH_BYTES_MAX } from "./search.ts";
+export {
+  type Failure,
+  failureOfMessage,
+  type Page,
+  type PageRequest,
+  type Selection,
+  type Store,
+  type StoredRecord,
+  type Transaction,
+  TransferError,
+} from "./store.ts";
+export {
+  applyTransfer,
+  type Example,
+  OUTCOMES,
+  type Outcome,
+  type Plan,
+  planTransfer,
+  type Report,
+  type Result,
+  type Transfer,
+} from "./transfer.ts";

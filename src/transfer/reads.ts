@@ -1,0 +1,99 @@
+/** Reads keys in pages and batches, and retries while the cluster is unavailable. */
+import type { Page, Selection, Store, StoredRecord } from "./store.ts";
+
+export const ATTEMPTS_MAX = 8;
+const RETRY_DELAY_MS = 100;
+const RETRY_DELAY_MS_MAX = 3000;
+
+/** Size that a page should have. Its number of keys is estimated from the previous page. */
+const PAGE_BYTES = 1 << 20;
+const FIRST_PAGE_KEYS = 16;
+const PAGE_KEYS_MAX = 512;
+
+export async function withRetries<Result>(
+  store: Store,
+  call: (attempt: number) => Promise<Result>,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await call(attempt);
+    } catch (error) {
+      if (attempt === ATTEMPTS_MAX || store.failureOf(error) !== "unavailable") throw error;
+      await store.sleep(Math.min(RETRY_DELAY_MS * 2 ** attempt, RETRY_DELAY_MS_MAX));
+    }
+  }
+}
+
+/** Reads the first key of a selection, which also yields the current revision. */
+export function peek(store: Store, selection: Selection): Promise<Page> {
+  const request = { ...selection, after: undefined, revision: 0, limit: 1 };
+  return withRetries(store, () => store.readPage(request));
+}
+
+export interface ScanOptions {
+  /** Revision to read. With 0, all pages have the revision of the first; with "latest", each has its own. */
+  readonly revision: number | "latest";
+  /** If this is set, a compaction is reported here and the scan continues with the latest state. */
+  readonly onCompacted?: () => void;
+}
+
+/** Yields all pages of a selection, and at least one. */
+export async function* scan(
+  store: Store,
+  { key, isPrefix }: Selection,
+  options: ScanOptions,
+): AsyncGenerator<Page, void, void> {
+  let { revision } = options;
+  let after: Uint8Array | undefined;
+  for (let limit = FIRST_PAGE_KEYS; ; ) {
+    const request = { key, isPrefix, after, limit, revision: revision === "latest" ? 0 : revision };
+    let page: Page;
+    try {
+      page = await withRetries(store, () => store.readPage(request));
+    } catch (error) {
+      const failure = store.failureOf(error);
+      if (failure === "tooLarge" && limit > 1) limit = Math.ceil(limit / 2);
+      else if (failure === "compacted" && revision !== "latest" && options.onCompacted) {
+        options.onCompacted();
+        revision = "latest";
+      } else throw error;
+      continue;
+    }
+    yield page;
+    if (!page.hasMore) return;
+    if (revision === 0) revision = page.revision;
+    after = page.records.at(-1)!.key;
+    const bytes = page.records.reduce((sum, each) => sum + each.key.length + each.value.length, 0);
+    const fitting = Math.ceil((page.records.length * PAGE_BYTES) / bytes);
+    limit = Math.min(fitting, 4 * limit, PAGE_KEYS_MAX);
+  }
+}
+
+/** Limits of one transaction. They start at etcd's defaults and shrink when a member rejects a request. */
+export class Limits {
+  operationsMax = 128;
+  bytesMax = 1 << 20;
+}
+
+/** Reads the latest state of any number of keys. */
+export async function readKeys(
+  store: Store,
+  limits: Limits,
+  keys: readonly Uint8Array[],
+): Promise<(StoredRecord | undefined)[]> {
+  const records: (StoredRecord | undefined)[] = [];
+  for (let countMax = limits.operationsMax; records.length < keys.length; ) {
+    const part = keys.slice(records.length, records.length + countMax);
+    try {
+      records.push(...(await withRetries(store, () => store.readKeys(part))));
+    } catch (error) {
+      const failure = store.failureOf(error);
+      if (part.length === 1 || (failure !== "tooManyOperations" && failure !== "tooLarge")) {
+        throw error;
+      }
+      countMax = Math.ceil(part.length / 2);
+      if (failure === "tooManyOperations") limits.operationsMax = countMax;
+    }
+  }
+  return records;
+}

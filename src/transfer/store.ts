@@ -1,0 +1,84 @@
+/** The operations that a transfer needs from a cluster, independent of the protocol. */
+
+/** A key with its value. */
+export interface KeyRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** Lease ID in hexadecimal. */
+  readonly lease?: string | undefined;
+}
+
+export interface StoredRecord extends KeyRecord {
+  /** Revision of the last modification. */
+  readonly revision: number;
+  /** Revision in which the key was created. */
+  readonly created: number;
+  readonly version: number;
+}
+
+/** One key, or all keys that begin with it. */
+export interface Selection {
+  readonly key: Uint8Array;
+  readonly isPrefix: boolean;
+}
+
+export interface PageRequest extends Selection {
+  /** The page begins after this key. */
+  readonly after: Uint8Array | undefined;
+  /** Revision to read, or 0 for the latest. */
+  readonly revision: number;
+  readonly limit: number;
+}
+
+export interface Page {
+  /** Records in key order. The page is only empty if no more keys follow. */
+  readonly records: readonly StoredRecord[];
+  /** Revision at which the page was read. */
+  readonly revision: number;
+  readonly hasMore: boolean;
+}
+
+/** Requires the key to have this modification revision, or not to exist if it is 0. */
+export interface Guard {
+  readonly key: Uint8Array;
+  readonly revision: number;
+}
+
+export interface Transaction {
+  readonly guards: readonly Guard[];
+  readonly puts: readonly KeyRecord[];
+  readonly deletes: readonly Uint8Array[];
+}
+
+/** Errors that a transfer can recover from. After "unavailable", a write may have been applied. */
+export type Failure =
+  "unavailable" | "compacted" | "tooManyOperations" | "tooLarge" | "leaseNotFound";
+
+export interface Store {
+  readPage(request: PageRequest): Promise<Page>;
+  /** Reads the latest state of the keys in one transaction. Missing keys are undefined. */
+  readKeys(keys: readonly Uint8Array[]): Promise<(StoredRecord | undefined)[]>;
+  /** Returns the revision of the transaction, or null if a guard failed. */
+  commit(transaction: Transaction): Promise<number | null>;
+  isLeaseAlive(lease: string): Promise<boolean>;
+  /** Classifies an error that one of the methods threw. Any other error ends the transfer. */
+  failureOf(error: unknown): Failure | undefined;
+  /** Waits before a retry. */
+  sleep(ms: number): Promise<void>;
+}
+
+/** A transfer or a file that is invalid. The message is meant for the user. */
+export class TransferError extends Error {}
+
+const FAILURE_MESSAGES: readonly (readonly [RegExp, Failure])[] = [
+  [/required revision has been compacted/, "compacted"],
+  [/too many operations in txn request/, "tooManyOperations"],
+  [/request is too large|response is larger than|message larger than max/, "tooLarge"],
+  [/requested lease not found/, "leaseNotFound"],
+  [/too many requests/, "unavailable"],
+];
+
+/** Classifies an error by its message, which is the same over gRPC and HTTP. */
+export function failureOfMessage(message: string): Failure | undefined {
+  return FAILURE_MESSAGES.find(([pattern]) => pattern.test(message))?.[1];
+}

@@ -1,0 +1,214 @@
+import { expect, test } from "bun:test";
+import { latin1Bytes, utf8 } from "../base/bytes.ts";
+import { applyTransfer, exportKeys, matcherOf, OUTCOMES, planTransfer } from "./index.ts";
+import { MemoryStore } from "./testing/memory-store.ts";
+
+const prefix = (text) => ({ key: latin1Bytes(text), isPrefix: true });
+const transfer = (kind, from, to, options = {}) => ({
+  kind,
+  from: prefix(from),
+  to: latin1Bytes(to),
+  ...options,
+});
+const many = (start, count, value = "v") =>
+  Object.fromEntries(Array.from({ length: count }, (_, i) => [start + (1000 + i), value + i]));
+const countsOf = ({ counts }) =>
+  Object.fromEntries(
+    OUTCOMES.filter((each) => counts[each] > 0).map((each) => [each, counts[each]]),
+  );
+const run = async (store, given, options) =>
+  applyTransfer(store, await planTransfer(store, given), options);
+
+async function exported(store, selection = prefix("a/")) {
+  const parts = await Array.fromAsync(exportKeys(store, selection));
+  return parts.map(({ text }) => text).join("");
+}
+
+function importOf(content, options = {}, allowsBareLines = false) {
+  const bytes = typeof content === "string" ? utf8(content) : content;
+  // Chunks of one byte split every character and the byte order mark.
+  const open = () => Array.from(bytes, (byte) => Uint8Array.of(byte));
+  return { kind: "import", file: { open, allowsBareLines }, ...options };
+}
+
+test("a plan writes nothing, and existing keys are only replaced on request", async () => {
+  const before = { "a/1": "x", "a/2": "y", "a/\xff": "\0\xfe", "b/1": "x", "b/2": "other" };
+  const store = new MemoryStore().put(before);
+  const plan = await planTransfer(store, transfer("move", "a/", "b/"));
+  expect(countsOf(plan)).toEqual({ created: 1, identical: 1, existing: 1 });
+  expect(store.dump()).toEqual(before);
+  expect(countsOf(await applyTransfer(store, plan))).toEqual(countsOf(plan));
+  expect(store.dump()).toEqual({ "a/2": "y", "b/1": "x", "b/2": "other", "b/\xff": "\0\xfe" });
+  await run(store, transfer("move", "a/", "b/", { overwrite: true }));
+  expect(store.dump()).toEqual({ "b/1": "x", "b/2": "y", "b/\xff": "\0\xfe" });
+});
+
+test("a destination inside the source is rejected, but keys can move up", async () => {
+  const store = new MemoryStore().put({ "a/b/1": "x", "a/c/c/1": "y", "d/": "z" });
+  for (const [from, to, message] of [
+    ["a/", "a/", "are the same"],
+    ["a/", "a/b/", "inside the source"],
+    ["a/c/", "a/", '"a/c/c/1" would become "a/c/1"'],
+    ["d/", "", "empty name"],
+  ]) {
+    await expect(planTransfer(store, transfer("move", from, to))).rejects.toThrow(message);
+  }
+  await run(store, transfer("move", "a/b/", "a/"));
+  expect(store.dump()).toEqual({ "a/1": "x", "a/c/c/1": "y", "d/": "z" });
+});
+
+test("a move neither deletes nor overwrites what was written after its plan", async () => {
+  const store = new MemoryStore().put(many("a/", 200));
+  const plan = await planTransfer(store, transfer("move", "a/", "b/", { overwrite: true }));
+  store.put({ "a/1199": "before", "b/1198": "before" });
+  store.compacted = store.revision;
+  store.around = (apply) => {
+    if (store.commitCount === 1) store.put({ "a/1000": "new", "b/1001": "new", "a/0": "behind" });
+    return apply();
+  };
+  const result = await applyTransfer(store, plan);
+  expect(countsOf(result)).toEqual({ created: 196, changed: 5 });
+  expect(Object.entries(store.dump()).filter(([key]) => key < "b")).toHaveLength(5);
+  expect(store.dump()).toMatchObject({
+    "a/0": "behind",
+    "a/1000": "new",
+    "a/1001": "v1",
+    "b/1001": "new",
+    "a/1198": "v198",
+    "b/1198": "before",
+    "a/1199": "before",
+  });
+});
+
+test("a copy is a snapshot unless its revision is compacted, which fails an export", async () => {
+  for (const isCompacted of [false, true]) {
+    const store = new MemoryStore().put({ "a/1": "old" });
+    const plan = await planTransfer(store, transfer("copy", "a/", "b/"));
+    store.put({ "a/1": "new" });
+    if (isCompacted) store.compacted = store.revision;
+    expect((await applyTransfer(store, plan)).isSnapshot).toBe(!isCompacted);
+    expect(store.dump()["b/1"]).toBe(isCompacted ? "new" : "old");
+  }
+  const store = new MemoryStore().put(many("a/", 20));
+  const parts = exportKeys(store, prefix("a/"));
+  await parts.next();
+  store.compacted = store.put({ x: "" }).revision;
+  await expect(parts.next()).rejects.toThrow("compacted");
+});
+
+test.each(["copy", "move"])("%s survives lost requests and lost responses", async (kind) => {
+  const store = new MemoryStore().put(many("a/", 300));
+  store.around = (apply) => {
+    const revision = store.commitCount % 3 === 1 ? null : apply();
+    if (store.commitCount % 3 !== 0) throw new Error("lost");
+    return revision;
+  };
+  const result = await run(store, transfer(kind, "a/", "b/"));
+  expect(countsOf(result)).toEqual({ created: 300 });
+  expect([result.transactions, result.revision]).toEqual([store.revision - 2, store.revision]);
+  expect(store.dump()).toEqual({ ...(kind === "copy" && many("a/", 300)), ...many("b/", 300) });
+});
+
+test("running an interrupted move again completes it", async () => {
+  const store = new MemoryStore().put(many("a/", 200));
+  const stop = new AbortController();
+  store.around = (apply) => {
+    stop.abort(new Error("stopped"));
+    return apply();
+  };
+  let moved = 0;
+  const options = { signal: stop.signal, onProgress: ({ total }) => (moved = total) };
+  await expect(run(store, transfer("move", "a/", "b/"), options)).rejects.toThrow("stopped");
+  expect(moved).toBe(64);
+  expect(countsOf(await run(store, transfer("move", "a/", "b/")))).toEqual({ created: 136 });
+  expect(store.dump()).toEqual(many("b/", 200));
+});
+
+test("batches shrink to the limits of the cluster, and stay there", async () => {
+  const store = new MemoryStore().put({ ...many("a/", 200), "b/1000": "v0" });
+  store.operationsMax = 10;
+  await run(store, transfer("move", "a/", "b/"));
+  expect(store.dump()).toEqual(many("b/", 200));
+  expect(store.commitCount).toBeLessThan(60);
+  store.put(many("c/", 10, "x".repeat(1000))).bytesMax = 2500;
+  expect(countsOf(await run(store, transfer("copy", "c/", "d/")))).toEqual({ created: 10 });
+  store.bytesMax = 500;
+  await expect(run(store, transfer("copy", "c/", "e/"))).rejects.toThrow('"e/1000" does not fit');
+});
+
+test("keys keep their leases, and are skipped if those have ended", async () => {
+  const store = new MemoryStore().put({ "a/1": "x" }, "1f").put({ "a/2": "y" }, "2f");
+  const file = await exported(store);
+  const plan = await planTransfer(store, transfer("copy", "a/", "b/"));
+  expect(plan.leased).toBe(2);
+  store.leases.delete("2f");
+  expect(countsOf(await applyTransfer(store, plan))).toEqual({ created: 1, gone: 1 });
+  expect(store.dump()["b/1"]).toBe("x@1f");
+  const other = new MemoryStore();
+  expect(countsOf(await planTransfer(other, importOf(file)))).toEqual({ gone: 2 });
+  await run(other, importOf(file, { dropLeases: true }));
+  expect(other.dump()).toEqual({ "a/1": "x", "a/2": "y" });
+});
+
+const ODD = { "a/\x1b[2J": "\xc3\xb6\xf0\x9f\x98\x80", "a/\xff": "\xef\xbb\xbf\r\n", "a/z": "" };
+
+test("an export is ASCII, and survives the encodings of Windows", async () => {
+  const text = await exported(new MemoryStore().put(ODD));
+  expect(text).toMatch(/^[ -~\n]+$/);
+  const windows = `\ufeff${text.replaceAll("\n", "\r\n")}`;
+  const utf16 = () => Buffer.from(windows, "utf16le");
+  for (const content of [text, text.trim(), windows, utf16(), utf16().swap16()]) {
+    const store = new MemoryStore();
+    await run(store, importOf(content));
+    expect(store.dump()).toEqual(ODD);
+  }
+  const store = new MemoryStore();
+  await run(store, importOf(text, { to: utf8("b:") }));
+  expect(store.dump()["b:z"]).toBe("");
+});
+
+test("a file that is cut off anywhere is rejected by the plan", async () => {
+  const text = await exported(new MemoryStore().put({ "a/1": "x", "a/2": "y" }));
+  for (let length = 0; length < text.length - 1; length++) {
+    const file = { open: () => [utf8(text.slice(0, length))] };
+    const plan = planTransfer(new MemoryStore(), { kind: "import", file });
+    await expect(plan).rejects.toThrow(/truncated|empty/);
+  }
+});
+
+test("invalid files are rejected with their line", async () => {
+  const header = '{"format":"cairn-export","version":1,"prefix":"a"}\n';
+  const line = '{"key":"a","value":""}\n';
+  for (const [content, message] of [
+    [line, "line 1: the export header is missing"],
+    [header.replace("1", "2"), "needs a newer cairn"],
+    [`${header}{"key":"a"}`, "line 2: value must be"],
+    [`${header}{"key":"a","value":"\\ud800"}`, "value must be"],
+    [`${header}{"key":"a","value":{"base64":"*"}}`, "invalid base64"],
+    [`${header}{"key":"b","value":""}`, "outside"],
+    [`${header}{"key":"a","value":"","ttl":5}`, 'unknown field "ttl"'],
+    [`${header}{"key":"a","value":"","lease":5}`, "lease must be"],
+    [header + line + line, 'line 3: the key "a" is repeated'],
+    [`${header}${line}{"end":true,"count":2}`, "another count"],
+    [`${header}{"end":true,"count":0}\n${header}`, "continues after"],
+    [latin1Bytes(`${header}{"key":"a","value":"\xf6"}`), "not valid utf-8"],
+  ]) {
+    await expect(planTransfer(new MemoryStore(), importOf(content))).rejects.toThrow(message);
+  }
+  const store = new MemoryStore();
+  await run(store, importOf(line, {}, true));
+  expect(store.dump()).toEqual({ a: "" });
+});
+
+test("the matcher agrees with String.includes", () => {
+  const words = Array.from({ length: 126 }, (_, i) =>
+    (i + 2).toString(2).slice(1).replaceAll("0", "a").replaceAll("1", "B"),
+  );
+  for (const text of words.slice(0, 30)) {
+    const expected = words.filter((word) => word.includes(text));
+    const found = (matches) => words.filter((word) => matches(utf8(word)));
+    expect(found(matcherOf(utf8(text), false))).toEqual(expected);
+    expect(found(matcherOf(utf8(text.toUpperCase()), true))).toEqual(expected);
+  }
+  expect(matcherOf(utf8("A"), false)(utf8("a"))).toBe(false);
+});

@@ -1,0 +1,317 @@
+/** Plans and applies a copy, a move or an import. Both passes stream, so memory does not grow with the keys. */
+import { BatchWriter, isSameRecord, leaseChecker, type Write } from "./batch-writer.ts";
+import { compare, join, quote, startsWith } from "./bytes.ts";
+import { type ImportFile, readExport } from "./export-file.ts";
+import { Limits, peek, readKeys, scan } from "./reads.ts";
+import {
+  type KeyRecord,
+  type Selection,
+  type Store,
+  type StoredRecord,
+  TransferError,
+} from "./store.ts";
+
+/** Maximum number of keys that a report names for each outcome. */
+const EXAMPLES_MAX = 20;
+
+interface Options {
+  /** Whether destination keys with another value are replaced. Otherwise they are skipped. */
+  readonly overwrite?: boolean;
+  /** Whether keys are written without their leases. */
+  readonly dropLeases?: boolean;
+}
+
+export type Transfer = Options &
+  (
+    | { readonly kind: "copy" | "move"; readonly from: Selection; readonly to: Uint8Array }
+    | {
+        readonly kind: "import";
+        readonly file: ImportFile;
+        /** Replaces the key or prefix that was exported. */
+        readonly to?: Uint8Array | undefined;
+      }
+  );
+
+/**
+ * What happens to a key:
+ * - created, overwritten: it is written.
+ * - identical: the destination already has this value and lease. A move still deletes the source.
+ * - existing: it is skipped, because the destination has another value and `overwrite` is not set.
+ * - gone: it is skipped, because its lease has ended or it was deleted.
+ * - changed: it is skipped, because somebody wrote the destination, or the source of a move, after the plan's revision.
+ */
+export const OUTCOMES = [
+  "created",
+  "overwritten",
+  "identical",
+  "existing",
+  "gone",
+  "changed",
+] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+export interface Example {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+}
+
+export interface Report {
+  /** Number of keys with any outcome. */
+  total: number;
+  /** Size of the keys and values that are written. */
+  bytes: number;
+  /** Number of keys that are written with a lease. */
+  leased: number;
+  readonly counts: Record<Outcome, number>;
+  /** The first keys of each outcome. */
+  readonly examples: Record<Outcome, Example[]>;
+}
+
+export interface Plan extends Report {
+  readonly transfer: Transfer;
+  /** Keys that are written after this revision are neither overwritten nor deleted. */
+  readonly revision: number;
+}
+
+export interface Result extends Report {
+  transactions: number;
+  /** Revision of the last transaction, or 0 if there was none. */
+  revision: number;
+  /** False if a compaction forced a copy to read some keys at a later revision than the plan's. */
+  isSnapshot: boolean;
+}
+
+export interface RunOptions<Progress> {
+  /** Stops the work between two transactions, and rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called after each page, and by `applyTransfer` also before it rejects. */
+  readonly onProgress?: (progress: Progress) => void;
+}
+
+/** A key on its way to the destination. */
+interface Item extends KeyRecord {
+  readonly from: Uint8Array;
+  /** Modification revision of the source, or 0 for a key from a file. */
+  readonly sourceRevision: number;
+}
+
+interface Step extends Write {
+  readonly from: Uint8Array;
+  readonly outcome: Outcome;
+}
+
+/**
+ * Computes what a transfer would do, without writing. It validates a file completely. `revision` is that of an earlier
+ * plan, and defaults to the current one.
+ */
+export async function planTransfer(
+  store: Store,
+  transfer: Transfer,
+  options: RunOptions<Report> & { readonly revision?: number | undefined } = {},
+): Promise<Plan> {
+  checkOverlap(transfer);
+  const report = emptyReport();
+  const revision = options.revision || (await currentRevision(store, transfer));
+  const pass = { store, transfer, revision, limits: new Limits() };
+  for await (const steps of stepsOf(pass, () => {})) {
+    options.signal?.throwIfAborted();
+    for (const step of steps) record(report, step, step.outcome);
+    options.onProgress?.(report);
+  }
+  return { ...report, transfer, revision };
+}
+
+/** Applies a plan. After an interruption, planning and applying the same transfer again completes it. */
+export async function applyTransfer(
+  store: Store,
+  plan: Plan,
+  { signal, onProgress }: RunOptions<Result> = {},
+): Promise<Result> {
+  const { transfer, revision } = plan;
+  const result: Result = { ...emptyReport(), transactions: 0, revision: 0, isSnapshot: true };
+  const writer = new BatchWriter<Step>(store, (step, outcome) => {
+    if (outcome === "written") record(result, step, step.outcome);
+    else if (outcome === "gone") record(result, step, "gone");
+    else if (outcome === "destinationChanged") record(result, step, "changed");
+  });
+  const reportProgress = (): void => {
+    result.transactions = writer.transactions;
+    result.revision = writer.revision;
+    onProgress?.(result);
+  };
+  const onCompacted = (): void => {
+    result.isSnapshot = false;
+  };
+  // If the plan found no destination key, the guards alone detect those that appeared since.
+  const expectsNoDestination = plan.counts.created + plan.counts.gone === plan.total;
+  const pass = { store, transfer, revision, limits: writer.limits, expectsNoDestination };
+  try {
+    for await (const steps of stepsOf(pass, onCompacted)) {
+      const writes: Step[] = [];
+      for (const step of steps) {
+        const { outcome, source } = step;
+        if (isWritten(outcome) || (outcome === "identical" && source)) writes.push(step);
+        else if ((source?.revision ?? 0) <= revision) record(result, step, outcome);
+      }
+      await writer.add(writes, signal);
+      signal?.throwIfAborted();
+      reportProgress();
+    }
+    await writer.flush(signal);
+    signal?.throwIfAborted();
+    if (transfer.kind === "move") await recordChangedSources(store, transfer, revision, result);
+  } finally {
+    reportProgress();
+  }
+  return result;
+}
+
+type KeyTransfer = Extract<Transfer, { readonly from: Selection }>;
+
+/** Reports the keys that were written to the source during a move, including those behind the scan's position. */
+async function recordChangedSources(
+  store: Store,
+  transfer: KeyTransfer,
+  revision: number,
+  report: Report,
+): Promise<void> {
+  for await (const { records } of scan(store, transfer.from, { revision: "latest" })) {
+    for (const source of records) {
+      if (source.revision <= revision) continue;
+      record(report, itemOf(transfer, transfer.from, source, source.revision), "changed");
+    }
+  }
+}
+
+function checkOverlap(transfer: Transfer): void {
+  if (transfer.kind === "import") return;
+  const { from, to } = transfer;
+  if (!from.isPrefix && from.key.length === 0) throw new TransferError("the source key is empty");
+  if (compare(from.key, to) === 0) {
+    throw new TransferError("the source and the destination are the same");
+  }
+  if (from.isPrefix && startsWith(to, from.key)) {
+    throw new TransferError(`the destination ${quote(to)} is inside the source ${quote(from.key)}`);
+  }
+}
+
+/** Reads the revision through a key of the transfer, because the user may have no access to others. */
+async function currentRevision(store: Store, transfer: Transfer): Promise<number> {
+  if (transfer.kind !== "import") return (await peek(store, transfer.from)).revision;
+  for await (const { selection, records } of readExport(transfer.file)) {
+    if (records.length === 0) continue;
+    const { key } = itemOf(transfer, selection, records[0]!, 0);
+    return (await peek(store, { key, isPrefix: false })).revision;
+  }
+  return 0;
+}
+
+interface Pass {
+  readonly store: Store;
+  readonly transfer: Transfer;
+  readonly revision: number;
+  readonly limits: Limits;
+  readonly expectsNoDestination?: boolean;
+}
+
+/** Compares each page of the source with the destination. */
+async function* stepsOf(pass: Pass, onCompacted: () => void): AsyncGenerator<Step[], void, void> {
+  const { store, transfer, limits } = pass;
+  const isAlive = leaseChecker(store);
+  for await (const page of itemsOf(pass, onCompacted)) {
+    for (let at = 0; at < page.length; ) {
+      const items = page.slice(at, at + limits.operationsMax);
+      at += items.length;
+      const keys = pass.expectsNoDestination ? [] : items.map(({ key }) => key);
+      const destinations = await readKeys(store, limits, keys);
+      const steps: Step[] = [];
+      for (const [i, item] of items.entries()) {
+        const { key, value, lease, from, sourceRevision } = item;
+        // The lease of a key that was just read from the cluster exists.
+        const isGone = transfer.kind === "import" && lease !== undefined && !(await isAlive(lease));
+        const outcome = isGone ? "gone" : outcomeOf(pass, item, destinations[i]);
+        const source =
+          transfer.kind === "move" ? { key: from, revision: sourceRevision } : undefined;
+        const expected = destinations[i]?.revision ?? 0;
+        const isPresent = outcome === "identical";
+        steps.push({ key, value, lease, from, outcome, source, expected, isPresent });
+      }
+      yield steps;
+    }
+  }
+}
+
+function outcomeOf(
+  { transfer, revision }: Pass,
+  item: Item,
+  destination: StoredRecord | undefined,
+): Outcome {
+  if (transfer.kind === "move" && item.sourceRevision > revision) return "changed";
+  if (destination === undefined) return "created";
+  if (isSameRecord(item, destination)) return "identical";
+  if (destination.revision > revision) return "changed";
+  return transfer.overwrite ? "overwritten" : "existing";
+}
+
+async function* itemsOf(
+  { store, transfer, revision }: Pass,
+  onCompacted: () => void,
+): AsyncGenerator<Item[], void, void> {
+  if (transfer.kind === "import") {
+    for await (const { selection, records } of readExport(transfer.file)) {
+      yield records.map((each) => itemOf(transfer, selection, each, 0));
+    }
+    return;
+  }
+  // A move only takes keys that are unchanged since the revision, so it needs no history.
+  const options = {
+    revision: transfer.kind === "move" ? "latest" : revision,
+    onCompacted,
+  } as const;
+  for await (const { records } of scan(store, transfer.from, options)) {
+    yield records.map((each) => itemOf(transfer, transfer.from, each, each.revision));
+  }
+}
+
+function itemOf(
+  { kind, to, dropLeases }: Transfer,
+  selection: Selection,
+  { key: from, value, lease }: KeyRecord,
+  sourceRevision: number,
+): Item {
+  const key = to === undefined ? from : join(to, from.subarray(selection.key.length));
+  if (key.length === 0) throw new TransferError(`the key ${quote(from)} would get an empty name`);
+  if (kind !== "import" && selection.isPrefix && startsWith(key, selection.key)) {
+    const reason = `${quote(from)} would become ${quote(key)}, which is inside the source`;
+    throw new TransferError(reason);
+  }
+  return { key, value, lease: dropLeases ? undefined : lease, from, sourceRevision };
+}
+
+function isWritten(outcome: Outcome): boolean {
+  return outcome === "created" || outcome === "overwritten";
+}
+
+function emptyReport(): Report {
+  const byOutcome = <Value>(initial: () => Value) =>
+    Object.fromEntries(OUTCOMES.map((each) => [each, initial()])) as Record<Outcome, Value>;
+  return {
+    total: 0,
+    bytes: 0,
+    leased: 0,
+    counts: byOutcome(() => 0),
+    examples: byOutcome(() => []),
+  };
+}
+
+function record(report: Report, item: KeyRecord & { from: Uint8Array }, outcome: Outcome): void {
+  const { key, value, lease, from } = item;
+  report.total++;
+  if (++report.counts[outcome] <= EXAMPLES_MAX) {
+    // The keys may be views of a whole response.
+    report.examples[outcome].push({ from: new Uint8Array(from), to: new Uint8Array(key) });
+  }
+  if (!isWritten(outcome)) return;
+  report.bytes += key.length + value.length;
+  if (lease !== undefined) report.leased++;
+}
