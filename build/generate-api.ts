@@ -8,7 +8,7 @@ import { join, relative } from "node:path";
 import protobuf from "protobufjs";
 import { emitCalls } from "./generate-calls.ts";
 import { type Definitions, emitMessages, emitTables, typeName } from "./generate-messages.ts";
-import { emitMethods, emitServices } from "./generate-methods.ts";
+import { emitMethods, emitRpcs, emitServices } from "./generate-methods.ts";
 
 const API = "src/api";
 /** The files of each folder, in the order of their messages in the output. */
@@ -73,6 +73,7 @@ function* outputs(folder: string): Generator<[name: string, text: string]> {
   yield ["tables.ts", header + emitTables(found)];
   yield ["calls.ts", header + emitCalls(found.services, typeName)];
   yield ["services.ts", header + emitServices(found.services, typeName)];
+  yield ["rpcs.ts", header + emitRpcs(found.services, typeName)];
   yield ["methods.ts", header + emitMethods(found.services, typeName)];
 }
 

@@ -52,6 +52,28 @@ export function emitServices(services: readonly protobuf.Service[], typeName: Ty
   ].join("\n");
 }
 
+/** Returns the text of rpcs.ts below its first line. */
+export function emitRpcs(services: readonly protobuf.Service[], typeName: TypeName): string {
+  const rows = services.flatMap((service) =>
+    service.methodsArray.map((method) => {
+      const request = typeName(method.resolvedRequestType!);
+      const response = typeName(method.resolvedResponseType!);
+      const isRead = method.getOption("idempotency_level") === "NO_SIDE_EFFECTS";
+      return (
+        `  { path: "/${service.fullName.slice(1)}/${method.name}", ` +
+        `requestType: "${request}", responseType: "${response}", handlerKey: "${handlerOf(method)}", ` +
+        `clientStream: ${method.requestStream === true}, serverStream: ${method.responseStream === true}, ` +
+        `isRead: ${isRead} },`
+      );
+    }),
+  );
+  return [
+    'import type { RpcRow } from "../method.ts";',
+    `export const RPCS: readonly RpcRow[] = [\n${rows.join("\n")}\n];`,
+    "",
+  ].join("\n");
+}
+
 /** Returns the text of methods.ts below its first line. */
 export function emitMethods(services: readonly protobuf.Service[], typeName: TypeName): string {
   const rows: string[] = [];
@@ -63,13 +85,8 @@ export function emitMethods(services: readonly protobuf.Service[], typeName: Typ
       const request = typeName(method.resolvedRequestType!);
       const response = typeName(method.resolvedResponseType!);
       for (const name of [request, response]) used.add(`decode${name}`).add(`encode${name}`);
-      const isRead = method.getOption("idempotency_level") === "NO_SIDE_EFFECTS";
       rows.push(
-        `  { path: "/${fullName}/${method.name}", service: "${fullName}", ` +
-          `name: "${method.name}", requestType: "${request}", responseType: "${response}", ` +
-          `serviceKey: "${key}", handlerKey: "${handlerOf(method)}", ` +
-          `clientStream: ${method.requestStream === true}, serverStream: ${method.responseStream === true}, ` +
-          `isRead: ${isRead}, ` +
+        `  { ...RPCS[${rows.length}]!, service: "${fullName}", name: "${method.name}", serviceKey: "${key}", ` +
           `decodeRequest: decode${request}, encodeRequest: encode${request}, ` +
           `decodeResponse: decode${response}, encodeResponse: encode${response},\n` +
           `    bind: ({ ${key} }) => (request, call) => ${key}.${handlerOf(method)}(request, call) },`,
@@ -79,6 +96,7 @@ export function emitMethods(services: readonly protobuf.Service[], typeName: Typ
   return [
     'import type { MethodRow } from "../method.ts";',
     `import { ${[...used].sort().join(", ")} } from "./messages.ts";`,
+    'import { RPCS } from "./rpcs.ts";',
     `export const METHODS: readonly MethodRow[] = [\n${rows.join("\n")}\n];`,
     "",
   ].join("\n");

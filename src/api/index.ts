@@ -6,6 +6,7 @@ export * from "./errors.ts";
 export type { EtcdApi } from "./generated/calls.ts";
 export * from "./generated/messages.ts";
 export { METHODS } from "./generated/methods.ts";
+export { RPCS } from "./generated/rpcs.ts";
 export type * from "./generated/services.ts";
 export type { FieldRow } from "./generated/tables.ts";
 export { ENUM_VALUES, MESSAGE_FIELDS } from "./generated/tables.ts";
@@ -13,7 +14,7 @@ export { forwardTxn, GuardedPut, ReceivedGuardedPut, receiveTxn } from "./guarde
 export { ROUTES } from "./json/routes.ts";
 export { GRPC_OVERHEAD_BYTES } from "./limits.ts";
 export { enclosedText, messageText } from "./message-text.ts";
-export type { MethodHandler, MethodName, MethodRow } from "./method.ts";
+export type { MethodHandler, MethodName, MethodRow, RpcRow } from "./method.ts";
 export * from "./metrics-source.ts";
 export { ObservedCall } from "./observed-call.ts";
 export { forwardPut, PlainPut, ReceivedPut, receivePut } from "./plain-put.ts";

@@ -11,17 +11,10 @@ export type MethodHandler = (request: never, call: never) => void;
 /** Name of an RPC, such as DeleteRange. */
 export type MethodName = Capitalize<keyof Rpcs>;
 
-/**
- * One RPC: its path, whether its sides are streams, the codecs, and its service. The rows are
- * generated (generated/methods.ts).
- */
-export interface MethodRow {
+/** Description of an RPC, without codecs that would enlarge a bundle. The rows are generated (generated/rpcs.ts). */
+export interface RpcRow {
   /** The gRPC path, such as /etcdserverpb.KV/Range. */
   readonly path: string;
-  readonly service: string;
-  readonly name: MethodName;
-  /** Place in `Services`: `services[serviceKey][handlerKey]`. */
-  readonly serviceKey: string;
   readonly handlerKey: string;
   readonly requestType: string;
   readonly responseType: string;
@@ -29,6 +22,14 @@ export interface MethodRow {
   readonly serverStream: boolean;
   /** True for a unary call that changes nothing, so that a client may repeat it. */
   readonly isRead: boolean;
+}
+
+/** An RPC with its codecs and its service. The rows are generated (generated/methods.ts). */
+export interface MethodRow extends RpcRow {
+  readonly service: string;
+  readonly name: MethodName;
+  /** Place in `Services`: `services[serviceKey][handlerKey]`. */
+  readonly serviceKey: string;
   // The rows have different types. Callers that know the path know the types.
   readonly decodeRequest: (bytes: Uint8Array, start?: number, end?: number) => unknown;
   readonly encodeRequest: (writer: ProtoWriter, message: never) => void;

@@ -5,6 +5,12 @@ export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 /** Factor of the upper half of a 64-bit number. */
 export const TWO_32: number = 2 ** 32;
 
+/**
+ * Browsers and edge runtimes have no `Buffer`. This file must load there, and the functions for UTF-8, Latin-1, copies
+ * of whole arrays and key ranges must work, because the client uses them.
+ */
+const NodeBuffer = globalThis.Buffer as typeof Buffer | undefined;
+
 const NATIVE_COMPARE_BYTES_MIN = 24;
 
 /**
@@ -30,7 +36,7 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-const copyOfBuffer = Buffer.prototype.copy as (
+const copyOfBuffer = NodeBuffer?.prototype.copy as (
   this: Uint8Array,
   target: Uint8Array,
   at: number,
@@ -126,20 +132,29 @@ const textEncoder = new TextEncoder();
 /** Keeps a byte order mark. Otherwise two users could have the same name. */
 const textDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-const latin1Slice = (
-  Buffer.prototype as unknown as {
-    latin1Slice(this: Uint8Array, start: number, end: number): string;
-  }
-).latin1Slice;
+const latin1Slice = NodeBuffer?.prototype.latin1Slice as
+  | ((this: Uint8Array, start: number, end: number) => string)
+  | undefined;
+
+/** Maximum number of arguments that one call gets, which is far below the limit of the stack. */
+const ARGUMENTS_MAX = 8192;
 
 /** Returns a text with a character for each byte, which sorts like the bytes; for keys of maps. */
 export function latin1Text(bytes: Uint8Array): string {
-  return latin1Slice.call(bytes, 0, bytes.length);
+  if (latin1Slice !== undefined) return latin1Slice.call(bytes, 0, bytes.length);
+  let text = "";
+  for (let at = 0; at < bytes.length; at += ARGUMENTS_MAX) {
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + ARGUMENTS_MAX));
+  }
+  return text;
 }
 
 /** Returns the bytes of a text made by `latin1Text`. */
 export function latin1Bytes(text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text, "latin1"));
+  if (NodeBuffer !== undefined) return new Uint8Array(NodeBuffer.from(text, "latin1"));
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
 }
 
 /** Decodes base64 and ignores other characters. */

@@ -1,5 +1,5 @@
 /**
- * Interface through which all typed services make their calls. `SocketCaller` implements it for clusters,
+ * Interface through which all typed services make their calls. `ClusterCaller` implements it for clusters,
  * `MemberCaller` for a member in the same process.
  */
 import {
@@ -10,9 +10,9 @@ import {
   errNotSupportedForLearner,
   errUserEmpty,
   GrpcCode,
-  METHODS,
   type MethodRow,
-  ProtoError,
+  RPCS,
+  type RpcRow,
 } from "../api/index.ts";
 import type { Clock } from "../io/index.ts";
 import type { CallOptions } from "./options.ts";
@@ -102,22 +102,14 @@ export function isTemporary(error: EtcdError): boolean {
 /** Facts about a method that a client needs. */
 export type ClientMethod = Pick<MethodRow, "path" | "isRead" | "encodeRequest" | "decodeResponse">;
 
-const methodsByPath = new Map(METHODS.map((row) => [row.path, row]));
-
-export function methodOf(path: string): MethodRow {
-  const method = methodsByPath.get(path);
-  if (method === undefined) throw new EtcdError(GrpcCode.Unimplemented, `unknown method ${path}`);
-  return method;
+/** Returns a function that finds the row of a method by its path. */
+export function methodFinder<Row extends RpcRow>(rows: readonly Row[]): (path: string) => Row {
+  const byPath = new Map(rows.map((row) => [row.path, row]));
+  return (path) => {
+    const row = byPath.get(path);
+    if (row === undefined) throw new EtcdError(GrpcCode.Unimplemented, `unknown method ${path}`);
+    return row;
+  };
 }
 
-export function decodeAnswer<Response>(method: ClientMethod, bytes: Uint8Array): Response {
-  try {
-    return method.decodeResponse(bytes) as Response;
-  } catch (error) {
-    if (!(error instanceof ProtoError)) throw error;
-    throw new EtcdError(
-      GrpcCode.Internal,
-      `grpc: failed to unmarshal the received message: ${error.message}`,
-    );
-  }
-}
+export const rpcOf = methodFinder(RPCS);

@@ -1,12 +1,6 @@
 /** Makes every RPC callable by its name. */
-import {
-  type EtcdApi,
-  type EtcdError,
-  METHODS,
-  type MethodRow,
-  type RpcServices,
-} from "../api/index.ts";
-import { type Caller, methodOf, type OpenStream } from "./caller.ts";
+import { type EtcdApi, type EtcdError, RPCS, type RpcRow, type RpcServices } from "../api/index.ts";
+import { type Caller, type OpenStream, rpcOf } from "./caller.ts";
 import { MessageQueue } from "./message-queue.ts";
 import type { CallOptions } from "./options.ts";
 
@@ -30,7 +24,7 @@ class RpcCalls {
     this.errorOf = errorOf;
   }
 
-  async unary({ path, isRead }: MethodRow, request: unknown, options?: CallOptions) {
+  async unary({ path, isRead }: RpcRow, request: unknown, options?: CallOptions) {
     try {
       return await this.caller.unary(path, request, options);
     } catch (error) {
@@ -38,7 +32,7 @@ class RpcCalls {
     }
   }
 
-  async *streamed({ path }: MethodRow, requests: unknown, options?: CallOptions) {
+  async *streamed({ path }: RpcRow, requests: unknown, options?: CallOptions) {
     try {
       yield* await openAnswers(this.caller, path, requests, options);
     } catch (error) {
@@ -48,7 +42,7 @@ class RpcCalls {
 }
 
 // The methods are made once, because a member makes a client for each request of its HTTP API.
-for (const method of METHODS) {
+for (const method of RPCS) {
   Object.defineProperty(RpcCalls.prototype, method.handlerKey, {
     value(this: RpcCalls, request: unknown = {}, options?: CallOptions) {
       if (method.serverStream) return this.streamed(method, request, options);
@@ -75,7 +69,7 @@ export async function openAnswers<Response>(
   };
   const stream = await caller.stream(path, listener, options);
   answers.attach(stream);
-  if (methodOf(path).clientStream) sendAll(stream, requests as AsyncIterable<unknown>, answers);
+  if (rpcOf(path).clientStream) sendAll(stream, requests as AsyncIterable<unknown>, answers);
   else {
     stream.send(requests);
     stream.endSending();

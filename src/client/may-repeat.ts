@@ -4,9 +4,9 @@ import type {
   CampaignRequestInit,
   LockRequestInit,
   RequestOpInit,
+  RpcRow,
   TxnRequestInit,
 } from "../api/index.ts";
-import type { ClientMethod } from "./caller.ts";
 
 const BY_REQUEST = new Map<string, (request: never) => boolean>([
   ["/etcdserverpb.KV/Txn", onlyReads],
@@ -15,7 +15,10 @@ const BY_REQUEST = new Map<string, (request: never) => boolean>([
   ["/v3electionpb.Election/Campaign", keepsPlace],
 ]);
 
-export function mayRepeat({ path, isRead }: ClientMethod, request: unknown): boolean {
+export function mayRepeat(
+  { path, isRead }: Pick<RpcRow, "path" | "isRead">,
+  request: unknown,
+): boolean {
   return isRead || BY_REQUEST.get(path)?.(request as never) === true;
 }
 

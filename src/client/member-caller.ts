@@ -8,11 +8,12 @@ import {
 } from "../api/index.ts";
 import { budget } from "../base/budget.ts";
 import type { Clock } from "../io/index.ts";
-import { type Caller, methodOf, type OpenStream, type StreamListener } from "./caller.ts";
+import type { Caller, OpenStream, StreamListener } from "./caller.ts";
 import { type ResponseForm, responseIn, wholeRequest } from "./member-messages.ts";
 import { CONTINUATION_UNITS, MemberRequests, MemberStream } from "./member-stream.ts";
 import { OpenCalls } from "./open-calls.ts";
 import type { CallOptions } from "./options.ts";
+import { methodOf } from "./protobuf-methods.ts";
 
 /** Context of calls that the process makes for itself. */
 const OWN_CONTEXT: CallContext = {

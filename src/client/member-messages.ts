@@ -4,7 +4,7 @@
  */
 import { encoded, type MethodRow } from "../api/index.ts";
 import { concatBytes } from "../base/bytes.ts";
-import { decodeAnswer } from "./caller.ts";
+import { decodeAnswer } from "./protobuf-methods.ts";
 
 /** Encoded response, or a part of one after which `restBytes` follow (see `StreamCall.sendPart`). */
 export interface EncodedResponse {

@@ -1,38 +1,17 @@
-/**
- * Makes calls to a cluster: it finds a connection, adds deadline and credentials, and retries what may be
- * retried. The typed services (kv, lease and so on) sit on it.
- *
- * A write whose outcome is unknown is never repeated, because clients that did so lost updates.
- * Retried are a read after Unavailable, any call as long as no byte of it was sent, and a call that
- * the member refused because of its token or because users changed meanwhile.
- */
+/** Makes calls to a cluster over gRPC: it finds a connection, and adds the deadline and the token. */
 import {
   EtcdError,
-  errAuthOldRevision,
-  errCanceled,
   errContextCanceled,
   errContextDeadlineExceeded,
-  errNoLeader,
-  errNotSupportedForLearner,
   GrpcCode,
   ProtoError,
   ProtoWriter,
 } from "../api/index.ts";
-import { type Clock, pause } from "../io/index.ts";
 import { Balancer } from "./balancer.ts";
-import {
-  type Caller,
-  type ClientMethod,
-  decodeAnswer,
-  isTokenError,
-  methodOf,
-  type OpenStream,
-  type StreamListener,
-  UnsentError,
-} from "./caller.ts";
+import { type ClientMethod, type OpenStream, type StreamListener, UnsentError } from "./caller.ts";
+import { ClusterCaller, type Deadline } from "./cluster-caller.ts";
 import type { Connection } from "./connection.ts";
 import { type CallListener, GrpcCall } from "./grpc-call.ts";
-import { mayRepeat } from "./may-repeat.ts";
 import {
   type CallOptions,
   type ClientOptions,
@@ -42,42 +21,21 @@ import {
   RECEIVE_BYTES_MAX_DEFAULT,
   SEND_BYTES_MAX_DEFAULT,
 } from "./options.ts";
+import { decodeAnswer, methodOf } from "./protobuf-methods.ts";
 import { RequestHeads } from "./request-heads.ts";
 
-const LOG_INS_MAX = 10;
-/** Attempts at each endpoint. */
-const ROUNDS_MAX = 100;
-/** Outcomes by which a member says that it has done nothing, and that others can serve the call. */
-const REFUSALS: readonly string[] = [errNoLeader.message, errNotSupportedForLearner.message];
-const ROUND_PAUSE_MS = 25;
-const ROUND_PAUSE_MAX_MS = 500;
 const FRAME_PREFIX_BYTES = 5;
 
-/** Logs in and gives the token; null while authentication is off. */
-export type LogIn = () => Promise<string | null>;
-
-interface Deadline {
-  /** Monotonic milliseconds; Infinity without one. */
-  readonly atMs: number;
-  readonly signal: AbortSignal | undefined;
-}
-
-export class SocketCaller implements Caller {
-  readonly clock: Clock;
+export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array> {
   readonly #options: ClientOptions;
   readonly #balancer: Balancer;
   readonly #receiveBytesMax: number;
   readonly #sendBytesMax: number;
   readonly #heads = new RequestHeads();
-  #token: string | null;
-  #logIn: LogIn | null = null;
-  /** Log-in under way, for all calls that need it. */
-  #newToken: Promise<string | null> | null = null;
 
   constructor(options: ClientOptions) {
-    this.clock = options.clock;
+    super(options);
     this.#options = options;
-    this.#token = options.token ?? null;
     this.#receiveBytesMax = options.receiveBytesMax ?? RECEIVE_BYTES_MAX_DEFAULT;
     this.#sendBytesMax = options.sendBytesMax ?? SEND_BYTES_MAX_DEFAULT;
     this.#balancer = new Balancer(options.endpoints, {
@@ -91,74 +49,16 @@ export class SocketCaller implements Caller {
     });
   }
 
-  setLogIn(logIn: LogIn): void {
-    this.#logIn = logIn;
+  protected get endpointCount(): number {
+    return this.#balancer.endpointCount;
   }
 
-  get token(): string | null {
-    return this.#token;
-  }
-
-  setToken(token: string | null): void {
-    this.#token = token;
+  protected decode<Response>(method: ClientMethod, message: Uint8Array): Response {
+    return decodeAnswer(method, message);
   }
 
   unary<Response>(path: string, request: unknown, options: CallOptions = {}): Promise<Response> {
     return this.callMethod(methodOf(path), request, options);
-  }
-
-  /** Calls a method that need not be one of etcd's. */
-  async callMethod<Response>(
-    method: ClientMethod,
-    request: unknown,
-    options: CallOptions = {},
-  ): Promise<Response> {
-    const isRepeatable = options.mayRepeat ?? mayRepeat(method, request);
-    const frame = this.#frame(method, request);
-    const deadline = this.#deadline(options);
-    let refusals = 0;
-    let mayHaveHappened = false;
-    for (let attempt = 0; ; attempt++) {
-      const token = this.#token;
-      const outcome = await this.#attempt(method, frame, options, deadline, attempt);
-      if (!(outcome instanceof EtcdError)) return decodeAnswer<Response>(method, outcome);
-      if (refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
-        // Users who change all the time, or a member that is behind, may refuse the new token, too.
-        if (refusals++ > 0) await this.#pause();
-        await this.#renewToken(token);
-        continue;
-      }
-      const isRefused = options.awaitsLeader === true && REFUSALS.includes(outcome.message);
-      const hadNoEffect = isRefused || outcome instanceof UnsentError;
-      mayHaveHappened ||= !hadNoEffect;
-      const isUnavailable = outcome.code === GrpcCode.Unavailable;
-      const repeat = isRefused || (isUnavailable && (isRepeatable || hadNoEffect));
-      const round = (attempt + 1) / Math.max(1, this.#balancer.endpointCount);
-      if (!repeat || round >= ROUNDS_MAX || this.#over(deadline)) {
-        const error = this.#final(outcome, deadline);
-        if (mayHaveHappened) throw error;
-        throw new UnsentError(error.code, error.message, error.retryMs, outcome.message);
-      }
-      if (Number.isInteger(round)) await this.#pause(round);
-    }
-  }
-
-  /** Returns how often a call may be refused because of its user, before that is its outcome. */
-  #refusalsMax(outcome: EtcdError, { token }: CallOptions): number {
-    if (!isTokenError(outcome) || token !== undefined) return 0;
-    if (this.#logIn !== null) return LOG_INS_MAX;
-    // The name comes from the certificate, and the next attempt has the present revision.
-    const isLate = outcome.message === errAuthOldRevision.message;
-    return isLate && this.#token === null ? ROUNDS_MAX : 0;
-  }
-
-  /** Logs in once for all calls that were refused with the same token. */
-  async #renewToken(refused: string | null): Promise<void> {
-    if (this.#logIn === null || this.#token !== refused) return;
-    this.#newToken ??= this.#logIn().finally(() => {
-      this.#newToken = null;
-    });
-    this.#token = await this.#newToken;
   }
 
   /** Opens a streaming call; rejects when no connection was to be had. */
@@ -168,10 +68,10 @@ export class SocketCaller implements Caller {
     options: CallOptions = {},
   ): Promise<OpenStream> {
     const method = methodOf(path);
-    const deadline = this.#deadline(options);
+    const deadline = this.deadlineOf(options);
     const connection = await this.#pick(deadline).catch((error: EtcdError) => {
       this.#sayFailure(method, 0, error, null);
-      throw this.#final(error, deadline);
+      throw this.finalError(error, deadline);
     });
     let timer: { cancel(): void } | null = null;
     const abort = () => call.cancel();
@@ -187,7 +87,7 @@ export class SocketCaller implements Caller {
       onClose: (error) => {
         timer?.cancel();
         options.signal?.removeEventListener("abort", abort);
-        listener.onClose(error === null ? null : this.#final(error, deadline));
+        listener.onClose(error === null ? null : this.finalError(error, deadline));
       },
     });
     if (deadline.atMs !== Number.POSITIVE_INFINITY) {
@@ -196,7 +96,7 @@ export class SocketCaller implements Caller {
     }
     options.signal?.addEventListener("abort", abort);
     return {
-      send: (request) => call.send(this.#frame(method, request)),
+      send: (request) => call.send(this.encode(method, request)),
       endSending: () => call.endSending(),
       cancel: () => call.cancel(),
       pause: () => call.pause(),
@@ -213,7 +113,7 @@ export class SocketCaller implements Caller {
     this.#balancer.close();
   }
 
-  async #attempt(
+  protected async attempt(
     method: ClientMethod,
     frame: Uint8Array,
     options: CallOptions,
@@ -302,7 +202,7 @@ export class SocketCaller implements Caller {
       const leftMs = Math.max(1, Math.ceil(deadline.atMs - this.clock.monotonicMs()));
       more.push("grpc-timeout", grpcTimeout(leftMs));
     }
-    const head = this.#heads.of(connection.endpoint, method.path, options, this.#token);
+    const head = this.#heads.of(connection.endpoint, method.path, options, this.token);
     const request = { head, more, isBackground: options.isBackground === true };
     return new GrpcCall(session, request, this.#receiveBytesMax, listener);
   }
@@ -312,7 +212,7 @@ export class SocketCaller implements Caller {
     return this.#balancer.pick(deadline.atMs, deadline.signal);
   }
 
-  #frame(method: ClientMethod, request: unknown): Uint8Array {
+  protected encode(method: ClientMethod, request: unknown): Uint8Array {
     const writer = new ProtoWriter();
     writer.position = FRAME_PREFIX_BYTES;
     method.encodeRequest(writer, request as never);
@@ -327,35 +227,6 @@ export class SocketCaller implements Caller {
     new DataView(bytes.buffer, bytes.byteOffset).setUint32(1, length);
     bytes[0] = 0;
     return bytes;
-  }
-
-  #deadline(options: CallOptions): Deadline {
-    const { timeoutMs, signal } = options;
-    const atMs =
-      timeoutMs === undefined ? Number.POSITIVE_INFINITY : this.clock.monotonicMs() + timeoutMs;
-    return { atMs, signal };
-  }
-
-  #over(deadline: Deadline): boolean {
-    return deadline.signal?.aborted === true || this.clock.monotonicMs() >= deadline.atMs;
-  }
-
-  /**
-   * A call that waited until its deadline fails with the deadline, whatever the last attempt said.
-   */
-  #final(error: EtcdError, deadline: Deadline): EtcdError {
-    if (error.code === GrpcCode.DeadlineExceeded) return errContextDeadlineExceeded;
-    if (deadline.signal?.aborted) return errContextCanceled;
-    if (error.code === GrpcCode.Canceled && this.clock.monotonicMs() >= deadline.atMs) {
-      return errContextDeadlineExceeded;
-    }
-    return error === errCanceled ? errContextCanceled : error;
-  }
-
-  /** Waits longer after each round over all members. */
-  #pause(round = 1): Promise<void> {
-    const delayMs = Math.min(ROUND_PAUSE_MS * round, ROUND_PAUSE_MAX_MS);
-    return pause(this.clock, delayMs);
   }
 }
 

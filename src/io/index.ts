@@ -26,3 +26,4 @@ export { askAfterSilence } from "./silence.ts";
 export { SystemClock } from "./system-clock.ts";
 export { every, pause } from "./timers.ts";
 export type { TokenSigner } from "./token-signer.ts";
+export { WebClock } from "./web-clock.ts";

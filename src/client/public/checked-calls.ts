@@ -1,5 +1,5 @@
 /** The calls of `kv.etcd`. Requests are checked against etcd's schema, because the encoders trust their input. */
-import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS, METHODS } from "../../api/index.ts";
+import { ENUM_VALUES, type FieldRow, MESSAGE_FIELDS, RPCS } from "../../api/index.ts";
 import type { Calls } from "../calls.ts";
 import type { CallOptions } from "../options.ts";
 import {
@@ -31,7 +31,7 @@ const RULES: Rules<CallOptions> = {
 
 export function checkedCalls(calls: Calls): Calls {
   const checked: AnyCalls = {};
-  for (const { handlerKey, requestType, clientStream, serverStream } of METHODS) {
+  for (const { handlerKey, requestType, clientStream, serverStream } of RPCS) {
     const name = `etcd.${handlerKey}`;
     const check = clientStream ? checkedStream : checkedMessage;
     const call = (request: unknown = {}, options?: CallOptions) =>
