@@ -118,6 +118,8 @@ export interface Listing {
   readonly parts: readonly BaseFile[];
   /** Numbers of the log objects that are takeovers, and of some that were to be one. */
   readonly takeovers: ReadonlySet<number>;
+  /** Indexes of the entries before which a clock went back. */
+  readonly clockSteps: readonly number[];
 }
 
 export function* parseListing(objects: readonly StoredObject[]): Steps<Listing> {
@@ -126,6 +128,7 @@ export function* parseListing(objects: readonly StoredObject[]): Steps<Listing> 
   const bases: BaseFile[] = [];
   const parts: BaseFile[] = [];
   const takeovers = new Set<number>();
+  const clockSteps: number[] = [];
   for (const object of objects) {
     const [, folder, name = ""] = /^[^/]+\/(\w+)\/(.*)$/.exec(object.name) ?? [];
     const [first = 0, second = 0] = name.split(/[-/]/, 2).map(Number);
@@ -134,8 +137,9 @@ export function* parseListing(objects: readonly StoredObject[]): Steps<Listing> 
     else if (folder === "base") bases.push({ ...object, index: first });
     else if (folder === "part") parts.push({ ...object, index: first });
     else if (folder === "takeover") takeovers.add(first);
+    else if (folder === "clock") clockSteps.push(first);
     budget.spendItem(object.name.length);
     if (budget.isSpent()) yield;
   }
-  return { logs, merged, bases, parts, takeovers };
+  return { logs, merged, bases, parts, takeovers, clockSteps };
 }

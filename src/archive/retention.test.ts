@@ -3,7 +3,7 @@ import { runSteps } from "../base/budget.ts";
 import { isBaseDue } from "./base-writer.ts";
 import { logAfter } from "./log-files.ts";
 import type { Base } from "./manifests.ts";
-import { baseName, logName, mergedName, parseListing } from "./names.ts";
+import { baseName, clockStepName, logName, mergedName, parseListing } from "./names.ts";
 import { cautiousCutoff, crowded, mergeable, outdated, replaced } from "./retention.ts";
 
 const TIMELINE = "5-0001";
@@ -50,6 +50,14 @@ test("crowded keeps one base an hour, and all of the last hour", () => {
   const bases = minutes.map((minute) => base(minute + 1, minute * 60_000, 1));
   const listing = listingOf(bases.map(({ mark }) => baseName(TIMELINE, mark.index)));
   const gone = [21, 51, 111].map((index) => baseName(TIMELINE, index));
+  expect(crowded(listing, bases, 180 * 60_000)).toEqual(gone);
+});
+
+test("crowded keeps the bases on both sides of a clock step", () => {
+  const bases = [0, 10, 20, 30, 40, 180].map((minute) => base(minute + 1, minute * 60_000, 1));
+  const names = bases.map(({ mark }) => baseName(TIMELINE, mark.index));
+  const listing = listingOf([...names, clockStepName(TIMELINE, 25, 2000, 1000)]);
+  const gone = [11, 41].map((index) => baseName(TIMELINE, index));
   expect(crowded(listing, bases, 180 * 60_000)).toEqual(gone);
 });
 

@@ -67,16 +67,20 @@ export function cautiousCutoff(
 
 /**
  * Returns the objects of bases that others make up for: one an hour is enough once they are an hour old.
- * The log must lead from each to the next. `bases` are those of the listing.
+ * The log must lead from each to the next. Bases on either side of a clock step stay, because the
+ * timestamps of the log between them may be of no use. `bases` are those of the listing.
  */
 export function crowded(listing: Listing, bases: readonly Base[], nowMs: number): string[] {
   const gone = new Set<number>();
   let kept: Base | null = null;
   let isLogIntact = false;
-  for (const base of bases.slice(0, -1)) {
+  for (const [at, base] of bases.slice(0, -1).entries()) {
     const { mark } = base;
     if (mark.wallMs > nowMs - HOUR_MS) break;
-    if (kept !== null && mark.wallMs - kept.mark.wallMs < HOUR_MS) {
+    const isNearStep = listing.clockSteps.some(
+      (index) => index > (kept?.mark.index ?? 0) && index <= bases[at + 1]!.mark.index,
+    );
+    if (kept !== null && mark.wallMs - kept.mark.wallMs < HOUR_MS && !isNearStep) {
       isLogIntact ||= logAfter(listing, kept.logNumber).gap === null;
       if (isLogIntact) gone.add(mark.index);
     }
