@@ -1,7 +1,9 @@
 // A cold start reads each file of the log, so the owner keeps their number small.
 import { expect, test } from "bun:test";
+import { runSteps } from "../base/budget.ts";
 import { pause } from "../io/index.ts";
 import { logAfter } from "./log-files.ts";
+import { parseListing } from "./names.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivingMember } from "./testing/archived-log.ts";
 
@@ -14,28 +16,25 @@ function startSynced({ log }: ArchiveFixture, id: string, epoch = null, options 
   return Object.assign(member, { isLeading: true, isAloneInCluster: true });
 }
 
-test("the owner keeps merging while it removes the objects that were merged", async () => {
+test("the owner keeps merging during a slow audit, and while it removes the merged objects", async () => {
   const fixture = new ArchiveFixture();
   const { log, store, clock } = fixture;
   const member = startSynced(fixture, "first");
   fixture.write(member);
   await log.advance(5000);
-  const { timeline } = member.epoch!;
-  const slow = { delay: () => pause(clock, REQUEST_MS) };
-  store.faults = slow;
+  store.faults = { delay: () => pause(clock, REQUEST_MS) };
+  const list = store.list.bind(store);
+  store.list = (prefix) => pause(clock, 10 * REQUEST_MS).then(() => list(prefix));
   let filesMax = 0;
-  for (let i = 0; i < 320; i++) {
+  for (let i = 0; i < 400; i++) {
     fixture.write(member);
     member.archiver.applyLimit();
     await log.advance(REQUEST_MS);
-    if (i < 240) continue;
-    store.faults = {};
-    const listing = log.files.listing(timeline);
-    store.faults = slow;
-    filesMax = Math.max(filesMax, logAfter(await listing, 1).files.length);
+    const objects = [...store.objects.keys()].map((name) => ({ name, bytes: 0, modifiedMs: 0 }));
+    filesMax = Math.max(filesMax, logAfter(runSteps(parseListing(objects)), 1).files.length);
   }
-  expect(store.calls.remove).toBeGreaterThan(200);
-  expect(filesMax).toBeLessThan(20);
+  expect(store.calls.remove).toBeGreaterThan(100);
+  expect(filesMax).toBeLessThanOrEqual(10);
 });
 
 test("a successor does not merge its predecessor's objects before it serves", async () => {
@@ -49,14 +48,15 @@ test("a successor does not merge its predecessor's objects before it serves", as
   }
   await first.archiver.stop(0);
   const { timeline } = first.epoch!;
-  await fixture.takeOver(timeline, true);
+  for (let i = 0; i < 3; i++) await fixture.takeOver(timeline, true);
   const { end, exclusiveMs, listing } = await fixture.takeOver(timeline, true);
   const started = { end, exclusiveMs, creator: "first", log: { listing, after: 0 } };
   const second = startSynced(fixture, "second", { timeline, epoch: end.epoch }, { started });
   second.appliedIndex = log.entries.length;
   const merged = () => [...store.objects.keys()].filter((name) => name.includes("/merged/"));
+  const before = merged();
   await log.advance(exclusiveMs - clock.monotonicMs());
-  expect(merged()).toEqual([]);
+  expect(merged()).toEqual(before);
   await log.advance(5000);
-  expect(merged()).toHaveLength(1);
+  expect(merged()).not.toEqual(before);
 });

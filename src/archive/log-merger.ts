@@ -17,6 +17,12 @@ export class LogMerger {
   #files: LogFile[] = [];
   /** Names of the files that cannot be merged. */
   readonly #corrupt = new Set<string>();
+  /** Number of a log object after which a base may continue; 0 if there is none. */
+  #boundary = 0;
+  /** Files that were created since the boundary was set, which a listing may not have. */
+  #created: LogFile[] = [];
+  /** Ends after the last of the merges that are running or waiting; null if there is none. */
+  #merging: Promise<unknown> | null = null;
 
   constructor(archive: ArchiveFiles, bytesMax: number) {
     this.#archive = archive;
@@ -25,7 +31,8 @@ export class LogMerger {
 
   /** Takes the files after log object `after` from a listing, and keeps those added since. */
   refresh(timeline: string, listing: Listing, after: number): void {
-    const listed = logAfter(listing, after).files;
+    const merged = [...listing.merged, ...this.#created];
+    const listed = logAfter({ ...listing, merged }, after).files;
     const last = listed.at(-1)?.last ?? after;
     const added =
       timeline === this.#timeline ? this.#files.filter(({ first }) => first > last) : [];
@@ -41,18 +48,52 @@ export class LogMerger {
     if (timeline === this.#timeline && isNext) this.#files.push(file);
   }
 
-  isDue(countMin: number): boolean {
-    return mergeable(this.#files, countMin, this.#bytesMax).length > 0;
+  /** Keeps the files up to a log object apart from the later ones, until `releaseBoundary`. */
+  holdBoundary(number: number): void {
+    this.#boundary = number;
   }
 
-  /** Merges the files that are known at the call, up to log object `last`. Returns false if there are too few. */
-  async merge(countMin: number, last: number = this.#files.at(-1)?.last ?? 0): Promise<boolean> {
-    for (let hasMerged = false; ; hasMerged = true) {
+  releaseBoundary(): void {
+    this.#boundary = 0;
+    this.#created = [];
+  }
+
+  isDue(countMin: number): boolean {
+    return this.#next(this.#files, countMin).length > 0;
+  }
+
+  isMerging(): boolean {
+    return this.#merging !== null;
+  }
+
+  /** Merges the files that are known at the call, after any merge that is running. */
+  async merge(countMin: number): Promise<void> {
+    const last = this.#files.at(-1)?.last ?? 0;
+    const start = (): Promise<void> => this.#mergeUpTo(last, countMin);
+    const merging = this.#merging?.then(start, start) ?? start();
+    this.#merging = merging;
+    try {
+      await merging;
+    } finally {
+      if (this.#merging === merging) this.#merging = null;
+    }
+  }
+
+  async #mergeUpTo(last: number, countMin: number): Promise<void> {
+    for (;;) {
       const candidates = this.#files.filter((file) => file.last <= last);
-      const files = mergeable(candidates, countMin, this.#bytesMax);
-      if (files.length === 0) return hasMerged;
+      const files = this.#next(candidates, countMin);
+      if (files.length === 0) return;
       await this.#join(files);
     }
+  }
+
+  /** The files before the boundary cannot become more, so any two of them are merged. */
+  #next(files: readonly LogFile[], countMin: number): LogFile[] {
+    const before = files.filter(({ last }) => last <= this.#boundary);
+    const closed = mergeable(before, 2, this.#bytesMax);
+    if (closed.length > 0) return closed;
+    return mergeable(files.slice(before.length), countMin, this.#bytesMax);
   }
 
   /** Forgets the files up to a log object, because a base follows it. */
@@ -62,6 +103,7 @@ export class LogMerger {
 
   async #join(files: readonly LogFile[]): Promise<void> {
     const { store, tools } = this.#archive;
+    const timeline = this.#timeline;
     const contents: Uint8Array[] = [];
     for (let at = 0; at < files.length; at += READS_AT_ONCE) {
       const batch = files.slice(at, at + READS_AT_ONCE);
@@ -70,11 +112,16 @@ export class LogMerger {
       contents.push(...read);
     }
     const [first, last] = [files[0]!.first, files.at(-1)!.last];
-    const name = mergedName(this.#timeline, first, last);
+    const name = mergedName(timeline, first, last);
     const bytes = await paced(tools, concatSteps(contents));
     await store.create(name, bytes);
     const merged = { name, first, last, bytes: bytes.length, modifiedMs: 0 };
-    this.#files.splice(this.#files.indexOf(files[0]!), files.length, merged);
+    if (timeline !== this.#timeline) return;
+    if (this.#boundary > 0) this.#created.push(merged);
+    // A listing or a base may have changed the known files in the meantime.
+    const isInside = (file: LogFile): boolean => file.first >= first && file.last <= last;
+    const at = this.#files.findIndex(isInside);
+    if (at >= 0) this.#files.splice(at, this.#files.filter(isInside).length, merged);
   }
 
   /** The small files are removed later, so nothing may be missing in the large one. */
@@ -84,7 +131,7 @@ export class LogMerger {
       await paced(tools, checkObjects(tools, file.name, bytes, file.last - file.first + 1));
     } catch (error) {
       this.#corrupt.add(file.name);
-      this.#files = this.#files.filter((each) => each !== file);
+      this.#files = this.#files.filter(({ name }) => name !== file.name);
       throw error;
     }
   }

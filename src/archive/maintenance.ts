@@ -3,23 +3,23 @@
  * what this member wrote, and writes a new base if objects are missing or one is due. It also marks
  * the timeline as current where that is this member's decision, and applies the retention.
  */
-import { Backoff, type Clock, type Logger, ObjectStoreError, pause } from "../io/index.ts";
-import type { ArchiveFiles } from "./archive-files.ts";
+import { Backoff, ObjectStoreError, pause } from "../io/index.ts";
 import { isArchiveError } from "./archive-problem.ts";
 import { BaseWriter, isBaseDue } from "./base-writer.ts";
 import { type Instance, LEASE_MARGIN } from "./begin-epoch.ts";
 import type { BufferSizes } from "./buffer-sizes.ts";
-import { CLOCK_SKEW_MS_MAX, TIME_PRECISION_MS } from "./clock-steps.ts";
-import { gapAncestry, markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts";
-import { beginningOf, hasDatabase, timelineOf, wholeBase } from "./find-moment.ts";
+import { TIME_PRECISION_MS } from "./clock-steps.ts";
+import { markCurrent, readCurrent } from "./current-timeline.ts";
+import { beginningOf, timelineOf, wholeBase } from "./find-moment.ts";
 import { LogMerger } from "./log-merger.ts";
 import type { LogSource } from "./log-source.ts";
 import type { Timeline } from "./manifests.ts";
 import { type BaseFile, clusterOf, type Listing, type LogFile, partsOf } from "./names.ts";
-import { currentInstant, type Instant } from "./ownership.ts";
-import { basesOf, Pruner, removeLogs } from "./pruning.ts";
+import { PeriodicPruner, type PrunerDeps } from "./periodic-pruner.ts";
+import { removeLogs } from "./pruning.ts";
 import { findMissing } from "./restorability.ts";
-import { cautiousCutoff, crowded, newestFile, replaced } from "./retention.ts";
+import { newestFile, replaced } from "./retention.ts";
+import { maySucceed } from "./succession.ts";
 import { TakenOver } from "./taken-over.ts";
 import { OWNERSHIP_LEASE_MS, type Position } from "./timeline-end.ts";
 
@@ -32,8 +32,6 @@ const FIRST_AUDIT_MS = 5000;
 const AUDITS_PER_MERGE = 4;
 /** Files from which a single member merges, so that its successor needs few requests. */
 const EAGER_MERGE_FILES = 6;
-/** Maximum time between two runs of the retention, each of which reads all manifests. */
-const PRUNE_MS_MAX = 3_600_000;
 /** Time for the writer to replace a missing last object. */
 const OBJECT_WAIT_MS = 200;
 const RETRY_MS_MIN = 1000;
@@ -41,14 +39,9 @@ const RETRY_MS_MAX = 300_000;
 /** Maximum delay of a retry while the timeline cannot be restored. */
 const URGENT_RETRY_MS_MAX = 5000;
 
-export interface MaintenanceDeps {
-  readonly archive: ArchiveFiles;
+export interface MaintenanceDeps extends PrunerDeps {
   readonly source: LogSource;
   readonly instance: Instance;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** Time for which the archive must reach back; 0 keeps everything. */
-  readonly retentionMs: number;
   /** Small log objects from which the leader of several members makes a large one. */
   readonly objectsPerMerge: number;
   readonly sizes: BufferSizes;
@@ -79,18 +72,16 @@ export class Maintenance {
   readonly bases: BaseWriter;
   readonly #deps: MaintenanceDeps;
   readonly #merger: LogMerger;
+  readonly #pruner: PeriodicPruner;
   readonly #backoff: Backoff;
   #timeline = "";
   #begun: Timeline | null = null;
-  #isRunning = false;
+  #isAuditing = false;
   #auditDueMs = 0;
   #auditedNumber = 0;
   /** Log object before which only an audit merges, so that a start does not read its files twice. */
   #mergeFromNumber = 0;
   #retryAtMs = 0;
-  #prunedMs = Number.NEGATIVE_INFINITY;
-  /** Start of this process, or the latest jump of its wall clock. */
-  #steadySince: Instant;
 
   constructor(deps: MaintenanceDeps) {
     const { archive, source, clock, sizes } = deps;
@@ -98,7 +89,7 @@ export class Maintenance {
     this.bases = new BaseWriter(archive, source, clock, sizes.uploads);
     this.#merger = new LogMerger(archive, sizes.mergedBytes);
     this.#backoff = new Backoff(RETRY_MS_MIN, archive.tools.random);
-    this.#steadySince = currentInstant(clock);
+    this.#pruner = new PeriodicPruner(deps);
   }
 
   /** Starts to maintain a timeline that this instance has just begun or restored. */
@@ -135,7 +126,7 @@ export class Maintenance {
   }
 
   isRunning(): boolean {
-    return this.#isRunning;
+    return this.#isAuditing || this.#merger.isMerging();
   }
 
   /** Starts the work that is due, beside the writing of the log. */
@@ -143,17 +134,23 @@ export class Maintenance {
     const { clock, objectsPerMerge, isOwner } = this.#deps;
     const position = this.#deps.position();
     const nowMs = clock.monotonicMs();
-    if (position === null || this.#isRunning || nowMs < this.#retryAtMs) return;
-    if (position.timeline !== this.#timeline) this.#switchTo(position.timeline);
+    if (position === null || nowMs < this.#retryAtMs) return;
+    if (position.timeline !== this.#timeline) {
+      if (this.isRunning()) return;
+      this.#switchTo(position.timeline);
+    }
     const written = position.number - this.#auditedNumber;
-    if (nowMs >= this.#auditDueMs || written * AUDITS_PER_MERGE >= objectsPerMerge) {
+    const isAuditDue = nowMs >= this.#auditDueMs || written * AUDITS_PER_MERGE >= objectsPerMerge;
+    if (isAuditDue && !this.#isAuditing) {
       this.#auditDueMs = nowMs + AUDIT_MS;
       this.#auditedNumber = position.number;
-      void this.#run(this.#audit(position));
-    } else if (isOwner() && position.number >= this.#mergeFromNumber) {
-      const count = this.#mergeCount();
-      if (this.#merger.isDue(count)) void this.#run(this.#merger.merge(count));
+      void this.#run(this.#runAudit(position));
     }
+    // A successor reads each file of the log, so merging does not wait for an audit or an upload.
+    const mayMerge = isOwner() && this.isRestorable === true && !this.#merger.isMerging();
+    if (!mayMerge || position.number < this.#mergeFromNumber) return;
+    const count = this.#mergeCount();
+    if (this.#merger.isDue(count)) void this.#run(this.#merger.merge(count));
   }
 
   #switchTo(timeline: string): void {
@@ -170,10 +167,8 @@ export class Maintenance {
 
   async #run(work: Promise<unknown>): Promise<void> {
     const { clock, logger, onChange, onTakenOver } = this.#deps;
-    this.#isRunning = true;
     try {
       await work;
-      this.#backoff.reset();
     } catch (error) {
       if (error instanceof TakenOver) return onTakenOver(error);
       if (!isArchiveError(error)) throw error;
@@ -183,10 +178,21 @@ export class Maintenance {
       this.#scheduleAudit();
       const fields = { error: error.message, "retry-ms": Math.round(delayMs) };
       logger.warn("failed to maintain the archive; trying again", fields);
-    } finally {
-      this.#isRunning = false;
     }
     onChange();
+  }
+
+  async #runAudit(end: Position): Promise<void> {
+    this.#isAuditing = true;
+    // The audit may write a base, whose log begins after this object.
+    this.#merger.holdBoundary(end.number);
+    try {
+      await this.#audit(end);
+      this.#backoff.reset();
+    } finally {
+      this.#merger.releaseBoundary();
+      this.#isAuditing = false;
+    }
   }
 
   async #audit(end: Position): Promise<void> {
@@ -243,11 +249,10 @@ export class Maintenance {
     ) {
       await this.#writeBase(end, null);
     }
-    // The log grows during the removals, and a successor would have to read each new object.
-    const merge = (): Promise<boolean> => this.#merger.merge(this.#mergeCount());
-    await removeLogs(archive, listing, replaced(listing), merge);
-    await merge();
-    await this.#prune(timeline);
+    this.#merger.releaseBoundary();
+    await this.#merger.merge(this.#mergeCount());
+    await removeLogs(archive, listing, replaced(listing));
+    await this.#pruner.pruneIfDue(timeline);
   }
 
   /** Returns whether this member still writes a timeline whose listing ends with this number. */
@@ -280,7 +285,7 @@ export class Maintenance {
     this.isRestorable = true;
     onChange();
     try {
-      if (unusable === null) await this.#merger.merge(2, end.number);
+      if (unusable === null) await this.#merger.merge(this.#mergeCount());
     } finally {
       this.#merger.dropTo(end.number);
     }
@@ -312,11 +317,17 @@ export class Maintenance {
 
   /** Marks the timeline as current if none is, or if it continues the current one after a gap. */
   async #settleCurrent(timeline: string): Promise<void> {
-    const { archive, logger, onChange } = this.#deps;
+    const { archive, instance, source, logger, onChange } = this.#deps;
     const current = await readCurrent(archive);
+    const candidate = {
+      timeline,
+      begun: this.#begun,
+      wasCurrent: this.isCurrent === true,
+      soleInstance: source.isAlone() ? instance : null,
+    };
     const isCurrent =
       current?.timeline === timeline ||
-      ((await this.#maySucceed(timeline, current?.timeline ?? null)) &&
+      ((await maySucceed(archive, candidate, current?.timeline ?? null)) &&
         (await markCurrent(archive, current, timeline)));
     if (timeline !== this.#deps.position()?.timeline) return;
     if (!isCurrent && this.isCurrent !== false) {
@@ -330,68 +341,5 @@ export class Maintenance {
     this.isCurrent = isCurrent;
     if (!isCurrent) this.#auditDueMs = archive.clock.monotonicMs() + PROMOTION_CHECK_MS;
     onChange();
-  }
-
-  async #maySucceed(timeline: string, current: string | null): Promise<boolean> {
-    const { archive, instance, source } = this.#deps;
-    const ancestry = await gapAncestry(archive, timeline);
-    if (ancestry.length > 1 && source.isAlone()) {
-      // No other instance may continue the old timeline beside this one.
-      for (const [at, parent] of ancestry.slice(1).entries()) {
-        const { parentEpoch } = await archive.timeline(ancestry[at]!);
-        await retireTimeline(archive, instance, parent, {
-          successor: ancestry[at]!,
-          isPromotion: false,
-          check: ({ epoch, takeover }) => {
-            const isOwn = takeover?.successor === ancestry[at];
-            if (epoch > parentEpoch && !isOwn) throw new TakenOver(takeover);
-          },
-        });
-      }
-    }
-    if (current !== null) {
-      if (ancestry.includes(current)) return true;
-      // Only the name of the current timeline may have survived when the archive was emptied.
-      const isOnly = (await archive.timelines()).every((name) => ancestry.includes(name));
-      return isOnly && this.#begun?.origin === "first" && !(await hasDatabase(archive, current));
-    }
-    if (this.isCurrent === true) return true;
-    const root = await timelineOf(archive, ancestry.at(-1)!);
-    return root?.origin !== "copy" || (await archive.timelines()).length <= ancestry.length;
-  }
-
-  async #prune(timeline: string): Promise<void> {
-    const { archive, clock, logger, retentionMs } = this.#deps;
-    const now = currentInstant(clock);
-    const intervalMs = Math.min(PRUNE_MS_MAX, retentionMs / 100 || PRUNE_MS_MAX);
-    if (now.monotonicMs - this.#prunedMs < intervalMs) return;
-    this.#prunedMs = now.monotonicMs;
-    const uptimeMs = now.monotonicMs - this.#steadySince.monotonicMs;
-    const jumpMs = now.wallMs - this.#steadySince.wallMs - uptimeMs;
-    if (Math.abs(jumpMs) > CLOCK_SKEW_MS_MAX) {
-      this.#steadySince = now;
-      logger.warn("the clock has jumped; pausing the retention", { "jump-ms": Math.round(jumpMs) });
-      return;
-    }
-    const listing = await archive.listing(timeline);
-    const bases = await basesOf(archive, timeline, listing);
-    const redundant = crowded(listing, bases, now.wallMs);
-    for (const name of redundant) await archive.store.remove(name);
-    let count = redundant.length;
-    if (retentionMs > 0) {
-      // The timestamps of a directory may come from this machine's clock, too.
-      const timesMs = bases.map(({ mark }) => mark.wallMs);
-      const cutoffMs = archive.store.url.startsWith("file:")
-        ? cautiousCutoff(timesMs, now.wallMs, uptimeMs, retentionMs)
-        : now.wallMs - retentionMs;
-      const pruner = new Pruner(archive, cutoffMs, retentionMs);
-      count += (await pruner.trim(timeline)) + (await pruner.pruneOthers(timeline));
-      if (Math.abs(pruner.skewMs) > CLOCK_SKEW_MS_MAX) {
-        logger.warn("the clock differs from the store's; keeping what either counts as recent", {
-          "skew-ms": Math.round(pruner.skewMs),
-        });
-      }
-    }
-    if (count > 0) logger.info(`removed ${count} outdated objects`, { timeline });
   }
 }

@@ -128,17 +128,15 @@ export async function removeTimeline(archive: ArchiveFiles, timeline: string): P
 
 /**
  * Removes log objects, but not takeovers: an instance that was replaced may still find its way back
- * after a long time, and must find them. `beforeBatch` runs work that must not wait for all removals.
+ * after a long time, and must find them.
  */
 export async function removeLogs(
   archive: ArchiveFiles,
   { takeovers }: Listing,
   files: readonly LogFile[],
-  beforeBatch?: () => Promise<unknown>,
 ): Promise<number> {
   const removable = files.filter(({ first, last }) => first !== last || !takeovers.has(first));
   for (let at = 0; at < removable.length; at += REMOVALS_AT_ONCE) {
-    await beforeBatch?.();
     const batch = removable.slice(at, at + REMOVALS_AT_ONCE);
     await Promise.all(batch.map(({ name }) => archive.store.remove(name)));
   }

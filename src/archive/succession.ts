@@ -1,0 +1,58 @@
+/** Decides whether a member may mark its own timeline as current, without an operator's command. */
+import type { ArchiveFiles } from "./archive-files.ts";
+import type { Instance } from "./begin-epoch.ts";
+import { gapAncestry, retireTimeline } from "./current-timeline.ts";
+import { hasDatabase, timelineOf } from "./find-moment.ts";
+import type { Timeline } from "./manifests.ts";
+import { TakenOver } from "./taken-over.ts";
+
+export interface Candidate {
+  readonly timeline: string;
+  /** First object of the timeline; null if the member has never read it. */
+  readonly begun: Timeline | null;
+  /** Whether the member has seen this timeline marked as current. */
+  readonly wasCurrent: boolean;
+  /** The instance of a single member; null for the leader of several. */
+  readonly soleInstance: Instance | null;
+}
+
+/**
+ * Returns true if no timeline is current, or if the candidate continues the current one after a gap.
+ * A single member first closes the timelines before its gaps. Throws TakenOver.
+ */
+export async function maySucceed(
+  archive: ArchiveFiles,
+  { timeline, begun, wasCurrent, soleInstance }: Candidate,
+  current: string | null,
+): Promise<boolean> {
+  const ancestry = await gapAncestry(archive, timeline);
+  if (soleInstance !== null) await retireAncestors(archive, soleInstance, ancestry);
+  if (current !== null) {
+    if (ancestry.includes(current)) return true;
+    // Only the name of the current timeline may have survived when the archive was emptied.
+    const isOnly = (await archive.timelines()).every((name) => ancestry.includes(name));
+    return isOnly && begun?.origin === "first" && !(await hasDatabase(archive, current));
+  }
+  if (wasCurrent) return true;
+  const root = await timelineOf(archive, ancestry.at(-1)!);
+  return root?.origin !== "copy" || (await archive.timelines()).length <= ancestry.length;
+}
+
+/** Keeps other instances from continuing the old timelines beside the new one. */
+async function retireAncestors(
+  archive: ArchiveFiles,
+  instance: Instance,
+  ancestry: readonly string[],
+): Promise<void> {
+  for (const [at, parent] of ancestry.slice(1).entries()) {
+    const successor = ancestry[at]!;
+    const { parentEpoch } = await archive.timeline(successor);
+    await retireTimeline(archive, instance, parent, {
+      successor,
+      isPromotion: false,
+      check: ({ epoch, takeover }) => {
+        if (epoch > parentEpoch && takeover?.successor !== successor) throw new TakenOver(takeover);
+      },
+    });
+  }
+}
