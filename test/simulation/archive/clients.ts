@@ -85,6 +85,13 @@ export class Clients {
     return keys;
   }
 
+  /** Grants a lease that nobody renews. Returns its id, or null if there is no response. */
+  async grant(instance: Instance, ttlSeconds: number): Promise<bigint | null> {
+    const lease = BigInt(this.#random.uint32()) + 1n;
+    const response = await this.#call(instance, { kind: "lease-grant", lease }, ttlSeconds);
+    return response === null ? null : lease;
+  }
+
   async #repeat(instance: Instance, share: number, send: () => Promise<unknown>): Promise<void> {
     while (instance.isServing) {
       await this.#stage.sleep(-this.#thinkMs * share * Math.log(1 - this.#random.next()));

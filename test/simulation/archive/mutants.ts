@@ -80,7 +80,7 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
       "return modifiedMs <= this.#storeNowMs - this.#retentionMs;",
       "return true;",
     ),
-    edit("maintenance.ts", "Math.abs(jumpMs) > CLOCK_SKEW_MS_MAX", "false"),
+    edit("periodic-pruner.ts", "Math.abs(jumpMs) > CLOCK_SKEW_MS_MAX", "false"),
   ],
   [
     "a backward step of the clock is not recorded",
@@ -143,6 +143,21 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
     "a stopping follower does not check that the timeline has a base",
     "cluster",
     edit("archiver.ts", "#isBaseSeen = false;", "#isBaseSeen = true;"),
+  ],
+  [
+    "leases start again after the cluster was scaled to zero",
+    "synced",
+    edit("member/attach-archiver.ts", "feed.shortenLeases(start.idleMs ?? 0);", ""),
+  ],
+  [
+    "the retention skips the timeline that a cluster was restored from",
+    "synced",
+    edit("pruning.ts", "const isReplaced = at > 0 && isCurrent;", "const isReplaced = false;"),
+  ],
+  [
+    "a cold start reads every small log object",
+    "synced",
+    edit("retention.ts", "if (!isSingle(files[start]!)) continue;", "continue;"),
   ],
 ];
 

@@ -7,6 +7,7 @@ import { Faults, resume } from "./faults.ts";
 import { Fleet } from "./fleet.ts";
 import type { Deployment, Ending, Instance } from "./instance.ts";
 import { Ledger, type Write } from "./ledger.ts";
+import { checkLongStop } from "./long-stop.ts";
 import type { Action, Profile } from "./profile.ts";
 import { checkProgress, checkStart, TAKEOVER_MS_MAX } from "./progress-checks.ts";
 import { promote, RestoreChecks, restore, restoredDisk, rollBackTo } from "./restores.ts";
@@ -473,6 +474,9 @@ export class Operator {
     for (let i = 0; i < FINAL_PROBES; i++) await this.#restores.probe();
     this.#restores.judge(state.keys, fleet.instances);
     checkProgress(this.#stage, this.#profile, this.#ledger, fleet.instances, state.keys);
+    // Timestamps of a clock that was years ahead are never old enough for the retention.
+    if (this.#isCluster || this.#profile.faults.includes("clock")) return;
+    await checkLongStop(this.#stage, fleet, this.#bucket.files, instances.at(-1)!);
   }
 
   /** Returns a test for the writes that are acknowledged by now. */
