@@ -16,6 +16,8 @@ import {
   uint31At,
   uint32At,
 } from "../http2-codec/index.ts";
+import type { Clock } from "../io/index.ts";
+import { FreezeDetector } from "./freeze-detector.ts";
 import { HeaderBlocks } from "./header-blocks.ts";
 import { Keepalive, type KeepaliveSettings, type PingedConnection } from "./keepalive.ts";
 import { SessionOutput } from "./session-output.ts";
@@ -25,6 +27,7 @@ const CREDIT_STEP_BYTES = 1 << 20;
 const PRIORITY_BYTES = 5;
 const NOT_HTTP2 = "error reading from server: http2: this is no frame of HTTP/2";
 const SERVER_ENDED = "error reading from server: EOF";
+const FROZEN = "the connection was replaced because the process had been suspended";
 
 export interface SessionOwner {
   /** The server's settings have arrived. */
@@ -49,6 +52,8 @@ export class ClientSession implements StreamHost, PingedConnection {
   readonly #owner: SessionOwner;
   readonly #output: SessionOutput;
   readonly #keepalive: Keepalive;
+  #freezeDetector: FreezeDetector | null = null;
+  readonly #clock: Clock;
   readonly #headers = new HeaderBlocks();
   readonly #streams = new Map<number, SessionStream>();
   /** Streams that wait until the server allows more of them. */
@@ -69,6 +74,7 @@ export class ClientSession implements StreamHost, PingedConnection {
   constructor(socket: Socket, settings: KeepaliveSettings, owner: SessionOwner) {
     this.#socket = socket;
     this.#owner = owner;
+    this.#clock = settings.clock;
     this.#output = new SessionOutput(socket, settings.clock);
     this.#keepalive = new Keepalive(this, settings);
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
@@ -107,11 +113,7 @@ export class ClientSession implements StreamHost, PingedConnection {
   }
 
   checkFrozen(): void {
-    this.#keepalive.checkFrozen();
-  }
-
-  retire(): void {
-    this.#goAway(STREAM_ID_MAX);
+    this.#freezeDetector?.check();
   }
 
   sendPing(): void {
@@ -125,10 +127,12 @@ export class ClientSession implements StreamHost, PingedConnection {
     this.#isOver = true;
     this.#whyEnded = why;
     this.#keepalive.stop();
+    this.#freezeDetector?.stop();
     this.#socket.destroy();
     this.#owner.onEnd(why);
     for (const stream of [...this.#unopened]) this.#close(stream, true);
-    for (const stream of [...this.#streams.values()]) this.#close(stream, false);
+    const { lastSentId } = this.#output;
+    for (const stream of [...this.#streams.values()]) this.#close(stream, stream.id > lastSentId);
   }
 
   pump(stream: SessionStream): void {
@@ -168,7 +172,7 @@ export class ClientSession implements StreamHost, PingedConnection {
     if (!stream.isBackground && --this.#foregroundCount === 0) this.#socket.unref();
     stream.afterData(() => stream.reader.onEnd(isUnprocessed));
     this.#openWaiting();
-    if (this.#isGoingAway && this.openCount === 0) this.end(SERVER_ENDED);
+    if (this.#isGoingAway && this.openCount === 0) this.end(this.#whyEnded);
   }
 
   #receive(chunk: Buffer): void {
@@ -286,6 +290,7 @@ export class ClientSession implements StreamHost, PingedConnection {
     this.#output.applySettings(bytes, start, end, this.#streams.values());
     if (!this.#isReady) {
       this.#isReady = true;
+      this.#freezeDetector = new FreezeDetector(this.#clock, () => this.#retire());
       this.#owner.onReady();
       if (this.#foregroundCount === 0) this.#socket.unref();
     }
@@ -298,6 +303,12 @@ export class ClientSession implements StreamHost, PingedConnection {
     return true;
   }
 
+  /** Takes no new calls, and lets the open ones finish. */
+  #retire(): void {
+    this.#whyEnded = FROZEN;
+    this.#goAway(STREAM_ID_MAX);
+  }
+
   /** Streams above `lastId` were not processed. */
   #goAway(lastId: number): void {
     if (!this.#isGoingAway) {
@@ -308,6 +319,6 @@ export class ClientSession implements StreamHost, PingedConnection {
     for (const stream of [...this.#streams.values()]) {
       if (stream.id > lastId) this.#close(stream, true);
     }
-    if (this.openCount === 0) this.end(SERVER_ENDED);
+    if (this.openCount === 0) this.end(this.#whyEnded);
   }
 }

@@ -7,8 +7,6 @@ import type { Clock, Timer } from "../io/index.ts";
 const PROBE_TIMEOUT_MS = 2000;
 /** Servers end connections that ping more often. */
 const PROBE_PAUSE_MS = 10_000;
-/** A timer that is this late shows that the process was frozen, as serverless functions are between requests. */
-const FROZEN_MS = 3000;
 
 export interface KeepaliveSettings {
   readonly clock: Clock;
@@ -19,8 +17,6 @@ export interface KeepaliveSettings {
 export interface PingedConnection {
   readonly openCount: number;
   sendPing(): void;
-  /** Takes no new calls, and lets the open ones finish. */
-  retire(): void;
   end(why: string): void;
 }
 
@@ -29,7 +25,6 @@ export class Keepalive {
   readonly #settings: KeepaliveSettings;
   /** Runs until the next ping, or until the answer to the last one is overdue. */
   #timer: Timer | null = null;
-  #timerDueMs = 0;
   #pingedAtMs = Number.NEGATIVE_INFINITY;
   #isPingOpen = false;
   #isDoubted = false;
@@ -42,13 +37,6 @@ export class Keepalive {
   /** An answer was overdue, and the server has not shown since that it is there. */
   get isDoubted(): boolean {
     return this.#isDoubted;
-  }
-
-  /** Retires the connection if the process was frozen, because a router may have dropped it without notice. */
-  checkFrozen(): void {
-    if (this.#timer === null) return;
-    if (this.#settings.clock.monotonicMs() - this.#timerDueMs > FROZEN_MS)
-      this.#connection.retire();
   }
 
   /** Called for each new call. */
@@ -96,9 +84,7 @@ export class Keepalive {
 
   #setTimer(delayMs: number, fire: () => void): void {
     this.stop();
-    this.#timerDueMs = this.#settings.clock.monotonicMs() + delayMs;
     this.#timer = this.#settings.clock.setTimer(delayMs, () => {
-      this.checkFrozen();
       this.#timer = null;
       fire();
     });

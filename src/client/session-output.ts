@@ -34,6 +34,9 @@ const OUTPUT_BYTES = 1 << 14;
 
 export class SessionOutput {
   streamsMax = Number.POSITIVE_INFINITY;
+  /** Streams with a greater ID have not been written to the socket, so the server cannot have seen them. */
+  lastSentId = 0;
+  #lastOpenedId = 0;
   readonly #socket: Socket;
   readonly #clock: Clock;
   readonly #out = new ProtoWriter(OUTPUT_BYTES);
@@ -67,6 +70,7 @@ export class SessionOutput {
       this.#blocks.set(stream.head, block);
     }
     const { id, more } = stream;
+    this.#lastOpenedId = id;
     writeHeaders(this.#out, this.#encoder, id, block, false, this.#frameBytesMax, more);
     this.#flushSoon();
   }
@@ -142,7 +146,8 @@ export class SessionOutput {
 
   flush(): void {
     this.#isFlushing = false;
-    if (this.#out.position === 0 || this.#socket.destroyed) return;
+    if (this.#out.position === 0 || !this.#socket.writable) return;
+    this.lastSentId = this.#lastOpenedId;
     this.#socket.write(this.#out.finish());
     this.#out.reset();
   }
