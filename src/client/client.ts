@@ -20,7 +20,12 @@ export class Client extends EtcdClient {
     this.#caller = caller;
     const hasUser = options.user !== undefined;
     const logIn = hasUser
-      ? new SocketCaller({ ...options, user: undefined, token: undefined })
+      ? new SocketCaller({
+          ...options,
+          user: undefined,
+          token: undefined,
+          onConnectionChange: undefined,
+        })
       : null;
     this.#logInCaller = logIn;
     if (logIn !== null) caller.setLogIn(() => authenticate(logIn, options));

@@ -16,6 +16,9 @@ import type { PeerAddresses, TlsOptions } from "./options.ts";
 import { newBackoff, RETRY_DELAY_MS_MAX } from "./retry.ts";
 
 const READING = "error reading from server: ";
+/** In TLS 1.3, a server checks the certificate after the client's handshake, and may close without an alert. */
+const SILENT_CLOSE = /EOF|reset by peer|EPIPE/;
+const CERTIFICATE_HINT = " (the client certificate may be missing, expired or not trusted)";
 /** Delay before a connection that no call waits for is dialed again. */
 const BACKGROUND_DIAL_MS = 250;
 
@@ -24,6 +27,7 @@ export interface ConnectionSettings extends KeepaliveSettings {
   readonly currentTls?: () => TlsOptions;
   readonly dialTimeoutMs: number;
   readonly onDialFailed?: (endpoint: string, why: string) => void;
+  readonly onConnectionChange?: (endpoint: string, failure: string | null) => void;
 }
 
 export type ConnectionState = "idle" | "connecting" | "ready" | "waiting" | "closed";
@@ -126,11 +130,14 @@ export class Connection {
         if (this.#session !== session) return;
         this.#stopTimer();
         this.#backoff.reset();
+        this.#settings.onConnectionChange?.(this.endpoint.name, null);
         this.#change("ready");
       },
       onGoAway: () => this.#drain(session),
       onEnd: (why) => {
-        this.#draining.delete(session);
+        if (this.#draining.delete(session) && this.state === "idle") {
+          this.#settings.onConnectionChange?.(this.endpoint.name, why);
+        }
         this.#lost(session, why);
       },
     });
@@ -150,12 +157,14 @@ export class Connection {
 
   #lost(session: ClientSession, why: string): void {
     if (this.#session !== session) return;
-    if (this.state === "connecting")
-      this.#failed(why.replace(READING, "error reading server preface: "));
-    else {
+    if (this.state === "connecting") {
+      const hint = this.endpoint.tls && SILENT_CLOSE.test(why) ? CERTIFICATE_HINT : "";
+      this.#failed(why.replace(READING, "error reading server preface: ") + hint);
+    } else {
       this.#session = null;
       this.#stopTimer();
       this.lastFailure = why;
+      this.#settings.onConnectionChange?.(this.endpoint.name, why);
       this.#change("idle");
     }
   }
@@ -173,6 +182,7 @@ export class Connection {
     this.#unawaitedPauseEndMs = this.#settings.clock.monotonicMs() + pauseMs;
     this.#pause(pauseMs).unref?.();
     this.#settings.onDialFailed?.(this.endpoint.name, why);
+    this.#settings.onConnectionChange?.(this.endpoint.name, this.lastFailure);
     this.#change("waiting");
   }
 

@@ -46,6 +46,8 @@ export interface ClientOptions {
    * a pause.
    */
   readonly onDialFailed?: (endpoint: string, why: string) => void;
+  /** Called with null when a connection is ready, and with the reason when it is lost or an attempt fails. */
+  readonly onConnectionChange?: (endpoint: string, failure: string | null) => void;
 }
 
 export interface AttemptFailure {

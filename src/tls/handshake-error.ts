@@ -64,7 +64,8 @@ export function handshakeErrorText(error: HandshakeError): string {
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return verifyFailure(otherHost(error));
   // The runtime has no code for this failed verification.
   if (code === "UNSPECIFIED") return verifyFailure(message);
-  const reason = /OPENSSL_internal:(\w+)/.exec(message)?.[1];
+  // Bun names the reason in the message, and Node in the code.
+  const reason = (/OPENSSL_internal:(\w+)/.exec(message) ?? /^ERR_SSL_(.+)/.exec(code))?.[1];
   if (reason === undefined) return message;
   const alert = /_ALERT_(\w+)$/.exec(reason)?.[1];
   if (alert !== undefined) return `remote error: tls: ${ALERTS[alert] ?? words(alert)}`;

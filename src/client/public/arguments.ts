@@ -100,7 +100,7 @@ const SIGNIFICANT = new RegExp(
     "ttl.*|expir.*|ex|px|exat|pxat|keepttl|maxage|lease.*|ignorelease|ignorevalue",
     "if.*|onlyif.*|nx|xx|cas|prev.*|version|versionstamp|returnold|withbefore",
     "prefix|withprefix|recursive|range|rangeend|start.*|end|from.*|cursor|offset|limit|sort.*|order",
-    "at|rev|revision|after|since|exact|snapshot|filters?",
+    "at|rev|revision|after|since|exact|snapshot|filters?|(?:on|with)?ready|schema|validat.*",
     "timeout.*|deadline|wait|blocking|tries|retries|namespace",
     "user|username|password|auth|credentials|tls|ssl|ca|cert|passphrase|pfx",
     "data|datadir|dir|directory|path|port|members",

@@ -1,30 +1,16 @@
 // Long operations continue through transient failures of each of their steps.
 
-import { afterEach, expect, jest, test } from "bun:test";
+import { expect, jest, spyOn, test } from "bun:test";
 import { connect as connectSocket, createServer } from "node:net";
+import { createServer as createTlsServer } from "node:tls";
+import { makeAuthority } from "../../../test/certificates.ts";
 import { until } from "../../../test/until.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { SystemClock } from "../../io/index.ts";
 import { Client } from "../client.ts";
-import { FakeMember } from "../testing/fake-member.ts";
-import { connect } from "./index.ts";
+import { useFakeCluster } from "../testing/fake-cluster.ts";
 
-const open = [];
-afterEach(async () => {
-  for (const close of open.splice(0).reverse()) await close();
-});
-
-async function member(onRequest) {
-  const started = await FakeMember.start(onRequest);
-  open.push(() => started.stop());
-  return started.endpoint;
-}
-
-function client(endpoints, options) {
-  const kv = connect(endpoints, options);
-  open.push(() => kv.close());
-  return kv;
-}
+const { open, member, client } = useFakeCluster();
 
 const header = { cluster_id: 1n, revision: 5 };
 const entry = (value, mod_revision = 5) => ({ key: utf8("k"), value: utf8(value), mod_revision });
@@ -189,23 +175,80 @@ test("calls do not use timers that a test has replaced", async () => {
   expect([counts, (await put).revision]).toEqual([[0, 0], 5]);
 });
 
-test("the first call after the process was frozen uses a new connection", async () => {
+test.each(["monotonicMs", "wallMs"])("a jump of %s replaces the connection", async (time) => {
   let frozenMs = 0;
-  class FreezingClock extends SystemClock {
-    monotonicMs() {
-      return super.monotonicMs() + frozenMs;
-    }
-  }
+  const clock = new SystemClock();
+  clock[time] = () => SystemClock.prototype[time]() + frozenMs;
   const { relayed, sockets } = await relayTo(await member(serveLock));
-  const raw = new Client({ clock: new FreezingClock(), endpoints: [relayed] });
+  const raw = new Client({ clock, endpoints: [relayed] });
   open.push(() => raw.close());
   const counts = [];
-  for (const ms of [0, 0, 60_000, 0]) {
+  for (const ms of [0, 0, 4000, 0]) {
     frozenMs += ms;
     await raw.kv.put({ key: utf8("k") });
     counts.push(sockets.length);
   }
   expect(counts).toEqual([1, 1, 2, 2]);
+});
+
+test("a put is retried if its connection closed before anything was written", async () => {
+  const flushes = [];
+  const clock = new SystemClock();
+  const { relayed, sockets } = await relayTo(await member(serveLock));
+  const raw = new Client({ clock, endpoints: [relayed] });
+  open.push(() => raw.close());
+  await raw.kv.put({ key: utf8("k") });
+  clock.soon = (flush) => flushes.push(flush);
+  const put = raw.kv.put({ key: utf8("k") });
+  await until(() => flushes.length > 0);
+  delete clock.soon;
+  sockets[0].destroy();
+  expect((await put).header.revision).toBe(5);
+});
+
+test("connection events report each change once, and survive a listener that throws", async () => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  const { relayed, sockets } = await relayTo(await member(serveLock));
+  const events = [];
+  const onConnection = (event) => {
+    events.push(event);
+    throw new Error("a bug");
+  };
+  const kv = client([relayed, "127.0.0.1:1"], { onConnection });
+  const typesOf = (url) => events.filter((event) => event.url === url).map(({ type }) => type);
+  await kv.put("k", "v");
+  sockets[0].destroy();
+  await until(() => typesOf(relayed).length === 3);
+  await kv.put("k", "v");
+  await kv.close();
+  expect(typesOf(relayed)).toEqual(["connected", "disconnected", "connected"]);
+  expect(events.filter(({ url }) => url !== relayed)).toEqual([
+    { type: "disconnected", url: "127.0.0.1:1", reason: expect.stringMatching(/^127.*refused$/) },
+  ]);
+  expect(warn.mock.calls).toEqual([["cairn-kv: onConnection threw Error: a bug"]]);
+});
+
+test("a watch that waits because its certificate is rejected says so", async () => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  const authority = await makeAuthority();
+  const server = createTlsServer(await authority.issue("member"), (socket) => {
+    socket.on("error", () => {}).once("data", () => socket.destroy());
+  });
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+  open.push(() => server.close());
+  const kv = client(`https://127.0.0.1:${server.address().port}`, { tls: { ca: authority.cert } });
+  const change = kv.watch("k").next();
+  change.catch(() => {});
+  await until(() => warn.mock.calls.length > 0);
+  expect(warn.mock.calls[0][0]).toContain("the client certificate may be missing, expired");
+});
+
+test("a lock warns about a key with a TTL below its name", async () => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  const kvs = ["l/1f", "l/31", "l/session"].map((name) => ({ key: utf8(name), lease: 31n }));
+  const kv = client(await member((_name, _request, call) => call.answer({ kvs: [kvs.shift()] })));
+  while (kvs.length > 0) expect(await kv.tryLock("l")).toBeNull();
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('"l/session" is stored below')]]);
 });
 
 test("each login asks for the current password", async () => {

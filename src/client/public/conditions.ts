@@ -200,6 +200,6 @@ export function comparesOf(conditions: Condition | readonly Condition[]): Compar
   const list: readonly Condition[] = Array.isArray(conditions) ? conditions : [conditions];
   return Array.from(list, (condition) => {
     if (condition?.compare?.key instanceof Uint8Array) return condition.compare;
-    return reject("a condition", 'like kv.revision("a").is(7)', condition);
+    return reject("a condition", 'like kv.revision("a").is(7) or lock.fence', condition);
   });
 }

@@ -5,6 +5,7 @@ import { parseEndpoint } from "../endpoint.ts";
 import type { TlsOptions as ClientTlsOptions } from "../options.ts";
 import {
   abortSignal,
+  callback,
   checkOptions,
   type Rules,
   reject,
@@ -12,6 +13,7 @@ import {
   tagOf,
   warnOnce,
 } from "./arguments.ts";
+import { type ConnectionEvent, connectionReporter } from "./connection-events.ts";
 import { Kv } from "./kv.ts";
 import type { KvOptions } from "./kv-options.ts";
 import { duration } from "./option-rules.ts";
@@ -50,6 +52,8 @@ export interface ConnectOptions extends KvOptions {
   readonly token?: string | undefined;
   /** A function is called for each new connection, so that it can return renewed certificates. */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
+  /** Called when the connection to a member is established or lost, or fails for a new reason. */
+  readonly onConnection?: ((event: ConnectionEvent) => void) | undefined;
   /** Closes the client when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -82,6 +86,7 @@ const CONNECT_RULES: Rules<ConnectOptions> = {
   password: (value, name) => (typeof value === "function" ? value : string(value, name)),
   token: string,
   tls: (value) => (value === true ? {} : value || undefined),
+  onConnection: callback,
   signal: abortSignal,
 };
 
@@ -99,6 +104,9 @@ export function connect(
   const { tls, token, signal } = options;
   const { endpoints, credentials } = parseUrls(urls);
   const { user, password } = options.user === undefined ? { ...options, ...credentials } : options;
+  if (password !== undefined && user === undefined) {
+    warnOnce('connect ignores the option "password", because there is no "user"');
+  }
   const currentTls = typeof tls === "function" ? () => clientTlsOf(tls()) : undefined;
   const client = new Client({
     clock: new SystemClock(),
@@ -110,6 +118,7 @@ export function connect(
     token,
     tls: tls && clientTlsOf(typeof tls === "function" ? tls() : tls),
     currentTls,
+    onConnectionChange: connectionReporter(options.onConnection),
     // The members know what they take (--max-request-bytes).
     sendBytesMax: Number.POSITIVE_INFINITY,
   });

@@ -1,5 +1,29 @@
 import type { KeyValue } from "../../api/index.ts";
-import { textOf } from "./values.ts";
+import { latin1Text } from "../../base/bytes.ts";
+import { parseAsync, parseSync, type Schema } from "./schema.ts";
+import { textOf, textOrNull } from "./values.ts";
+
+/** `Uint8Array<ArrayBuffer>`, which web APIs require, in a spelling that TypeScript before 5.7 also accepts. */
+type Bytes = ReturnType<Uint8Array["slice"]>;
+
+/**
+ * An entry as `JSON.stringify` writes it. A key or value that is not UTF-8 is given in base64, as in the HTTP API.
+ *
+ * @example
+ * const { key, value }: EntryJson = await (await fetch("/api/greeting")).json();
+ */
+export interface EntryJson {
+  readonly key: string | { readonly base64: string };
+  readonly value: string | { readonly base64: string };
+  readonly revision: number;
+  readonly created: number;
+  readonly version: number;
+  readonly lease: string | null;
+}
+
+/** Node, Bun, Deno and workerd call a method with this name to print an object. */
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+type Inspect = (value: unknown, options: unknown) => string;
 
 /**
  * A key with its value, as of one revision.
@@ -10,9 +34,9 @@ import { textOf } from "./values.ts";
  */
 export class Entry {
   /** The key's bytes, without the client's namespace. */
-  readonly keyBytes: Uint8Array;
+  readonly keyBytes: Bytes;
   /** The value's bytes. */
-  readonly bytes: Uint8Array;
+  readonly bytes: Bytes;
   /** Revision of the last change. */
   readonly revision: number;
   /** Revision in which the key was created. */
@@ -24,8 +48,8 @@ export class Entry {
 
   /** Used by the client. @internal */
   constructor(kv: KeyValue, namespaceBytes: number) {
-    this.keyBytes = kv.key.subarray(namespaceBytes);
-    this.bytes = kv.value;
+    this.keyBytes = kv.key.subarray(namespaceBytes) as Bytes;
+    this.bytes = kv.value as Bytes;
     this.revision = kv.mod_revision;
     this.created = kv.create_revision;
     this.version = kv.version;
@@ -48,13 +72,32 @@ export class Entry {
   }
 
   /**
-   * Returns the value that was put as `{ json: … }`.
+   * Returns the value that was put as `{ json: … }`. With a schema, it returns the schema's output or throws a
+   * `ValidationError`. Without one, the type is not checked.
    *
    * @example
-   * const { level } = entry.json<{ level: number }>();
+   * const { level } = entry.json(z.object({ level: z.number() }));
+   * const unchecked = entry.json<{ level: number }>();
    */
-  json<Type = unknown>(): Type {
-    return JSON.parse(this.text()) as Type;
+  json<Type = unknown>(schema?: Schema<Type>): Type {
+    if (schema !== undefined)
+      return parseSync(schema, textOrNull(this.bytes) ?? "", subjectOf(this));
+    const text = this.text();
+    try {
+      return JSON.parse(text) as Type;
+    } catch (error) {
+      throw new SyntaxError(`${subjectOf(this)} is not JSON: ${(error as Error).message}`);
+    }
+  }
+
+  /**
+   * Like `json`, but also for a schema that validates asynchronously.
+   *
+   * @example
+   * const user = await entry.jsonAsync(User.refine(async ({ team }) => teamExists(team)));
+   */
+  jsonAsync<Type>(schema: Schema<Type>): Promise<Type> {
+    return parseAsync(schema, textOrNull(this.bytes) ?? "", subjectOf(this));
   }
 
   /**
@@ -66,6 +109,31 @@ export class Entry {
   toString(): string {
     return this.text();
   }
+
+  /**
+   * Returns the entry as a plain object, for `JSON.stringify` and `Response.json`.
+   *
+   * @example
+   * return Response.json(await kv.get("greeting")); // {"key":"greeting","value":"hello","revision":2,…}
+   */
+  toJSON(): EntryJson {
+    const { revision, created, version, lease } = this;
+    const key = readable(this.keyBytes);
+    return { key, value: readable(this.bytes), revision, created, version, lease };
+  }
+
+  /** Prints the key and the value as text in `console.log`. @internal */
+  [INSPECT](_depth: number, options: unknown, inspect?: Inspect): unknown {
+    return inspect === undefined ? this.toJSON() : `Entry ${inspect(this.toJSON(), options)}`;
+  }
+}
+
+function readable(bytes: Uint8Array): EntryJson["value"] {
+  return textOrNull(bytes) ?? { base64: btoa(latin1Text(bytes)) };
+}
+
+function subjectOf({ keyBytes }: Entry): string {
+  return `the value of ${JSON.stringify(readable(keyBytes))}`;
 }
 
 /** Lease ids are 64 bits, more than a number holds. */

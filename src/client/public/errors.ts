@@ -3,6 +3,7 @@ import {
   EtcdError,
   errAuthFailed,
   errLeaseNotFound,
+  errNoSpace,
   errRequestTooManyRequests,
   GrpcCode,
 } from "../../api/index.ts";
@@ -167,6 +168,33 @@ export class CanceledError extends KvError {
   }
 }
 
+/**
+ * One reason why a value does not match its schema, as the schema's library reports it.
+ *
+ * @example
+ * for (const { path, message } of error.issues) console.log(path, message);
+ */
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/**
+ * A value does not match its schema. If it was to be written, nothing was sent.
+ *
+ * @example
+ * if (error instanceof ValidationError) return Response.json(error.issues, { status: 400 });
+ */
+export class ValidationError extends KvError {
+  readonly issues: readonly SchemaIssue[];
+
+  constructor(message: string, issues: readonly SchemaIssue[]) {
+    super("INVALID", message);
+    this.name = "ValidationError";
+    this.issues = issues;
+  }
+}
+
 /** Codes with which a member refuses a call before it does anything. */
 const REFUSALS: ReadonlyMap<number, ErrorCode> = new Map([
   [GrpcCode.InvalidArgument, "INVALID"],
@@ -181,6 +209,11 @@ const REFUSALS: ReadonlyMap<number, ErrorCode> = new Map([
 ]);
 
 const DIAL_FAILURE = /desc = "(?:transport: )?(?:Error while dialing: )?(?:dial tcp )?(.*)"$/s;
+
+/** Returns the reason for a failed connection without gRPC's wrapping. */
+export function connectionFailureText(failure: string): string {
+  return DIAL_FAILURE.exec(failure)?.[1] ?? failure;
+}
 
 /** Returns why there was no connection, if that is known. */
 function lateText(error: EtcdError): string {
@@ -200,6 +233,8 @@ export function publicError(error: unknown, isWrite: boolean, signal?: AbortSign
   if (message === errRequestTooManyRequests.message) return new KvError("LIMIT", message);
   if (isTokenError(error) || message === errAuthFailed.message)
     return new KvError("DENIED", message);
+  // etcd applies the write that exceeds its quota, and then reports this error for it.
+  if (message === errNoSpace.message) return new KvError("LIMIT", message, mayHaveHappened);
   const refusal = REFUSALS.get(code);
   if (refusal !== undefined) return new KvError(refusal, message);
   if (code === GrpcCode.Canceled)

@@ -10,7 +10,8 @@ export type {
   ResultOf,
 } from "./conditions.ts";
 export { type ConnectOptions, connect, type TlsOptions } from "./connect.ts";
-export { Entry } from "./entry.ts";
+export type { ConnectionEvent } from "./connection-events.ts";
+export { Entry, type EntryJson } from "./entry.ts";
 export {
   CanceledError,
   CompactedError,
@@ -18,21 +19,26 @@ export {
   type ErrorCode,
   KvError,
   LeaseLostError,
+  type SchemaIssue,
   TimeoutError,
   UnavailableError,
+  ValidationError,
 } from "./errors.ts";
 export { Kv } from "./kv.ts";
 export type {
   DeleteOptions,
   GetOptions,
   KvOptions,
+  LockOptions,
   PutOptions,
   PutResult,
+  TryLockOptions,
 } from "./kv-options.ts";
 export { Lease } from "./lease.ts";
-export type { ListOptions } from "./list.ts";
-export { Lock, type LockOptions } from "./lock.ts";
+export type { Listing, ListOptions } from "./list.ts";
+export { Lock } from "./lock.ts";
+export type { Schema } from "./schema.ts";
 export type { CallOptions } from "./scope.ts";
 export type { Transaction, TransactionOptions } from "./transaction.ts";
 export type { Duration, Key, Value } from "./values.ts";
-export type { Change, WatchOptions } from "./watch.ts";
+export type { Change, Ready, ReadyWatchOptions, WatchOptions } from "./watch.ts";

@@ -4,7 +4,7 @@ import type { CallOptions } from "./scope.ts";
 import type { Duration, Key } from "./values.ts";
 
 /**
- * Options of `kv.get` and `kv.count`.
+ * Options of `kv.get`, `kv.getMany` and `kv.count`.
  *
  * @example
  * await kv.get("config", { at: 7 });
@@ -25,6 +25,11 @@ export interface GetOptions extends CallOptions {
 export interface PutOptions extends CallOptions {
   /** Delete the key when this lease ends: a `Lease` or its id. */
   readonly lease?: Lease | string | undefined;
+  /**
+   * Delete the key after this time, such as "10m", even if the program has exited. It is rounded up to whole seconds,
+   * and cannot be combined with `lease`.
+   */
+  readonly ttl?: Duration | undefined;
   /**
    * Write only if this is the revision of the key's last change, or 0 if there must be no key. Else
    * `ConflictError`. Undefined is no condition: write `entry?.revision ?? 0`.
@@ -57,6 +62,27 @@ export interface DeleteOptions extends CallOptions {
   /** Delete only if this is the revision of the key's last change. Else `ConflictError`. */
   readonly ifRevision?: number;
 }
+
+/**
+ * Options of `kv.lock` and `kv.elect`.
+ *
+ * @example
+ * await kv.lock("jobs/daily", { ttl: "30s", signal: AbortSignal.timeout(5000) });
+ */
+export interface LockOptions {
+  /** Time after which others get the lock if this program dies. Default: 10 seconds. */
+  readonly ttl?: Duration | undefined;
+  /** Ends the waiting with a `CanceledError`. Use `AbortSignal.timeout(ms)` to wait only for a time. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Options of `kv.tryLock`.
+ *
+ * @example
+ * await kv.tryLock("jobs/daily", { ttl: "30s", timeout: "2s" });
+ */
+export interface TryLockOptions extends CallOptions, Pick<LockOptions, "ttl"> {}
 
 /**
  * Options that hold for all calls of a client.

@@ -1,5 +1,11 @@
-import type { EtcdApi, RequestOpInit, ResponseOp } from "../../api/index.ts";
-import { EMPTY_BYTES, type KeyRange } from "../../base/bytes.ts";
+import type {
+  EtcdApi,
+  PutRequestInit,
+  PutResponse,
+  RequestOpInit,
+  ResponseOp,
+} from "../../api/index.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { EtcdClient } from "../etcd-client.ts";
 import { firstOf, linePrefix } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
@@ -22,10 +28,19 @@ import {
 } from "./conditions.ts";
 import type { Entry } from "./entry.ts";
 import { ConflictError } from "./errors.ts";
-import type { DeleteOptions, GetOptions, KvOptions, PutOptions, PutResult } from "./kv-options.ts";
+import { getMany } from "./get-many.ts";
+import type {
+  DeleteOptions,
+  GetOptions,
+  KvOptions,
+  LockOptions,
+  PutOptions,
+  PutResult,
+  TryLockOptions,
+} from "./kv-options.ts";
 import { Lease } from "./lease.ts";
-import { type ListOptions, pagesOf } from "./list.ts";
-import { Lock, type LockOptions } from "./lock.ts";
+import { type Listing, type ListOptions, listingOf } from "./list.ts";
+import { Lock } from "./lock.ts";
 import {
   CALL_RULES,
   DELETE_RULES,
@@ -33,20 +48,31 @@ import {
   LIST_RULES,
   LOCK_RULES,
   PUT_RULES,
+  TRY_LOCK_RULES,
   WATCH_RULES,
 } from "./option-rules.ts";
 import { type CallOptions, Scope } from "./scope.ts";
 import { runTransaction, type Transaction, type TransactionOptions } from "./transaction.ts";
+import { writeWithTtl } from "./ttl.ts";
 import {
   bytesOf,
   type Duration,
+  hasSchema,
   type Key,
   keyBytesOf,
   millisecondsOf,
   ownBytesOf,
   type Value,
+  validatedBytesOf,
 } from "./values.ts";
-import { type Change, changesOf, type WatchOptions } from "./watch.ts";
+import {
+  type AnyWatchOptions,
+  type Change,
+  changesOf,
+  type Ready,
+  type ReadyWatchOptions,
+  type WatchOptions,
+} from "./watch.ts";
 
 const TIMEOUT_DEFAULT_MS = 10_000;
 
@@ -88,21 +114,43 @@ export class Kv {
   }
 
   /**
+   * Reads any number of keys at one revision. The result has an entry or null for each key, in the same order.
+   *
+   * @example
+   * const [user, settings] = await kv.getMany(["users/7", "settings/7"]);
+   */
+  async getMany(keys: Iterable<Key> & object, options?: GetOptions): Promise<(Entry | null)[]> {
+    return getMany(this.#scope, keys, checkOptions("getMany", options, GET_RULES));
+  }
+
+  /**
    * Writes a key: text, bytes, or `{ json: … }`.
    *
    * @example
    * await kv.put("greeting", "hello");
    * await kv.put("config", { json: { level: 3 } }, { ifRevision: entry.revision });
+   * await kv.put("sessions/7", "ann", { ttl: "30m" });
    */
   async put(key: Key, value: Value, options?: PutOptions): Promise<PutResult> {
     options = checkOptions("put", options, PUT_RULES);
-    const { ifRevision, returnOld: prev_kv = false } = options;
-    const bytes = this.#scope.keyOf(key);
-    const request = { key: bytes, value: bytesOf(value), lease: idOf(options.lease), prev_kv };
-    const answer =
-      ifRevision === undefined
-        ? await this.#scope.calls.put(request, this.#scope.optionsOf(options))
-        : (await this.#onlyAt(bytes, ifRevision, { request_put: request }, options)).response_put!;
+    const { ifRevision, ttl, returnOld: prev_kv = false } = options;
+    if (ttl !== undefined && options.lease !== undefined) {
+      throw new TypeError('put takes either a "ttl" or a "lease", not both');
+    }
+    // The caller's buffers are copied only if the request is not encoded before this call returns.
+    const isDeferred = ttl !== undefined || hasSchema(value);
+    const encode = isDeferred ? ownBytesOf : bytesOf;
+    const request = {
+      key: isDeferred ? this.#scope.ownKeyOf(key) : this.#scope.keyOf(key),
+      lease: idOf(options.lease),
+      value: hasSchema(value) ? await validatedBytesOf(value) : encode(value),
+      prev_kv,
+    };
+    const answer = await (ttl === undefined
+      ? this.#send(request, ifRevision, options)
+      : writeWithTtl(this.#scope, ttl, options, (lease, remaining) =>
+          this.#send({ ...request, lease }, ifRevision, remaining),
+        ));
     const old = answer.prev_kv === undefined ? null : this.#scope.entryOf(answer.prev_kv);
     return { revision: answer.header!.revision, old };
   }
@@ -141,19 +189,14 @@ export class Kv {
 
   /**
    * Reads all entries whose keys begin with `prefix`, in the order of their bytes. They come in pages and are all
-   * of one revision.
+   * of one revision. The result also has a `cursor`, with which a later list continues.
    *
    * @example
    * for await (const order of kv.list("orders/")) console.log(order.key, order.text());
    */
-  list(prefix: Key, options?: ListOptions): AsyncGenerator<Entry, void, void> {
-    return this.#list(this.#scope.rangeOf(prefix), checkOptions("list", options, LIST_RULES));
-  }
-
-  async *#list(range: KeyRange, options: ListOptions): AsyncGenerator<Entry, void, void> {
-    for await (const { kvs } of pagesOf(this.#scope, range, options)) {
-      for (const kv of kvs) yield this.#scope.entryOf(kv);
-    }
+  list(prefix: Key, options?: ListOptions): Listing {
+    options = checkOptions("list", options, LIST_RULES);
+    return listingOf(this.#scope, this.#scope.prefixOf(prefix), options);
   }
 
   /**
@@ -171,6 +214,16 @@ export class Kv {
   }
 
   /**
+   * Delivers the keys that begin with `prefix`, then a `ready` event, and then all changes.
+   *
+   * @example
+   * for await (const event of kv.watch("services/", { snapshot: true, ready: true })) {
+   *   if (event.type === "ready") startServing();
+   *   else apply(event);
+   * }
+   */
+  watch(prefix: Key, options: ReadyWatchOptions): AsyncGenerator<Change | Ready, void, void>;
+  /**
    * Follows all changes of keys that begin with `prefix`. The watch survives lost connections
    * without a gap or a repetition. Leaving the loop ends it.
    *
@@ -179,7 +232,9 @@ export class Kv {
    *   if (change.type === "put") apply(change.entry.json());
    * }
    */
-  watch(prefix: Key, options?: WatchOptions): AsyncGenerator<Change, void, void> {
+  watch(prefix: Key, options?: WatchOptions): AsyncGenerator<Change, void, void>;
+  /** Implements both signatures. @internal */
+  watch(prefix: Key, options?: AnyWatchOptions): AsyncGenerator<Change | Ready, void, void> {
     options = checkOptions("watch", options, WATCH_RULES);
     const range = options.exact
       ? { key: this.#scope.ownKeyOf(prefix), range_end: EMPTY_BYTES }
@@ -298,6 +353,18 @@ export class Kv {
   }
 
   /**
+   * Takes a lock if it is free, and returns null if somebody holds it.
+   *
+   * @example
+   * await using lock = await kv.tryLock("jobs/daily");
+   * if (lock !== null) await runJob(lock.signal);
+   */
+  async tryLock(name: Key, options?: TryLockOptions): Promise<Lock | null> {
+    options = checkOptions("tryLock", options, TRY_LOCK_RULES);
+    return Lock.tryAcquire(this.#scope, linePrefix(this.#scope.keyOf(name)), options);
+  }
+
+  /**
    * Takes part in an election. Each round of the loop is a term as leader; it ends with the round. Leave the loop
    * to stop taking part.
    *
@@ -318,7 +385,7 @@ export class Kv {
     options: LockOptions,
   ): AsyncGenerator<Lock, void, void> {
     for (;;) {
-      const term = await Lock.acquire(this.#scope, prefix, value, options);
+      const term = await Lock.acquire(this.#scope, prefix, value, options, true);
       try {
         yield term;
       } finally {
@@ -376,6 +443,18 @@ export class Kv {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #send(
+    request: PutRequestInit & { key: Uint8Array },
+    ifRevision: number | undefined,
+    options: CallOptions,
+  ): Promise<PutResponse> {
+    if (ifRevision === undefined) {
+      return this.#scope.calls.put(request, this.#scope.optionsOf(options));
+    }
+    const response = this.#onlyAt(request.key, ifRevision, { request_put: request }, options);
+    return response.then(({ response_put }) => response_put!);
   }
 
   async #onlyAt(

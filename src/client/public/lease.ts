@@ -83,13 +83,7 @@ export class Lease implements Held {
     if (this.signal.aborted) return;
     this.#end(new LeaseLostError("the lease was released"));
     this.#keeper.stop();
-    const request = { ID: leaseId(this.id) };
-    const options = { timeoutMs: RELEASE_TIMEOUT_MS, mayRepeat: true, awaitsLeader: true };
-    try {
-      await this.#scope.etcd.lease.leaseRevoke(request, options);
-    } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-    }
+    await revokeLease(this.#scope, leaseId(this.id));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -102,7 +96,17 @@ export class Lease implements Held {
   }
 }
 
-function secondsOf(life: Duration): number {
+/** Revokes a lease. A failure is ignored, because the lease then expires by itself. */
+export async function revokeLease(scope: Scope, ID: bigint): Promise<void> {
+  const options = { timeoutMs: RELEASE_TIMEOUT_MS, mayRepeat: true, awaitsLeader: true };
+  try {
+    await scope.etcd.lease.leaseRevoke({ ID }, options);
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+  }
+}
+
+export function secondsOf(life: Duration): number {
   const seconds = Math.ceil(millisecondsOf(life) / 1000);
   if (seconds < 1) throw new TypeError("a lease lives at least one second");
   if (typeof life === "number" && life < 1000) {

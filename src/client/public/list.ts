@@ -5,7 +5,9 @@ import {
   RangeRequestSortOrder,
   type RangeResponse,
 } from "../../api/index.ts";
-import { concatBytes, type KeyRange } from "../../base/bytes.ts";
+import { type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
+import { decodeCursor, encodeCursor, rangeAfter } from "./cursor.ts";
+import type { Entry } from "./entry.ts";
 import { KvError } from "./errors.ts";
 import type { CallOptions, Scope } from "./scope.ts";
 
@@ -24,19 +26,66 @@ export interface ListOptions extends CallOptions {
   readonly reverse?: boolean | undefined;
   /** Most entries to read. */
   readonly limit?: number | undefined;
+  /** Continue where a list with the same prefix and order stopped. Null and "" mean the start. */
+  readonly cursor?: string | null | undefined;
+}
+
+/**
+ * The entries of `kv.list`, and the position that the loop over them has reached.
+ *
+ * @example
+ * const page = kv.list("orders/", { limit: 50, cursor: url.searchParams.get("cursor") });
+ * return Response.json({ orders: await Array.fromAsync(page), next: page.cursor });
+ */
+export interface Listing extends AsyncGenerator<Entry, void, void> {
+  /**
+   * Continues after the last entry that was delivered; null if there are no more. It is safe in a URL, does not
+   * expire, and cannot reach keys outside the prefix. The next list reads the latest revision unless you pass `at`.
+   */
+  readonly cursor: string | null;
+  /** Revision of all entries; null until the first response. */
+  readonly revision: number | null;
 }
 
 export interface Page {
   readonly clusterId: bigint;
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
+  /** Whether the range has keys after this page. */
+  readonly more: boolean;
 }
 
 const FIRST_PAGE_KEYS = 100;
 const PAGE_KEYS_MAX = 20_000;
 /** Pages grow below this size and shrink above four times as much. */
 const PAGE_BYTES = 512 * 1024;
-const NEXT_KEY = new Uint8Array(1);
+
+/** `prefix` includes the namespace. */
+export function listingOf(scope: Scope, prefix: Uint8Array, options: ListOptions): Listing {
+  const { cursor, reverse = false } = options;
+  const list = { prefix, reverse };
+  let lastKey = cursor ? decodeCursor(list, cursor) : null;
+  let revision: number | null = null;
+  let isComplete = false;
+  async function* entries(): AsyncGenerator<Entry, void, void> {
+    const whole = rangeOfPrefix(prefix);
+    const range = lastKey === null ? whole : rangeAfter(whole, lastKey, reverse);
+    for await (const page of pagesOf(scope, range, options)) {
+      const finalKv = page.more ? null : page.kvs.at(-1);
+      revision = page.revision;
+      isComplete = page.kvs.length === 0;
+      for (const kv of page.kvs) {
+        lastKey = kv.key;
+        isComplete = kv === finalKv;
+        yield scope.entryOf(kv);
+      }
+    }
+  }
+  return Object.defineProperties(entries(), {
+    cursor: { get: () => (isComplete ? null : encodeCursor(list, lastKey)) },
+    revision: { get: () => revision },
+  }) as Listing;
+}
 
 export async function* pagesOf(
   scope: Scope,
@@ -44,7 +93,6 @@ export async function* pagesOf(
   options: ListOptions,
   read = (request: RangeRequestInit) => scope.calls.range(request, scope.optionsOf(options)),
 ): AsyncGenerator<Page, void, void> {
-  let { key, range_end } = range;
   let revision = options.at ?? 0;
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let pageKeys = FIRST_PAGE_KEYS;
@@ -52,7 +100,7 @@ export async function* pagesOf(
   const sort_order = reverse ? RangeRequestSortOrder.DESCEND : RangeRequestSortOrder.NONE;
   while (left > 0) {
     const limit = Math.min(left, pageKeys);
-    const request: RangeRequestInit = { key, range_end, revision, limit, keys_only, sort_order };
+    const request: RangeRequestInit = { ...range, revision, limit, keys_only, sort_order };
     let page: RangeResponse;
     try {
       page = await read(request);
@@ -64,12 +112,10 @@ export async function* pagesOf(
     }
     const { header, kvs, more } = page;
     revision ||= header?.revision ?? 0;
-    yield { clusterId: header?.cluster_id ?? 0n, revision, kvs };
+    yield { clusterId: header?.cluster_id ?? 0n, revision, kvs, more };
     left -= kvs.length;
     if (!more || kvs.length === 0) return;
-    const last = kvs[kvs.length - 1]!.key;
-    if (reverse) range_end = last;
-    else key = concatBytes([last, NEXT_KEY]);
+    range = rangeAfter(range, kvs[kvs.length - 1]!.key, reverse);
     pageKeys = nextPageKeys(pageKeys, kvs);
   }
 }

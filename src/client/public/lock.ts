@@ -1,29 +1,33 @@
 /** Locks and elections: places in a line of keys, each bound to a lease. */
-import { errLeaseNotFound, type KeyValue, type RangeRequestInit } from "../../api/index.ts";
-import { utf8Text } from "../../base/bytes.ts";
-import { type Newcomer, type Place, takePlace, untilDeleted, waitForTurn } from "../line.ts";
+import {
+  CompareCompareTarget,
+  errLeaseNotFound,
+  type KeyValue,
+  type RangeRequestInit,
+} from "../../api/index.ts";
+import { concatBytes, rangeOfPrefix, utf8, utf8Text } from "../../base/bytes.ts";
+import {
+  firstOf,
+  type Newcomer,
+  type Place,
+  takePlace,
+  untilDeleted,
+  waitForTurn,
+} from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { abortWith } from "./abort-with.ts";
+import { warnOnce } from "./arguments.ts";
+import type { Condition } from "./conditions.ts";
 import { leaseId } from "./entry.ts";
 import { KvError, LeaseLostError, publicError } from "./errors.ts";
-import { Lease } from "./lease.ts";
+import type { LockOptions, TryLockOptions } from "./kv-options.ts";
+import { Lease, secondsOf } from "./lease.ts";
 import type { Scope } from "./scope.ts";
-import type { Duration } from "./values.ts";
-
-/**
- * Options of `kv.lock` and `kv.elect`.
- *
- * @example
- * await kv.lock("jobs/daily", { ttl: "30s", signal: AbortSignal.timeout(5000) });
- */
-export interface LockOptions {
-  /** Time after which others get the lock if this program dies. Default: 10 seconds. */
-  readonly ttl?: Duration | undefined;
-  /** Ends the waiting with a `CanceledError`. Use `AbortSignal.timeout(ms)` to wait only for a time. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 const TTL_DEFAULT = "10s";
+
+/** The key of a holder, and the revision in which it was created. */
+type Claim = Pick<Place, "key" | "revision">;
 
 /**
  * A lock that is held, or a term as leader.
@@ -40,20 +44,34 @@ export class Lock {
   readonly token: number;
   /** Aborts when the lock is lost, and when it is released. Give it to the work that needs the lock. */
   readonly signal: AbortSignal;
+  readonly #key: Uint8Array;
   readonly #lease: Lease;
   readonly #over = new AbortController();
 
-  private constructor(scope: Scope, lease: Lease, place: Place) {
+  private constructor(scope: Scope, lease: Lease, place: Claim, isTerm: boolean) {
     this.token = place.revision;
+    this.#key = place.key;
     this.#lease = lease;
     this.signal = this.#over.signal;
     lease.signal.addEventListener("abort", () => this.#over.abort(lease.signal.reason));
     if (lease.signal.aborted) this.#over.abort(lease.signal.reason);
-    // Somebody may delete the key or end the lease by hand.
-    untilGone(scope, place, lease.signal).then(
+    // Somebody may delete the key or end the lease by hand. A leader keeps the program running, as a candidate does.
+    untilGone(scope, place, { signal: lease.signal, isBackground: !isTerm }).then(
       () => this.#over.abort(new LeaseLostError("the lock's key was deleted")),
       () => {}, // the lease is over
     );
+  }
+
+  /**
+   * A condition for `kv.if` that holds only while this lock or term is held. The cluster evaluates it together with the
+   * writes, so a holder that was paused and has lost the lock cannot write.
+   *
+   * @example
+   * const { succeeded } = await kv.if(lock.fence, (t) => t.put("jobs/next", "8"));
+   */
+  get fence(): Condition {
+    const target = CompareCompareTarget.CREATE;
+    return { compare: { key: new Uint8Array(this.#key), target, create_revision: this.token } };
   }
 
   /** Waits for the turn. Used by `kv.lock` and `kv.elect`. @internal */
@@ -62,6 +80,7 @@ export class Lock {
     prefix: Uint8Array,
     value: Uint8Array,
     { ttl = TTL_DEFAULT, signal }: LockOptions,
+    isTerm = false,
   ): Promise<Lock> {
     const waiting = signal ?? new AbortController().signal;
     try {
@@ -69,10 +88,40 @@ export class Lock {
         const lease = await Lease.await(scope, ttl, waiting);
         const newcomer = { prefix, lease: leaseId(lease.id), value };
         const place = await waitInLine(scope, newcomer, lease, waiting);
-        if (place !== null) return new Lock(scope, lease, place);
+        if (place !== null) return new Lock(scope, lease, place, isTerm);
       }
     } catch (error) {
       throw publicError(error, false, signal);
+    }
+  }
+
+  /** Takes a free lock, or returns null. Used by `kv.tryLock`. @internal */
+  static async tryAcquire(
+    scope: Scope,
+    prefix: Uint8Array,
+    options: TryLockOptions,
+  ): Promise<Lock | null> {
+    const remaining = scope.startDeadline(options);
+    const { ttl = TTL_DEFAULT } = options;
+    secondsOf(ttl); // An invalid TTL is rejected even if the lock is taken.
+    for (;;) {
+      // A lock that is taken costs one read and no write.
+      const { kvs } = await scope.calls.range(firstOf(prefix), scope.optionsOf(remaining()));
+      kvs.forEach(checkContender);
+      if (kvs.length > 0) return null;
+      const lease = await Lease.grant(scope, ttl, remaining());
+      try {
+        const claim = await scope.persist(scope.optionsOf(remaining()), (each) =>
+          claimIfFree(scope, prefix, leaseId(lease.id), each),
+        );
+        if (claim !== null && !lease.signal.aborted) return new Lock(scope, lease, claim, false);
+        await lease.release();
+        if (claim === null) return null;
+      } catch (failure) {
+        const error = publicError(failure, false, options.signal);
+        await scope.cleanUpAfter(error, lease.release());
+        if (!(error instanceof LeaseLostError)) throw error;
+      }
     }
   }
 
@@ -93,9 +142,37 @@ export class Lock {
 
 /** Rejects an ordinary key below the name of a lock or election. It has no lease, so it would block forever. */
 function checkContender({ key, lease }: KeyValue): void {
-  if (lease !== 0n) return;
-  const problem = `the key "${utf8Text(key)}" is stored below the name of this lock or election`;
-  throw new KvError("INVALID", `${problem}; choose a name that is not a prefix of your data`);
+  const name = utf8Text(key);
+  const problem =
+    `the key "${name}" is stored below the name of this lock or election; ` +
+    "choose a name that is not a prefix of your data";
+  if (lease === 0n) throw new KvError("INVALID", problem);
+  // Known clients name the key after its lease. Any other key only gets a warning, because it will expire.
+  if (!name.endsWith(lease.toString(16)) && !name.endsWith(String(lease))) warnOnce(problem);
+}
+
+/**
+ * Joins the line only if it is empty, so that an unsuccessful attempt never makes another one fail. This is safe to
+ * retry with the same lease.
+ */
+async function claimIfFree(
+  scope: Scope,
+  prefix: Uint8Array,
+  lease: bigint,
+  options: EtcdCallOptions,
+): Promise<Claim | null> {
+  const key = concatBytes([prefix, utf8(lease.toString(16))]);
+  const request = {
+    compare: [
+      { ...rangeOfPrefix(prefix), target: CompareCompareTarget.CREATE, create_revision: 0 },
+    ],
+    success: [{ request_put: { key, lease } }],
+    failure: [{ request_range: firstOf(prefix) }],
+  };
+  const response = await scope.etcd.kv.txn(request, { ...options, mayRepeat: true });
+  if (response.succeeded) return { key, revision: response.header!.revision };
+  const first = response.responses[0]!.response_range!.kvs[0]!;
+  return first.lease === lease ? { key, revision: first.create_revision } : null;
 }
 
 /** Returns the place once it is first, or null if it was lost with its lease or by hand. */
@@ -134,7 +211,7 @@ async function waitInLine(
 /** Returns the newest revision if the place's key is still there, else null. */
 async function revisionWith(
   scope: Scope,
-  { key, revision }: Place,
+  { key, revision }: Claim,
   options: EtcdCallOptions,
 ): Promise<number | null> {
   const { header, kvs } = await scope.etcd.kv.range({ key }, options);
@@ -142,8 +219,8 @@ async function revisionWith(
 }
 
 /** Resolves once the key of the place is deleted. */
-function untilGone(scope: Scope, place: Place, signal: AbortSignal): Promise<void> {
-  return scope.persist({ signal, isBackground: true }, async (options) => {
+function untilGone(scope: Scope, place: Claim, limits: EtcdCallOptions): Promise<void> {
+  return scope.persist(limits, async (options) => {
     for (;;) {
       const seen = await revisionWith(scope, place, options);
       if (seen === null) return;

@@ -7,17 +7,29 @@ import {
   type Rules,
   reject,
   revisionOrNull,
+  string,
 } from "./arguments.ts";
-import type { DeleteOptions, GetOptions, PutOptions } from "./kv-options.ts";
+import type {
+  DeleteOptions,
+  GetOptions,
+  LockOptions,
+  PutOptions,
+  TryLockOptions,
+} from "./kv-options.ts";
 import type { ListOptions } from "./list.ts";
-import type { LockOptions } from "./lock.ts";
 import type { CallOptions } from "./scope.ts";
 import { type Duration, millisecondsOf } from "./values.ts";
-import type { WatchOptions } from "./watch.ts";
+import type { AnyWatchOptions } from "./watch.ts";
 
 export function duration(value: unknown): unknown {
   millisecondsOf(value as Duration);
   return value;
+}
+
+/** Other stores take seconds here, so a small number is more likely a mistake than a number of milliseconds. */
+function ttl(value: unknown, name: string): unknown {
+  if (millisecondsOf(value as Duration) >= 1000 || typeof value === "string") return value;
+  return reject(name, `at least 1000 milliseconds, or a duration such as "60s"`, value);
 }
 
 function lease(value: unknown, name: string): string {
@@ -29,9 +41,10 @@ export const NO_RULES: Rules<object> = {};
 export const CALL_RULES: Rules<CallOptions> = { signal: abortSignal, timeout: duration };
 export const GET_RULES: Rules<GetOptions> = { ...CALL_RULES, at: nonNegative, mayBeOld: boolean };
 export const DELETE_RULES: Rules<DeleteOptions> = { ...CALL_RULES, ifRevision: revisionOrNull };
-export const PUT_RULES: Rules<PutOptions> = { ...DELETE_RULES, lease, returnOld: boolean };
+export const PUT_RULES: Rules<PutOptions> = { ...DELETE_RULES, lease, ttl, returnOld: boolean };
 export const PUT_OPERATION_RULES: Rules<Pick<PutOptions, "lease">> = { lease };
 export const LOCK_RULES: Rules<LockOptions> = { ttl: duration, signal: abortSignal };
+export const TRY_LOCK_RULES: Rules<TryLockOptions> = { ...LOCK_RULES, ...CALL_RULES };
 
 export const LIST_RULES: Rules<ListOptions> = {
   ...CALL_RULES,
@@ -39,11 +52,13 @@ export const LIST_RULES: Rules<ListOptions> = {
   at: nonNegative,
   reverse: boolean,
   limit,
+  cursor: (value, name) => string(value, name) || undefined,
 };
 
-export const WATCH_RULES: Rules<WatchOptions> = {
+export const WATCH_RULES: Rules<AnyWatchOptions> = {
   after: revisionOrNull,
   snapshot: boolean,
+  ready: boolean,
   withBefore: boolean,
   exact: boolean,
   signal: abortSignal,

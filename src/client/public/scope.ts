@@ -6,7 +6,7 @@ import type { EtcdClient } from "../etcd-client.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { retry } from "../retry.ts";
 import { Entry } from "./entry.ts";
-import { CanceledError, publicError } from "./errors.ts";
+import { CanceledError, publicError, TimeoutError, UnavailableError } from "./errors.ts";
 import { type Duration, type Key, keyBytesOf, millisecondsOf } from "./values.ts";
 
 /**
@@ -48,8 +48,7 @@ export class Scope {
 
   /** Returns a scope with more before all keys. */
   within(prefix: Key): Scope {
-    const whole = concatBytes([this.prefix, keyBytesOf(prefix)]);
-    return new Scope(this.etcd, whole, this.timeoutMs, this);
+    return new Scope(this.etcd, this.prefixOf(prefix), this.timeoutMs, this);
   }
 
   /** Lets a resource end with the client, until it is dropped. */
@@ -62,6 +61,21 @@ export class Scope {
   drop(resource: Held): void {
     this.#held.delete(resource);
     this.#outer?.drop(resource);
+  }
+
+  /**
+   * Waits for the cleanup after a failed call. If the call got no response, the cleanup may not get one either, so it
+   * continues in the background and only `close` waits for it.
+   */
+  async cleanUpAfter(error: unknown, cleanup: Promise<void>): Promise<void> {
+    const kinds = [CanceledError, TimeoutError, UnavailableError];
+    if (!kinds.some((kind) => error instanceof kind)) return cleanup;
+    const resource = { release: () => cleanup };
+    for (let scope: Scope | null = this; scope !== null; scope = scope.#outer) {
+      scope.#held.add(resource);
+    }
+    const drop = () => this.drop(resource);
+    cleanup.then(drop, drop);
   }
 
   async close(): Promise<void> {
@@ -82,7 +96,12 @@ export class Scope {
   }
 
   rangeOf(prefix: Key): KeyRange {
-    return rangeOfPrefix(concatBytes([this.prefix, keyBytesOf(prefix)]));
+    return rangeOfPrefix(this.prefixOf(prefix));
+  }
+
+  /** Returns a copy of the prefix with the namespace before it. */
+  prefixOf(prefix: Key): Uint8Array {
+    return concatBytes([this.prefix, keyBytesOf(prefix)]);
   }
 
   entryOf(kv: KeyValue): Entry {
@@ -106,6 +125,13 @@ export class Scope {
     this.#checkOpen();
     const timeoutMs = timeout === undefined ? this.timeoutMs : millisecondsOf(timeout);
     return { signal, timeoutMs, awaitsLeader: mayBeOld !== true };
+  }
+
+  /** Starts the timeout of a call that takes several requests. The result returns the options for the next one. */
+  startDeadline(options: CallOptions): () => CallOptions {
+    const { clock } = this.etcd;
+    const endMs = clock.monotonicMs() + this.optionsOf(options).timeoutMs!;
+    return () => ({ signal: options.signal, timeout: Math.max(0, endMs - clock.monotonicMs()) });
   }
 
   /** Retries a step that is safe to repeat, until the options end it or the client is closed. */

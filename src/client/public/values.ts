@@ -1,6 +1,7 @@
 /** Texts, bytes and JSON as keys and values, and lengths of time. */
 import { utf8 } from "../../base/bytes.ts";
 import { tagOf } from "./arguments.ts";
+import { parseAsync, parseSync, type Schema } from "./schema.ts";
 
 /**
  * A key: text, which is UTF-8, or bytes.
@@ -11,12 +12,19 @@ import { tagOf } from "./arguments.ts";
 export type Key = string | Uint8Array;
 
 /**
- * A value: text, bytes, or anything that JSON can hold.
+ * A value: text, bytes, or anything that JSON can hold. With a `schema`, the JSON is validated as a reader will see it,
+ * and is stored as it was given.
  *
  * @example
  * await kv.put("config", { json: { level: 3 } });
+ * await kv.put("config", { json: await request.json(), schema: Config });
  */
-export type Value = string | Uint8Array | { readonly json: unknown };
+export type Value = string | Uint8Array | JsonValue;
+
+interface JsonValue {
+  readonly json: unknown;
+  readonly schema?: Schema | undefined;
+}
 
 /**
  * Milliseconds, or a text such as `"500ms"`, `"10s"`, `"5m"` or `"1h"`.
@@ -45,7 +53,22 @@ export function binaryOf(value: unknown): Uint8Array | null {
 /** The result may be the caller's buffer, so it must be encoded before the call returns. */
 export function bytesOf(value: Value): Uint8Array {
   if (typeof value === "string") return encodeText(value);
-  return binaryOf(value) ?? utf8(jsonOf(value));
+  const binary = binaryOf(value);
+  if (binary !== null) return binary;
+  const text = jsonOf(value);
+  if (hasSchema(value)) parseSync(value.schema, text, "the value");
+  return utf8(text);
+}
+
+export function hasSchema(value: Value): value is JsonValue & { schema: Schema } {
+  return typeof value === "object" && (value as JsonValue | null)?.schema !== undefined;
+}
+
+/** Like `bytesOf`, but also for a schema that validates asynchronously. */
+export async function validatedBytesOf(value: JsonValue & { schema: Schema }): Promise<Uint8Array> {
+  const text = jsonOf(value);
+  await parseAsync(value.schema, text, "the value");
+  return utf8(text);
 }
 
 /** Like `bytesOf`, for bytes that are kept while the caller may reuse its buffer. */
@@ -61,7 +84,7 @@ function jsonOf(value: unknown): string {
     throw new TypeError("a value is a text, a Uint8Array, or { json: … } with what JSON can hold");
   }
   for (const [name, other] of Object.entries(value as object)) {
-    if (name === "json" || other === undefined) continue;
+    if (name === "json" || name === "schema" || other === undefined) continue;
     throw new TypeError(`"${name}" next to "json" in a value would not be stored`);
   }
   // A replacer is slow, so it runs only if the text has a trace of something that was lost.
@@ -70,12 +93,23 @@ function jsonOf(value: unknown): string {
 }
 
 const LOSS_TRACE = /null|\{\}|\{"0":/;
-const LOST_IN_JSON = /^(?:(?:Weak)?(?:Map|Set)|Promise|RegExp|Blob|ArrayBuffer|DataView|\w+Array)$/;
+const LOST_IN_JSON = /^(?:(?:Weak)?(?:Map|Set)|Promise|RegExp|ArrayBuffer|DataView|\w+Array)$/;
+/** These types keep their contents in internal slots, so that they are written as {}. */
+const WRITTEN_EMPTY = /^(?:Error|Blob|File|FormData|Headers|URLSearchParams|Request|Response)$/;
 
-function rejectLoss(_name: string, value: unknown): unknown {
-  const isNumber = typeof value === "number";
-  if (isNumber ? Number.isFinite(value) : !LOST_IN_JSON.test(tagOf(value))) return value;
-  throw new TypeError(`JSON cannot hold ${isNumber ? value : `a value of type ${tagOf(value)}`}`);
+function rejectLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const lost = lossOf(this[name], value);
+  if (lost === null) return value;
+  throw new TypeError(`JSON cannot hold ${lost}`);
+}
+
+/** Describes a value that JSON would change, or returns null. `value` is the original after its `toJSON`. */
+function lossOf(original: unknown, value: unknown): string | null {
+  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
+  if (value === null) return tagOf(original) === "Date" ? "an invalid Date" : null;
+  const tag = tagOf(value);
+  const isEmptied = WRITTEN_EMPTY.test(tag) && Object.keys(value as object).length === 0;
+  return isEmptied || LOST_IN_JSON.test(tag) ? `a value of type ${tag}` : null;
 }
 
 export function keyBytesOf(key: Key): Uint8Array {
@@ -102,12 +136,19 @@ function invalid(duration: Duration): never {
 
 const strictDecoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
-/** Text of the bytes. Throws where they are not UTF-8, because a changed text would name something else. */
-export function textOf(bytes: Uint8Array, what: "key" | "value"): string {
+/** Returns the text of the bytes, or null if they are not UTF-8. */
+export function textOrNull(bytes: Uint8Array): string | null {
   try {
     return strictDecoder.decode(bytes);
   } catch {
-    const bytesName = what === "key" ? "keyBytes" : "bytes";
-    throw new TypeError(`this ${what} is not UTF-8 text: use entry.${bytesName}`);
+    return null;
   }
+}
+
+/** Text of the bytes. Throws where they are not UTF-8, because a changed text would name something else. */
+export function textOf(bytes: Uint8Array, what: "key" | "value"): string {
+  const text = textOrNull(bytes);
+  if (text !== null) return text;
+  const bytesName = what === "key" ? "keyBytes" : "bytes";
+  throw new TypeError(`this ${what} is not UTF-8 text: use entry.${bytesName}`);
 }

@@ -42,6 +42,34 @@ export interface WatchOptions {
 }
 
 /**
+ * Options of a watch that reports when its snapshot is complete.
+ *
+ * @example
+ * kv.watch("services/", { snapshot: true, ready: true });
+ */
+export interface ReadyWatchOptions extends WatchOptions {
+  readonly snapshot: true;
+  /** Deliver a `Ready` event after the snapshot, even an empty one, and again whenever the watch had to start over. */
+  readonly ready: boolean;
+}
+
+export type AnyWatchOptions = WatchOptions & { readonly ready?: boolean };
+
+/**
+ * Marks the end of a snapshot: the changes delivered so far add up to the state at `revision`.
+ *
+ * @example
+ * for await (const event of kv.watch("services/", { snapshot: true, ready: true })) {
+ *   if (event.type === "ready") startServing();
+ *   else apply(event);
+ * }
+ */
+export interface Ready {
+  readonly type: "ready";
+  readonly revision: number;
+}
+
+/**
  * One change of a key.
  *
  * @example
@@ -69,9 +97,12 @@ interface Seen {
 export function changesOf(
   scope: Scope,
   range: KeyRange,
-  options: WatchOptions,
-): AsyncGenerator<Change, void, void> {
+  options: AnyWatchOptions,
+): AsyncGenerator<Change | Ready, void, void> {
   const { snapshot, after } = options;
+  if (options.ready && !snapshot) {
+    throw new TypeError('"ready" reports the end of a snapshot, so it requires "snapshot: true"');
+  }
   if (snapshot && after !== undefined) {
     throw new TypeError('a watch starts either with a "snapshot" or "after" a revision, not both');
   }
@@ -86,7 +117,7 @@ export function changesOf(
     .catch(() => undefined); // The watch itself retries or reports the failure.
 
   // The watch ends with its signal, and with the client.
-  async function* changes(): AsyncGenerator<Change, void, void> {
+  async function* changes(): AsyncGenerator<Change | Ready, void, void> {
     isStarted = true;
     const end = new AbortController();
     const { signal } = end;
@@ -134,6 +165,8 @@ async function* follow(
         if (response.created && differs(seen, response.header)) {
           // The member may only be behind the others, so a linearizable read decides.
           checkHistory(seen, await currentHeader(scope, range, options), snapshot === true);
+        } else if (response.created && next - 1 > (response.header?.revision ?? next)) {
+          checkStart(next - 1, await currentHeader(scope, range, options));
         }
         backoff.reset();
         seen.clusterId ||= response.header?.cluster_id ?? 0n;
@@ -172,6 +205,15 @@ function checkHistory(seen: Seen, header: ResponseHeader | undefined, canResync:
   seen.clusterId = header.cluster_id;
 }
 
+/** Warns about a start in the future, such as a revision that a program had stored before the cluster was restored. */
+function checkStart(after: number, header: ResponseHeader | undefined): void {
+  if (header === undefined || after <= header.revision) return;
+  warnOnce(
+    `a watch starts after revision ${after}, which the cluster has not reached; ` +
+      "if the cluster was restored, the watch will miss changes",
+  );
+}
+
 /** Returns the first revision that the watch has not seen. */
 function nextRevision({ created, header, events }: WatchResponse, next: number): number {
   const last = events.at(-1)?.kv?.mod_revision;
@@ -192,13 +234,14 @@ function changeOf(scope: Scope, { type, kv, prev_kv }: Event): Change {
 async function* fromSnapshot(
   scope: Scope,
   range: KeyRange,
-  options: WatchOptions,
-): AsyncGenerator<Change, void, void> {
+  options: AnyWatchOptions,
+): AsyncGenerator<Change | Ready, void, void> {
   /** Revisions of the keys that the reader has seen, by their bytes. */
   const known = new Map<string, number>();
   for (;;) {
     try {
       const seen = yield* differences(scope, range, known, options.signal);
+      if (options.ready) yield { type: "ready", revision: seen.revision };
       for await (const change of follow(scope, range, seen, { ...options, after: seen.revision })) {
         const { keyBytes, revision } = change.entry;
         if (change.type === "put") known.set(latin1Text(keyBytes), revision);

@@ -1,0 +1,166 @@
+// Batch reads, cursors, the end of a snapshot, and entries.
+
+import { expect, spyOn, test } from "bun:test";
+import { inspect } from "node:util";
+import { z } from "zod";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { useFakeCluster } from "../testing/fake-cluster.ts";
+import { encodeCursor } from "./cursor.ts";
+import { Entry, ValidationError } from "./index.ts";
+
+const { member, client } = useFakeCluster();
+
+test("getMany adapts to the member's limit, and starts over after a compaction", async () => {
+  const batches = [];
+  const endpoint = await member((_name, { success }, call) => {
+    const { revision } = success[0].request_range;
+    batches.push([success.length, revision]);
+    if (success.length > 2) call.finish(3, "etcdserver: too many operations in txn request");
+    else if (revision === 2) {
+      call.finish(11, "etcdserver: mvcc: required revision has been compacted");
+    } else {
+      const responses = success.map(({ request_range: { key } }) => ({
+        response_range: { kvs: utf8Text(key) === "none" ? [] : [{ key }] },
+      }));
+      call.answer({ header: { revision: batches.length }, responses });
+    }
+  });
+  const kv = client(endpoint);
+  const entries = await kv.getMany(["b", "none", "a", "b"]);
+  expect(entries.map((entry) => entry?.key)).toEqual(["b", undefined, "a", "b"]);
+  expect(batches.join(" ")).toBe("4,0 2,0 2,2 2,0 2,4");
+  await expect(kv.getMany(new Set("a"), { at: 2 })).rejects.toMatchObject({ code: "COMPACTED" });
+  expect(await kv.getMany([])).toEqual([]);
+});
+
+test("getMany continues with linearizable reads if a member is behind", async () => {
+  const endpoint = await member((_name, { success }, call) => {
+    const { revision, serializable } = success[0].request_range;
+    const responses = success.map(() => ({ response_range: {} }));
+    if (revision === 0 || !serializable) call.answer({ header: { revision: 7 }, responses });
+    else call.finish(11, "etcdserver: mvcc: required revision is a future revision");
+  });
+  const entries = await client(endpoint).getMany(Array(200).fill("a"), { mayBeOld: true });
+  expect(entries).toEqual(Array(200).fill(null));
+});
+
+/** Returns a client in the namespace "secret/" of a member that has these keys. */
+async function listed(names) {
+  const endpoint = await member((_name, { key, range_end, limit, sort_order }, call) => {
+    const all = names.filter((name) => name >= utf8Text(key) && name < utf8Text(range_end));
+    if (sort_order === 2) all.reverse();
+    const kvs = all.slice(0, limit).map((name) => ({ key: utf8(name) }));
+    call.answer({ header: { revision: 7 }, kvs, more: all.length > limit });
+  });
+  return client(endpoint, { namespace: "secret/" });
+}
+
+test.each([
+  [false, 1, "a/ a/1 a/2 a/ü"],
+  [false, 2, "a/,a/1 a/2,a/ü"],
+  [true, 3, "a/ü,a/2,a/1 a/"],
+])("cursors page through a list (reverse: %p, limit: %d)", async (reverse, limit, expected) => {
+  const kv = await listed(["a", "a/", "a/1", "a/2", "a/ü", "b"].map((name) => `secret/${name}`));
+  const pages = [];
+  let cursor = "";
+  do {
+    const page = kv.list("a/", { cursor, limit, reverse });
+    pages.push((await Array.fromAsync(page, ({ key }) => key)).join());
+    cursor = page.cursor;
+    expect([page.revision, encodeURIComponent(cursor)]).toEqual([7, String(cursor)]);
+    expect(Buffer.from(cursor ?? "", "base64url").toString()).not.toContain("secret");
+  } while (cursor !== null);
+  expect(pages.join(" ")).toBe(expected);
+});
+
+test("a cursor continues where the loop stopped", async () => {
+  const kv = await listed(["secret/1", "secret/2"]);
+  const first = kv.list("");
+  const cursors = [first.cursor];
+  for await (const _entry of first) break;
+  cursors.push(first.cursor);
+  const rests = cursors.map((cursor) => Array.fromAsync(kv.list("", { cursor }), (e) => e.key));
+  expect(await Promise.all(rests)).toEqual([["1", "2"], ["2"]]);
+  const empty = kv.list("none/");
+  expect([await Array.fromAsync(empty), empty.cursor]).toEqual([[], null]);
+});
+
+test("a damaged or foreign cursor is rejected, and so is a forged one that would leave the prefix", () => {
+  const kv = client("127.0.0.1:1");
+  const cursor = encodeCursor({ prefix: utf8("a/"), reverse: false }, utf8("a/long"));
+  const forged = encodeCursor({ prefix: utf8("\0"), reverse: true }, utf8("\0"));
+  for (const list of [
+    ...[cursor.slice(0, -2), "A", "AAAA", "%"].map((bad) => () => kv.list("a/", { cursor: bad })),
+    () => kv.list("b/", { cursor }),
+    () => kv.list("a/", { cursor, reverse: true }),
+    () => kv.namespace("n/").list("a/", { cursor }),
+    () => kv.list("\0", { cursor: forged, reverse: true }),
+  ]) {
+    expect(list).toThrow("the cursor is invalid");
+  }
+});
+
+test.each([
+  [true, ["ready 1", "put k", "ready 2", "put next"]],
+  [undefined, ["put k", "put next"]],
+])("each snapshot ends with a marker only if asked (ready: %p)", async (ready, expected) => {
+  let revision = 0;
+  const endpoint = await member((name, _request, call) => {
+    const kvs = revision === 0 ? [] : [{ key: utf8("k"), mod_revision: 2 }];
+    if (name === "Range") call.answer({ header: { revision: ++revision }, kvs });
+    else if (revision === 1) call.send({ canceled: true, compact_revision: 2 });
+    else call.send({ events: [{ kv: { key: utf8("next"), mod_revision: 3 } }] });
+  });
+  const events = [];
+  for await (const event of client(endpoint).watch("", { snapshot: true, ready })) {
+    if (events.push(`${event.type} ${event.entry?.key ?? event.revision}`) === expected.length)
+      break;
+  }
+  expect(events).toEqual(expected);
+});
+
+test("a watch warns if it starts after a revision that the cluster has not reached", async () => {
+  const header = { revision: 4 };
+  const endpoint = await member((name, _request, call) => {
+    if (name === "Range") return call.answer({ header });
+    call.send({ header, created: true });
+    call.send({ events: [{ kv: { key: utf8("k"), mod_revision: 54 } }] });
+  });
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  for (const after of [4, 53]) await client(endpoint).watch("k", { after }).next();
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("after revision 53, which")]]);
+});
+
+function entryOf(value) {
+  const revisions = { mod_revision: 3, create_revision: 2, version: 2, lease: 0n };
+  return new Entry({ key: utf8("n/greeting"), value, ...revisions }, 2);
+}
+
+test("an entry prints and serializes its key and value as text, or as base64", () => {
+  const entry = entryOf(utf8("hello\x1b"));
+  const plain = { key: "greeting", value: "hello\x1b", revision: 3, created: 2, version: 2 };
+  expect(JSON.parse(JSON.stringify(entry))).toEqual({ ...plain, lease: null });
+  for (const text of [inspect([entry]), Bun.inspect([entry])]) {
+    expect(text).toMatch(/Entry \{\s+key: .greeting.,\s+value: .hello\\/);
+  }
+  expect(entryOf(Uint8Array.of(255)).toJSON().value).toEqual({ base64: "/w==" });
+});
+
+test("an entry returns the output of its schema, and its errors name the key", async () => {
+  const entry = entryOf(utf8('{"n":"4"}'));
+  expect(entry.json(z.object({ n: z.coerce.number() }))).toEqual({ n: 4 });
+  expect(() => entry.json(z.object({ n: z.number() }))).toThrow(/^the value of "greeting".*: n: /);
+  expect(() => entry.json({})).toThrow("must be a Standard Schema");
+  expect(() => entryOf(utf8("")).json()).toThrow('the value of "greeting" is not JSON');
+  expect(() => entryOf(Uint8Array.of(255)).json(z.any())).toThrow(ValidationError);
+  const slow = z.object({ n: z.string().transform(async (n) => `${n}!`) });
+  expect(() => entry.json(slow)).toThrow("entry.jsonAsync");
+  expect(await entry.jsonAsync(slow)).toEqual({ n: "4!" });
+});
+
+test("a schema may be a function, and its paths may consist of objects", () => {
+  const issues = [{ message: "too small", path: [{ key: "a" }, { key: Symbol("b") }] }];
+  const standard = { version: 1, vendor: "test", validate: () => ({ value: 1, issues }) };
+  const schema = Object.assign(() => {}, { "~standard": standard });
+  expect(() => entryOf(utf8("1")).json(schema)).toThrow("a.Symbol(b): too small");
+});

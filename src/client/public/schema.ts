@@ -1,0 +1,75 @@
+/** Validates JSON values with any library that implements version 1 of Standard Schema (standardschema.dev). */
+import { reject } from "./arguments.ts";
+import { type SchemaIssue, ValidationError } from "./errors.ts";
+
+/**
+ * A schema of zod, Valibot, ArkType or any other library that implements Standard Schema.
+ *
+ * @example
+ * const Config = z.object({ level: z.number() });
+ * const { level } = entry.json(Config);
+ */
+export interface Schema<Output = unknown> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
+    readonly types?: { readonly output: Output } | undefined;
+  };
+}
+
+type Validation<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+/** Returns the schema's output for a JSON text. `subject` names the value in an error message. */
+export function parseSync<Output>(schema: Schema<Output>, text: string, subject: string): Output {
+  const result = validate(schema, text);
+  if (!("then" in result)) return outputOf(result, subject);
+  // The caller gets the error below, so a failure of the validation must not become an unhandled rejection.
+  result.then(undefined, () => {});
+  throw new TypeError(
+    "this schema validates asynchronously, which only kv.put and entry.jsonAsync support",
+  );
+}
+
+/** Like `parseSync`, but also for a schema that validates asynchronously. */
+export async function parseAsync<Output>(
+  schema: Schema<Output>,
+  text: string,
+  subject: string,
+): Promise<Output> {
+  return outputOf(await validate(schema, text), subject);
+}
+
+function validate<Output>(
+  schema: Schema<Output>,
+  text: string,
+): Validation<Output> | Promise<Validation<Output>> {
+  const standard = schema?.["~standard"];
+  if (standard?.version !== 1 || typeof standard.validate !== "function") {
+    reject("a schema", "a Standard Schema of version 1, such as z.object(…)", schema);
+  }
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    return { issues: [{ message: "it is not valid JSON" }] };
+  }
+  return standard.validate(value);
+}
+
+const ISSUES_IN_MESSAGE_MAX = 3;
+
+function outputOf<Output>(result: Validation<Output>, subject: string): Output {
+  if (!result.issues) return result.value;
+  // Some libraries use a subclass of Array.
+  const issues = Array.from(result.issues);
+  const texts = issues.slice(0, ISSUES_IN_MESSAGE_MAX).map(issueText);
+  if (issues.length > texts.length) texts.push(`and ${issues.length - texts.length} more`);
+  throw new ValidationError(`${subject} does not match its schema: ${texts.join("; ")}`, issues);
+}
+
+function issueText({ message, path = [] }: SchemaIssue): string {
+  const names = Array.from(path, (part) => String(typeof part === "object" ? part.key : part));
+  return names.length === 0 ? message : `${names.join(".")}: ${message}`;
+}
