@@ -123,6 +123,7 @@ export class Archiver {
     this.#ownership = new Ownership({
       ...options,
       position,
+      attemptedNumber: () => this.#writer.attemptedNumber,
       isAlone: () => source.isAlone(),
       onRenewed: () => this.#notify(),
       onSurprise: () => this.#maintenance.requestAudit(),
@@ -151,9 +152,12 @@ export class Archiver {
         saveEpoch: options.onEpoch,
         onAcquired: ({ exclusiveMs }, begun) =>
           this.#ownership.reset(begun?.creator ?? null, exclusiveMs),
-        onWritten: (file, sent) => {
+        onWritten: (file, sent, isRetry) => {
           const delayMs = this.#stop === null ? (options.syncDelayMs ?? 0) : 0;
           this.#delayedUntilMs = delayMs > 0 ? sent.monotonicMs + delayMs : 0;
+          // The earlier attempt may have been stored, followed by a takeover, and then merged and
+          // removed. So a retry that finds the number free does not prove that it continues the log.
+          if (isRetry) return this.#ownership.suspend();
           this.#ownership.noteWrite(sent);
           this.#maintenance.noteWrite(this.#writer.position!.timeline, file);
         },

@@ -114,6 +114,42 @@ test("a takeover that lands on a merged and removed number does not count", asyn
   expect(await endOfTimeline(log.files, timeline)).toEqual(end);
 });
 
+/** Stores a write whose response is lost, lets a successor take over, and removes that write's object. */
+async function replaceAfterLostResponse() {
+  const { member, timeline } = await startAlone({ isSynced: true });
+  const { store } = fixture;
+  const create = store.create.bind(store);
+  const outage = { isActive: true };
+  let stored = "";
+  store.create = async (name, bytes) => {
+    if (stored === "" && (await create(name, bytes))) stored = name;
+    if (name !== stored || !outage.isActive) return create(name, bytes);
+    throw new ObjectStoreError("no response", { code: "Timeout", isTransient: true });
+  };
+  await writeEvery(100, 1, member);
+  await fixture.takeOver(timeline, true);
+  store.objects.delete(stored);
+  return { member, outage, stored };
+}
+
+test("a retried write whose first attempt was merged and removed does not prove ownership", async () => {
+  const { member, outage, stored } = await replaceAfterLostResponse();
+  outage.isActive = false;
+  while (!fixture.store.objects.has(stored)) await log.advance(50);
+  member.archiver.isOwner();
+  await log.advance(200);
+  expect(member.archiver.isOwner()).toBe(false);
+  expect(member.takenOver).not.toBeNull();
+});
+
+test("an instance with an unconfirmed write finds the takeover after that write", async () => {
+  const { member } = await replaceAfterLostResponse();
+  await log.advance(4000);
+  member.archiver.isOwner();
+  await log.advance(200);
+  expect(member.archiver.isOwner()).toBe(false);
+});
+
 test("the lease of a replaced instance has ended when its successor may serve", async () => {
   const { member, timeline } = await startAlone({ isSynced: true });
   member.archiver.isOwner();

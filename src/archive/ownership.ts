@@ -43,6 +43,8 @@ export interface OwnershipDeps {
   readonly intervalMs: number;
   /** Returns the end of the log as this instance knows it. */
   readonly position: () => Position | null;
+  /** Returns the number of the latest log object that this instance has tried to create. */
+  readonly attemptedNumber: () => number;
   readonly isAlone: () => boolean;
   /** Called when `isHeld` may have become true. */
   readonly onRenewed: () => void;
@@ -128,6 +130,11 @@ export class Ownership {
     this.#objectCount++;
   }
 
+  /** Ends the lease until the next check has found no takeover. */
+  suspend(): void {
+    this.#logChecked = NEVER;
+  }
+
   /** Starts a check unless one is running. */
   check(): void {
     const { clock, onRenewed, onError } = this.#deps;
@@ -202,7 +209,12 @@ export class Ownership {
     const { archive, instance, onSurprise } = this.#deps;
     const isFresh = ageOf(this.#logChecked, sent.monotonicMs, sent.wallMs) < this.#leaseMs / 4;
     if (isFresh) return true;
-    const next = await readNextObject(archive, position);
+    // An unconfirmed write may be stored and even removed again, with the takeover after it.
+    const number = position.number + 1;
+    const isUnconfirmed = this.#deps.attemptedNumber() === number;
+    const next =
+      (await readNextObject(archive, position)) ??
+      (isUnconfirmed ? await readNextObject(archive, { ...position, number }) : null);
     if (next === null) {
       if (sent.monotonicMs > this.#logChecked.monotonicMs) this.#logChecked = sent;
       return true;

@@ -65,7 +65,8 @@ export interface WriterDeps {
   readonly saveEpoch: (epoch: Epoch) => void;
   /** Called when this instance has taken over or begun a timeline. */
   readonly onAcquired: (acquired: Acquired, begun: Timeline | null) => void;
-  readonly onWritten: (file: LogFile, sent: Instant) => void;
+  /** `isRetry` is true if an earlier attempt for the same number had an unknown outcome. */
+  readonly onWritten: (file: LogFile, sent: Instant, isRetry: boolean) => void;
 }
 
 export interface WriteOptions {
@@ -86,6 +87,8 @@ export class TimelineWriter {
   isOwner = false;
   /** Revision of the latest mark that this instance archived; 0 if there is none. */
   archivedRevision = 0;
+  /** Number of the latest log object that this instance has tried to create; 0 if there is none. */
+  attemptedNumber = 0;
   readonly #deps: WriterDeps;
   #own: Epoch | null;
   /** Digest of the last object that this instance created. */
@@ -164,6 +167,8 @@ export class TimelineWriter {
     const isCaughtUp = position.isComplete || (source.leads() && last.index >= source.termStart());
     const hasLease = seal === undefined && (isSynced || isWaiting);
     const sent = currentInstant(archive.clock);
+    const isRetry = this.attemptedNumber === position.number + 1;
+    this.attemptedNumber = position.number + 1;
     const appended = await appendObject(archive, position, {
       epoch: position.epoch,
       isComplete: seal?.isComplete ?? (isSynced && isCaughtUp),
@@ -180,7 +185,7 @@ export class TimelineWriter {
     this.position = appended.end;
     this.#ownDigest = appended.end.digest;
     this.archivedRevision = ordered.at(-1)?.revision ?? this.archivedRevision;
-    onWritten(appended.file, sent);
+    onWritten(appended.file, sent, isRetry);
     return true;
   }
 
