@@ -17,6 +17,7 @@ import { debugVariables } from "./debug-vars.ts";
 import type { EdgeParts } from "./edge-parts.ts";
 import { ArchiveReader } from "./overview/archive-reader.ts";
 import type { ClusterReader } from "./overview/cluster-reader.ts";
+import { readMemberStatus } from "./overview/member-status.ts";
 import type { Config } from "./settings/flag-table.ts";
 
 export interface PageParts extends EdgeParts {
@@ -70,6 +71,7 @@ export function memberPages(parts: PageParts): MemberPages {
       readableWithin: ({ context }, key, rangeEnd) =>
         member.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => member.state.lessor.keysOf(id),
+      readStatus: (caller) => readMemberStatus(parts, caller),
       readCluster: (caller) => cluster.read(caller),
       readArchive: (caller) => archive.read(caller),
     };

@@ -163,7 +163,7 @@ export const HTTP_CASES: Record<string, readonly HttpCase[]> = {
   ],
   "GET /console/*": [at("/console/keys")],
   "GET /v3/*": [at("/v3/unknown", { error: /^404/ })],
-  ...pages("/cluster", "/metrics", "/version", "/debug/vars", "/debug/top"),
+  ...pages("/cluster", "/status", "/metrics", "/version", "/debug/vars", "/debug/top"),
   ...pages("/health", "/livez", "/livez/serializable_read", "/readyz", "/readyz/disk"),
   ...pages("/readyz/data_corruption", "/readyz/non_learner"),
   ...pages("/readyz/serializable_read", "/readyz/linearizable_read"),

@@ -1,21 +1,13 @@
 // Drives the console in a browser, as people do.
 
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
 import { isTried } from "../../src/io/testing/test-seed.ts";
-import { describeLong } from "../long-test.ts";
-import { repositoryDirectory } from "../reference.ts";
-import { openBrowser, PROGRAM, problemsOf, SIZES, settled } from "./browser.ts";
+import { problemsOf, SIZES, settled } from "./browser.ts";
 import { writeKeys } from "./made-up-store.ts";
 import { type ConsoleMember, startFilled } from "./member.ts";
-
-const NAME = "the console in a browser";
-const MEANING = "skipped: there is no browser; apt-get install chromium-headless-shell";
-
-if (PROGRAM === null) describe.skip(`${NAME} (${MEANING})`, consoleTests);
-else describeLong(NAME, consoleTests);
+import { barriers, describeInBrowser } from "./suite.ts";
+import { limitAccess, tokenOfRoot } from "./users.ts";
 
 const VIEWS = [
   ["", "Last minutes"],
@@ -27,39 +19,18 @@ const VIEWS = [
   ["/archive", "See what changed"],
 ] as const;
 
-interface Checker {
-  run(): Promise<{
-    violations: { id: string; impact: string; nodes: { html: string }[] }[];
-  }>;
-}
-
-/** Returns what axe finds serious on a page. */
-async function barriers(page: Page): Promise<string[]> {
-  const program = join(repositoryDirectory, "node_modules", "axe-core", "axe.min.js");
-  await page.evaluate(readFileSync(program, "utf8"));
-  return page.evaluate(async () => {
-    const { violations } = await (globalThis as never as { axe: Checker }).axe.run();
-    return violations
-      .filter(({ impact }) => impact === "serious" || impact === "critical")
-      .map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(" ")}`);
-  });
-}
-
-function consoleTests(): void {
+describeInBrowser("the console in a browser", (browser) => {
   let member: ConsoleMember;
-  let browser: Browser;
   let page: Page;
   let problems: string[];
 
   beforeAll(async () => {
-    browser = await openBrowser();
     member = await startFilled("--console=write");
-    page = await browser.newPage({ viewport: SIZES.large });
+    page = await browser().newPage({ viewport: SIZES.large });
     problems = problemsOf(page);
   });
   beforeEach(() => void problems.splice(0));
   afterAll(async () => {
-    await browser?.close();
     await member?.[Symbol.asyncDispose]();
   });
 
@@ -67,12 +38,20 @@ function consoleTests(): void {
   const see = (text: string | RegExp) => page.getByText(text).first().waitFor();
   const press = (name: string) => page.getByRole("button", { name, exact: true }).first().click();
   const read = async (key: string) => (await fetch(`${member.url}/kv/${key}`)).text();
+  const copiedValue = async () => {
+    await page.evaluate(() => {
+      navigator.clipboard.writeText = async (text) => void Object.assign(window, { copied: text });
+    });
+    await press("Copy the value");
+    return page.evaluate(() => window.copied);
+  };
 
   test("every view has its content, and nothing that keeps people out", async () => {
     for (const [index, [path, text]] of VIEWS.entries()) {
       await open(path);
       await see(text);
       await settled(page);
+      expect(await page.innerText(".context")).toMatch(/Cluster [0-9a-f]+\sMember m at/);
       // The checker takes most of the time.
       if (isTried(index)) expect([path, await barriers(page)]).toEqual([path, []]);
     }
@@ -177,14 +156,17 @@ function consoleTests(): void {
     await writeKeys(member.url, [["token", "word"]]);
     await writeKeys(member.url, [["token", "word\n"]]);
     await open("/keys?key=token");
-    await page.evaluate(() => {
-      navigator.clipboard.writeText = async (text) => void Object.assign(window, { copied: text });
-    });
-    await press("Copy the value");
-    expect(await page.evaluate(() => window.copied)).toBe("word\n");
+    expect(await copiedValue()).toBe("word\n");
     await page.getByRole("link", { name: "What changed" }).click();
     await see("The size changed from 4 bytes to 5 bytes.");
     expect(await page.innerText("article")).not.toContain("same value");
+  });
+
+  test("JSON is copied as it is stored", async () => {
+    const stored = '{"b": 1.10,"2":1e400}\n';
+    await writeKeys(member.url, [["numbers", stored]]);
+    await open("/keys?key=numbers");
+    expect(await copiedValue()).toBe(stored);
   });
 
   test("a link to a form shows no form in a read-only console", async () => {
@@ -192,6 +174,7 @@ function consoleTests(): void {
     for (const query of ["key=config/shop/banner&edit", "prefix=config/&new"]) {
       await page.goto(`${reading.url}/console/keys?${query}`);
       await see("This console is read-only");
+      expect(await page.innerText(".context")).toContain("--console=write");
       expect(await page.locator("textarea").count()).toBe(0);
     }
     await page.goto("about:blank");
@@ -216,12 +199,12 @@ function consoleTests(): void {
     let isAway = true;
     await using proxy = startProxy(member.url, "/ops", () => isAway);
     await page.goto(`${proxy.url}ops/console/keys?key=config/mail/template`);
-    await see("The member does not answer");
+    await see("This page cannot reach the member");
     isAway = false;
     await see("your order is on its way");
     isAway = true;
     await page.goto(`${proxy.url}ops/console/keys?prefix=orders/&live`);
-    await see("The member does not answer");
+    await see("The watch is interrupted");
     const watching = page.waitForResponse((it) => it.ok() && it.url().includes("/watch/"));
     isAway = false;
     await watching;
@@ -243,7 +226,7 @@ function consoleTests(): void {
     await page.reload();
     await page.getByRole("treeitem", { name: "config/" }).waitFor();
     await open("");
-    await see("Only the user root may do everything");
+    await see("Your keys");
     await press("Log out");
     await page.getByLabel("Password").waitFor();
   });
@@ -273,7 +256,7 @@ function consoleTests(): void {
     await press("Save");
     await page.locator(".value", { hasText: "a long text" }).waitFor();
   });
-}
+});
 
 /** Starts a proxy that has the member below a path, and cleans addresses like nginx. */
 function startProxy(target: string, path: string, isAway = () => false): Bun.Server<undefined> {
@@ -290,29 +273,4 @@ function startProxy(target: string, path: string, isAway = () => false): Bun.Ser
       return fetch(`${target}${clean}${search}`, { method, headers, body, decompress: false });
     },
   });
-}
-
-async function tokenOfRoot(url: string): Promise<string> {
-  const body = JSON.stringify({ name: "root", password: "secret" });
-  const response = await fetch(`${url}/v3/auth/authenticate`, { method: "POST", body });
-  return ((await response.json()) as { token: string }).token;
-}
-
-/** Turns authentication on, with a user who may read only the keys of one prefix. */
-async function limitAccess(url: string): Promise<void> {
-  const call = async (path: string, request: object) => {
-    const response = await fetch(`${url}/v3/auth/${path}`, {
-      method: "POST",
-      body: JSON.stringify(request),
-    });
-    expect([path, response.status]).toEqual([path, 200]);
-  };
-  await call("user/add", { name: "root", password: "secret" });
-  await call("user/grant", { user: "root", role: "root" });
-  await call("user/add", { name: "ann", password: "word" });
-  await call("role/add", { name: "config" });
-  const perm = { permType: "READ", key: btoa("config/"), range_end: btoa("config0") };
-  await call("role/grant", { name: "config", perm });
-  await call("user/grant", { user: "ann", role: "config" });
-  await call("enable", {});
 }

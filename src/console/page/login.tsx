@@ -1,6 +1,7 @@
 import { useRef } from "hono/jsx/dom";
 import { useAction } from "./parts/action.ts";
 import { ProblemNote } from "./parts/states.tsx";
+import { hasDrafts } from "./state/drafts.ts";
 import { send } from "./state/requests.ts";
 import { keepLogin } from "./state/session.ts";
 
@@ -21,7 +22,8 @@ export function Login() {
   return (
     <form ref={form} class="login" onSubmit={submit}>
       <h1>Log in</h1>
-      <p>This cluster knows its users. The page shows what yours may see.</p>
+      <p>Authentication is enabled. The console shows what your roles permit.</p>
+      {hasDrafts() && <p class="caution">Your unsaved drafts are kept until you log in again.</p>}
       <label>
         User
         <input name="name" autocomplete="username" required autofocus />

@@ -1,6 +1,6 @@
 /** How the cluster is: in one sentence, with what is wrong and the commands that mend it, then in numbers. */
 import * as z from "zod/mini";
-import { clusterOverview } from "../../api/answers/index.ts";
+import { clusterOverview, memberStatus } from "../../api/answers/index.ts";
 import { EtcdError } from "../../api/index.ts";
 import { jsonAnswer } from "./answers.ts";
 import { operation } from "./operation.ts";
@@ -20,4 +20,14 @@ export const clusterOperation = operation({
     if (overview instanceof EtcdError) throw overview;
     return jsonAnswer(overview);
   },
+});
+
+export const statusOperation = operation({
+  method: "GET",
+  path: "/status",
+  summary: "See which member this is, and whether it can serve requests",
+  query: z.strictObject({}),
+  answers: { 200: "The member's own view. It requires neither a login nor a quorum." },
+  result: memberStatus,
+  run: async ({ caller, member }) => jsonAnswer(member.readStatus(caller)),
 });

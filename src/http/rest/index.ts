@@ -20,7 +20,7 @@ import { topCaller } from "../pages/debug-top.ts";
 import { accessOperation } from "./access.ts";
 import { Refusal } from "./answers.ts";
 import { archiveOperation } from "./archive.ts";
-import { clusterOperation } from "./cluster.ts";
+import { clusterOperation, statusOperation } from "./cluster.ts";
 import { guardOf } from "./guard.ts";
 import { keyOperations } from "./keys.ts";
 import { leasesOperation } from "./leases.ts";
@@ -60,6 +60,7 @@ export const OPERATIONS: readonly Operation[] = [
   txnOperation,
   ...lockOperations,
   clusterOperation,
+  statusOperation,
   archiveOperation,
   leasesOperation,
   accessOperation,

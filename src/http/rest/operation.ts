@@ -4,6 +4,7 @@ import * as z from "zod/mini";
 import {
   type ArchiveOverview,
   type ClusterOverview,
+  type MemberStatus,
   textOrBytes,
 } from "../../api/answers/index.ts";
 import type { EtcdError, RequestPolicy } from "../../api/index.ts";
@@ -83,6 +84,7 @@ export interface MemberView {
   ): readonly { readonly start: Uint8Array; readonly end: Uint8Array | null }[];
   /** Returns the keys of a lease with a character for each byte. The caller has found out whether the user may know. */
   keysOfLease(id: bigint): Iterable<Uint8Array>;
+  readStatus(caller: TopCaller): MemberStatus;
   readCluster(caller: TopCaller): Promise<ClusterOverview | EtcdError>;
   /** Null if there is none. */
   readArchive(caller: TopCaller): Promise<ArchiveOverview | EtcdError | null>;

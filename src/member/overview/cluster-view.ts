@@ -102,7 +102,7 @@ export class ClusterView {
       name: isItself ? config.name : name,
       isLearner,
       endpoint: clientUrls[0] ?? "",
-      problem: isReachable ? null : "the other members have no connection to it",
+      problem: isReachable ? null : `${config.name} has no connection to it`,
       answer,
       report:
         answer === null

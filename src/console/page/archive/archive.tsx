@@ -3,6 +3,7 @@ import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { Shown } from "../parts/states.tsx";
 import { useCluster } from "../state/cluster.ts";
 import { getJson } from "../state/requests.ts";
+import { useIsRestricted } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
 import { Copy } from "./copy.tsx";
 import { Moments } from "./moments.tsx";
@@ -16,11 +17,21 @@ export function Archive() {
       <Moments />
       <section>
         <h2>The whole cluster</h2>
-        <Shown of={useCluster()} name="the archive">
-          {({ archive }) => (archive === undefined ? <NoArchive /> : <Content />)}
-        </Shown>
+        {useIsRestricted() ? (
+          <p class="empty">The archive requires the root role.</p>
+        ) : (
+          <WholeCluster />
+        )}
       </section>
     </div>
+  );
+}
+
+function WholeCluster() {
+  return (
+    <Shown of={useCluster()} name="the archive">
+      {({ archive }) => (archive === undefined ? <NoArchive /> : <Content />)}
+    </Shown>
   );
 }
 

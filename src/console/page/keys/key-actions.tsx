@@ -6,8 +6,8 @@ import { keyAddress } from "../parts/key-link.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
-import { getJson, Problem } from "../state/requests.ts";
-import { mayWrite, putBack, type Seen } from "../state/writes.ts";
+import { readEntry } from "../state/keys.ts";
+import { mayWrite, putBack } from "../state/writes.ts";
 import { Deletion } from "./deletion.tsx";
 
 interface KeyActionsProps {
@@ -35,11 +35,9 @@ export function KeyActions({ name, value, isPast }: KeyActionsProps) {
   );
 }
 
-const NO_KEY = 404;
-
 function PutBack({ name, value }: Pick<KeyActionsProps, "name" | "value">) {
   const { isBusy, problem, run } = useAction(async () => {
-    const isBack = await putBack(name, value.revision, await stateNow(name));
+    const isBack = await putBack(name, value.revision, await readEntry(name));
     if (!isBack) throw new Error("This key went with its lease, which has ended.");
     goTo(keyAddress(name));
   });
@@ -51,13 +49,4 @@ function PutBack({ name, value }: Pick<KeyActionsProps, "name" | "value">) {
       </button>
     </div>
   );
-}
-
-async function stateNow(name: KeyName): Promise<Seen | null> {
-  try {
-    return await getJson<Seen>(`/kv/${name}`);
-  } catch (error) {
-    if (error instanceof Problem && error.status === NO_KEY) return null;
-    throw error;
-  }
 }

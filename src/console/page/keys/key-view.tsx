@@ -2,9 +2,10 @@
 
 import type { DecodedValue } from "../../../api/answers/index.ts";
 import { keyAddress } from "../parts/key-link.tsx";
-import { ProblemNote, ReadOnlyNote, Waiting } from "../parts/states.tsx";
+import { ProblemNote, ReadFailure, ReadOnlyNote, Waiting } from "../parts/states.tsx";
 import { Tabs } from "../parts/tabs.tsx";
 import type { Fields } from "../state/address.ts";
+import { findDraft } from "../state/drafts.ts";
 import type { KeyName } from "../state/key-name.ts";
 import type { ValueForm } from "../state/keys.ts";
 import { type Loaded, useData } from "../state/use-data.ts";
@@ -30,6 +31,16 @@ interface KeyViewProps {
 }
 
 export function KeyView({ name, fields }: KeyViewProps) {
+  if (fields.edit === undefined || !mayWrite()) return <KeyDetails name={name} fields={fields} />;
+  return (
+    <article>
+      <Breadcrumb name={name} />
+      <Editor name={name} />
+    </article>
+  );
+}
+
+function KeyDetails({ name, fields }: KeyViewProps) {
   const { revision, since, as: form, whole, edit } = fields;
   const path = valuePath(name, { revision, form, isWhole: whole !== undefined });
   const value = useData(
@@ -38,18 +49,16 @@ export function KeyView({ name, fields }: KeyViewProps) {
     revision ? 0 : EVERY_MS,
   );
   const { data, problem, isWaiting } = value;
-  if (edit !== undefined && mayWrite()) {
-    return (
-      <article>
-        <Breadcrumb name={name} />
-        <Editor name={name} />
-      </article>
-    );
-  }
+  const editor = keyAddress(name, { edit: "" });
   return (
     <article class={isWaiting ? "stale" : ""}>
       <Breadcrumb name={name} />
       {edit !== undefined && <ReadOnlyNote />}
+      {findDraft(editor) !== undefined && mayWrite() && (
+        <p class="caution">
+          You have an unsaved draft of this key. <a href={editor}>Continue editing</a>
+        </p>
+      )}
       {problem !== undefined && <Missing of={value} isPast={revision !== undefined} />}
       {data === undefined && problem === undefined && <Waiting for="the value" />}
       {data !== undefined && (
@@ -79,13 +88,14 @@ export function KeyView({ name, fields }: KeyViewProps) {
 }
 
 function Missing({
-  of: { problem },
+  of: { problem, data },
   isPast,
 }: {
   readonly of: Loaded<DecodedValue>;
   readonly isPast: boolean;
 }) {
-  if (problem!.status !== NO_KEY) return <ProblemNote text={problem!.message} />;
+  if (problem!.status !== NO_KEY)
+    return <ReadFailure problem={problem!} hasData={data !== undefined} />;
   const when = isPast ? "at this revision" : "now";
   return <p class="empty">There is no such key {when}.</p>;
 }

@@ -1,4 +1,5 @@
 /** Shows the keys: a tree on one side, and a value with its history on the other. */
+import { StaleNote } from "../parts/states.tsx";
 import { useAddress } from "../state/address.ts";
 import { KeyView } from "./key-view.tsx";
 import { Matches } from "./matches.tsx";
@@ -18,6 +19,7 @@ export function Keys() {
         {find ? <Matches find={find} selected={key} /> : <Tree selected={key ?? prefix} />}
       </nav>
       <div class="detail">
+        <StaleNote />
         {key === undefined ? (
           <PrefixView key={prefix} prefix={prefix} fields={fields} />
         ) : (

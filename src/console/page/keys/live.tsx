@@ -6,12 +6,13 @@ import { keyAddress, NameText } from "../parts/key-link.tsx";
 import { Moment } from "../parts/moment.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { bytesOfJson, exactText, type KeyName } from "../state/key-name.ts";
+import { useConnection } from "../state/status.ts";
 import { type Change, changesBelow } from "../state/watch.ts";
 import { visibleName } from "../text/visible.ts";
 import { isSecretName } from "./value-of.ts";
 
 const ROWS_MAX = 200;
-const AWAY = "The member does not answer. The watch goes on as soon as it is back.";
+const AWAY = "The watch is interrupted. It resumes automatically from the last change it received.";
 const BEGIN_CHARACTERS = 120;
 const GAP = "Some changes are missing here: they were compacted while the member was away.";
 
@@ -22,6 +23,7 @@ interface Seen extends Change {
 export function Live({ prefix }: { readonly prefix: KeyName }) {
   const [seen, setSeen] = useState<readonly Seen[]>([]);
   const [problem, setProblem] = useState("");
+  const { status, state } = useConnection();
   useEffect(() => {
     const end = new AbortController();
     watch(end.signal).catch((error: Error) => {
@@ -42,11 +44,13 @@ export function Live({ prefix }: { readonly prefix: KeyName }) {
       setSeen((before) => [...rows, ...before].slice(0, ROWS_MAX));
     }
   }
+  const isInterrupted = problem === AWAY || state === "unreachable" || status?.hasLeader === false;
+  const progress = seen.length === 0 ? "Changes appear here as they come." : "Watching";
   return (
     <>
-      {problem !== "" && <ProblemNote text={problem} />}
+      {problem !== "" && problem !== AWAY && <ProblemNote text={problem} />}
       <p class="live" role="status">
-        <Icon name="live" /> {seen.length === 0 ? "Changes appear here as they come." : "Watching"}
+        <Icon name={isInterrupted ? "warning" : "live"} /> {isInterrupted ? AWAY : progress}
       </p>
       <table class="changes">
         <tbody>

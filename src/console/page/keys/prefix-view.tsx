@@ -75,7 +75,7 @@ function PrefixActions({ prefix }: { readonly prefix: KeyName }) {
   );
 }
 
-function Contents({ prefix }: { readonly prefix: KeyName }) {
+export function Contents({ prefix }: { readonly prefix: KeyName }) {
   return (
     <Shown of={useTree(prefix)} name="keys">
       {({ count, entries, isReadable, isAll, showMore }) => {

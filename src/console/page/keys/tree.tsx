@@ -32,7 +32,7 @@ function Branch(props: BranchProps) {
   const { prefix, selected, level } = props;
   const { data, problem } = useTree(prefix);
   // A tree may have no elements with another role.
-  if (problem !== undefined) return <p class="problem">{problem.message}</p>;
+  if (data === undefined && problem !== undefined) return <p class="empty">{problem.message}</p>;
   if (data === undefined) return <p class="waiting">Waiting for keys …</p>;
   const { count, entries, isAll, showMore } = data;
   const far = isAll ? null : farEntry(prefix, entries, selected);

@@ -18,16 +18,11 @@ export function valuePath(name: KeyName, { revision, form, isWhole }: Asked): st
   return `/kv/${name}?${decode}${revision ? `&revision=${revision}` : ""}${isWhole ? "&whole" : ""}`;
 }
 
-export interface ShownValue extends DecodedValue {
-  /** Text for the clipboard. Unlike the shown text, it keeps its last line break. */
-  readonly copied: string;
-}
-
-export async function readValue(path: string, signal?: AbortSignal): Promise<ShownValue> {
+export async function readValue(path: string, signal?: AbortSignal): Promise<DecodedValue> {
   const value = await getJson<DecodedValue>(path, signal);
   const text =
     value.type === "hex" ? hexTable(value.text, rowBytes()) : value.text.replace(/\n$/, "");
-  return { ...value, text, copied: value.type === "text" ? value.text : text };
+  return { ...value, text };
 }
 
 /** Returns the number of bytes in a row of digits, which depends on the screen. */

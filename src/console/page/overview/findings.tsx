@@ -4,18 +4,19 @@ import type { Finding } from "../state/cluster.ts";
 
 interface FindingsProps {
   readonly findings: readonly Finding[];
-  /** Sentence above the list, which may contain the first problem. */
-  readonly summary: string;
+  /** Sentence above the list, which may be the beginning of the first finding. */
+  readonly headline: string;
 }
 
-export function Findings({ findings, summary }: FindingsProps) {
+export function Findings({ findings, headline }: FindingsProps) {
   return (
     <ul class="findings">
       {findings.map(({ severity, text, remedy }) => (
         <li key={text} class={severity}>
-          {!summary.includes(text) && (
+          {text !== headline && (
             <p>
-              <strong>{severity === "fault" ? "Broken" : "At risk"}</strong> {text}
+              <strong>{severity === "fault" ? "Problem" : "Risk"}</strong>{" "}
+              {text.replace(headline, "")}
             </p>
           )}
           <Remedy text={remedy} />

@@ -2,18 +2,19 @@ import { byteSizeText } from "../../../base/byte-size.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import { Share } from "../parts/share.tsx";
 import type { Cluster, Member } from "../state/cluster.ts";
+import { useConnection } from "../state/status.ts";
 import { countText, millisecondsText } from "../text/format.ts";
 
 const SHORT_ID = 6;
 
-export function Members({ cluster: { members, quotaBytes } }: { readonly cluster: Cluster }) {
+export function Members({ cluster }: { readonly cluster: Cluster }) {
   return (
     <section>
       <h2>Members</h2>
       <ul class="members">
-        {members.map((member) => (
+        {cluster.members.map((member) => (
           <li key={member.id} class={member.isReachable ? "" : "away"}>
-            <Card member={member} quotaBytes={quotaBytes} />
+            <Card member={member} cluster={cluster} />
           </li>
         ))}
       </ul>
@@ -21,28 +22,43 @@ export function Members({ cluster: { members, quotaBytes } }: { readonly cluster
   );
 }
 
-function roleOf({ isReachable, isLeader, isLearner }: Member): string {
-  if (!isReachable) return "does not answer";
-  if (isLeader) return "leads";
-  return isLearner ? "learns" : "follows";
+function roleOf({ isReachable, isLeader, isLearner }: Member, hasLeader: boolean): string {
+  if (!isReachable) return "unreachable";
+  if (isLeader) return "leader";
+  if (isLearner) return "learner";
+  return hasLeader ? "follower" : "no leader";
 }
 
-function Card({
-  member,
-  quotaBytes,
-}: {
-  readonly member: Member;
-  readonly quotaBytes: number | null;
-}) {
-  const { id, name, version, lag, load, dbInUseBytes, dbBytes } = member;
+/** Without a leader, the latest entries may be on members that cannot be reached. */
+function lagText(lag: number, hasLeader: boolean): string {
+  if (lag >= 1) return `${countText(lag)} changes behind`;
+  return hasLeader ? "up to date" : "possibly out of date";
+}
+
+function Card({ member, cluster }: { readonly member: Member; readonly cluster: Cluster }) {
+  const { id, name, endpoint, isReachable, version, lag, load, dbInUseBytes, dbBytes } = member;
+  const { quotaBytes } = cluster;
+  const { status } = useConnection();
+  const hasLeader = cluster.leader !== null;
   return (
     <>
       <h3>
-        {name || "no name yet"}{" "}
-        <span class={member.isLeader ? "role leader" : "role"}>{roleOf(member)}</span>
+        <span>
+          {name || "not started"} {id === status?.memberId && <small>serves this page</small>}
+        </span>
+        <span class={member.isLeader && isReachable ? "role leader" : "role"}>
+          {roleOf(member, hasLeader)}
+        </span>
       </h3>
       <dl>
-        <dt>Id</dt>
+        {endpoint !== "" && <dt>Address</dt>}
+        {endpoint !== "" && (
+          <dd>
+            <code>{endpoint}</code>
+            <CopyButton text={endpoint} label={`Copy the address of ${name}`} />
+          </dd>
+        )}
+        <dt>ID</dt>
         <dd>
           <code title={id}>{id.slice(0, SHORT_ID)}</code>
           <CopyButton text={id} label={`Copy the id of ${name}`} />
@@ -50,9 +66,7 @@ function Card({
         {version !== undefined && <dt>Version</dt>}
         {version !== undefined && <dd>{version}</dd>}
         {lag !== undefined && <dt>State</dt>}
-        {lag !== undefined && (
-          <dd>{lag < 1 ? "up to date" : `${countText(lag)} changes behind`}</dd>
-        )}
+        {lag !== undefined && <dd>{lagText(lag, hasLeader)}</dd>}
         {load !== undefined && <dt>Disk sync</dt>}
         {load !== undefined && <dd>{millisecondsText(load.diskSyncP99Ms)}</dd>}
         {dbInUseBytes !== undefined && <dt>Data</dt>}
@@ -60,6 +74,12 @@ function Card({
           <dd title={`${byteSizeText(dbBytes ?? 0)} on disk`}>{byteSizeText(dbInUseBytes)}</dd>
         )}
       </dl>
+      {!isReachable && name !== "" && (
+        <p class="note">
+          {status?.name ?? "The serving member"} has no connection to it. It may be down, or cut off
+          by the network.
+        </p>
+      )}
       {dbInUseBytes !== undefined && quotaBytes !== null && (
         <Share part={dbInUseBytes} of={quotaBytes} />
       )}

@@ -1,45 +1,89 @@
 /** Shows whether all is well: one sentence, then the members, then curves. */
 import type { TopReport } from "../../../api/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
+import { Contents } from "../keys/prefix-view.tsx";
 import { Space } from "../load/space.tsx";
 import { Icon } from "../parts/icon.tsx";
 import { Moment } from "../parts/moment.tsx";
-import { Shown } from "../parts/states.tsx";
+import { Shown, StaleNote } from "../parts/states.tsx";
 import { type Column, Table } from "../parts/table.tsx";
-import { addressOf } from "../state/address.ts";
 import { type Certificate, type Cluster, useCluster } from "../state/cluster.ts";
 import { getJson } from "../state/requests.ts";
+import { useConnection, useIsRestricted, useOutage } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
 import { countText } from "../text/format.ts";
 import { Curves } from "./curves.tsx";
 import { Findings } from "./findings.tsx";
 import { Members } from "./members.tsx";
 
-const NOT_ALLOWED = 403;
-
 export function Overview() {
+  return <div class="page overview">{useIsRestricted() ? <UserOverview /> : <RootOverview />}</div>;
+}
+
+function RootOverview() {
   const cluster = useCluster();
+  const { state } = useConnection();
+  const isCurrent = state === "connected" && cluster.problem === undefined;
   return (
-    <div class="page overview">
-      <Shown of={cluster} name="the state of the cluster">
-        {(data) => <Health cluster={data} />}
-      </Shown>
-      {cluster.problem?.status === NOT_ALLOWED && <a href={addressOf("keys")}>See your keys</a>}
-    </div>
+    <Shown of={cluster} name="the state of the cluster">
+      {(data) => <Health cluster={data} isCurrent={isCurrent} />}
+    </Shown>
   );
 }
 
-function Health({ cluster }: { readonly cluster: Cluster }) {
+/** Shows what a user without the root role may know: the member's own status, and the user's keys. */
+function UserOverview() {
+  const { status, state } = useConnection();
+  const outage = useOutage();
+  const summary =
+    outage?.consequence ?? `Member ${status!.name} has a leader and reports no alarms.`;
+  return (
+    <>
+      <Verdict isCurrent={state === "connected"} isWell={outage === null} summary={summary} />
+      {outage !== null && state === "connected" && <p>{outage.cause}</p>}
+      <p class="note">
+        You are logged in as <strong>{status!.user}</strong>. Details about members, load and users
+        require the root role.
+      </p>
+      <h2>Your keys</h2>
+      <StaleNote />
+      <Contents prefix="" />
+    </>
+  );
+}
+
+interface VerdictProps {
+  /** False if the state could not be refreshed. */
+  readonly isCurrent: boolean;
+  readonly isWell: boolean;
+  readonly summary: string;
+}
+
+function Verdict({ isCurrent, isWell, summary }: VerdictProps) {
+  if (!isCurrent) return <h1>The current state is unknown. This is the last known state.</h1>;
+  return (
+    <header class={isWell ? "verdict well" : "verdict unwell"}>
+      <Icon name={isWell ? "well" : "warning"} />
+      <h1>{summary}</h1>
+    </header>
+  );
+}
+
+interface HealthProps {
+  readonly cluster: Cluster;
+  readonly isCurrent: boolean;
+}
+
+function Health({ cluster, isCurrent }: HealthProps) {
   const { isWell, summary, findings, members, keys, revision, quotaBytes, certificates } = cluster;
+  // The rest of the summary repeats the findings.
+  const headline = summary.split(/(?<=\.) /, 1)[0]!;
   const bytes = Math.max(...members.map(({ dbInUseBytes = 0 }) => dbInUseBytes));
   const quota = quotaBytes === null ? "" : ` of ${byteSizeText(quotaBytes)}`;
   return (
     <>
-      <header class={isWell ? "verdict well" : "verdict unwell"}>
-        <Icon name={isWell ? "well" : "warning"} />
-        <h1>{summary}</h1>
-      </header>
-      {findings.length > 0 && <Findings findings={findings} summary={summary} />}
+      <Verdict isCurrent={isCurrent} isWell={isWell} summary={headline} />
+      {isCurrent && findings.length > 0 && <Findings findings={findings} headline={headline} />}
       <dl class="facts">
         <Fact name="Keys" value={countText(keys)} />
         <Fact name="Data" value={byteSizeText(bytes) + quota} />

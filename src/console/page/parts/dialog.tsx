@@ -17,3 +17,30 @@ export function Dialog({ title, onClose, children }: DialogProps) {
     </dialog>
   );
 }
+
+interface ConfirmationProps extends DialogProps {
+  /** Label of the button that confirms. */
+  readonly action: string;
+  readonly onConfirm: () => void;
+}
+
+/** Asks before an action that cannot be undone. */
+export function Confirmation({ title, action, onConfirm, onClose, children }: ConfirmationProps) {
+  const confirm = () => {
+    onClose();
+    onConfirm();
+  };
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <p>{children}</p>
+      <div class="actions">
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+        <button type="button" class="danger" onClick={confirm}>
+          {action}
+        </button>
+      </div>
+    </Dialog>
+  );
+}

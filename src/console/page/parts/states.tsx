@@ -1,5 +1,7 @@
 /** Shown in place of data that is awaited, missing or wrong. */
 import type { Child } from "hono/jsx/dom";
+import { type Problem, serializableReads } from "../state/requests.ts";
+import { useConnection, useOutage } from "../state/status.ts";
 import type { Loaded } from "../state/use-data.ts";
 
 /** Appears only after a moment, so that quick answers do not flicker. */
@@ -19,6 +21,35 @@ export function ProblemNote({ text }: { readonly text: string }) {
   );
 }
 
+interface ReadFailureProps {
+  readonly problem: Problem;
+  /** Whether the result of an earlier read is still shown. */
+  readonly hasData: boolean;
+}
+
+/** Explains a failed read. Missing permissions are not errors, and an outage has its own banner. */
+export function ReadFailure({ problem, hasData }: ReadFailureProps) {
+  const outage = useOutage();
+  if (problem.isDenied) return <p class="empty">{problem.message}</p>;
+  if (outage === null || !problem.isPassing) return <ProblemNote text={problem.message} />;
+  return hasData ? null : <p class="empty">Not available during the outage.</p>;
+}
+
+/** Marks keys that were not read through the leader, or that can no longer be refreshed. */
+export function StaleNote() {
+  const { status, state } = useConnection();
+  const isSerializable = serializableReads.use();
+  if (status === undefined || (state !== "unreachable" && !isSerializable)) return null;
+  return (
+    <p class="caution stale-note">
+      <strong>Possibly out of date.</strong>{" "}
+      {state === "unreachable"
+        ? "These keys were loaded before the connection failed."
+        : `These keys come from the local copy of ${status.name} (a serializable read).`}
+    </p>
+  );
+}
+
 /** Shows data when they have arrived. A problem with newer data is shown above the old ones. */
 export function Shown<Data>({
   of: { data, problem },
@@ -32,7 +63,7 @@ export function Shown<Data>({
 }) {
   return (
     <>
-      {problem !== undefined && <ProblemNote text={problem.message} />}
+      {problem !== undefined && <ReadFailure problem={problem} hasData={data !== undefined} />}
       {data !== undefined && children(data)}
       {data === undefined && problem === undefined && <Waiting for={name} />}
     </>

@@ -1,6 +1,6 @@
 /** Keeps the whole state of the page in its address, so that reload, back and links work. */
-import { useSyncExternalStore } from "hono/jsx/dom";
 import { bytesOfName, nameOfBytes } from "./key-name.ts";
+import { createStore } from "./store.ts";
 
 /** Path of the member. A proxy may add a prefix. */
 export const ROOT = new URL("..", import.meta.url).pathname.slice(0, -1);
@@ -24,12 +24,10 @@ function read(): Address {
   return { view: location.pathname.slice(BASE.length + 1).replace(/\/$/, ""), fields };
 }
 
-let current = read();
-const listeners = new Set<() => void>();
+const store = createStore(read());
 
 function changed(): void {
-  current = read();
-  for (const listener of listeners) listener();
+  store.set(read());
 }
 
 export function addressOf(view: string, fields: Fields = {}): string {
@@ -50,12 +48,7 @@ export function goTo(address: string, isRefinement = false): void {
 }
 
 export function useAddress(): Address {
-  return useSyncExternalStore(subscribe, () => current);
-}
-
-function subscribe(listener: () => void): () => void {
-  listeners.add(listener);
-  return () => listeners.delete(listener);
+  return store.use();
 }
 
 /** Lets links inside of the console change the address without a new page. */

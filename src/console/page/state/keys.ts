@@ -1,7 +1,13 @@
 /** Keys from the member's API for people. */
-import type { DecodedValue, History, TreePage as TreeAnswer } from "../../../api/answers/index.ts";
+import type {
+  DecodedValue,
+  History,
+  JsonBytes,
+  TreePage as TreeAnswer,
+} from "../../../api/answers/index.ts";
 import { type KeyName, nameOfJson } from "./key-name.ts";
-import { getJson } from "./requests.ts";
+import { getJson, Problem } from "./requests.ts";
+import type { Seen } from "./writes.ts";
 
 export type Revision = History["entries"][number];
 export type Manager = DecodedValue["managers"][number];
@@ -33,4 +39,24 @@ export async function readTree(path: string, signal?: AbortSignal): Promise<Tree
     return { ...entry, name, isPrefix: !isKey || (name.endsWith("/") && count > 1) };
   });
   return { ...page, entries };
+}
+
+export interface Entry extends Seen {
+  readonly value: JsonBytes;
+}
+
+const NOT_FOUND = 404;
+
+/** Reads a key with its stored value, or returns null if it does not exist. */
+export async function readEntry(
+  name: KeyName,
+  revision?: string,
+  signal?: AbortSignal,
+): Promise<Entry | null> {
+  try {
+    return await getJson<Entry>(`/kv/${name}${revision ? `?revision=${revision}` : ""}`, signal);
+  } catch (error) {
+    if (error instanceof Problem && error.status === NOT_FOUND) return null;
+    throw error;
+  }
 }

@@ -1,9 +1,11 @@
 /** Requests to the member, in the name of the tab's user. */
 import { ROOT } from "./address.ts";
 import { askForLogin, session } from "./session.ts";
+import { createStore } from "./store.ts";
 
 /** No answer; and answers of proxies without their member, and of members without a leader. */
 const PASSING: readonly number[] = [0, 502, 503, 504];
+const FORBIDDEN = 403;
 
 /** Failed request, with the member's message. */
 export class Problem extends Error {
@@ -18,13 +20,20 @@ export class Problem extends Error {
   get isPassing(): boolean {
     return PASSING.includes(this.status);
   }
+
+  get isDenied(): boolean {
+    return this.status === FORBIDDEN;
+  }
 }
 
-const NO_ANSWER = "The member does not answer. This page tries again as soon as it is back.";
+const NO_ANSWER = "This page cannot reach the member.";
 const DENIED = "permission denied";
-const NOT_ALLOWED = "Your user may not see or do this. Only the user root may do everything.";
+const NOT_ALLOWED = "Your roles do not grant permission for this.";
 /** Messages with which etcd's gateway refuses unknown callers, with several statuses. */
 const WANTS_LOGIN = /user name is empty|invalid auth token|revision in the header is old/;
+
+/** Whether keys are read from the member's local copy, because it cannot serve linearizable reads. */
+export const serializableReads = createStore(false);
 
 export async function send(path: string, options: RequestInit = {}): Promise<Response> {
   const headers = new Headers(options.headers);
@@ -34,7 +43,7 @@ export async function send(path: string, options: RequestInit = {}): Promise<Res
   if (token !== null) headers.set("Authorization", token);
   let response: Response;
   try {
-    response = await fetch(ROOT + withNameBehind(path), {
+    response = await fetch(ROOT + withNameBehind(withConsistency(path, options)), {
       ...options,
       headers,
       credentials: "same-origin",
@@ -50,6 +59,11 @@ export async function send(path: string, options: RequestInit = {}): Promise<Res
   const message = messageOf(text)?.replace(/^etcdserver: /, "") ?? unknown;
   if (status === 401 || WANTS_LOGIN.test(message)) askForLogin();
   throw new Problem(status, message === DENIED ? NOT_ALLOWED : message);
+}
+
+function withConsistency(path: string, { method = "GET" }: RequestInit): string {
+  if (method !== "GET" || !path.startsWith("/kv/") || !serializableReads.get()) return path;
+  return `${path}${path.includes("?") ? "&" : "?"}stale`;
 }
 
 /**

@@ -2,7 +2,7 @@
  * User of this tab. The token is sent as a header and never as a cookie, so no other site can use
  * it.
  */
-import { useSyncExternalStore } from "hono/jsx/dom";
+import { createStore } from "./store.ts";
 
 export interface Session {
   readonly user: string | null;
@@ -12,7 +12,6 @@ export interface Session {
 }
 
 const STORED = "cairn-session";
-const listeners = new Set<() => void>();
 
 function stored(): Session {
   const nobody = { user: null, token: null, isLoginNeeded: false };
@@ -23,18 +22,17 @@ function stored(): Session {
   }
 }
 
-let current = stored();
+const store = createStore(stored());
 
 export function session(): Session {
-  return current;
+  return store.get();
 }
 
 function change(next: Session): void {
-  current = next;
   const { user, token } = next;
   if (token === null) sessionStorage.removeItem(STORED);
   else sessionStorage.setItem(STORED, JSON.stringify({ user, token }));
-  for (const listener of listeners) listener();
+  store.set(next);
 }
 
 export function keepLogin(user: string, token: string): void {
@@ -43,14 +41,13 @@ export function keepLogin(user: string, token: string): void {
 
 /** Forgets the user and shows the login. */
 export function askForLogin(): void {
-  if (!current.isLoginNeeded) change({ user: null, token: null, isLoginNeeded: true });
+  if (!session().isLoginNeeded) change({ user: null, token: null, isLoginNeeded: true });
 }
 
 export function useSession(): Session {
-  return useSyncExternalStore(subscribe, session);
+  return store.use();
 }
 
-function subscribe(listener: () => void): () => void {
-  listeners.add(listener);
-  return () => listeners.delete(listener);
+export function onSessionChange(listener: () => void): void {
+  store.subscribe(listener);
 }

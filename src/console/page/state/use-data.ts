@@ -1,6 +1,6 @@
 /** Loads data for a view, and loads them again if they change. */
 import { useEffect, useState } from "hono/jsx/dom";
-import { Problem } from "./requests.ts";
+import { Problem, serializableReads } from "./requests.ts";
 import { useSession } from "./session.ts";
 
 export interface Loaded<Data> {
@@ -22,6 +22,7 @@ export function useData<Data>(
   everyMs = 0,
 ): Loaded<Data> {
   const { token } = useSession();
+  const isSerializable = serializableReads.use();
   const [state, setState] = useState<{ of?: string; data?: Data; problem?: Problem }>({});
   useEffect(() => {
     const end = new AbortController();
@@ -49,6 +50,6 @@ export function useData<Data>(
       end.abort();
       clearTimeout(timer);
     };
-  }, [name, token, everyMs]);
+  }, [name, token, everyMs, isSerializable]);
   return { data: state.data, problem: state.problem, isWaiting: state.of !== name };
 }

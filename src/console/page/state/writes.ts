@@ -1,33 +1,36 @@
 /** Changes keys, each only if it is still in the state that the user has seen. */
-import { useSyncExternalStore } from "hono/jsx/dom";
 import type { JsonBytes } from "../../../api/answers/index.ts";
 import { bytesOfJson, type KeyName } from "./key-name.ts";
-import { getJson, send } from "./requests.ts";
+import { getJson, Problem, send } from "./requests.ts";
+import { createStore } from "./store.ts";
+
+const WRITE_TIMEOUT_MS = 60_000;
 
 let writes = 0;
-let told = 0;
-const listeners = new Set<() => void>();
-
-function subscribe(listener: () => void): () => void {
-  listeners.add(listener);
-  return () => listeners.delete(listener);
-}
+const told = createStore(0);
 
 /** Returns a number that changes with every action of this page that wrote something. */
 export function useWrites(): number {
-  return useSyncExternalStore(subscribe, () => told);
+  return told.use();
 }
 
 /** Makes the views read the changed keys again. An action may have made thousands of writes. */
 export function tellWrites(): void {
-  if (told === writes) return;
-  told = writes;
-  for (const listener of listeners) listener();
+  told.set(writes);
 }
 
 async function change(path: string, options: RequestInit): Promise<Response> {
   writes++;
-  return send(path, options);
+  try {
+    return await send(path, { ...options, signal: AbortSignal.timeout(WRITE_TIMEOUT_MS) });
+  } catch (error) {
+    if (error instanceof Problem && !error.isPassing) throw error;
+    const reason = error instanceof Problem ? error.message : "The request timed out.";
+    throw new Problem(
+      0,
+      `The write was not confirmed, so it may or may not have been applied. ${reason}`,
+    );
+  }
 }
 
 /** State of a key that a change replaces. */
@@ -52,12 +55,13 @@ export async function writeKey(
   name: KeyName,
   value: string | Uint8Array<ArrayBuffer>,
   seen: Seen | null,
-  newLease?: string,
+  { lease: newLease, ttl }: { readonly lease?: string | undefined; readonly ttl?: string } = {},
 ): Promise<void> {
   const headers: Record<string, string> =
     seen === null ? { "If-None-Match": "*" } : { "If-Match": String(seen.revision) };
   const lease = seen === null ? newLease : seen.lease;
-  const query = lease === undefined ? "" : `?lease=${lease}`;
+  const expiry = ttl ? `?ttl=${encodeURIComponent(ttl)}` : "";
+  const query = lease === undefined ? expiry : `?lease=${lease}`;
   await change(`/kv/${name}${query}`, { method: "PUT", headers, body: value });
 }
 
@@ -90,7 +94,7 @@ export async function putBack(name: KeyName, revision: number, now: Seen | null)
   // Lists of names do not contain leases.
   const present = now === null ? null : await getJson<Seen>(`/kv/${name}`);
   const seen = now === null ? null : { revision: now.revision, lease: present?.lease };
-  await writeKey(name, bytesOfJson(value), seen, lease);
+  await writeKey(name, bytesOfJson(value), seen, { lease });
   return true;
 }
 

@@ -42,6 +42,9 @@ export function setup(world: MemberWorld = new MemberWorld().start(), messageByt
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => world.member.state.lessor.keysOf(id),
+      readStatus: () => {
+        throw errPermissionDenied;
+      },
       readCluster: async () => errPermissionDenied,
       readArchive: async () => null,
     },

@@ -1,0 +1,26 @@
+/** Schema of the response of /status. */
+import * as z from "zod/mini";
+
+export const memberStatus = z.strictObject({
+  clusterId: z.string(),
+  memberId: z.string(),
+  name: z.string(),
+  hasLeader: z.boolean(),
+  isLearner: z.boolean(),
+  voters: z.int(),
+  connectedVoters: z
+    .int()
+    .check(z.describe("Voting members that this member is connected to, including itself.")),
+  alarms: z.array(z.string()).check(z.describe("Types of the active alarms, such as NOSPACE.")),
+  isMemoryFull: z.boolean(),
+  isDiskStalled: z.boolean(),
+  user: z.nullable(z.string()).check(z.describe("Authenticated user who sent the request.")),
+  isRoot: z
+    .boolean()
+    .check(z.describe("Whether the user has the root role, or authentication is off.")),
+  otherMembers: z
+    .array(z.strictObject({ name: z.string(), endpoint: z.string() }))
+    .check(z.describe("Empty for anonymous requests while authentication is on.")),
+});
+
+export type MemberStatus = z.output<typeof memberStatus>;

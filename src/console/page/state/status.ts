@@ -1,0 +1,67 @@
+/** Polls the status of the serving member, which every view depends on. */
+import type { MemberStatus } from "../../../api/answers/index.ts";
+import { type Outage, outageOf, unreachableOutage } from "../text/outage.ts";
+import { getJson, Problem, serializableReads } from "./requests.ts";
+import { onSessionChange } from "./session.ts";
+import { createStore } from "./store.ts";
+
+export interface Connection {
+  /** Latest status that the member has reported. */
+  readonly status: MemberStatus | undefined;
+  /** `connecting` lasts until the first request for the current user has ended. */
+  readonly state: "connecting" | "connected" | "unreachable";
+}
+
+const POLL_MS = 2000;
+const TIMEOUT_MS = 5000;
+
+const store = createStore<Connection>({ status: undefined, state: "connecting" });
+
+export function pollStatus(): void {
+  let timer = 0;
+  let latest = 0;
+  const poll = async (): Promise<void> => {
+    clearTimeout(timer);
+    const own = ++latest;
+    const connection = await readConnection();
+    if (own !== latest) return;
+    const { status } = connection;
+    if (status !== undefined) serializableReads.set(!status.hasLeader || status.isLearner);
+    if (JSON.stringify(connection) !== JSON.stringify(store.get())) store.set(connection);
+    if (!document.hidden) timer = window.setTimeout(poll, POLL_MS);
+  };
+  document.addEventListener("visibilitychange", poll);
+  onSessionChange(() => {
+    // The previous status has the permissions of another user.
+    store.set({ ...store.get(), state: "connecting" });
+    void poll();
+  });
+  void poll();
+}
+
+async function readConnection(): Promise<Connection> {
+  try {
+    const status = await getJson<MemberStatus>("/status", AbortSignal.timeout(TIMEOUT_MS));
+    return { status, state: "connected" };
+  } catch (error) {
+    // Behind a load balancer, a member of an older release may respond with 404.
+    const hasResponded = error instanceof Problem && !error.isPassing;
+    return { status: store.get().status, state: hasResponded ? "connected" : "unreachable" };
+  }
+}
+
+export function useConnection(): Connection {
+  return store.use();
+}
+
+export function useOutage(): Outage | null {
+  const { status, state } = useConnection();
+  if (state === "unreachable") return unreachableOutage(status?.name);
+  return status === undefined ? null : outageOf(status);
+}
+
+/** Returns whether the user is known to lack the root role. */
+export function useIsRestricted(): boolean {
+  const { status } = useConnection();
+  return status !== undefined && status.user !== null && !status.isRoot;
+}

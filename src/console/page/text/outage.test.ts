@@ -1,0 +1,33 @@
+import { expect, test } from "bun:test";
+import { outageOf } from "./outage.ts";
+
+const HEALTHY = {
+  clusterId: "c",
+  memberId: "1",
+  name: "m1",
+  hasLeader: true,
+  isLearner: false,
+  voters: 3,
+  connectedVoters: 3,
+  alarms: [],
+  isMemoryFull: false,
+  isDiskStalled: false,
+  user: null,
+  isRoot: true,
+  otherMembers: [],
+};
+
+test("a follower that only reaches its leader reports no outage", () => {
+  expect(outageOf({ ...HEALTHY, voters: 5, connectedVoters: 2 })).toBeNull();
+});
+
+test.each([
+  [{ hasLeader: false, connectedVoters: 1, alarms: ["NOSPACE"] }, /as seen from m1.*lost quorum/],
+  [{ hasLeader: false, connectedVoters: 2 }, /m1 has no leader/],
+  [{ alarms: ["NOSPACE", "CORRUPT"] }, /corruption/],
+  [{ isDiskStalled: true }, /disk of m1 is stalled/],
+  [{ isMemoryFull: true }, /memory limit/],
+  [{ isLearner: true }, /learner/],
+])("the most severe consequence of %j comes first", (state, expected) => {
+  expect(outageOf({ ...HEALTHY, ...state })?.consequence).toMatch(expected);
+});

@@ -1,0 +1,69 @@
+/** Describes an outage by its consequence, and claims only what the serving member knows. */
+import type { MemberStatus } from "../../../api/answers/index.ts";
+
+export interface Outage {
+  readonly consequence: string;
+  readonly cause: string;
+}
+
+/** `name` is undefined if the member has not responded since the page was loaded. */
+export function unreachableOutage(name: string | undefined): Outage {
+  return {
+    consequence: `This page cannot reach ${name ?? "the member"}, so nothing is updated or saved.`,
+    cause:
+      "The member may be down, or only the connection to it may have failed. The rest of the " +
+      "cluster may still be working. The page reconnects automatically.",
+  };
+}
+
+/** Returns null if the member knows of nothing that keeps it from serving reads and writes. */
+export function outageOf(status: MemberStatus): Outage | null {
+  const { name, voters, connectedVoters, alarms } = status;
+  const connected = `${connectedVoters} of ${voters} voting members`;
+  const quorum = Math.floor(voters / 2) + 1;
+  if (!status.hasLeader && connectedVoters < quorum) {
+    return {
+      consequence: `Writes are rejected: as seen from ${name}, the cluster has lost quorum.`,
+      cause:
+        `${name} reaches ${connected}, including itself, and a write needs ${quorum}. The others ` +
+        "may be down, or they may still be working behind a network partition.",
+    };
+  }
+  if (!status.hasLeader) {
+    return {
+      consequence: `Writes are rejected: ${name} has no leader.`,
+      cause: `It reaches ${connected}. During a leader election, this lasts a few seconds.`,
+    };
+  }
+  if (alarms.includes("CORRUPT")) {
+    return {
+      consequence: "Requests are rejected: the cluster has detected data corruption.",
+      cause: "The CORRUPT alarm is active until an administrator repairs the affected member.",
+    };
+  }
+  if (alarms.includes("NOSPACE")) {
+    return {
+      consequence: "Writes are rejected: the cluster has exceeded its space quota.",
+      cause: "Keys can still be read and deleted while the NOSPACE alarm is active.",
+    };
+  }
+  if (status.isDiskStalled) {
+    return {
+      consequence: `Writes may time out: the disk of ${name} is stalled.`,
+      cause: "A sync of its write-ahead log has not finished.",
+    };
+  }
+  if (status.isMemoryFull) {
+    return {
+      consequence: `Writes are rejected: ${name} has reached its memory limit.`,
+      cause: "Keys can still be read.",
+    };
+  }
+  if (status.isLearner) {
+    return {
+      consequence: `Writes are rejected: ${name} is a learner.`,
+      cause: "To edit keys, open the console of a voting member.",
+    };
+  }
+  return null;
+}

@@ -1,0 +1,38 @@
+/** Describes this member without contacting others, so that it also works during an outage. */
+import type { MemberStatus } from "../../api/answers/index.ts";
+import { ALARM_NAMES } from "../../api/index.ts";
+import { hexId, type Member } from "../../cluster/index.ts";
+import type { TopCaller } from "../../http/index.ts";
+import type { EdgeParts } from "../edge-parts.ts";
+
+export function readMemberStatus(
+  { member, config, transport }: EdgeParts,
+  { context }: TopCaller,
+): MemberStatus {
+  const { access, api, state, memberId } = member;
+  const members = state.membership.members();
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const isConnected = ({ id }: Member): boolean =>
+    id === memberId || !Number.isNaN(transport.activeSinceMs(id));
+  const user = access.isOn() ? access.userName(context) || null : null;
+  // Like MemberList, the addresses of members require a login.
+  const listed = access.isOn() && user === null ? [] : members;
+  const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
+  return {
+    clusterId: hexId(member.clusterId),
+    memberId: hexId(memberId),
+    name: config.name,
+    hasLeader: api.health.hasLeader(),
+    isLearner: member.followsEtcd || api.health.isLearner(),
+    voters: voters.length,
+    connectedVoters: voters.filter(isConnected).length,
+    alarms: [...new Set(alarms)],
+    isMemoryFull: api.health.isMemoryFull(),
+    isDiskStalled: api.health.stalledDiskMs() > 0,
+    user,
+    isRoot: !access.isOn() || access.refuse(context, "root") === null,
+    otherMembers: listed
+      .filter(({ id, clientUrls }) => id !== memberId && clientUrls.length > 0)
+      .map(({ name, clientUrls }) => ({ name, endpoint: clientUrls[0]! })),
+  };
+}

@@ -1,0 +1,163 @@
+// Tests that the console's editor loses no text and changes nothing but what was edited.
+
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { writeKeys } from "./made-up-store.ts";
+import { type ConsoleMember, startFilled } from "./member.ts";
+import { describeInBrowser, openTab } from "./suite.ts";
+
+describeInBrowser("the console's editor", (browser) => {
+  let member: ConsoleMember;
+  beforeAll(async () => {
+    member = await startFilled("--console=write");
+  });
+  afterAll(() => member?.[Symbol.asyncDispose]());
+
+  const read = async (key: string) =>
+    (await fetch(`${member.url}/kv/${key}`, { headers: { Accept: "application/json" } })).json();
+
+  /** Writes a key, and types a text into its editor. */
+  async function edit(key: string, stored: string, typed: string, query = "") {
+    await fetch(`${member.url}/kv/${key}${query}`, { method: "PUT", body: stored });
+    const tab = await openTab(browser(), member.url);
+    await tab.open(`/keys?key=${key}&edit`);
+    const field = tab.page.getByRole("textbox", { name: "Value" });
+    await tab.page.locator("textarea:focus").waitFor();
+    await field.fill(typed);
+    const text = () => tab.page.locator("textarea:focus").inputValue();
+    const saved = async () => {
+      await tab.page.waitForURL(`**/keys?key=${key}`);
+      return read(key);
+    };
+    return { ...tab, field, text, saved };
+  }
+
+  test("a draft survives navigation and a reload until it is discarded", async () => {
+    await using tab = await edit("notes/a", "old", "my draft");
+    const { page, press, see, follow } = tab;
+    await follow("Leases");
+    await press("1 unsaved draft");
+    await tab.checkView("drafts");
+    await follow("notes/a");
+    expect(await tab.text()).toBe("my draft");
+    await tab.open("/keys?key=notes/a");
+    await see("You have an unsaved draft of this key.");
+    await follow("Continue editing");
+    expect(await tab.text()).toBe("my draft");
+    await press("Cancel");
+    await press("Discard");
+    expect((await tab.saved()).value).toBe("old");
+    expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
+  });
+
+  test("the draft of a credential is not stored, and the browser asks before a reload", async () => {
+    await using tab = await edit("db/password", "old", "hunter2");
+    await tab.see("only kept in memory");
+    expect(await tab.page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).toBe(
+      "[{},{}]",
+    );
+    await tab.follow("Leases");
+    await tab.page.goBack();
+    expect(await tab.text()).toBe("hunter2");
+    const asked = tab.page.waitForEvent("dialog");
+    await tab.page.evaluate(() => void setTimeout(() => location.reload()));
+    const dialog = await asked;
+    expect(dialog.type()).toBe("beforeunload");
+    await dialog.dismiss();
+    expect(await tab.text()).toBe("hunter2");
+  });
+
+  test("a draft opens while the member is unreachable, and a lost response is no conflict", async () => {
+    await using tab = await edit("notes/b", "old", "written once");
+    const { page, press, see } = tab;
+    await page.route(/\/(?:status|kv\/)/, async (route) => {
+      if (route.request().method() === "PUT") await route.fetch();
+      await route.abort();
+    });
+    await page.reload();
+    await see("This page cannot reach the member");
+    expect(await tab.text()).toBe("written once");
+    await press("Save");
+    await see("may or may not have been applied");
+    await page.unrouteAll();
+    await press("Save");
+    expect(await tab.saved()).toMatchObject({ value: "written once", version: 2 });
+  });
+
+  test("JSON is checked, and formatted without changing numbers", async () => {
+    await using tab = await edit("notes/json", '{"a":1}', '{"a":1.10,}');
+    await tab.press("Save");
+    await tab.see("the previous value was JSON");
+    await tab.checkView("editor-invalid-json");
+    expect((await read("notes/json")).version).toBe(1);
+    await tab.field.fill('{"a":1.10,"id":1541815603606036481}');
+    await tab.press("Format JSON");
+    await tab.press("Save");
+    expect((await tab.saved()).value).toBe('{\n  "a": 1.10,\n  "id": 1541815603606036481\n}');
+    await tab.follow("Edit");
+    await tab.text();
+    await tab.field.fill("plain");
+    await tab.press("Save");
+    await tab.press("Save anyway");
+    expect((await tab.saved()).value).toBe("plain");
+  });
+
+  test("a save keeps the lease and the line endings", async () => {
+    await using tab = await edit("notes/crlf", "a\r\nb\r\n", "a\nb\nc\n", "?ttl=1h");
+    const { lease } = await read("notes/crlf");
+    await tab.see(`The key keeps lease ${lease}. Line endings stay CRLF.`);
+    await tab.press("Save");
+    expect(await tab.saved()).toMatchObject({ value: "a\r\nb\r\nc\r\n", lease });
+  });
+
+  test("a conflict shows the other change, and either side can win", async () => {
+    await using tab = await edit("notes/shared", "host: a\nport: 1", "host: a\nport: 2");
+    const { page, press } = tab;
+    const theirChange = (text: string) =>
+      page.locator(".conflict .added", { hasText: text }).waitFor();
+    await writeKeys(member.url, [["notes/shared", "host: b\nport: 1"]]);
+    await press("Save");
+    await theirChange("host: b");
+    await tab.checkView("editor-conflict");
+    await press("Use their value");
+    expect(await tab.field.inputValue()).toBe("host: b\nport: 1");
+    await press("Restore my text");
+    await press("Save");
+    await theirChange("host: b");
+    // Overwriting replaces only the revision that was shown.
+    await fetch(`${member.url}/kv/notes/shared?ttl=1h`, { method: "PUT", body: "host: c" });
+    const { lease } = await read("notes/shared");
+    await press("Overwrite with mine");
+    await theirChange("host: c");
+    await press("Overwrite with mine");
+    expect(await tab.saved()).toMatchObject({ value: "host: a\nport: 2", lease });
+  });
+
+  test("a key that was deleted during the edit can be created again", async () => {
+    await using tab = await edit("notes/gone", "old", "mine");
+    await fetch(`${member.url}/kv/notes/gone`, { method: "DELETE" });
+    await tab.page.reload();
+    await tab.press("Save");
+    await tab.see("the key was deleted while you were editing");
+    await tab.press("Create the key again");
+    expect(await tab.saved()).toMatchObject({ value: "mine", version: 1 });
+  });
+
+  test("a new key may have a time to live, and replaces no other key unasked", async () => {
+    await using tab = await openTab(browser(), member.url);
+    const { page, press } = tab;
+    await tab.open("/keys?prefix=config/shop/&new");
+    await page.locator("input[name=name]:focus").fill("config/shop/banner");
+    await page.getByLabel("Time to live").fill("1h");
+    await page.getByLabel("Value").fill("Closed today");
+    await tab.checkView("editor-new-key");
+    await press("Save");
+    await tab.see("a key with this name already exists");
+    await page.locator("input[name=name]").fill("config/shop/notice");
+    await press("Save");
+    await page.waitForURL("**/keys?key=config/shop/notice");
+    expect(await read("config/shop/notice")).toMatchObject({
+      value: "Closed today",
+      lease: expect.any(String),
+    });
+  });
+});
