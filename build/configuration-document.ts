@@ -46,6 +46,11 @@ In a file, as in etcd:
 - Revocation lists are set by \`CRLFile\` in the sections \`ClientTLSInfo\` and \`PeerTLSInfo\`. \`AllowedCN\` and \`AllowedHostname\` are rejected
   there; use \`allowed-cn\` and \`allowed-hostname\`.
 - An empty list of URLs, hosts or log outputs means the default. To turn off a listener, use the flag with an empty value.
+- Keys that etcd 3.7 does not read from a file (\`experimental-*\`, \`raft-*\` and those of the v2 API) are used if their value is valid, and
+  ignored with a warning otherwise.
+
+A URL is \`http://HOST:PORT\`, \`https://HOST:PORT\`, \`unix://PATH\` or \`unixs://PATH\`. Listeners need an IP address or \`localhost\` as the host,
+and also accept \`unix:/PATH\`. With port 0 or an empty port, the system chooses one. An \`http\` and an \`https\` URL for clients can share a port.
 
 Settings that begin with **cairn:** are unknown to etcd. These settings of etcd have no effect, and the log says so if they are set:
 ${namesOf("ignored")}. These are refused: ${namesOf("later")}.

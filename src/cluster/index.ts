@@ -13,5 +13,5 @@ export { decodeMember, encodeMember, type Member } from "./member.ts";
 export { MemberTable } from "./member-table.ts";
 export { Membership } from "./membership.ts";
 export { NeededRelease, neededRelease } from "./needed-release.ts";
-export { parsePeerUrls } from "./peer-urls.ts";
+export { parsePeerUrls, withLowerCaseScheme } from "./peer-urls.ts";
 export { type PrefixQuota, PrefixQuotas } from "./prefix-quotas.ts";

@@ -5,6 +5,7 @@
 import type { NewDigest } from "../io/index.ts";
 import { clusterIdOf, memberIdOf } from "./ids.ts";
 import type { Member } from "./member.ts";
+import { withLowerCaseScheme } from "./peer-urls.ts";
 
 /**
  * Returns URLs by member name, in the given order. A part without "=" is a name with an empty URL.
@@ -16,7 +17,7 @@ export function parseInitialCluster(text: string): Map<string, string[]> {
     if (part.trim() === "") continue;
     const equals = part.indexOf("=");
     const name = (equals < 0 ? part : part.slice(0, equals)).trim();
-    const url = equals < 0 ? "" : part.slice(equals + 1).trim();
+    const url = equals < 0 ? "" : withLowerCaseScheme(part.slice(equals + 1).trim());
     byName.set(name, [...(byName.get(name) ?? []), url]);
   }
   return byName;

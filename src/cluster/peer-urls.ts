@@ -24,6 +24,11 @@ export function parsePeerUrls(urls: readonly string[]): string[] | null {
   return parsed.length === 0 ? null : parsed.sort();
 }
 
+/** Converts the scheme to lower case, as Go's parser does. Member IDs are computed from the result. */
+export function withLowerCaseScheme(url: string): string {
+  return url.replace(URL_PARTS, (_, scheme: string, rest) => `${scheme.toLowerCase()}:${rest}`);
+}
+
 function parsePeerUrl(url: string): string | null {
   const parts = URL_PARTS.exec(url);
   if (parts === null || CONTROL_CHARACTERS.test(url) || !url.isWellFormed()) return null;

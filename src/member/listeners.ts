@@ -174,7 +174,9 @@ export function makeListeners(
           ...(apart.length === 0 ? http : {}),
         }),
       ),
-      ...apart.map((url) => open(url, { ...client, ...http })),
+      ...sharedPorts(apart).map(({ url, alsoPlain }) =>
+        open(url, { ...client, ...http, alsoPlain }),
+      ),
     ],
   };
 }

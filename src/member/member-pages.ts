@@ -91,6 +91,8 @@ export function memberPages(parts: PageParts): MemberPages {
 
 /** Names by which users call the member. */
 function namesOf(config: Config): string[] {
-  const advertised = config["advertise-client-urls"].map((url) => new URL(url).hostname);
+  const advertised = config["advertise-client-urls"].flatMap(
+    (url) => URL.parse(url)?.hostname ?? [],
+  );
   return [...advertised, ...config["host-whitelist"]];
 }

@@ -26,6 +26,8 @@ const KIND_TYPES: Readonly<Record<FlagKind, string>> = {
   gates: "string",
 };
 const TWO_63 = 2 ** 63;
+/** Largest number below 2^63. The parser rounds Go's largest integers, which mean "no limit", up. */
+const INTEGER_MAX = TWO_63 - 1024;
 /**
  * Booleans of YAML 1.1, which etcd reads. The parser used here follows YAML 1.2 and returns them as
  * strings.
@@ -67,7 +69,8 @@ export function goTypeProblem(flag: FlagRow, value: unknown, where: string): str
 export function wireText(flag: FlagRow, value: unknown): string {
   if (Array.isArray(value)) return value.join(",");
   if (flag.kind === "bool") return String(asBoolean(value));
-  return flag.kind === "duration" ? `${value}ns` : String(value);
+  const text = String(typeof value === "number" ? Math.min(value, INTEGER_MAX) : value);
+  return flag.kind === "duration" ? `${text}ns` : text;
 }
 
 function typeOf(flag: FlagRow): string {
@@ -86,5 +89,7 @@ function fits(value: number, type: string): boolean {
   if (type === "float64") return true;
   if (!Number.isInteger(value)) return false;
   if (type === "uint32") return value >= 0 && value < 2 ** 32;
-  return type.startsWith("uint") ? value >= 0 && value < 2 * TWO_63 : Math.abs(value) < TWO_63;
+  return type.startsWith("uint")
+    ? value >= 0 && value <= 2 * TWO_63
+    : -TWO_63 < value && value <= TWO_63;
 }

@@ -17,7 +17,7 @@ import {
   warnOf,
 } from "../../member/settings/index.ts";
 import { goTypeProblem, wireText, yaml11Value } from "./config-file-value.ts";
-import { GATE_FLAGS, RENAMED } from "./flag-aliases.ts";
+import { GATE_FLAGS, isGoneWithV2, RENAMED } from "./flag-aliases.ts";
 import { flagOf, setFlag } from "./set-flag.ts";
 import { YamlDocument } from "./yaml-document.ts";
 
@@ -94,6 +94,8 @@ const SECTIONS: ReadonlyMap<string, Section> = new Map([
         ["client.secure.cacert", "discovery-cacert"],
         ["client.secure.insecure-transport", "discovery-insecure-transport"],
         ["client.secure.insecure-skip-tls-verify", "discovery-insecure-skip-tls-verify"],
+        ["client.secure.server-name", "discovery-server-name"],
+        ["client.auth.token", "discovery-auth-token"],
         ["client.auth.username", "discovery-user"],
         ["client.auth.password", "discovery-password"],
       ]),
@@ -204,7 +206,16 @@ function readKey(
     return null;
   }
   const holder = isTextList(flag) ? "configJSON" : "Config";
-  return inLine(line, readTyped(given, flag, name, `configYAML.${holder}.${key}`, value));
+  const problem = readTyped(given, flag, name, `configYAML.${holder}.${key}`, value);
+  if (problem === null || !isSkippedByEtcd(key)) return inLine(line, problem);
+  const fields = { key, line: String(line), error: problem.message };
+  warnOf(given, "invalid value in the configuration file is ignored", fields);
+  return null;
+}
+
+/** Returns true for keys that etcd 3.7 does not read from a file, so that no value of them stops it. */
+function isSkippedByEtcd(key: string): boolean {
+  return isGoneWithV2(key) || /^(experimental-|raft-|discovery-(fallback|proxy)$)/.test(key);
 }
 
 function readSection(

@@ -4,6 +4,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ownInitialUrls } from "../../member/cluster/initial-cluster.ts";
 import { tlsFilesOf } from "../../member/options-of-config.ts";
 import { makeConfig } from "../../member/settings/config.ts";
 import { ConfigProblem } from "../../member/settings/config-problem.ts";
@@ -454,4 +455,184 @@ test.each([
   ["warning", "warn"],
 ])("the log level %s is %s", (text, level) => {
   expect(configOf(fromArguments(`--log-level=${text}`))["log-level"]).toBe(level);
+});
+
+/** The scalar and list keys of etcd 3.7's configuration file, by their Go types. */
+const ETCD_KEYS = [
+  {
+    type: "uint64",
+    keys: "snapshot-count snapshot-catchup-entries",
+    valid: { "7": 7, "18446744073709551615": Number.MAX_SAFE_INTEGER },
+    invalid: ["-1", "1.5", "1e20", '"7"'],
+  },
+  {
+    type: "uint",
+    keys: `max-snapshots max-wals max-txn-ops max-request-bytes self-signed-cert-validity bcrypt-cost
+      auth-token-ttl bootstrap-defrag-threshold-megabytes`,
+    valid: { "7": 7, "0x10": 16, "1e3": 1000 },
+    invalid: ["-1", "1.5", "true"],
+  },
+  {
+    type: "uint",
+    keys: "heartbeat-interval",
+    valid: { "1": 1, "200": 200 },
+    invalid: ["-1", "1s"],
+  },
+  {
+    type: "uint",
+    keys: "election-timeout",
+    valid: { "500": 500, "50000": 50_000 },
+    invalid: ["-1", "1s"],
+  },
+  {
+    type: "uint32",
+    keys: "max-concurrent-streams",
+    valid: { "0": 0, "4294967295": 2 ** 32 - 1 },
+    invalid: ["-1", "4294967296"],
+  },
+  {
+    type: "int64",
+    keys: "quota-backend-bytes",
+    valid: { "-1": -1, "8e9": 8e9, "9223372036854775807": Number.MAX_SAFE_INTEGER },
+    invalid: ["1e19", "8GiB"],
+  },
+  {
+    type: "int",
+    keys: "backend-batch-limit compaction-batch-limit max-learners distributed-tracing-sampling-rate",
+    valid: { "-1": -1, "7": 7 },
+    invalid: ["1.5", "x"],
+  },
+  {
+    type: "time.Duration",
+    keys: `backend-batch-interval grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout
+      corrupt-check-time compact-hash-check-time compaction-sleep-interval downgrade-check-time
+      watch-progress-notify-interval warning-apply-duration warning-unary-request-duration`,
+    valid: { "2000000000": 2000, "9223372036854775807": expect.closeTo(2 ** 63 / 1e6, 1) },
+    invalid: ["2s", "0.5"],
+  },
+  {
+    type: "bool",
+    keys: `initial-election-tick-advance strict-reconfig-check pre-vote force-new-cluster enable-pprof
+      enable-distributed-tracing enable-grpc-gateway unsafe-no-fsync memory-mlock`,
+    valid: { true: true, False: false, yes: true, off: false },
+    invalid: ["1", '"true"'],
+  },
+  {
+    type: "string",
+    keys: `name data-dir wal-dir backend-bbolt-freelist-type discovery-srv discovery-srv-name
+      initial-cluster initial-cluster-token auth-token metrics distributed-tracing-address
+      distributed-tracing-service-name distributed-tracing-instance-id auto-compaction-retention
+      log-rotation-config-json`,
+    valid: { '"1"': "1" },
+    invalid: ["1", "[a]"],
+  },
+  {
+    type: "string",
+    keys: `listen-peer-urls listen-client-urls listen-client-http-urls listen-metrics-urls
+      initial-advertise-peer-urls advertise-client-urls cors`,
+    valid: { "HTTP://[::1]:2 , unix://a,unix://a": ["http://[::1]:2", "unix://a"] },
+    invalid: ['["http://127.0.0.1:1"]'],
+  },
+  {
+    type: "[]string",
+    keys: "log-outputs",
+    valid: { "[stderr]": ["stderr"] },
+    invalid: ["stderr"],
+  },
+  {
+    type: "[]string",
+    keys: "cipher-suites",
+    valid: { "[TLS_RSA_WITH_AES_128_CBC_SHA]": ["TLS_RSA_WITH_AES_128_CBC_SHA"] },
+    invalid: ["TLS_RSA_WITH_AES_128_CBC_SHA"],
+  },
+];
+
+test.each(ETCD_KEYS)("keys of etcd with the type $type", ({ type, keys, valid, invalid }) => {
+  for (const key of keys.split(/\s+/)) {
+    for (const [text, value] of Object.entries(valid)) {
+      expect(configOf(fromFile(`${key}: ${text}`))).toMatchObject({ [key]: value });
+    }
+    for (const text of invalid) {
+      expect(refusal(fromFile(`${key}: ${text}`))).toContain(`.${key} of type ${type} (line 1)`);
+    }
+  }
+});
+
+test.each([
+  ["HTTP://127.0.0.1:1", "http://127.0.0.1:1"],
+  ["http://user:secret@127.0.0.1:1?a#b", "http://127.0.0.1:1"],
+  ["http://127.0.0.1:0000001", "http://127.0.0.1:1"],
+  ["http://127.0.0.1:", "http://127.0.0.1:0"],
+  ["http://127.0.0.01:1", "http://127.0.0.01:1"],
+  ["http://[::ffff:127.0.0.1]:1", "http://[::ffff:127.0.0.1]:1"],
+  ["unix:/run/a.sock", "unix:///run/a.sock"],
+  ["UNIX://localhost:1", "unix://localhost:1"],
+])("the listener URL %s is %s", (text, url) => {
+  const config = configOf(fromArguments(`--listen-metrics-urls=${text}`));
+  expect(config["listen-metrics-urls"]).toEqual([url]);
+});
+
+test.each([
+  [["--listen-metrics-urls=http://127.0.0.256:1"], "expected IP in URL for binding"],
+  [["--listen-metrics-urls=http://[a:b]:1"], "expected IP in URL for binding"],
+  [["--listen-metrics-urls=unix://"], "missing path in unix://"],
+  [["--listen-peer-urls=HTTPS://127.0.0.1:1"], "cannot listen on TLS for 127.0.0.1:1"],
+  [["--listen-client-http-urls=https://localhost:2379", "--auto-tls"], "cannot bind both"],
+  [["--compact-hash-check-time=-1s"], "must be >0 (set to -1s)"],
+])("%j is rejected, as in etcd", (args, message) => {
+  expect(refusal(fromArguments(...args))).toContain(message);
+});
+
+test("the case of a scheme in --initial-cluster does not change the member's ID", () => {
+  const config = configOf(fromArguments("--name=a", "--initial-cluster=a=HTTP://Host:1"));
+  expect(ownInitialUrls(config)).toEqual(["http://Host:1"]);
+});
+
+const SAMPLE_CLUSTER = "default=http://localhost:2380";
+
+test.each([
+  [["--snapshot-catchup-entries=0"], { "snapshot-catchup-entries": 5000 }],
+  [["--raft-read-timeout=1s"], { "raft-read-timeout": 5000 }],
+  [["--raft-read-timeout=6s"], { "raft-read-timeout": 6000 }],
+  [["--auto-compaction-mode="], { "auto-compaction-mode": "periodic" }],
+  [
+    ["--name=a", `--initial-cluster=${SAMPLE_CLUSTER}`],
+    { "initial-cluster": "a=http://localhost:2380" },
+  ],
+  [
+    ["--initial-advertise-peer-urls=http://a:1", `--initial-cluster=${SAMPLE_CLUSTER}`],
+    { "initial-cluster": SAMPLE_CLUSTER },
+  ],
+])("%j gives %j", (args, expected) => {
+  expect(configOf(fromArguments(...args))).toMatchObject(expected);
+});
+
+test("the default initial cluster conflicts with discovery only as a flag", () => {
+  const file = `initial-cluster: ${SAMPLE_CLUSTER}\ndiscovery-srv: a.test`;
+  expect(refusal(fromFile(file))).toBe("not refused");
+  const args = ["--name=a", `--initial-cluster=${SAMPLE_CLUSTER}`, "--discovery-srv=a.test"];
+  expect(refusal(fromArguments(...args))).toContain("multiple discovery or bootstrap flags");
+});
+
+test.each([
+  ["advertise-client-urls: http://:1", "--advertise-client-urls has no valid host"],
+  ["initial-advertise-peer-urls: http://{{ip}}:1", "--initial-advertise-peer-urls has no valid"],
+  ["raft-read-timeout: 10s", "invalid value in the configuration file is ignored"],
+  ["experimental-corrupt-check-time: 1h", "invalid value in the configuration file is ignored"],
+  ["proxy: false", "invalid value in the configuration file is ignored"],
+])("%s causes a warning", (line, warning) => {
+  expect(JSON.stringify(fromFile(line))).toContain(warning);
+  expect(refusal(fromFile(line))).toBe("not refused");
+});
+
+test("an empty flag for allowed names causes a warning", () => {
+  expect(JSON.stringify(fromArguments("--peer-cert-allowed-cn="))).toContain("does not restrict");
+});
+
+test("a file sets the server name and the auth token for discovery", () => {
+  const file = "discovery-config: {client: {secure: {server-name: a.test}, auth: {token: t}}}";
+  expect(configOf(fromFile(file))).toMatchObject({
+    "discovery-server-name": "a.test",
+    "discovery-auth-token": "t",
+  });
 });

@@ -28,6 +28,10 @@ test("IdleWatch gives a ping its timeout, and sends no second one meanwhile", ()
   expect(pingTimes(20_000, 1000, 0)).toEqual([20_000, -21_000]);
 });
 
+test("IdleWatch sends no pings if the timeout is zero, as in etcd", () => {
+  expect(pingTimes(1000, 0, 0)).toEqual([]);
+});
+
 test("pings that waited in the socket during a pause are not too many, but a flood is", () => {
   const policy = new PingPolicy(DEFAULT_KEEPALIVE);
   const accepted = [0, 30_000, 30_000, 30_000, 30_000, 30_000, 30_000, 35_000, 40_000];

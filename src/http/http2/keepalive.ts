@@ -11,7 +11,7 @@ export interface KeepaliveOptions {
   readonly permitWithoutStream: boolean;
   /** Flag --grpc-keepalive-interval; 0 for no pings by the server. */
   readonly intervalMs: number;
-  /** Flag --grpc-keepalive-timeout. */
+  /** Flag --grpc-keepalive-timeout; 0 also disables the pings. */
   readonly timeoutMs: number;
 }
 
@@ -86,7 +86,7 @@ export class IdleWatch {
    */
   check(nowMs: number, lastReceivedMs: number, responsiveMs: number): "ping" | "dead" | number {
     const { intervalMs, timeoutMs } = this.#options;
-    if (intervalMs <= 0) return Number.POSITIVE_INFINITY;
+    if (intervalMs <= 0 || timeoutMs <= 0) return Number.POSITIVE_INFINITY;
     if (this.#pingSentMs >= 0 && lastReceivedMs < this.#pingSentMs) {
       const leftMs = this.#pingDeadlineMs - responsiveMs;
       return leftMs <= 0 ? "dead" : Math.min(leftMs, intervalMs);

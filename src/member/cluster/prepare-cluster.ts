@@ -86,18 +86,22 @@ async function withRegisteredMembers(
   }
 }
 
-function credentialsOf(config: Config): { user?: string; password?: string } {
+function credentialsOf(config: Config): { user?: string; password?: string; token?: string } {
+  const token = config["discovery-auth-token"];
+  if (token !== "") return { token };
   const [user = "", ...rest] = config["discovery-user"].split(":");
   if (user === "") return {};
   return { user, password: config["discovery-password"] || rest.join(":") };
 }
 
 function discoveryTls(config: Config): TlsOptions | undefined {
-  const material = readDiscoveryFiles({
+  const files = readDiscoveryFiles({
     certFile: config["discovery-cert"],
     keyFile: config["discovery-key"],
     caFile: config["discovery-cacert"],
   });
+  const serverName = config["discovery-server-name"];
+  const material = serverName === "" ? files : { ...files, serverName };
   const skipVerify = config["discovery-insecure-skip-tls-verify"];
   const isAsked = Object.keys(material).length > 0 || !config["discovery-insecure-transport"];
   if (!isAsked && !skipVerify) return undefined;

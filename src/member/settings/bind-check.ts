@@ -20,7 +20,7 @@ export async function checkBinds(
     ...sharedPorts(config["listen-client-urls"])
       .map(({ url }) => url)
       .slice(handedSockets),
-    ...config["listen-client-http-urls"],
+    ...sharedPorts(config["listen-client-http-urls"]).map(({ url }) => url),
     ...config["listen-metrics-urls"],
   ];
   const opened: Server[] = [];

@@ -93,6 +93,18 @@ export const clustering = [
   row("discovery-cert", "string", "", "Client certificate for the discovery endpoints."),
   row("discovery-key", "string", "", "Key of --discovery-cert."),
   row("discovery-cacert", "string", "", "CA for certificates of the discovery endpoints."),
+  row(
+    "discovery-server-name",
+    "string",
+    "",
+    "cairn: name that the certificates of the discovery endpoints must have.",
+  ),
+  row(
+    "discovery-auth-token",
+    "string",
+    "",
+    "cairn: auth token for the discovery endpoints, instead of a user and password.",
+  ),
   row("discovery-user", "string", "", "User for the discovery endpoints: name or name:password."),
   row("discovery-password", "string", "", "Password for the discovery endpoints."),
   row(

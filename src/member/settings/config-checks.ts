@@ -1,5 +1,6 @@
 /** Checks that the settings fit together, in etcd's order and with etcd's messages. */
 import { existsSync } from "node:fs";
+import { durationText } from "../../base/go-duration.ts";
 import { goQuoteText } from "../../base/go-quote-text.ts";
 import { parseInitialCluster } from "../../cluster/index.ts";
 import { keySourceOf, openObjectStore } from "../../io/bun/index.ts";
@@ -11,7 +12,7 @@ import type { Config } from "./flag-table.ts";
 import type { GivenFlags } from "./given-flags.ts";
 import { logRotationOf } from "./log-rotation.ts";
 import { retentionOf } from "./retention.ts";
-import { isBindable, isSecureUrl, parseFlagUrl } from "./urls.ts";
+import { addressOf, isBindable, isSecureUrl, parseFlagUrl } from "./urls.ts";
 
 const SYNC_DELAY_MS_MAX = 2000;
 
@@ -174,8 +175,9 @@ function modeProblem(config: Config): ConfigProblem | null {
   if (mode !== "periodic" && mode !== "revision") {
     return verify(`unknown auto-compaction-mode "${mode}"`);
   }
-  if (config["compact-hash-check-time"] > 0) return null;
-  return verify("--compact-hash-check-time must be >0 (set to 0s)");
+  const checkMs = config["compact-hash-check-time"];
+  if (checkMs > 0) return null;
+  return verify(`--compact-hash-check-time must be >0 (set to ${durationText(checkMs)})`);
 }
 
 function previousVersionProblem(config: Config): ConfigProblem | null {
@@ -208,16 +210,16 @@ function listenProblem(config: Config): ConfigProblem | null {
   const http = config["listen-client-http-urls"];
   const metrics = config["listen-metrics-urls"];
   const peer = config["listen-peer-urls"];
-  const both = client.find((url) => http.includes(url));
+  const both = http.find((url) => client.map(addressOf).includes(addressOf(url)));
   if (both !== undefined) {
     return start(
-      `cannot bind both --client-listen-urls and --client-listen-http-urls on the same url ${both}`,
+      `cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${both}`,
     );
   }
   for (const url of [...peer, ...client, ...http, ...metrics]) {
     const parsed = parseFlagUrl(url);
+    if (addressOf(url) === "") return start(`listen unix: missing path in ${url}`);
     if ("failure" in parsed || parsed.scheme.startsWith("unix")) continue;
-    if (parsed.port === "") return start(`listen tcp: address ${parsed.host}: missing port`);
     if (Number(parsed.port) > PORT_MAX) {
       return start(`listen tcp: address ${parsed.port}: invalid port`);
     }
@@ -232,7 +234,7 @@ function tlsFilesProblem(config: Config): ConfigProblem | null {
   const clientUrl = client.find(isSecureUrl);
   const peerUrl = config["listen-peer-urls"].find(isSecureUrl);
   const pair = "TLS key/cert (--cert-file, --key-file) must be provided for";
-  const address = peerUrl?.replace(/^\w+:\/\//, "");
+  const address = addressOf(peerUrl ?? "");
   return (
     pairProblem(
       config,

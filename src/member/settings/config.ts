@@ -1,5 +1,6 @@
 /** Builds the checked configuration from the given flags, with etcd's errors. */
 import { withoutEndSlash } from "../../base/directory-path.ts";
+import { parsePeerUrls } from "../../cluster/index.ts";
 import { adoptDefaultHost, type DefaultHost } from "./adopt-default-host.ts";
 import { archiveWarnings } from "./archive-warnings.ts";
 import { configProblem, LOG_LEVELS } from "./config-checks.ts";
@@ -9,6 +10,7 @@ import type { FlagRow } from "./flag-row.ts";
 import { type Config, FLAGS } from "./flag-table.ts";
 import { type FlagValue, readValue } from "./flag-values.ts";
 import { type GivenFlags, warnOf } from "./given-flags.ts";
+import { type FlagUrl, parseFlagUrl } from "./urls.ts";
 
 export interface MadeConfig {
   readonly config: Config;
@@ -24,6 +26,7 @@ export function makeConfig(
   given: GivenFlags,
   defaultHost: DefaultHost = () => undefined,
 ): MadeConfig | ConfigProblem {
+  dropDefaultCluster(given);
   const values: Record<string, FlagValue> = {};
   for (const flag of FLAGS.values()) {
     values[flag.name] = checkedValue(flag, given.values.get(flag.name) ?? flag.fallback);
@@ -50,11 +53,33 @@ export function makeConfig(
 const MEMORY_DIRECTORY = "(memory)";
 const WALS_MAX_DEFAULT = 5;
 
+const ALLOWED_NAME_FLAGS = [
+  "client-cert-allowed-cn",
+  "client-cert-allowed-hostname",
+  "peer-cert-allowed-cn",
+  "peer-cert-allowed-hostname",
+] as const;
+
+/** etcd rejects these URLs. Here they only cause a warning, because earlier releases ran with them. */
+function warnOfAdvertisedUrls(config: Config, given: GivenFlags): void {
+  for (const name of ["initial-advertise-peer-urls", "advertise-client-urls"] as const) {
+    for (const url of config[name].filter((text) => text.startsWith("http"))) {
+      if (parsePeerUrls([url]) !== null && (parseFlagUrl(url) as FlagUrl).host !== "") continue;
+      warnOf(given, `--${name} has no valid host, so other machines cannot connect to it`, { url });
+    }
+  }
+}
+
 function warnOfSettings(config: Config, given: GivenFlags): void {
   if (config["unsafe-no-fsync"]) {
     warnOf(given, "--unsafe-no-fsync is set: a power cut loses acknowledged writes, or all data");
   }
   for (const warning of archiveWarnings(config)) warnOf(given, warning);
+  warnOfAdvertisedUrls(config, given);
+  for (const name of ALLOWED_NAME_FLAGS) {
+    if (!given.values.has(name) || config[name].length > 0) continue;
+    warnOf(given, `--${name} is empty, so it does not restrict which certificates are accepted`);
+  }
   if (config.name === "default") {
     const why = "Members whose names are the same are taken for one when they are added";
     const text = `it isn't recommended to use default name, please set a value for --name. ${why}`;
@@ -100,6 +125,28 @@ function logLevelOf(text: string): string {
   return LOG_LEVELS.includes(level) ? level : text;
 }
 
+/** Settings for which 0 selects the default, as in etcd. Durations are in milliseconds. */
+const DEFAULTS_FOR_ZERO: ReadonlyMap<string, number> = new Map([
+  ["snapshot-count", 10_000],
+  ["snapshot-catchup-entries", 5000],
+  ["backend-batch-interval", 100],
+  ["backend-batch-limit", 10_000],
+  ["compaction-batch-limit", 1000],
+  ["compaction-sleep-interval", 10],
+  ["warning-unary-request-duration", 300],
+]);
+const RAFT_READ_MS_MIN = 5000;
+/** etcd's default for --initial-cluster, which its sample configurations spell out. */
+const DEFAULT_CLUSTER = "default=http://localhost:2380";
+
+/** Removes an --initial-cluster that only repeats the default, where etcd replaces that default. */
+function dropDefaultCluster({ values, configFile }: GivenFlags): void {
+  if (values.get("initial-cluster") !== DEFAULT_CLUSTER) return;
+  const isRenamed = (values.get("name") ?? "default") !== "default";
+  const discovers = Boolean(values.get("discovery-srv") || values.get("discovery-endpoints"));
+  if (discovers ? configFile !== "" : isRenamed) values.delete("initial-cluster");
+}
+
 function fillDefaults(
   values: Record<string, FlagValue>,
   given: GivenFlags,
@@ -113,13 +160,11 @@ function fillDefaults(
   values["wal-dir"] = withoutEndSlash(values["wal-dir"] as string);
   values["log-level"] = logLevelOf(values["log-level"] as string);
   if (values["log-format"] === "") values["log-format"] = "json";
-  if (values["snapshot-count"] === 0) values["snapshot-count"] = 10_000;
-  if (values["backend-batch-interval"] === 0) values["backend-batch-interval"] = 100;
-  if (values["backend-batch-limit"] === 0) values["backend-batch-limit"] = 10_000;
-  if (values["compaction-batch-limit"] === 0) values["compaction-batch-limit"] = 1000;
-  if (values["compaction-sleep-interval"] === 0) values["compaction-sleep-interval"] = 10;
-  if (values["warning-unary-request-duration"] === 0)
-    values["warning-unary-request-duration"] = 300;
+  for (const [name, value] of DEFAULTS_FOR_ZERO) {
+    if (values[name] === 0) values[name] = value;
+  }
+  values["raft-read-timeout"] = Math.max(values["raft-read-timeout"] as number, RAFT_READ_MS_MIN);
+  values["auto-compaction-mode"] ||= "periodic";
   if ((values["watch-progress-notify-interval"] as number) <= 0) {
     values["watch-progress-notify-interval"] = 600_000;
   }

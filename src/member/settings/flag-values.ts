@@ -8,9 +8,10 @@ import {
   parseUint64,
 } from "../../base/go-number.ts";
 import { parseByteSize } from "../../base/parse-byte-size.ts";
+import { withLowerCaseScheme } from "../../cluster/index.ts";
 import { readGates } from "./feature-gates.ts";
-import type { FlagKind, FlagRow } from "./flag-row.ts";
-import { urlListFailure } from "./urls.ts";
+import type { FlagRow } from "./flag-row.ts";
+import { listenUrlOf, urlListFailure } from "./urls.ts";
 
 /** Parsed value; durations are in milliseconds, lists are split. */
 export type FlagValue = string | number | boolean | readonly string[];
@@ -38,7 +39,7 @@ export function readValue(flag: FlagRow, text: string): Parsed<FlagValue> {
       return orParseError(parseDurationMs(text));
     case "urls":
     case "origins":
-      return readUrls(flag.kind, text);
+      return readUrls(flag, text);
     case "list":
       return { value: [...new Set(splitList(text))] };
     case "gates": {
@@ -55,12 +56,13 @@ function readWord({ name, words }: FlagRow, text: string): Parsed<FlagValue> {
   return { failure: name === "v2-deprecation" ? `invalid value "${text}"` : "invalid value" };
 }
 
-function readUrls(kind: FlagKind, text: string): Parsed<FlagValue> {
+function readUrls({ name, kind }: FlagRow, text: string): Parsed<FlagValue> {
   if (kind === "urls" && text === "") return { value: [] };
   if (kind === "origins" && text === "*") return { value: ["*"] };
   const failure = urlListFailure(text);
   if (failure !== null) return { failure };
-  return { value: [...new Set(splitList(text))].sort() };
+  const urls = splitList(text).map(name.startsWith("listen-") ? listenUrlOf : withLowerCaseScheme);
+  return { value: [...new Set(urls)].sort() };
 }
 
 function readUint32(text: string): Parsed<FlagValue> {

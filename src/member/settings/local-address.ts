@@ -12,7 +12,7 @@ const NO_SENDERS = /^(127\.|0\.0\.0\.0$|::1$|::$|::ffff:(127\.|7f|0\.0\.0\.0$|0:
 export function localAddressOf(peerUrls: readonly string[], log: Logger): string | undefined {
   const fields = { "advertise-peer-urls": peerUrls };
   for (const url of peerUrls) {
-    const address = new URL(url).hostname.replace(/^\[|\]$/g, "");
+    const address = URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "";
     if (isIP(address) === 0 || NO_SENDERS.test(address)) continue;
     log.info("setting member local address", { LocalAddr: address });
     return address;

@@ -2,6 +2,7 @@
 const SECRETS: ReadonlySet<string> = new Set([
   "discovery-user",
   "discovery-password",
+  "discovery-auth-token",
   "archive-key-command",
 ]);
 

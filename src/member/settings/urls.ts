@@ -1,4 +1,5 @@
 /** Parses URLs of flags, with the errors of etcd and of Go's URL parser. */
+import { isIP } from "node:net";
 import { goQuoteText } from "../../base/go-quote-text.ts";
 
 export interface FlagUrl {
@@ -52,6 +53,21 @@ export function urlListFailure(list: string): string | null {
   return null;
 }
 
+/**
+ * Reduces a valid URL to the parts that a listener uses, in one standard form. An empty port lets
+ * the system choose one, and `unix:/path` is the same as `unix:///path`.
+ */
+export function listenUrlOf(text: string): string {
+  const { scheme, host, port } = parseFlagUrl(text) as FlagUrl;
+  if (scheme.startsWith("unix")) return `${scheme}://${addressOf(text)}`;
+  return `${scheme}://${host.includes(":") ? `[${host}]` : host}:${Number(port)}`;
+}
+
+/** Returns a URL without its scheme. */
+export function addressOf(url: string): string {
+  return url.replace(/^\w+:(\/\/)?/, "");
+}
+
 export function isSecureUrl(text: string): boolean {
   return text.startsWith("https:") || text.startsWith("unixs:");
 }
@@ -64,7 +80,8 @@ export function isBindable(text: string): boolean {
   const url = parseFlagUrl(text);
   if ("failure" in url) return false;
   if (url.scheme.startsWith("unix") || url.host === "localhost") return true;
-  return /^\d+\.\d+\.\d+\.\d+$/.test(url.host) || url.host.includes(":");
+  // etcd rejects leading zeros in IPv4 addresses, but earlier releases accepted them.
+  return isIP(url.host.replace(/(^|\.)0+(?=\d)/g, "$1")) !== 0;
 }
 
 /**
@@ -72,7 +89,7 @@ export function isBindable(text: string): boolean {
  * one port.
  */
 export function sharedPorts(urls: readonly string[]): { url: string; alsoPlain: boolean }[] {
-  const byAddress = Map.groupBy(urls, (url) => url.replace(/^\w+:\/\//, ""));
+  const byAddress = Map.groupBy(urls, addressOf);
   return [...byAddress.values()].map((group) => ({
     url: group.find(isSecureUrl) ?? group[0]!,
     alsoPlain: group.some(isSecureUrl) && !group.every(isSecureUrl),

@@ -11,16 +11,21 @@ export interface PeerTarget {
   readonly path: string;
 }
 
+/** User information, a query and a fragment are allowed and have no effect, as in etcd. */
+const TCP_URL =
+  /^(https?):\/\/(?:[^/?#]*@)?(?:\[([^\]/]+)\]|([^:/?#@[\]]+))(?::(\d+))?\/?(?:[?#].*)?$/;
+
 /** Returns null if the text is not a peer URL. */
 export function parsePeerUrl(url: string): PeerTarget | null {
   const unix = /^(unixs?):\/\/(.+)$/.exec(url);
   if (unix !== null) return { isTls: unix[1] === "unixs", host: "", port: 0, path: unix[2]! };
-  const tcp = /^(https?):\/\/(?:\[([^\]/]+)\]|([^:/?#@[\]]+))(?::(\d{1,5}))?\/?$/.exec(url);
+  const tcp = TCP_URL.exec(url);
   if (tcp === null) return null;
   const isTls = tcp[1] === "https";
   const port = tcp[4] === undefined ? (isTls ? 443 : 80) : Number(tcp[4]);
   if (port === 0 || port > 65_535) return null;
-  return { isTls, host: tcp[2] ?? tcp[3]!, port, path: "" };
+  // In a URL, the percent sign before the zone of an IPv6 address is escaped.
+  return { isTls, host: tcp[2]?.replace("%25", "%") ?? tcp[3]!, port, path: "" };
 }
 
 /** The value of the Host header field. */

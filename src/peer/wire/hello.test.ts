@@ -204,7 +204,8 @@ describe("parsePeerUrl", () => {
     ["http://a:0", null],
     ["http://a:70000", null],
     ["http://a:1/path", null],
-    ["http://u@a:1", null],
+    ["http://u@a:000001?x#y", { isTls: false, host: "a", port: 1, path: "" }],
+    ["http://[fe80::1%25eth0]:1", { isTls: false, host: "fe80::1%eth0", port: 1, path: "" }],
     ["a:1", null],
   ])("%s", (url, target) => {
     expect(parsePeerUrl(url)).toEqual(target);
