@@ -9,10 +9,10 @@ import type { Socket } from "node:net";
 import type { Timer } from "../io/index.ts";
 import { handshakeErrorText } from "../tls/index.ts";
 import { ClientSession } from "./client-session.ts";
-import { dial } from "./dial.ts";
+import { dial as dialDirectly } from "./dial.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { KeepaliveSettings } from "./keepalive.ts";
-import type { PeerAddresses, TlsOptions } from "./options.ts";
+import type { Dial, PeerAddresses, TlsOptions } from "./options.ts";
 import { newBackoff, RETRY_DELAY_MS_MAX } from "./retry.ts";
 
 const READING = "error reading from server: ";
@@ -25,6 +25,7 @@ const BACKGROUND_DIAL_MS = 250;
 export interface ConnectionSettings extends KeepaliveSettings {
   readonly tls: TlsOptions | undefined;
   readonly currentTls?: () => TlsOptions;
+  readonly dial?: Dial;
   readonly dialTimeoutMs: number;
   readonly onDialFailed?: (endpoint: string, why: string) => void;
   readonly onConnectionChange?: (endpoint: string, failure: string | null) => void;
@@ -60,7 +61,7 @@ export class Connection {
     if (this.state !== "idle") return;
     this.#stopTimer();
     this.#change("connecting");
-    const { clock, dialTimeoutMs } = this.#settings;
+    const { clock, dialTimeoutMs, dial = dialDirectly } = this.#settings;
     if (dialTimeoutMs > 0) {
       this.#timer = clock.setTimer(dialTimeoutMs, () =>
         this.#failed("transport: Error while dialing: context deadline exceeded"),

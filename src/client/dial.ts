@@ -13,25 +13,22 @@ import {
   verifiedChain,
 } from "../tls/index.ts";
 import type { Endpoint } from "./endpoint.ts";
-import type { TlsOptions } from "./options.ts";
-
-export interface DialListener {
-  onOpen(socket: Socket): void;
-  onFailure(text: string): void;
-}
+import type { DialListener, TlsOptions } from "./options.ts";
 
 /**
  * Starts to connect. The returned function cancels that. The listener is called exactly once,
- * unless it is cancelled.
+ * unless it is cancelled. With `tunnel`, an open connection to a TLS endpoint, only the handshake is
+ * performed.
  */
 export function dial(
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
   listener: DialListener,
+  tunnel?: Socket,
 ): () => void {
   let done = false;
-  const socket = endpoint.tls ? openTls(endpoint, tls ?? {}) : openPlain(endpoint);
-  let handshaking = false;
+  const socket = endpoint.tls ? openTls(endpoint, tls ?? {}, tunnel) : openPlain(endpoint);
+  let handshaking = tunnel !== undefined;
   const fail = (text: string) => {
     if (done) return;
     done = true;
@@ -68,7 +65,7 @@ function openPlain(endpoint: Endpoint): Socket {
   return connectPlain({ host, port, lookup: hostLookups.forDial });
 }
 
-function openTls(endpoint: Endpoint, tls: TlsOptions): Socket {
+function openTls(endpoint: Endpoint, tls: TlsOptions, tunnel: Socket | undefined): Socket {
   const options: ConnectionOptions = {
     ALPNProtocols: ["h2"],
     rejectUnauthorized: !tls.skipVerify,
@@ -82,6 +79,7 @@ function openTls(endpoint: Endpoint, tls: TlsOptions): Socket {
   const named = isIP(serverName) || serverName === "" ? {} : { servername: serverName };
   if (endpoint.path !== "") return connectTls({ ...options, ...named, path: endpoint.path });
   const { host, port } = endpoint;
+  if (tunnel !== undefined) return connectTls({ ...options, ...named, host, socket: tunnel });
   return connectTls({ ...options, ...named, host, port, lookup: hostLookups.forDial });
 }
 

@@ -31,6 +31,7 @@ export type {
   AttemptFailure,
   CallOptions,
   ClientOptions,
+  Dial,
   PeerAddresses,
   TlsOptions,
 } from "./options.ts";

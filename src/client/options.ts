@@ -1,5 +1,7 @@
 /** Options of a client, and of one call. */
+import type { Socket } from "node:net";
 import type { Clock } from "../io/index.ts";
+import type { Endpoint } from "./endpoint.ts";
 
 export interface TlsOptions {
   /** PEM texts. Without `ca` the system's authorities are trusted. */
@@ -19,6 +21,18 @@ export function isTlsByDefault(tls: TlsOptions | undefined): boolean {
   return tls !== undefined && tls.onlyWithScheme !== true;
 }
 
+export interface DialListener {
+  onOpen(socket: Socket): void;
+  onFailure(text: string): void;
+}
+
+/** Starts to connect, and returns a function that cancels the attempt. */
+export type Dial = (
+  endpoint: Endpoint,
+  tls: TlsOptions | undefined,
+  listener: DialListener,
+) => () => void;
+
 export interface ClientOptions {
   readonly clock: Clock;
   readonly endpoints: readonly string[];
@@ -26,6 +40,8 @@ export interface ClientOptions {
   readonly tls?: TlsOptions;
   /** Returns the certificates for each new connection, instead of `tls`. */
   readonly currentTls?: () => TlsOptions;
+  /** Opens the connections instead of the default, which connects directly. */
+  readonly dial?: Dial;
   /** Bounds one attempt to connect, up to the server's first settings frame; 0: no limit. */
   readonly dialTimeoutMs?: number;
   /** Pings while calls are open; values under 10 s act as 10 s, because servers punish faster ones. */

@@ -42,6 +42,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array> {
       clock: options.clock,
       tls: options.tls,
       currentTls: options.currentTls,
+      dial: options.dial,
       dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_DEFAULT_MS,
       keepaliveTimeMs: Math.max(KEEPALIVE_TIME_MIN_MS, options.keepaliveTimeMs ?? 0),
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_DEFAULT_MS,

@@ -53,8 +53,8 @@ export async function runPuts(
     const text = `prefix "${prefix}" has keys. Delete with 'etcdctl del --prefix ${prefix}' first`;
     throw new ExitError(ExitCode.invalidInput, text);
   }
-  const { tls, dialTimeoutMs = 0 } = client.options;
-  const target = { endpoints, tls, dialTimeoutMs, token: client.token };
+  const { tls, dial, dialTimeoutMs = 0 } = client.options;
+  const target = { endpoints, tls, dial, dialTimeoutMs, token: client.token };
   const whole = { ...plan, connections: plan.clients };
   const run = new LoadRun(connectTo(target), whole, putsBelow(prefix), context.clock);
   const isTerminal = (context.io.stdout as { isTTY?: boolean }).isTTY === true;

@@ -52,8 +52,11 @@ export const makeMirrorCommand: Command<ControlContext> = {
     }
     await withSession(context, flags, async (source) => {
       const destinationFlags = await flagsOfDestination(context, flags, endpoint);
-      // The environment variables describe the source only.
-      const elsewhere = { ...context, environment: {} };
+      // The ETCDCTL_ variables describe the source only, but a proxy applies to both sides.
+      const others = Object.entries(context.environment).filter(
+        ([name]) => !name.startsWith("ETCDCTL_"),
+      );
+      const elsewhere = { ...context, environment: Object.fromEntries(others) };
       await withSession(elsewhere, destinationFlags, (destination) =>
         mirror(source, destination, flags),
       );

@@ -5,6 +5,7 @@ import {
   isTlsByDefault,
   parseEndpoint,
 } from "../../client/index.ts";
+import { proxyFor } from "./http-proxy.ts";
 import type { Session } from "./session.ts";
 
 const PAGE_TIMEOUT_MS = 10_000;
@@ -19,8 +20,9 @@ export interface MemberPage {
   readonly dateMs: number | null;
 }
 
+/** Takes the same route as gRPC: through the proxy of the context's environment, or else directly. */
 export async function memberPage(
-  { client }: Pick<Session, "client">,
+  { client, context }: Pick<Session, "client"> & Partial<Pick<Session, "context">>,
   endpoint: string,
   path: string,
 ): Promise<MemberPage> {
@@ -33,6 +35,7 @@ export async function memberPage(
   try {
     const response = await fetch(`${isSecure ? "https" : "http"}://${authority}${path}`, {
       ...(socket === "" ? {} : { unix: socket }),
+      proxy: proxyFor(parsed.endpoint, context?.environment ?? {})?.href ?? false,
       headers: token === null ? {} : { Authorization: token },
       tls: { ca, cert, key, rejectUnauthorized: skipVerify !== true },
       signal: AbortSignal.timeout(PAGE_TIMEOUT_MS),

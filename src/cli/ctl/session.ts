@@ -18,6 +18,7 @@ import { goQuoteText } from "../output/index.ts";
 import { type ControlContext, logTo } from "./context.ts";
 import { discoverEndpoints } from "./discover-endpoints.ts";
 import { applyEnvironment } from "./environment-flags.ts";
+import { dialWithProxy } from "./http-proxy.ts";
 import { newPrinter } from "./new-printer.ts";
 import { askPassword } from "./password-prompt.ts";
 import type { Printer } from "./printers/printer.ts";
@@ -85,6 +86,7 @@ async function openSession(
     clock: context.clock,
     endpoints,
     tls,
+    dial: dialWithProxy(context.environment),
     dialTimeoutMs: flags.number("dial-timeout"),
     keepaliveTimeMs: flags.number("keepalive-time"),
     keepaliveTimeoutMs: flags.number("keepalive-timeout"),

@@ -3,6 +3,7 @@
  * always uses connection s % size.
  */
 import {
+  type Dial,
   type Endpoint,
   isTlsByDefault,
   parseEndpoint,
@@ -19,6 +20,7 @@ export interface Target {
   readonly tls: TlsOptions | undefined;
   readonly token: string | null;
   readonly dialTimeoutMs: number;
+  readonly dial?: Dial;
 }
 
 export interface CallListener {
@@ -122,9 +124,9 @@ export class ConnectionSet implements ConnectionOwner, LoadConnections {
   }
 
   async #dial(index: number): Promise<void> {
-    const { tls, token, dialTimeoutMs } = this.#target;
+    const { tls, token, dialTimeoutMs, dial } = this.#target;
     const endpoint = this.#endpoints[index % this.#endpoints.length]!;
-    const socket = await openSocket(endpoint, tls, dialTimeoutMs);
+    const socket = await openSocket(endpoint, tls, dialTimeoutMs, dial);
     if (this.#isClosed) {
       socket.destroy();
       return;

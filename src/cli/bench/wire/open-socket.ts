@@ -3,12 +3,18 @@
  * forever.
  */
 import type { Socket } from "node:net";
-import { dial, type Endpoint, type TlsOptions } from "../../../client/index.ts";
+import {
+  type Dial,
+  dial as dialDirectly,
+  type Endpoint,
+  type TlsOptions,
+} from "../../../client/index.ts";
 
 export function openSocket(
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
   timeoutMs: number,
+  dial: Dial = dialDirectly,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const fail = (why: string) => {
