@@ -203,7 +203,14 @@ function otherWaysIn(release: string): void {
     );
     fourth.do(pages.take("docs/moving.md", "systemctl stop etcd"));
     fourth.do(pages.take("docs/moving.md", "systemctl start"));
-    fourth.do(`${READY}; etcdctl get greeting | grep hello`);
+    fourth.do(`${READY}; cairn ctl get greeting | grep hello`);
+  });
+  checks.check("the member stays cairn when a deployer installs etcd again", () => {
+    fourth.do("install -m 755 etcd /usr/local/bin/etcd; systemctl restart etcd");
+    fourth.do(`${READY}; cairn ctl get greeting | grep hello`);
+    // The following checks expect cairn under etcd's name.
+    fourth.do("rm /etc/systemd/system/etcd.service.d/cairn.conf; systemctl daemon-reload");
+    fourth.do("install -m 755 cairn /usr/local/bin/etcd; ln -sf etcd /usr/local/bin/cairn");
   });
   checks.check("the commands of the archive's README", () => {
     cpSync(release, fourth.path("opt/release"), { recursive: true, verbatimSymlinks: true });
