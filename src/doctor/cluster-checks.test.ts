@@ -71,6 +71,7 @@ const report = (changes: Partial<MemberReport>) => third({ report: { ...REPORT, 
 const archive = (changes: Partial<ArchiveReport>) =>
   report({ archive: { ...REPORT.archive!, ...changes } });
 const FOLLOWER = { isLearner: true, endpoint: "" };
+const leaderless = { report: { ...REPORT, leader: 0n } };
 const down = { report: null, problem: "connection refused" };
 
 /** The problem, and for each expected finding its check, description and remedy. */
@@ -95,8 +96,9 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     ],
     [
       "the majority is lost",
-      { members: [member(1), member(2, down), member(3, down)], hasQuorum: false },
+      { members: [member(1, leaderless), member(2, down), member(3, down)], hasQuorum: false },
       [
+        ["leader", /m1 knows no leader/, /peer URLs/],
         ["members", /m2/, /^Start it again, or repair the network.$/],
         ["members", /m3/, /^Start it again, or repair the network.$/],
         ["quorum", /lost quorum.*Only 1 of 3/, /Only if you have confirmed.*force-new-cluster/],
@@ -163,7 +165,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "different data",
       { alarms: [{ memberID: 2n, alarm: AlarmType.CORRUPT }] },
-      [["alarms", /data of m2 differs/, /util repair/]],
+      [["alarms", /^The cluster rejects writes: the data of m2 differs/, /util repair/]],
     ],
     [
       "space runs out",
@@ -332,9 +334,9 @@ test("a summary says what matters most", () => {
   expect(said(third({ endpoint: "http://10.0.0.3:2379" }))).toMatch(
     /^Everything works. A risk: Whoever reaches [^.]+10.0.0.3:2379 can read and write every key.$/,
   );
-  const members = [member(1), member(2, down), member(3, down)];
+  const members = [member(1, leaderless), member(2, down), member(3, down)];
   expect(said({ members, hasQuorum: false })).toMatch(
-    /^As seen from here, the cluster has lost quorum and rejects writes.* 2 more problems.$/,
+    /^As seen from here, the cluster has lost quorum and rejects writes.* 3 more problems.$/,
   );
 });
 
@@ -349,4 +351,17 @@ test("no destructive command is recommended without the cluster's own evidence",
       }
     }
   }
+});
+
+test("a cluster whose members all run but have no leader is reported as rejecting writes", () => {
+  const members = [member(1, leaderless), member(2, leaderless), member(3, down)];
+  const findings = findingsOf(CLUSTER_CHECKS, cluster({ members, hasQuorum: false }));
+  expect(findings[0].what).toBe("The cluster has no leader and rejects writes.");
+  expect(JSON.stringify(findings)).not.toContain("one more failure");
+});
+
+test("no restore is recommended while a reachable member follows a leader", () => {
+  const members = [member(1, leaderless), member(2), ...[3, 4, 5].map((id) => member(id, down))];
+  const findings = findingsOf(CLUSTER_CHECKS, cluster({ members, hasQuorum: false }));
+  expect(JSON.stringify(findings)).not.toMatch(/lost quorum|force-new-cluster|member replace/);
 });

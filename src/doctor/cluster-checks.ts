@@ -129,10 +129,12 @@ const quorum: ClusterCheck = {
     const all = voters(facts).length;
     const alive = runningVoterCount(facts);
     const needed = quorumSize(facts);
+    const knowsLeader = reporting(facts).some(({ report }) => report.leader !== 0n);
     if (alive < needed) {
       if (facts.hasQuorum === true) return [];
       const count = `Only ${alive} of ${all} voters answer, and a write needs ${needed}.`;
-      if (facts.hasQuorum === null) {
+      // The status may have come from an isolated member, while another one follows a leader.
+      if (facts.hasQuorum === null || knowsLeader) {
         const what = `The cluster has not confirmed that it accepts writes. ${count}`;
         const remedy = "Check again in a few seconds, and from the machine of another member.";
         return [{ severity: "fault", what, remedy }];
@@ -144,8 +146,10 @@ const quorum: ClusterCheck = {
         "cairn util snapshot restore FILE, or start it with --force-new-cluster";
       return [{ severity: "fault", what, remedy }];
     }
-    if (facts.hasQuorum === false && reporting(facts).length === 0) {
-      const what = "The member that answered has no leader and rejects writes.";
+    if (facts.hasQuorum === false && !knowsLeader) {
+      const leaderless = reporting(facts).filter(({ isLearner }) => !isLearner).length;
+      const subject = leaderless >= needed ? "The cluster" : "The member that answered";
+      const what = `${subject} has no leader and rejects writes.`;
       return [{ severity: "fault", what, remedy: CHECK_PEER_URLS }];
     }
     if (alive > needed || all < 3) return [];
@@ -218,7 +222,7 @@ const alarms: ClusterCheck = {
           "cairn ctl compaction REVISION. Then run: cairn ctl alarm disarm";
         return { severity: "fault", what, remedy };
       }
-      const what = `The data of ${name} differs from that of the others.`;
+      const what = `The cluster rejects writes: the data of ${name} differs from that of the others.`;
       const remedy =
         "Find out who is right: cairn ctl endpoint hashkv --cluster. Then stop the wrong one and run: " +
         "cairn util repair --data-dir=DIR --from-peers --replace=database --endpoints=URLS";
@@ -441,6 +445,7 @@ function isOpenToOthers(endpoint: string, { isAskedAnonymously }: ClusterFacts):
 export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   quorum,
   alarms,
+  memory,
   members,
   size,
   leader,
@@ -450,7 +455,6 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   space,
   quotas,
   history,
-  memory,
   disk,
   network,
   archive,

@@ -31,6 +31,8 @@ export interface Session {
   readonly endpoints: readonly string[];
   /** Reason why the last attempt at an endpoint failed. */
   readonly failures: ReadonlyMap<string, string>;
+  /** Endpoints that had an open connection when an attempt failed. */
+  readonly reached: ReadonlySet<string>;
   /** Options for calls limited by --command-timeout. */
   readonly bounded: CallOptions;
 }
@@ -82,6 +84,7 @@ async function openSession(
     throw new ExitError(ExitCode.badConnection, "etcdclient: no available endpoints");
   }
   const failures = new Map<string, string>();
+  const reached = new Set<string>();
   const options: ClientOptions = {
     clock: context.clock,
     endpoints,
@@ -96,6 +99,7 @@ async function openSession(
       // The command itself called it off.
       if (failure.code === GrpcCode.Canceled) return;
       failures.set(failure.endpoint, innermostText(failure.description));
+      if (failure.peer !== null) reached.add(failure.endpoint);
       if (!isQuiet) logAttempt(context, failure);
     },
   };
@@ -107,7 +111,7 @@ async function openSession(
     throw exitErrorOf(error, ExitCode.badConnection);
   }
   const bounded = { timeoutMs: flags.number("command-timeout") };
-  return { context, client, printer, endpoints, failures, bounded };
+  return { context, client, printer, endpoints, failures, reached, bounded };
 }
 
 const INNER_ERROR = /^(?:auth: |bcrypt: |RangeStream )/;

@@ -18,8 +18,11 @@ import { MetricsPage } from "./metrics-page.ts";
 
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
 
-/** Collects the facts. Throws the client's error if no endpoint answers. */
-export async function clusterFacts(session: Session): Promise<ClusterFacts> {
+/**
+ * Collects the facts, and adds a sentence to `unchecked` for each source that cannot be read. Throws
+ * the client's error if no endpoint answers.
+ */
+export async function clusterFacts(session: Session, unchecked: string[]): Promise<ClusterFacts> {
   const { client, bounded, context } = session;
   // The member list of a single member is enough, and available without a majority.
   const list = await client.cluster.memberList({ linearizable: false }, bounded);
@@ -29,7 +32,7 @@ export async function clusterFacts(session: Session): Promise<ClusterFacts> {
       name,
       isLearner,
       endpoint: clientURLs[0] ?? "",
-      ...(await answersOf(session, clientURLs[0])),
+      ...(await answersOf(session, clientURLs[0], unchecked)),
     })),
   );
   const alive = members.find(({ problem }) => problem === null)?.endpoint;
@@ -39,6 +42,7 @@ export async function clusterFacts(session: Session): Promise<ClusterFacts> {
     quorumOf(session),
     members.every(({ problem }) => problem === null) ? [] : downIdsOf(session, members),
   ]);
+  if (alarms === null) unchecked.push("The alarms could not be read.");
   return {
     nowMs: context.clock.wallMs(),
     members,
@@ -79,6 +83,7 @@ async function downIdsOf(
 async function answersOf(
   session: Session,
   endpoint: string | undefined,
+  unchecked: string[],
 ): Promise<Pick<MemberFacts, "problem" | "report"> & { readonly isOfEtcd?: boolean }> {
   if (endpoint === undefined) return { problem: "it never started", report: null };
   try {
@@ -87,6 +92,11 @@ async function answersOf(
     );
     const vars = await memberPage(session, endpoint, "/debug/vars");
     const page = await memberPage(session, endpoint, "/metrics");
+    if (page.status !== 200) {
+      const reason = page.status === 0 ? page.text : `HTTP status ${page.status}`;
+      const consequence = "so its disk, memory, network and archive were not checked";
+      unchecked.push(`The metrics of ${endpoint} could not be read (${reason}), ${consequence}.`);
+    }
     const clockAheadMs = aheadMs(page, session.context.clock.wallMs());
     const metrics = new MetricsPage(page.text);
     const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;

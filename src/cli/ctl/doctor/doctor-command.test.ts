@@ -62,3 +62,25 @@ test("a login that fails because of corruption advises a restore", async () => {
   expect(stdout).toContain("restore a snapshot");
   expect(stdout).not.toContain("Name a user");
 });
+
+test("a login that cannot connect is reported as unreachable, not as a wrong user", async () => {
+  const fake = await FakeMember.start(() => {});
+  await fake.stop();
+  const args = ["doctor", "--user=root:1", "--dial-timeout=200ms"];
+  const { stdout } = await runOurs({ args }, fake.endpoint);
+  expect(stdout).toContain("may only be unreachable from here");
+});
+
+test("doctor names what it could not check instead of reporting that all is well", async () => {
+  const fake = await FakeMember.start((name: string, _request: unknown, call: FakeCall) => {
+    if (name === "Alarm") return call.finish(GrpcCode.PermissionDenied, "denied");
+    const members = [{ ID: 1n, name: "m1", clientURLs: [`http://${fake.endpoint}`] }];
+    call.answer({ members, leader: 1n });
+  });
+  const { code, stdout } = await runOurs({ args: ["doctor"] }, fake.endpoint);
+  await fake.stop();
+  expect(stdout).toMatch(
+    /^NOTE +The alarms could not be read.\nNOTE +The metrics of .*\nNo problems/,
+  );
+  expect(code).toBe(0);
+});

@@ -45,24 +45,28 @@ export const doctorCommand: Command<ControlContext> = {
       return;
     }
     // A failed login is a finding, too: it fails while most members are down.
-    const work = async (session: Session) =>
-      report(context, CLUSTER_CHECKS, await clusterFindings(session), isJson);
+    const work = async (session: Session) => {
+      const unchecked: string[] = [];
+      const findings = await clusterFindings(session, unchecked);
+      report(context, CLUSTER_CHECKS, findings, isJson, unchecked.sort());
+    };
     await withSession(context, flags, work, { logsIn: false, isQuiet: true });
   },
 };
 
-async function clusterFindings(session: Session): Promise<NamedFinding[]> {
+async function clusterFindings(session: Session, unchecked: string[]): Promise<NamedFinding[]> {
   let isLoggedIn = false;
   try {
     await session.client.logIn();
     isLoggedIn = true;
-    return findingsOf(CLUSTER_CHECKS, await clusterFacts(session));
+    return findingsOf(CLUSTER_CHECKS, await clusterFacts(session, unchecked));
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     if (error.message === errNotSupportedForLearner.message)
       return [asksLearner(session.endpoints)];
     if (error.code === GrpcCode.DataLoss) return [isCorrupt(errorText(error))];
-    if (!isLoggedIn || !isLostAnswer(error)) return [loginFails(errorText(error))];
+    const isLoginFailure = !isLoggedIn && session.reached.size > 0;
+    if (isLoginFailure || !isLostAnswer(error)) return [loginFails(errorText(error))];
     return [
       nobodyAnswers(
         session.endpoints,
@@ -87,7 +91,9 @@ function isCorrupt(problem: string): NamedFinding {
     check: "corruption",
     severity: "fault",
     what: `The member rejects requests: ${problem}.`,
-    remedy: "Check the disk, and then restore a snapshot: cairn util snapshot restore",
+    remedy:
+      "Check its disk. A member with peers repairs itself. Only if it has none, restore a snapshot: " +
+      "cairn util snapshot restore",
   };
 }
 
@@ -109,8 +115,8 @@ function nobodyAnswers(endpoints: readonly string[], problem: string): NamedFind
     what: `No member answers at ${endpoints.join(", ")}: ${problem}.`,
     remedy:
       certificateRemedy(problem) ??
-      "Name a member's client URL in --endpoints. Where none runs, look at the last lines of its log, " +
-        "and at its files: cairn ctl doctor --data-dir=DIR",
+      "The cluster may only be unreachable from here, so check --endpoints and the network first. If a " +
+        "member is not running, read the end of its log and check its files: cairn ctl doctor --data-dir=DIR",
   };
 }
 
@@ -119,15 +125,20 @@ function report(
   checks: readonly Check<never>[],
   findings: readonly NamedFinding[],
   isJson: boolean,
+  unchecked: readonly string[] = [],
 ): void {
-  if (isJson) io.stdout.write(`${JSON.stringify({ findings })}\n`);
-  else {
+  const isComplete = unchecked.length === 0;
+  if (isJson) {
+    io.stdout.write(`${JSON.stringify(isComplete ? { findings } : { findings, unchecked })}\n`);
+  } else {
     for (const { severity, what, remedy } of findings) {
       const word = severity === "fault" ? "BROKEN" : "RISK  ";
       io.stdout.write(`${word}  ${plainLine(what)}\n        ${plainLine(remedy)}\n`);
     }
     const questions = `${checks.length} questions asked`;
-    io.stdout.write(findings.length === 0 ? `All is well: ${questions}.\n` : `${questions}.\n`);
+    for (const sentence of unchecked) io.stdout.write(`NOTE    ${plainLine(sentence)}\n`);
+    const verdict = isComplete ? "All is well" : "No problems were found in what could be checked";
+    io.stdout.write(findings.length === 0 ? `${verdict}: ${questions}.\n` : `${questions}.\n`);
   }
   if (findings.length === 0) return;
   const isBroken = findings.some(({ severity }) => severity === "fault");
