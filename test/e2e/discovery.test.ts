@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { utf8 } from "../../src/base/bytes.ts";
 import { Client } from "../../src/client/index.ts";
 import { BunClock } from "../../src/io/bun/index.ts";
+import { longTest } from "../long-test.ts";
 import { referenceDirectory } from "../reference.ts";
 import {
   freePort,
@@ -27,11 +28,11 @@ function clientOf({ endpoint }: Member): Client {
   return new Client({ clock, endpoints: [endpoint] });
 }
 
-async function joining(name: string, registry: Member): Promise<Member> {
+async function joining(name: string, registry: Member, ...more: string[]): Promise<Member> {
   const ports = { client: await freePort(), peer: await freePort() };
   const directory = mkdtempSync(join(tmpdir(), "cairn-discovery-"));
   const endpoints = `--discovery-endpoints=${registry.endpoint}`;
-  const flags = [`--name=${name}`, "--discovery-token=t1", endpoints];
+  const flags = [`--name=${name}`, "--discovery-token=t1", endpoints, ...more];
   const member = spawnMember({ kind: "cairn", flags, isDiscovered: true }, directory, ports);
   members.push(member);
   return member;
@@ -66,4 +67,20 @@ describe("a new cluster meets at a registry", () => {
       TEST_MS,
     );
   }
+});
+
+longTest("a member logs in at the registry with an auth token", async () => {
+  const registry = await startMember({ kind: "cairn" });
+  members.push(registry);
+  const client = clientOf(registry);
+  await client.kv.put({ key: utf8("/_etcd/registry/t1/_config/size"), value: utf8("1") });
+  await client.auth.userAdd({ name: "root", password: "secret" });
+  await client.auth.roleAdd({ name: "root" });
+  await client.auth.userGrantRole({ user: "root", role: "root" });
+  await client.auth.authEnable({});
+  const { token } = await client.auth.authenticate({ name: "root", password: "secret" });
+  client.close();
+  const member = await joining("one", registry, `--discovery-auth-token=${token}`);
+  await until(() => member.log().includes("discovery joined cluster successfully"));
+  expect(member.log()).not.toContain(token);
 });

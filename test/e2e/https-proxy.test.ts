@@ -7,6 +7,7 @@ import { longTest } from "../long-test.ts";
 import { LoopbackProxy } from "../loopback-proxy.ts";
 import { referenceDirectory, referenceProgram } from "../reference.ts";
 import { startMember } from "../reference-etcd.ts";
+import { until } from "../until.ts";
 
 longTest("commands reach a member through the proxy, except on loopback", async () => {
   const member = await startMember({ kind: "cairn" });
@@ -32,6 +33,10 @@ longTest("commands reach a member through the proxy, except on loopback", async 
     const top = (endpoint) => [...ctl, `--endpoints=${endpoint}`, "top", "--once"];
     expect(await requestsOf(top(remote))).toContain(`GET http://${remote}/debug/top`);
     expect(await requestsOf(top(member.url))).toEqual([]);
+    const copy = ["make-mirror", "--prefix=a", "--dest-prefix=b", remote];
+    const cmd = [...ctl, `--endpoints=${member.url}`, ...copy];
+    const mirror = Bun.spawn({ cmd, env: { HTTPS_PROXY: url }, stdout: "ignore" });
+    await until(() => proxy.requests.includes(`CONNECT ${remote}`)).finally(() => mirror.kill());
   } finally {
     proxy.server.close();
     await member.remove();
