@@ -214,6 +214,25 @@ test("a follower that stops archives what its leader has not", async () => {
   expect(await fixture.archived()).toBe(2);
 });
 
+test("after the archive was emptied, a leader continues the timeline that another one began", async () => {
+  const timeline = "0000000000000005-0003";
+  const first = new ArchivingMember(log);
+  first.isLeading = true;
+  fixture.write(first);
+  await log.advance(5000);
+  await writeEvery(1000, 2, first);
+  expect(await stop(first)).toBeNull();
+  const current = first.epoch!.timeline;
+  for (const [name, bytes] of [...fixture.store.objects]) {
+    if (name.includes("/log/")) fixture.store.objects.set(name.replace(current, timeline), bytes);
+  }
+  const next = new ArchivingMember(log, { timeline, epoch: 0 });
+  next.isLeading = true;
+  await writeEvery(1000, 3, next);
+  expect(next.archiver.timeline()).toBe(current);
+  expect(await log.files.timelines()).toEqual([current]);
+});
+
 test("an idle member fills an emptied archive again", async () => {
   const { member, timeline } = await startAlone({ isSynced: true });
   await writeEvery(1000, 3, member);

@@ -50,6 +50,12 @@ export class NoLeader extends Error {
  */
 type Relation = "continues" | "trimmed" | "unrelated";
 
+interface Found {
+  readonly end: Position;
+  readonly begun: Timeline | null;
+  readonly relation: Relation;
+}
+
 export interface WriterDeps {
   readonly archive: ArchiveFiles;
   readonly source: LogSource;
@@ -239,9 +245,7 @@ export class TimelineWriter {
   }
 
   /** Returns the latest timeline that this member's log belongs to, or else its own one, or null. */
-  async #search(
-    mayBeAhead: boolean,
-  ): Promise<{ end: Position; begun: Timeline | null; relation: Relation } | null> {
+  async #search(mayBeAhead: boolean): Promise<Found | null> {
     const { archive, source } = this.#deps;
     const own = this.#own;
     const isAlone = source.isAlone() && own !== null;
@@ -250,28 +254,42 @@ export class TimelineWriter {
     const names = new Set([...listed, ...(isOfCluster ? [own.timeline] : [])].sort().reverse());
     this.#searched = names;
     for (const timeline of names) {
-      const begun = await timelineOf(archive, timeline).catch((error: unknown) => {
-        // A copy of this cluster may use keys of its own.
-        if (error instanceof MissingKey && own !== null && timeline !== own.timeline) return error;
-        throw error;
-      });
-      if (begun instanceof MissingKey) continue;
-      const isOwn = await this.#isOwn(timeline, begun);
-      // Corruption in a timeline of other members must not keep this one from archiving.
-      const end = await findEnd(archive, timeline).catch((error: unknown) => {
-        if (isOwn) throw error;
-        damageOf(error);
-        return null;
-      });
-      if (end === null || (successorOf(end) !== "" && !source.isAlone())) continue;
-      const isAhead = end.last.index > source.committed();
-      if (mayBeAhead && isAhead && (isOwn || own === null)) {
-        return { end, begun, relation: "continues" };
-      }
-      const relation = await this.#relationTo(end, isOwn);
-      if (relation === "continues" || isOwn) return { end, begun, relation };
+      const found = await this.#compare(timeline, mayBeAhead);
+      if (found === null) continue;
+      if (found.begun !== null || source.isAlone()) return found;
+      // The archive was emptied, and another member may have archived this cluster under a new name.
+      const current = (await readCurrent(archive))?.timeline ?? timeline;
+      const isOther = current !== timeline && names.has(current);
+      const other = isOther ? await this.#compare(current, false) : null;
+      return other?.relation === "continues" ? other : found;
     }
     return null;
+  }
+
+  /** Returns null if the timeline is neither this member's own nor one that its log continues. */
+  async #compare(timeline: string, mayBeAhead: boolean): Promise<Found | null> {
+    const { archive, source } = this.#deps;
+    const own = this.#own;
+    const begun = await timelineOf(archive, timeline).catch((error: unknown) => {
+      // A copy of this cluster may use keys of its own.
+      if (error instanceof MissingKey && own !== null && timeline !== own.timeline) return error;
+      throw error;
+    });
+    if (begun instanceof MissingKey) return null;
+    const isOwn = await this.#isOwn(timeline, begun);
+    // Corruption in a timeline of other members must not keep this one from archiving.
+    const end = await findEnd(archive, timeline).catch((error: unknown) => {
+      if (isOwn) throw error;
+      damageOf(error);
+      return null;
+    });
+    if (end === null || (successorOf(end) !== "" && !source.isAlone())) return null;
+    const isAhead = end.last.index > source.committed();
+    if (mayBeAhead && isAhead && (isOwn || own === null)) {
+      return { end, begun, relation: "continues" };
+    }
+    const relation = await this.#relationTo(end, isOwn);
+    return relation === "continues" || isOwn ? { end, begun, relation } : null;
   }
 
   /** Returns whether this member wrote a timeline, or the one that it continues after a gap. */

@@ -29,6 +29,7 @@ export interface Sent {
 interface Lease {
   promisedUntilMs: number;
   endMs: number;
+  endedBy?: Instance;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -171,6 +172,9 @@ export class Ledger {
     this.#responded(sent, "lease renewal", 0);
     if (this.#retired.has(sent.instance)) return;
     const lease = this.#leaseOf(id);
+    // Backup mode loses the last entries of an instance that does not stop cleanly, also a revocation.
+    const { ending = null } = lease.endedBy ?? {};
+    if (!this.isLinearizable && ending !== null && ending !== "stopped") lease.endMs = NEVER;
     lease.promisedUntilMs = Math.max(lease.promisedUntilMs, sent.beginMs + ttlSeconds * 1000);
     this.#checkLease(id, lease);
   }
@@ -181,6 +185,7 @@ export class Ledger {
     const lease = this.#leaseOf(id);
     if (lease.endMs === NEVER) this.#stage.count("checked: lease expiry");
     lease.endMs = Math.min(lease.endMs, this.#stage.nowMs);
+    lease.endedBy = instance;
     this.#checkLease(id, lease);
   }
 
