@@ -154,7 +154,7 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     logger.warn("the disk lacks writes that the archive has");
     return restore(start, own.timeline);
   }
-  const hasRunSince = hasEntry(options, appliedIndex, end.last.index + 1);
+  const hasRunSince = appliedIndex > end.last.index || hasLaterTerm(options, end);
   const idleMs = hasRunSince ? 0 : idleSince(end, clock.wallMs());
   return { ...asBefore, idleMs: idleMs > 0 ? Math.min(idleMs, await storedAge(archive, end)) : 0 };
 }
@@ -280,6 +280,16 @@ function hasDiverged({ archive, options }: Start, { last }: Position): boolean {
   const reader = new LogReader(options.disk, options.walDirectory, last.index - 1);
   const [entry] = runSteps(reader.read(last.index)) ?? [];
   return entry !== undefined && !isSameEntry(archive.tools, entry, last);
+}
+
+/** Every start begins a new term. A stop may leave entries of its own term, such as expired leases. */
+function hasLaterTerm({ disk, walDirectory }: MemberOptions, { last }: Position): boolean {
+  const reader = new LogReader(disk, walDirectory, last.index);
+  for (;;) {
+    const entries = runSteps(reader.read(reader.after + 1));
+    if (entries === null) return false;
+    if (entries[0]!.term > last.term) return true;
+  }
 }
 
 /** Returns whether the database or the log on the disk has an entry. */

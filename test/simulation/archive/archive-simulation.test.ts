@@ -34,4 +34,5 @@ test.each([
   ["a cluster replaces a current timeline of which only the name is left", 2630, undefined],
   ["no base is dated by a clock that has just gone back", 612, undefined],
   ["a clock that was ahead is not trusted because the next one is behind", 5926, undefined],
+  ["a lease that expires during an idle stop does not keep the others alive", 6200, undefined],
 ] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));
