@@ -1,5 +1,5 @@
 // Runs the scenarios with the built library on Node, Bun and Deno, against cairn and a real etcd. CAIRN_CLIENT_RUNS
-// chooses others, such as "node-etcd,bun-cairn-tls".
+// chooses others, such as "node-etcd,bun-cairn-tls". The remaining combinations run only the sequences of faults.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,10 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   node: ["node"],
   deno: ["deno", "run", "--allow-all"],
 };
-const chosen = (process.env.CAIRN_CLIENT_RUNS ?? "node-cairn-tls,bun-etcd,deno-cairn").split(",");
+const FULL_RUNS = ["node-cairn-tls", "bun-etcd", "deno-cairn"];
+const FAULT_RUNS = ["node-etcd", "bun-cairn", "deno-etcd"];
+const requested = process.env.CAIRN_CLIENT_RUNS?.split(",");
+const chosen = requested ?? [...FULL_RUNS, ...FAULT_RUNS];
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-client-"));
 
@@ -43,6 +46,21 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(directory, { recursive: true }));
 
+/** Lets the scenarios inject faults: POST /restart/MEMBER, or POST /SIGNAL/MEMBER. */
+function serveFaults(cluster: Cluster) {
+  return Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    idleTimeout: 0,
+    async fetch(request) {
+      const [, fault, member] = new URL(request.url).pathname.split("/");
+      if (fault === "restart") await cluster.restart(Number(member));
+      else process.kill(cluster.pids[Number(member)]!, fault);
+      return new Response();
+    },
+  });
+}
+
 describeLong("cairn-kv/client", () => {
   for (const run of chosen) {
     const [runtime, kind, tls] = run.split("-") as [string, MemberKind, "tls"?];
@@ -58,14 +76,17 @@ describeLong("cairn-kv/client", () => {
     test(run, async () => {
       const certificates = tls === undefined ? null : await writeCertificates(directory);
       const cluster = await Cluster.start(kind, 3, join(directory, run), certificates);
-      const { urls, pids } = cluster;
-      const argument = JSON.stringify({ urls, pids, ca: certificates?.ca });
-      const program = Bun.spawn([...command, join(directory, "scenarios.mjs"), argument], {
+      await using faults = serveFaults(cluster);
+      const { urls } = cluster;
+      const argument = JSON.stringify({ urls, faultsUrl: faults.url, ca: certificates?.ca });
+      const only = requested === undefined && FAULT_RUNS.includes(run) ? "two faults" : "";
+      const program = Bun.spawn([...command, join(directory, "scenarios.mjs"), argument, only], {
         stderr: "inherit",
       });
       const output = await new Response(program.stdout).text();
       await cluster.stop();
       console.log(output);
+      expect(output).toContain("ok: two faults");
       expect(output).not.toContain("FAILED");
       expect(await program.exited).toBe(0);
     });

@@ -1,11 +1,14 @@
 /**
  * Uses the client as programs do. Runs on Bun, Node and Deno, against any cluster of three members:
- * `RUNTIME scenarios.mjs '{"urls": [...], "pids": [...]}'`. Prints a line for each scenario.
+ * `RUNTIME scenarios.mjs '{"urls": [...], "faultsUrl": "..."}'`. Prints a line for each scenario.
  */
 import assert from "node:assert/strict";
+import { inspect } from "node:util";
+import { z } from "zod";
 import {
   CanceledError,
   CompactedError,
+  type Condition,
   ConflictError,
   type ConnectOptions,
   connect as connectTo,
@@ -13,18 +16,21 @@ import {
   KvError,
   LeaseLostError,
   TimeoutError,
+  UnavailableError,
+  ValidationError,
 } from "../../src/client/public/index.ts";
+import { until } from "../until.ts";
 import { FlakyProxy } from "./flaky-proxy.ts";
 
 interface Cluster {
   readonly urls: readonly string[];
-  /** Process ids of the members, in the order of the URLs. */
-  readonly pids: readonly number[];
+  /** Server that restarts the members or sends signals to them. */
+  readonly faultsUrl: string;
   /** Certificate authority, if the URLs are https. */
   readonly ca?: string;
 }
 
-const { urls, pids, ca } = JSON.parse(process.argv[2]!) as Cluster;
+const { urls, faultsUrl, ca } = JSON.parse(process.argv[2]!) as Cluster;
 
 function connect(to: string | readonly string[], options: ConnectOptions = {}): Kv {
   return connectTo(to, { ...options, tls: ca === undefined ? undefined : { ca } });
@@ -44,6 +50,60 @@ function aborted(signal: AbortSignal): Promise<KvError> {
     if (signal.aborted) resolve(signal.reason);
     signal.addEventListener("abort", () => resolve(signal.reason));
   });
+}
+
+/** Members are numbered in the order of the URLs. */
+async function inject(fault: "restart" | NodeJS.Signals, member: number): Promise<void> {
+  const response = await fetch(`${faultsUrl}${fault}/${member}`, { method: "POST" });
+  assert(response.ok, await response.text());
+}
+
+/** Retries a call for as long as it gets no response. */
+async function untilAnswered<Result>(call: () => Promise<Result>): Promise<Result> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof TimeoutError || error instanceof UnavailableError)) throw error;
+    }
+  }
+}
+
+/**
+ * Holds a lock, a term and a lease, and watches, while faults happen. After each fault, `check` requires that a fenced
+ * write succeeds, that nothing was lost, and that both kinds of watch deliver the write exactly once.
+ */
+async function withWorkload(
+  namespace: string,
+  faults: (check: () => Promise<void>, isConnected: (member: number) => boolean) => Promise<void>,
+): Promise<void> {
+  const states = new Map<string, string>();
+  const kv = connect(urls, { namespace, onConnection: ({ url, type }) => states.set(url, type) });
+  const lock = await kv.lock("lock", { ttl: "30s" });
+  const term = (await kv.elect("election", "me", { ttl: "30s" }).next()).value!;
+  const lease = await kv.lease("30s");
+  const { revision } = await kv.put("registered", "", { lease });
+  const watches = [kv.watch("k/", { after: revision }), kv.watch("k/", { snapshot: true })];
+  let count = 0;
+  async function check(): Promise<void> {
+    const key = `k/${count++}`;
+    const changes = Promise.all(watches.map((watch) => watch.next()));
+    changes.catch(() => {}); // It is awaited below.
+    const conditions = [lock.fence, term.fence, kv.revision(key).is(0)];
+    // A write to a member that has just failed has an unknown outcome, so it is retried with a condition.
+    const timeout = "1s";
+    await untilAnswered(() => kv.if(conditions, (t) => t.put(key, ""), undefined, { timeout }));
+    const entries = await untilAnswered(() => kv.getMany([key, "registered"], { timeout }));
+    assert(!entries.includes(null), "the fences hold and the lease is alive");
+    for (const { value } of await changes) assert.equal(value!.entry.key, key);
+    assert(![lock, term, lease].some(({ signal }) => signal.aborted));
+  }
+  try {
+    await check();
+    await faults(check, (member) => states.get(urls[member]!) === "connected");
+  } finally {
+    await kv.close();
+  }
 }
 
 const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
@@ -130,6 +190,90 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
       { tries: 2 },
     );
     assert((await failure(one)) instanceof ConflictError);
+  },
+
+  async "keys with a TTL expire, and failed puts leave no lease"(kv) {
+    const leases = async () => (await kv.etcd.leaseLeases()).leases.map(({ ID }) => ID);
+    const { revision } = await kv.put("a", "1", { ttl: "2s", ifRevision: 0 });
+    const before = await leases();
+    const conflict = await failure(kv.put("a", "2", { ttl: "1h", ifRevision: 1 }));
+    assert(conflict instanceof ConflictError);
+    assert.equal((await failure(kv.put("b", "v".repeat(3e6), { ttl: "1h" }))).code, "LIMIT");
+    // The list of leases is local to a member, which may be a moment behind.
+    await until(async () => (await leases()).every((id) => before.includes(id)));
+    const changes = kv.watch("a", { after: revision });
+    assert.equal((await changes.next()).value!.type, "delete");
+  },
+
+  async "getMany reads one revision"(kv) {
+    const names = ["a", ...Array.from({ length: 400 }, (_, n) => `none/${n}`), "z"];
+    const write = (n: number) => kv.if([], (t) => [t.put("a", `${n}`), t.put("z", `${n}`)]);
+    const { revision } = await write(0);
+    for (let n = 1; n <= 5; n++) {
+      const [entries] = await Promise.all([kv.getMany(names, { mayBeOld: n === 5 }), write(n)]);
+      assert.equal(entries.length, names.length);
+      assert.equal(entries[0]!.revision, entries.at(-1)!.revision);
+    }
+    assert.equal((await kv.getMany(["z", "b", "a"], { at: revision })).join(), "0,,0");
+  },
+
+  async "cursors outlive a compaction"(kv) {
+    await kv.if([], (t) => ["a", "b", "c", "d"].map((key) => t.put(key, "")));
+    const read = async (options: object) => {
+      const page = kv.list("", { limit: 2, ...options });
+      let keys = "";
+      for await (const { key } of page) keys += key;
+      return { keys, cursor: page.cursor, revision: page.revision };
+    };
+    const [first, last] = [await read({}), await read({ reverse: true })];
+    const { cursor, revision: at } = first;
+    await kv.delete("c");
+    assert.deepEqual(await read({ cursor, at }), { keys: "cd", cursor: null, revision: at });
+    await kv.etcd.compact({ revision: (await kv.put("e", "")).revision });
+    await until(() =>
+      read({ cursor, at }).then(
+        () => false,
+        (error) => error instanceof CompactedError,
+      ),
+    );
+    const [second, back] = [
+      await read({ cursor }),
+      await read({ cursor: last.cursor, reverse: true }),
+    ];
+    assert.deepEqual([first.keys, second.keys, last.keys, back.keys], ["ab", "de", "dc", "ba"]);
+    assert.deepEqual([second.cursor, back.cursor], [null, null]);
+  },
+
+  async "a watch reports the end of an empty snapshot"(kv) {
+    const events = kv.watch("k/", { snapshot: true, ready: true });
+    const ready = (await events.next()).value!;
+    const { revision } = await kv.put("k/1", "");
+    assert(ready.type === "ready" && ready.revision < revision);
+    assert.equal((await events.next()).value!.type, "put");
+  },
+
+  async "values are validated, and entries are readable"(kv) {
+    const schema = z.object({ level: z.number() });
+    assert((await failure(kv.put("a", { json: {}, schema }))) instanceof ValidationError);
+    await kv.put("a", { json: { level: 3 }, schema });
+    const entry = (await kv.get("a"))!;
+    assert.equal(entry.json(schema).level, 3);
+    assert.equal((await Response.json(entry).json()).value, '{"level":3}');
+    assert.match(inspect(entry), /^Entry \{\s+key: .a.,\s+value: .+level/);
+  },
+
+  async "one of many tryLock calls succeeds, and its fence ends with it"(kv) {
+    const attempts = await Promise.all(Array.from({ length: 6 }, () => kv.tryLock("l")));
+    const [lock, ...others] = attempts.filter((each) => each !== null);
+    assert.deepEqual([others.length, await kv.count("l/"), await kv.tryLock("l")], [0, 1, null]);
+    const write = async (fence: Condition) => (await kv.if(fence, (t) => t.put("a", ""))).succeeded;
+    assert(await write(lock!.fence));
+    const waiting = kv.lock("l");
+    await until(async () => (await kv.count("l/")) === 2);
+    await lock!.release();
+    const next = await waiting;
+    assert.deepEqual([await write(lock!.fence), await write(next.fence)], [false, true]);
+    assert(next.token > lock!.token);
   },
 
   async "a watch survives its connections"(kv) {
@@ -321,10 +465,35 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     }
   },
 
+  "two faults: two members restart, and then the third one hangs": () =>
+    withWorkload("restarts/", async (check, isConnected) => {
+      for (const member of [0, 1]) {
+        await inject("SIGKILL", member);
+        await until(() => !isConnected(member));
+        await check();
+        await inject("restart", member);
+        // No call asks for this connection.
+        await until(() => isConnected(member));
+      }
+      await inject("SIGSTOP", 2);
+      await check().finally(() => inject("SIGCONT", 2));
+      await check();
+    }),
+
+  "two faults: a member is killed, and then the cluster loses quorum": () =>
+    withWorkload("quorum/", async (check, isConnected) => {
+      await inject("SIGKILL", 0);
+      await check();
+      await inject("SIGKILL", 1);
+      await until(() => !isConnected(1));
+      await Promise.all([check(), inject("restart", 0), inject("restart", 1)]);
+      await check();
+    }),
+
   async "members that are killed lose nothing"(kv) {
     const acknowledged: string[] = [];
     for (let n = 0; n < 150; n++) {
-      if (n === 50) process.kill(pids[0]!, "SIGKILL");
+      if (n === 50) await inject("SIGKILL", 0);
       const name = `k/${n}`;
       const wait = () => new Promise((resolve) => setTimeout(resolve, 20));
       await kv.put(name, "").then(
@@ -366,6 +535,13 @@ for (const [name, run] of Object.entries(scenarios)) {
   }
   clearTimeout(timer!);
   await kv.close();
+}
+
+// A leader keeps the program running, even if it only waits for the end of its term.
+for await (const term of connect(urls).elect("last", "me")) {
+  setTimeout(() => term.release(), 200).unref();
+  await aborted(term.signal);
+  break;
 }
 
 // The program ends although nobody closes this client.

@@ -74,6 +74,7 @@ export class Cluster {
   readonly directory: string;
   readonly certificates: Certificates | null;
   readonly #children: ReturnType<typeof Bun.spawn>[] = [];
+  readonly #launchers: (() => ReturnType<typeof Bun.spawn>)[] = [];
   #ports: number[] = [];
   #leader = 0;
 
@@ -148,6 +149,14 @@ export class Cluster {
     });
   }
 
+  /** Kills a member if it is still running, starts it again, and waits until all members serve. */
+  async restart(at: number): Promise<void> {
+    this.#children[at]!.kill("SIGKILL");
+    await this.#children[at]!.exited;
+    this.#children[at] = this.#launchers[at]!();
+    await this.#findLeader();
+  }
+
   async stop(): Promise<void> {
     for (const child of this.#children) child.kill("SIGKILL");
     await Promise.all(this.#children.map(({ exited }) => exited));
@@ -170,7 +179,8 @@ export class Cluster {
         ...["--quota-backend-bytes", String(QUOTA_BYTES), ...this.#secureFlags()],
       ];
       const log = join(this.directory, `${name}.log`);
-      this.#children.push(spawnChild([...serverCommand(this.kind), ...flags], log));
+      this.#launchers.push(() => spawnChild([...serverCommand(this.kind), ...flags], log));
+      this.#children.push(this.#launchers[at]!());
     }
     await this.#findLeader();
   }
