@@ -28,6 +28,7 @@ export function connectionReporter(
   listener: ((event: ConnectionEvent) => void) | undefined,
 ): (url: string, failure: string | null) => void {
   const reasons = new Map<string, string | null>();
+  const warned = new Set<string>();
   return (url, failure) => {
     const reason = failure === null ? null : connectionFailureText(failure);
     if (reasons.get(url) !== reason) {
@@ -41,7 +42,8 @@ export function connectionReporter(
       } as const)
         .then(listener)
         .catch((error: unknown) => warnOnce(`onConnection threw ${String(error)}`));
-    } else if (listener === undefined && reason !== null && TLS_FAILURE.test(reason)) {
+    } else if (listener === undefined && !warned.has(url) && TLS_FAILURE.test(reason ?? "")) {
+      warned.add(url);
       // Watches and locks retry without a time limit, so they would otherwise wait silently.
       warnOnce(`cannot connect to ${url}, and will keep retrying: ${reason}`);
     }
