@@ -13,7 +13,9 @@ async function work(name) {
     // The signal aborts when the office is lost, before anybody else can get it.
     for (let job = first; job < first + 3 && !term.signal.aborted; job++) {
       await doJob(job, term.token);
-      await kv.put("jobs/next", { json: job + 1 });
+      // The fence keeps a leader that was paused, and has been replaced, from resetting the counter.
+      const { succeeded } = await kv.if(term.fence, (t) => t.put("jobs/next", { json: job + 1 }));
+      if (!succeeded) break;
     }
     console.log(`${name} led and did the jobs ${first} to ${(await nextJob(kv)) - 1}`);
     break; // Leaving the loop gives the office to the next worker.

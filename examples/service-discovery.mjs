@@ -18,10 +18,12 @@ async function register(name, address) {
 class Directory extends EventTarget {
   #addresses = new Map();
   #next = 0;
+  #isReady = false;
 
   async follow(kv, signal) {
-    for await (const { type, entry } of kv.watch(PREFIX, { snapshot: true, signal })) {
-      if (type === "put") this.#addresses.set(entry.key, entry.text());
+    for await (const { type, entry } of kv.watch(PREFIX, { snapshot: true, ready: true, signal })) {
+      if (type === "ready") this.#isReady = true;
+      else if (type === "put") this.#addresses.set(entry.key, entry.text());
       else this.#addresses.delete(entry.key);
       this.dispatchEvent(new Event("change"));
     }
@@ -31,6 +33,11 @@ class Directory extends EventTarget {
   pick() {
     const all = [...this.#addresses.values()];
     return all[this.#next++ % all.length];
+  }
+
+  /** Resolves once all servers that were registered at the start are known, even if there are none. */
+  async ready() {
+    while (!this.#isReady) await once(this, "change");
   }
 
   async has(count) {
@@ -44,7 +51,7 @@ const client = member.connect();
 const directory = new Directory();
 const following = directory.follow(client).catch(() => {}); // It ends when the client closes.
 
-await directory.has(2);
+await directory.ready();
 console.log("calls go to", directory.pick(), directory.pick(), directory.pick());
 await first.close();
 await directory.has(1);
