@@ -7,6 +7,7 @@ import { type KeyRecord, type Selection, type Store, TransferError } from "./sto
 const FORMAT = "cairn-export";
 const VERSION = 1;
 const LINE_LENGTH_MAX = 64 * 1024 * 1024;
+const LINE_ITEMS_MAX = 32;
 const RECORD_FIELDS = ["key", "value", "lease", "revision", "created", "version"];
 const EVERYTHING: Selection = { key: new Uint8Array(0), isPrefix: true };
 
@@ -104,6 +105,19 @@ function encodingOf([first, second]: Uint8Array): string {
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }
 
+/** Checks a line before it is parsed, because JSON with many small items takes many times its size in memory. */
+function hasManyItems(line: string): boolean {
+  let count = 0;
+  let isInString = false;
+  for (let at = 0; at < line.length && count <= LINE_ITEMS_MAX; at++) {
+    const character = line[at];
+    if (character === "\\") at++;
+    else if (character === '"') isInString = !isInString;
+    else if (!isInString && (character === "," || character === "[" || character === "{")) count++;
+  }
+  return count > LINE_ITEMS_MAX;
+}
+
 type Fields = Readonly<Record<string, unknown>>;
 
 class ExportParser {
@@ -149,6 +163,7 @@ class ExportParser {
   }
 
   #fieldsOf(line: string): Fields {
+    if (hasManyItems(line)) this.#fail("the line has more fields than a record can have");
     let json: unknown;
     try {
       json = JSON.parse(line);

@@ -18,7 +18,8 @@ export async function withRetries<Result>(
     try {
       return await call(attempt);
     } catch (error) {
-      if (attempt === ATTEMPTS_MAX || store.failureOf(error) !== "unavailable") throw error;
+      if (attempt === ATTEMPTS_MAX || store.sleep === undefined) throw error;
+      if (store.failureOf(error) !== "unavailable") throw error;
       await store.sleep(Math.min(RETRY_DELAY_MS * 2 ** attempt, RETRY_DELAY_MS_MAX));
     }
   }

@@ -56,15 +56,15 @@ export type Failure =
 
 export interface Store {
   readPage(request: PageRequest): Promise<Page>;
-  /** Reads the latest state of the keys in one transaction. Missing keys are undefined. */
+  /** Reads the latest state of the keys. Missing keys are undefined. */
   readKeys(keys: readonly Uint8Array[]): Promise<(StoredRecord | undefined)[]>;
   /** Returns the revision of the transaction, or null if a guard failed. */
   commit(transaction: Transaction): Promise<number | null>;
   isLeaseAlive(lease: string): Promise<boolean>;
   /** Classifies an error that one of the methods threw. Any other error ends the transfer. */
   failureOf(error: unknown): Failure | undefined;
-  /** Waits before a retry. */
-  sleep(ms: number): Promise<void>;
+  /** Waits before a retry. Without it, an unavailable cluster ends the transfer. */
+  sleep?(ms: number): Promise<void>;
 }
 
 /** A transfer or a file that is invalid. The message is meant for the user. */

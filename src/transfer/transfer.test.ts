@@ -188,6 +188,7 @@ test("invalid files are rejected with their line", async () => {
     [`${header}{"key":"b","value":""}`, "outside"],
     [`${header}{"key":"a","value":"","ttl":5}`, 'unknown field "ttl"'],
     [`${header}{"key":"a","value":"","lease":5}`, "lease must be"],
+    [`${header}{"key":"a,\\"","value":${"[".repeat(40)}`, "more fields"],
     [header + line + line, 'line 3: the key "a" is repeated'],
     [`${header}${line}{"end":true,"count":2}`, "another count"],
     [`${header}{"end":true,"count":0}\n${header}`, "continues after"],

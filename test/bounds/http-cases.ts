@@ -39,6 +39,15 @@ function decoded(name: string, value: (size: number) => string): HttpCase {
   return { name, request, ...GROWS, exceptions: { memory } };
 }
 
+function transferred(kind: string): HttpCase {
+  const request = async (member: MeasuredMember) => {
+    await member.call("DeleteRange", under("transferred/"));
+    await putKeys(member, "scratch/", member.size);
+    return { target: `/${kind}/scratch/?prefix&to=transferred/` };
+  };
+  return { name: "many keys", request };
+}
+
 /** Returns the cases of pages that take no parameters. */
 function pages(...paths: string[]): Record<string, HttpCase[]> {
   return Object.fromEntries(paths.map((path) => [`GET ${path}`, [at(path)]]));
@@ -137,6 +146,17 @@ export const HTTP_CASES: Record<string, readonly HttpCase[]> = {
       user: null,
       error: /^40[01]/,
     }),
+  ],
+  "POST /copy/*": [at("/copy/values/?prefix&to=scratch/&preview"), transferred("copy")],
+  "POST /move/*": [transferred("move")],
+  "POST /import": [
+    {
+      name: "many keys",
+      request: ({ size }) => {
+        const lines = times(size, (i) => JSON.stringify({ key: `${1e6 + i}`, value: "" }));
+        return { target: `/import?no-header&to=imported/${size}/`, body: utf8(lines.join("\n")) };
+      },
+    },
   ],
   "GET /locks/*": [at("/locks/queue")],
   "POST /locks/*": [at("/locks/queue?wait=10ms", { error: /^423/ })],

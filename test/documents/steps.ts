@@ -34,6 +34,9 @@ const packages = "`npm run packages` does the same";
 const PROXIED = { "m1.example:2379": "127.0.0.1:12379", "m2.example:2379": "127.0.0.1:22379" };
 const SERVES = { until: /ready to serve client requests/ };
 
+const ONE_MEMBER = `etcd --data-dir /tmp/m 2>/tmp/log &
+until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`;
+
 /** Three members with certificates of deploy/README.md, at the addresses that the pages use. */
 const THREE_MEMBERS = `
 cairn cert init
@@ -139,9 +142,17 @@ for use in server peer; do cairn cert issue $use m1; done`,
     },
   },
   "docs/http.md": {
-    before: `etcd --data-dir /tmp/m 2>/tmp/log &
-until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
+    before: ONE_MEMBER,
     steps: { "curl -N": { until: /^id: / } },
+  },
+  "docs/transfer.md": {
+    before: ONE_MEMBER,
+    steps: {
+      "cairn ctl put /app/color": { says: /^moved 1 key/m },
+      "cairn ctl export": { says: /^imported 2 keys/m },
+      "cairn ctl search": { says: /^\/app\/color/m },
+      "curl -X POST": { says: /(?:"applied":true.*){3}/s },
+    },
   },
   "docs/installing.md": {
     steps: {

@@ -140,7 +140,7 @@ function withoutWidths(table: string): string {
 
 /** Flags that etcdctl has since 3.6 and 3.7, and some of our own. */
 const laterFlags =
-  /^ +--(?:(?:min|max)-(?:create|mod)-rev|archive\S*|at|auth-jwt-token|decode|depth|max-recv-bytes|max-request-bytes|output-version|show-managed-fields|stream|timeline|tree)\b.*\n/gm;
+  /^ +--(?:(?:min|max)-(?:create|mod)-rev|archive\S*|at|auth-jwt-token|decode|depth|max-recv-bytes|max-request-bytes|output-version|separator|show-managed-fields|stream|timeline|tree)\b.*\n/gm;
 /** What a command does in a terminal as `cairn ctl`. */
 const ownDescription = /^DESCRIPTION:\n\t`cairn ctl .*\n(?:\t.*\n)*\n/m;
 

@@ -35,7 +35,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   raft: layer([]),
   kubernetes: layer(["api"]),
   doctor: layer(["api"]),
-  transfer: layer([], [], ["api"]),
+  transfer: layer(["api"]),
   wal: layer(["io"], [], ["raft"]),
   bbolt: layer(["io"]),
   database: layer(["bbolt", "io"]),
@@ -127,6 +127,7 @@ export const innerDoors: ReadonlySet<string> = new Set([
   "src/member/cluster/index.ts",
   "src/member/settings/index.ts",
   "src/mvcc/watch/index.ts",
+  "src/transfer/etcd/index.ts",
 ]);
 
 export interface Exception {

@@ -125,7 +125,7 @@ export interface ImportOf {
 
 const importPatterns = [
   /\b(?<what>import|export)\s+(?<clause>[\w\s{},*$"'-]*?)\s*\bfrom\s*["'](?<from>[^"']+)["']/g,
-  /(?<!")\bimport\s*(?<clause>)["'](?<from>[^"']+)["']/g,
+  /(?<!["/])\bimport\s*(?<clause>)["'](?<from>[^"']+)["']/g,
   /\b(?:import|require)\s*\(\s*(?<clause>)["'](?<from>[^"']+)["']/g,
 ];
 

@@ -47,6 +47,7 @@ const GET_FLAGS = [
     "draw the keys below [key] like folders; --limit is for each level (default 50)",
   ),
   { ...int64Flag("depth", "with --tree, number of levels"), default: "2" },
+  stringFlag("separator", "with --tree, characters that end a level, such as : or /:", "/"),
   ...ARCHIVE_FLAGS,
 ];
 
@@ -64,7 +65,9 @@ export const getCommand: Command<ControlContext> = {
       );
       return withSession(context, flags, (session) => printTree(session, asked));
     }
-    if (flags.changed("depth")) badArguments("--depth is only for --tree");
+    for (const name of ["depth", "separator"]) {
+      if (flags.changed(name)) badArguments(`--${name} is only for --tree`);
+    }
     const request = getRequest(flags);
     const at = flags.text("at");
     const moment = at === "" ? null : momentOf("at", at, context.clock.wallMs());

@@ -16,7 +16,7 @@ const ENTRIES = 50;
 const NUMBER_COLUMNS = 11;
 
 /** Flags of `get` that say something about a tree. */
-const MEANINGFUL = ["tree", "depth", "limit", "rev", "prefix"];
+const MEANINGFUL = ["tree", "depth", "separator", "limit", "rev", "prefix"];
 
 interface Entry {
   readonly name: Uint8Array;
@@ -36,6 +36,8 @@ export interface TreeRequest {
   readonly prefix: Uint8Array;
   readonly revision: number;
   readonly depth: number;
+  /** Characters that end a level. */
+  readonly separator: string;
   /** Most entries of a level. */
   readonly limit: number;
 }
@@ -48,7 +50,10 @@ export function treeRequest(flags: FlagSet, ownFlags: readonly string[]): TreeRe
   if (flags.text("write-out") !== "simple") badArguments("--tree is only for `--write-out=simple`");
   const [depth, limit] = [flags.number("depth"), flags.number("limit")];
   if (depth < 1 || limit < 0) badArguments("--depth and --limit must be positive");
+  const separator = flags.text("separator");
+  if (!/^[ -~]{1,8}$/.test(separator)) badArguments("--separator must be 1 to 8 ASCII characters");
   return {
+    separator,
     prefix: bytesOfArgument(prefix),
     revision: flags.number("rev"),
     depth,
@@ -86,8 +91,10 @@ type ReadLevel = (prefix: Uint8Array) => Promise<Level>;
 
 /** Members of cairn tell sizes, over HTTP. All others are asked over gRPC. */
 async function levelReader(session: Session, request: TreeRequest): Promise<ReadLevel> {
-  const { limit, revision } = request;
-  const query = `tree&limit=${limit}${revision === 0 ? "" : `&revision=${revision}`}`;
+  const { limit, revision, separator } = request;
+  let query = `tree&limit=${limit}${revision === 0 ? "" : `&revision=${revision}`}`;
+  // Older members reject this parameter, and are then asked over gRPC.
+  if (separator !== "/") query += `&separator=${encodeURIComponent(separator)}`;
   const pageOf = (endpoint: string, prefix: Uint8Array) => {
     // In the path, `fetch` would resolve the dots of a prefix such as "x/../".
     const name = urlOfKey(prefix).replace(/[&+]/g, encodeURIComponent);
@@ -120,7 +127,7 @@ function levelOf({ count, entries }: TreePage): Level {
 
 async function grpcReader(
   { client, bounded }: Session,
-  { prefix: top, limit, revision: asked }: TreeRequest,
+  { prefix: top, limit, revision: asked, separator }: TreeRequest,
 ): Promise<ReadLevel> {
   const countOf = (prefix: Uint8Array, revision: number) =>
     client.kv.range({ ...rangeOfPrefix(prefix), count_only: true, revision }, bounded);
@@ -128,7 +135,7 @@ async function grpcReader(
   return async (prefix) => {
     const { count } = await countOf(prefix, revision);
     const entries: Entry[] = [];
-    const request = { prefix, revision, serializable: false };
+    const request = { prefix, separators: utf8(separator), revision, serializable: false };
     for await (const child of childrenOf(client.kv, request, bounded)) {
       entries.push(child);
       if (entries.length === limit) break;

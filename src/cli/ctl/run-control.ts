@@ -50,6 +50,13 @@ import { quotaCommand } from "./quota-commands.ts";
 import { roleCommand } from "./role-commands.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
 import { topCommand } from "./top-command.ts";
+import {
+  copyCommand,
+  exportCommand,
+  importCommand,
+  moveCommand,
+  searchCommand,
+} from "./transfer/transfer-commands.ts";
 import { txnCommand } from "./txn-command.ts";
 import { undeleteCommand } from "./undelete-command.ts";
 import { userCommand } from "./user-commands.ts";
@@ -68,6 +75,11 @@ const GROUPS: readonly CommandGroup<ControlContext>[] = [
       undeleteCommand,
       historyCommand,
       diffCommand,
+      copyCommand,
+      moveCommand,
+      exportCommand,
+      importCommand,
+      searchCommand,
       txnCommand,
       compactionCommand,
       watchCommand,

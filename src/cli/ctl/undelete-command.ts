@@ -9,6 +9,7 @@ import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf, NOW } from "./past/moment.ts";
 import { PastState } from "./past/past-state.ts";
 import { lostKeys, type Skipped, writeAgain } from "./past/write-again.ts";
 import { type Session, withSession } from "./session.ts";
+import { keyCountText as keys, transactionCountText } from "./transfer/report-text.ts";
 
 /** Keys that are named; the others are counted. */
 const SHOWN_KEYS = 20;
@@ -98,11 +99,13 @@ async function runAsText(
     saidCount = written;
     stderr.write(`${written} of ${keys(count)} are written\n`);
   });
-  const parts =
-    result.transactions === 1 ? "one transaction" : `${result.transactions} transactions`;
+  const parts = transactionCountText(result.transactions);
   stdout.write(`wrote ${keys(result.written)} in ${parts}, up to revision ${result.revision}\n`);
   if (result.conflicts > 0) {
     stdout.write(`left alone: ${keys(result.conflicts)} written in the meantime\n`);
+  }
+  if (result.expired > 0) {
+    stdout.write(`left out: ${keys(result.expired)} whose lease ended in the meantime\n`);
   }
 }
 
@@ -124,13 +127,9 @@ async function runAsJson(
       ["at_revision", String(past.revision)],
       ["keys", jsonList(found)],
       ["written_since", String(skipped.writtenSince)],
-      ["expired", String(skipped.expired)],
+      ["expired", String(skipped.expired + (result?.expired ?? 0))],
       ["written", String(result?.written ?? 0)],
       ["revision", result === null ? undefined : String(result.revision)],
     ])}\n`,
   );
-}
-
-function keys(count: number): string {
-  return count === 1 ? "1 key" : `${count} keys`;
 }

@@ -30,6 +30,7 @@ import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
 import { checked, checkWriteHeaders, namedIn } from "./request-parts.ts";
+import { transferOperations } from "./transfers.ts";
 import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
 import { watchOperation } from "./watch.ts";
@@ -64,6 +65,7 @@ export const OPERATIONS: readonly Operation[] = [
   archiveOperation,
   leasesOperation,
   accessOperation,
+  ...transferOperations,
 ];
 
 export function restPart(options: RestOptions): Part {

@@ -95,3 +95,57 @@ test("the HTTP store moves, exports and imports keys with any bytes", async () =
   }
   expect(await text("GET /kv/1/")).toBe("200 größer\x7f");
 });
+
+test("the member previews, copies and moves keys, and guards them by the preview", async () => {
+  const { text, world } = setup();
+  for (let i = 10; i < 90; i++) world.put(`a/${i}`, "v");
+  world.put("b/10", "other");
+  world.run();
+  const post = async (path) => JSON.parse((await text(`POST ${path}`)).slice(4));
+  const preview = await post("/move/a/?prefix&to=b/&preview");
+  expect(preview).toMatchObject({ applied: false, counts: { created: 79, existing: 1 } });
+  expect(preview.examples.existing).toEqual([{ from: "a/10", to: "b/10" }]);
+  expect(await text("POST /move/a/?prefix&to=b/")).toStartWith("409 ");
+  expect(await text("GET /kv/b/?list")).toBe("200 b/10\n");
+  await text("PUT /kv/a/50", {}, "new");
+  expect(
+    await post(`/move/a/?prefix&to=b/&overwrite&revision=${preview.planRevision}`),
+  ).toMatchObject({
+    applied: true,
+    counts: { created: 78, overwritten: 1, changed: 1 },
+    transactions: 2,
+  });
+  expect(await text("GET /kv/a/?list")).toBe("200 a/50\n");
+  expect((await post("/copy/a/50?to=%FF")).counts.created).toBe(1);
+  expect(await text("GET /kv/%FF")).toBe("200 new");
+  expect(await text("POST /copy/none?to=x")).toStartWith("404 ");
+  for (const query of ["prefix&to=a/b/", "prefix", "prefix&to=c&overwrite&skip-existing"]) {
+    expect(await text(`POST /copy/a/?${query}`)).toStartWith("400 ");
+  }
+});
+
+test("the member imports an export only if it is complete", async () => {
+  const { text } = setup();
+  for (const key of ["a/1", "a/2"]) await text(`PUT /kv/${key}`, {}, "größer");
+  const file = (await text("GET /kv/a/?list=export")).slice(4);
+  expect(await text("POST /import?to=b/", {}, file.replace(/.*\n$/, ""))).toMatch(
+    /^400 .*truncated/,
+  );
+  expect(await text("GET /kv/b/?list")).toBe("200 ");
+  expect(await text("POST /import?to=b/", {}, file)).toContain('"created":2');
+  expect(await text("GET /kv/b/2")).toBe("200 größer");
+  const lines = (await text("GET /kv/a/?list=ndjson")).slice(4);
+  expect(await text("POST /import", {}, lines)).toMatch(/^400 .*header is missing/);
+  expect(await text("POST /import?no-header", {}, lines)).toContain('"identical":2');
+});
+
+test("a transfer has the permissions of its sender", async () => {
+  const { text } = setup(secured());
+  for (const key of ["a/b", "b"]) await text(`PUT /kv/${key}`, ROOT, "secret");
+  for (const path of ["/copy/b?to=a/c", "/copy/a/b?to=c", "/move/a/b?to=b&preview"]) {
+    expect(await text(`POST ${path}`, ANN)).toStartWith("403 ");
+  }
+  expect(await text("POST /move/a/b?to=a/c")).toStartWith("401 ");
+  expect(await text("POST /move/a/b?to=a/c", ANN)).toStartWith("200 ");
+  expect(await text("GET /kv/?list", ROOT)).toBe("200 a/c\nb\n");
+});

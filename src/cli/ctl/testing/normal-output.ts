@@ -16,7 +16,7 @@ export function normalOutput(text: string): string {
 
 /** Lines of the help text for commands that only cairn has. */
 const OWN_COMMANDS =
-  /^ {2}(?:config|diff|doctor|history|migrate|quota|replace|top|undelete) .*\n/gm;
+  /^ {2}(?:config|copy|diff|doctor|export|history|import|migrate|move|quota|replace|search|top|undelete) .*\n/gm;
 
 /** Members are listed in the order of their ids, which are others in each cluster. */
 function sortMembers(_line: string, members: string): string {

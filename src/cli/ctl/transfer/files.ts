@@ -1,0 +1,84 @@
+/** The files and streams that `export` writes and `import` reads. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileErrorText } from "../../../base/file-error-text.ts";
+import type { ImportFile } from "../../../transfer/index.ts";
+import { ExitCode, ExitError } from "../../args/index.ts";
+import type { CommandInput } from "../../output/index.ts";
+
+const CHUNK_BYTES = 256 * 1024;
+/** Values may be secrets. */
+const OWNER_ONLY = 0o600;
+
+/** Writes a file, which only replaces an existing one when it is complete. */
+export async function writeWholeFile(path: string, texts: AsyncIterable<string>): Promise<void> {
+  const existing = await stat(path).catch(() => null);
+  // A device or a named pipe must not be replaced.
+  const isInPlace = existing !== null && !existing.isFile();
+  const written = isInPlace ? path : `${path}.${process.pid}.part`;
+  const file = await onFile("open", path, open(written, isInPlace ? "w" : "wx", OWNER_ONLY));
+  try {
+    for await (const text of texts) await onFile("write", path, file.writeFile(text));
+    if (isInPlace) return;
+    await onFile("sync", path, file.sync());
+    await onFile("rename", path, rename(written, path));
+  } finally {
+    await file.close();
+    if (!isInPlace) await rm(written, { force: true });
+  }
+}
+
+/** Runs `work` with a file that can be read repeatedly. "-" stands for standard input. */
+export async function withInputFile(
+  path: string,
+  stdin: CommandInput,
+  work: (read: ImportFile["open"]) => Promise<void>,
+): Promise<void> {
+  const given = path === "-" ? null : await onFile("open", path, open(path));
+  let file = given;
+  try {
+    if (given === null) file = await spool(stdin);
+    else if (!(await given.stat()).isFile()) file = await spool(chunksOf(given, path, null));
+    await work(() => chunksOf(file!, path, 0));
+  } finally {
+    for (const each of new Set([given, file])) await each?.close();
+  }
+}
+
+/** Copies a stream into a temporary file that has no name, so that nothing is left behind. */
+async function spool(input: CommandInput): Promise<FileHandle> {
+  const directory = mkdtempSync(join(tmpdir(), "cairn-import-"));
+  const path = join(directory, "input");
+  const file = await onFile("open", path, open(path, "wx+", OWNER_ONLY));
+  rmSync(directory, { recursive: true, force: true });
+  try {
+    for await (const chunk of input) await onFile("write", path, file.writeFile(chunk));
+    return file;
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/** Reads from an offset, or with null from a file that has no offsets. */
+async function* chunksOf(
+  file: FileHandle,
+  path: string,
+  start: number | null,
+): AsyncGenerator<Uint8Array, void, void> {
+  for (let position = start; ; ) {
+    const buffer = new Uint8Array(CHUNK_BYTES);
+    const { bytesRead } = await onFile("read", path, file.read(buffer, 0, CHUNK_BYTES, position));
+    if (bytesRead === 0) return;
+    if (position !== null) position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
+
+function onFile<Result>(operation: string, path: string, result: Promise<Result>): Promise<Result> {
+  return result.catch((error: unknown) => {
+    throw new ExitError(ExitCode.error, fileErrorText(operation, path, error));
+  });
+}

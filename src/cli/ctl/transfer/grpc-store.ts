@@ -1,0 +1,98 @@
+/** Gives the transfer module access to a cluster over etcd's API. */
+import { EtcdError, type RangeRequestInit, type RangeResponse } from "../../../api/index.ts";
+import { compareBytes, equalBytes, type KeyRange } from "../../../base/bytes.ts";
+import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../../transfer/etcd/index.ts";
+import {
+  type Failure,
+  failureOfMessage,
+  type Page,
+  type PageRequest,
+  type Store,
+  type StoredRecord,
+  type Transaction,
+} from "../../../transfer/index.ts";
+import { isLostAnswer, type Session } from "../session.ts";
+
+/** etcd counts the whole range for every page, so a large range is read in windows of this many keys. */
+const WINDOW_KEYS = 10_000;
+
+type ReadRange = (request: RangeRequestInit) => Promise<RangeResponse>;
+
+/** The first part of a range, which ends before `end`. */
+interface Window extends KeyRange {
+  readonly end: Uint8Array;
+}
+
+export class GrpcStore implements Store {
+  readonly #session: Session;
+  readonly #range: ReadRange;
+  #window: Window | undefined;
+  /** Requests are only retried after one has succeeded, so that a wrong endpoint is reported promptly. */
+  #hasConnected = false;
+
+  /** `range` replaces the source of pages. */
+  constructor(session: Session, range?: ReadRange) {
+    this.#session = session;
+    this.#range = range ?? ((request) => session.client.kv.range(request, session.bounded));
+  }
+
+  async readPage(request: PageRequest): Promise<Page> {
+    const { after, revision, limit } = request;
+    const range = rangeOfPage(request);
+    const pageOf = ({ kvs, header }: RangeResponse, hasMore: boolean): Page => ({
+      records: kvs.map(recordOf),
+      revision: revision || header!.revision,
+      hasMore,
+    });
+    if (this.#window !== undefined && startsInWindow(range, this.#window)) {
+      const range_end = this.#window.end;
+      const response = await this.#range({ key: range.key, range_end, revision, limit });
+      if (response.kvs.length > 0) return pageOf(response, true);
+    }
+    const response = await this.#range({ ...range, revision, limit });
+    this.#hasConnected = true;
+    if (after !== undefined && response.count > 2 * WINDOW_KEYS) {
+      const keys = { ...range, revision, limit: WINDOW_KEYS, keys_only: true };
+      const end = (await this.#range(keys)).kvs.at(-1)?.key;
+      this.#window = end && { ...range, end };
+    }
+    return pageOf(response, response.more);
+  }
+
+  async readKeys(keys: readonly Uint8Array[]): Promise<(StoredRecord | undefined)[]> {
+    const { client, bounded } = this.#session;
+    const success = keys.map((key) => ({ request_range: { key } }));
+    const { responses } = await client.kv.txn({ success }, bounded);
+    this.#hasConnected = true;
+    return responses.map(({ response_range }) => response_range!.kvs.map(recordOf)[0]);
+  }
+
+  async commit(transaction: Transaction): Promise<number | null> {
+    const { client, bounded } = this.#session;
+    const { succeeded, header } = await client.kv.txn(txnRequestOf(transaction), bounded);
+    this.#hasConnected = true;
+    return succeeded ? header!.revision : null;
+  }
+
+  async isLeaseAlive(lease: string): Promise<boolean> {
+    const { client, bounded } = this.#session;
+    return (await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, bounded)).TTL > 0;
+  }
+
+  failureOf(error: unknown): Failure | undefined {
+    if (isLostAnswer(error)) return this.#hasConnected ? "unavailable" : undefined;
+    return error instanceof EtcdError ? failureOfMessage(error.message) : undefined;
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#session.context.clock.setTimer(ms, resolve));
+  }
+}
+
+function startsInWindow({ key, range_end }: KeyRange, window: Window): boolean {
+  return (
+    equalBytes(range_end, window.range_end) &&
+    compareBytes(key, window.key) >= 0 &&
+    compareBytes(key, window.end) < 0
+  );
+}

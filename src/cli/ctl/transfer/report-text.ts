@@ -1,0 +1,104 @@
+/** Formats the plan and the result of a transfer. */
+import {
+  OUTCOMES,
+  type Outcome,
+  type Plan,
+  type Report,
+  type Result,
+} from "../../../transfer/index.ts";
+import { byteSizeText, jsonBytes, jsonList, jsonObject } from "../../output/index.ts";
+
+export type KeyFormat = (key: Uint8Array) => string;
+
+const PAST_TENSE = { copy: "copied", move: "moved", import: "imported" } as const;
+
+export function keyCountText(count: number): string {
+  return count === 1 ? "1 key" : `${count} keys`;
+}
+
+export function transactionCountText(count: number): string {
+  return count === 1 ? "one transaction" : `${count} transactions`;
+}
+
+function headingOf({ transfer }: Plan, outcome: Outcome): string {
+  switch (outcome) {
+    case "created":
+      return "to create";
+    case "overwritten":
+      return "to overwrite";
+    case "identical":
+      return `already at the destination${transfer.kind === "move" ? ", to delete from the source" : ""}`;
+    case "existing":
+      return "skipped because the destination has a different value or lease";
+    case "gone":
+      return transfer.kind === "import"
+        ? "skipped because the lease does not exist (--drop-leases imports them)"
+        : "skipped because of a deletion or an expired lease";
+    case "changed":
+      return "skipped because of a concurrent write";
+  }
+}
+
+function sectionText(plan: Plan, report: Report, outcome: Outcome, format: KeyFormat): string {
+  const [count, examples] = [report.counts[outcome], report.examples[outcome]];
+  if (count === 0) return "";
+  const lines = examples.map(({ from, to }) =>
+    plan.transfer.to === undefined ? format(to) : `${format(from)} -> ${format(to)}`,
+  );
+  if (count > examples.length) lines.push(`and ${count - examples.length} more`);
+  const heading = `${keyCountText(count)} ${headingOf(plan, outcome)}:`;
+  return `${[heading, ...lines].join("\n  ")}\n`;
+}
+
+export function planText(plan: Plan, format: KeyFormat): string {
+  const sections = OUTCOMES.map((outcome) => sectionText(plan, plan, outcome, format));
+  if (plan.leased > 0) {
+    sections.push(`${keyCountText(plan.leased)} will expire with a lease (see --drop-leases)\n`);
+  }
+  return `${sections.join("")}${byteSizeText(plan.bytes)} to write, as of revision ${plan.revision}\n`;
+}
+
+/** Returns the number of keys that a transfer writes or deletes. */
+export function affectedCount({ transfer }: Plan, { counts }: Report): number {
+  return counts.created + counts.overwritten + (transfer.kind === "move" ? counts.identical : 0);
+}
+
+export function resultText(plan: Plan, result: Result, format: KeyFormat): string {
+  const { transactions, revision, counts, isSnapshot } = result;
+  let text = `${PAST_TENSE[plan.transfer.kind]} ${keyCountText(affectedCount(plan, result))}`;
+  if (transactions > 0) {
+    text += ` in ${transactionCountText(transactions)}, up to revision ${revision}`;
+  }
+  text += "\n";
+  for (const outcome of ["existing", "gone", "changed"] as const) {
+    if (counts[outcome] > plan.counts[outcome]) text += sectionText(plan, result, outcome, format);
+  }
+  if (isSnapshot) return text;
+  return `${text}revision ${plan.revision} was compacted, so some keys were copied from later revisions\n`;
+}
+
+/** Describes the result, or the plan if it was not applied. */
+export function reportJson(plan: Plan, result: Result | undefined): string {
+  const { counts, examples, bytes } = result ?? plan;
+  const byOutcome = (json: (outcome: Outcome) => string): string =>
+    jsonObject(OUTCOMES.map((outcome) => [outcome, json(outcome)]));
+  const examplesOf = (outcome: Outcome): string =>
+    jsonList(
+      examples[outcome].map(({ from, to }) =>
+        jsonObject([
+          ["from", jsonBytes(from)],
+          ["to", jsonBytes(to)],
+        ]),
+      ),
+    );
+  return `${jsonObject([
+    ["applied", String(result !== undefined)],
+    ["plan_revision", String(plan.revision)],
+    ["counts", byOutcome((outcome) => String(counts[outcome]))],
+    ["examples", byOutcome(examplesOf)],
+    ["bytes", String(bytes)],
+    ["transactions", result && String(result.transactions)],
+    ["revision", result && String(result.revision)],
+    ["snapshot", result && String(result.isSnapshot)],
+  ])}\n`;
+}

@@ -1,0 +1,141 @@
+/** Previews a transfer, and applies it if the user has confirmed it. */
+import {
+  applyTransfer,
+  type Plan,
+  planTransfer,
+  type Result,
+  type Transfer,
+  TransferError,
+} from "../../../transfer/index.ts";
+import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
+import { hexText, keyText } from "../../output/index.ts";
+import type { ControlContext } from "../context.ts";
+import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
+import { GrpcStore } from "./grpc-store.ts";
+import {
+  affectedCount,
+  type KeyFormat,
+  keyCountText,
+  planText,
+  reportJson,
+  resultText,
+} from "./report-text.ts";
+
+const PROGRESS_MS = 2000;
+const INTERRUPTED_STATUS = 130;
+
+/** Runs `work` in a session that reports errors in one line, and does not log the attempts that it recovers from. */
+export function withTransferSession(
+  context: ControlContext,
+  flags: FlagSet,
+  work: (session: Session) => Promise<void>,
+): Promise<void> {
+  const run = (session: Session) =>
+    work(session).catch((error: unknown) => {
+      if (error instanceof TransferError) throw new ExitError(ExitCode.error, error.message);
+      if (!isLostAnswer(error)) throw error;
+      const reasons = [...session.failures].map(([endpoint, text]) => ` (${endpoint}: ${text})`);
+      throw new ExitError(ExitCode.error, errorText(error) + reasons.join(""));
+    });
+  return withSession(context, flags, run, { isQuiet: true });
+}
+
+/** Runs `work` with a signal that the first SIGINT or SIGTERM aborts. A second one ends the process. */
+export async function interruptibly<Value>(
+  context: ControlContext,
+  work: (signal: AbortSignal) => Promise<Value>,
+): Promise<Value> {
+  const stop = new AbortController();
+  const forget = context.onInterrupt(() => {
+    forget();
+    stop.abort(new ExitError(INTERRUPTED_STATUS, "interrupted"));
+  });
+  return work(stop.signal).finally(forget);
+}
+
+/** Returns a function that prints a progress message at most every few seconds. */
+export function progressPrinter({ clock, io }: ControlContext): (text: string) => void {
+  let printedMs = clock.monotonicMs();
+  return (text) => {
+    if (clock.monotonicMs() - printedMs < PROGRESS_MS) return;
+    printedMs = clock.monotonicMs();
+    io.stderr.write(`${text}\n`);
+  };
+}
+
+export function isJsonFormat(flags: FlagSet): boolean {
+  const format = flags.text("write-out");
+  if (format !== "simple" && format !== "json") badArguments("--write-out must be simple or json");
+  return format === "json";
+}
+
+export function keyFormatOf(flags: FlagSet): KeyFormat {
+  return flags.flag("hex") ? hexText : keyText;
+}
+
+export async function runTransfer(
+  session: Session,
+  flags: FlagSet,
+  transfer: Transfer,
+): Promise<void> {
+  const { stdout } = session.context.io;
+  const [isJson, format] = [isJsonFormat(flags), keyFormatOf(flags)];
+  const store = new GrpcStore(session);
+  const printProgress = progressPrinter(session.context);
+  const plan = await planTransfer(store, transfer, {
+    revision: flags.number("rev"),
+    onProgress: ({ total }) => printProgress(`checked ${keyCountText(total)}`),
+  });
+  if (plan.total === 0 && transfer.kind !== "import") {
+    const hint = transfer.from.isPrefix ? "" : " (--prefix selects all keys that begin with it)";
+    throw new ExitError(ExitCode.error, `no key matches ${format(transfer.from.key)}${hint}`);
+  }
+  const isBlocked = plan.counts.existing > 0 && !flags.flag("skip-existing");
+  if (!isJson) stdout.write(planText(plan, format));
+  if (isBlocked || !flags.flag("yes")) {
+    const choice = isBlocked ? "--overwrite or --skip-existing" : "";
+    if (isJson) stdout.write(reportJson(plan, undefined));
+    if (flags.flag("yes")) {
+      const reason = `nothing was written, because destination keys exist: add ${choice}`;
+      throw new ExitError(ExitCode.error, reason);
+    }
+    if (!isJson) stdout.write(`nothing was written: add --yes${choice && `, and ${choice}`}\n`);
+    return;
+  }
+  const print = (result: Result): void => {
+    stdout.write(isJson ? reportJson(plan, result) : resultText(plan, result, format));
+  };
+  const { counts } = await apply(session, store, plan, print);
+  if (counts.changed > 0) {
+    const reason = `concurrent writes affected ${keyCountText(counts.changed)}`;
+    throw new ExitError(ExitCode.error, `${reason}; run the command again to include them`);
+  }
+}
+
+/** Applies a plan, and prints what was done even if it ends early. */
+async function apply(
+  { context }: Session,
+  store: GrpcStore,
+  plan: Plan,
+  print: (result: Result) => void,
+): Promise<Result> {
+  const printProgress = progressPrinter(context);
+  let latest: Result | undefined;
+  const onProgress = (result: Result): void => {
+    latest = result;
+    printProgress(`done: ${affectedCount(plan, result)} of ${affectedCount(plan, plan)} keys`);
+  };
+  try {
+    return await interruptibly(context, (signal) =>
+      applyTransfer(store, plan, { signal, onProgress }),
+    );
+  } catch (error) {
+    const doubt = isLostAnswer(error) ? ", and its last transaction may have been applied" : "";
+    context.io.stderr.write(
+      `the ${plan.transfer.kind} is incomplete${doubt}; running the command again continues it\n`,
+    );
+    throw error;
+  } finally {
+    if (latest !== undefined) print(latest);
+  }
+}

@@ -1,0 +1,215 @@
+/** `copy`, `move`, `export`, `import` and `search`. They only use etcd's API. */
+import {
+  exportKeys,
+  matcherOf,
+  type Selection,
+  scan,
+  type Transfer,
+} from "../../../transfer/index.ts";
+import {
+  badArguments,
+  boolFlag,
+  type Command,
+  type FlagSet,
+  int64Flag,
+  stringFlag,
+} from "../../args/index.ts";
+import { bytesOfArgument, jsonBytes, jsonObject } from "../../output/index.ts";
+import type { ControlContext } from "../context.ts";
+import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf, NOW } from "../past/moment.ts";
+import { PastState } from "../past/past-state.ts";
+import { withInputFile, writeWholeFile } from "./files.ts";
+import { GrpcStore } from "./grpc-store.ts";
+import { keyCountText } from "./report-text.ts";
+import {
+  interruptibly,
+  isJsonFormat,
+  keyFormatOf,
+  progressPrinter,
+  runTransfer,
+  withTransferSession,
+} from "./run-transfer.ts";
+
+const WRITE_FLAGS = [
+  boolFlag("yes", "write the keys instead of only showing a preview"),
+  boolFlag("overwrite", "replace destination keys that have a different value"),
+  boolFlag("skip-existing", "skip destination keys that have a different value"),
+  boolFlag("drop-leases", "write the keys without their leases, so that they do not expire"),
+  int64Flag(
+    "rev",
+    "revision of an earlier preview; keys written after it are not replaced or deleted",
+  ),
+];
+
+function writeOptions(flags: FlagSet): Pick<Transfer, "overwrite" | "dropLeases"> {
+  if (flags.flag("overwrite") && flags.flag("skip-existing")) {
+    badArguments("--overwrite and --skip-existing exclude each other");
+  }
+  if (flags.number("rev") < 0) badArguments("--rev must not be negative");
+  return { overwrite: flags.flag("overwrite"), dropLeases: flags.flag("drop-leases") };
+}
+
+function selectionOf(flags: FlagSet): Selection {
+  const selection = { key: bytesOfArgument(flags.words[0]!), isPrefix: flags.flag("prefix") };
+  if (selection.key.length === 0 && !selection.isPrefix)
+    badArguments("an empty key needs --prefix");
+  return selection;
+}
+
+function keyCommand(
+  kind: "copy" | "move",
+  short: string,
+  details: string,
+): Command<ControlContext> {
+  return {
+    name: kind,
+    usage: "[options] <source> <destination>",
+    short,
+    long:
+      `Shows a preview, and writes only with --yes. ${details}\n` +
+      "If the command is interrupted, running it again completes it.\n\n" +
+      `  ${kind} --prefix /app/ /new/\n` +
+      `  ${kind} --prefix /app/ /new/ --yes`,
+    flags: [
+      boolFlag("prefix", "take all keys that begin with <source>, and replace that part"),
+      ...WRITE_FLAGS,
+    ],
+    async run(context, flags) {
+      if (flags.words.length !== 2) badArguments(`${kind} needs a source and a destination`);
+      const [from, to] = [selectionOf(flags), bytesOfArgument(flags.words[1]!)];
+      const transfer = { kind, from, to, ...writeOptions(flags) };
+      await withTransferSession(context, flags, (session) => runTransfer(session, flags, transfer));
+    },
+  };
+}
+
+export const copyCommand = keyCommand(
+  "copy",
+  "Copies a key or a prefix",
+  "The source is read at one revision.",
+);
+
+export const moveCommand = keyCommand(
+  "move",
+  "Renames a key or a prefix",
+  "Each key moves atomically, and a key that\nsomebody writes in the meantime stays where it is.",
+);
+
+export const importCommand: Command<ControlContext> = {
+  name: "import",
+  usage: "[options] <file>",
+  short: "Writes the keys of a file that export created",
+  long:
+    "Checks the whole file and shows a preview, and writes only with --yes. The file - is standard input.\n\n" +
+    "  import app.ndjson\n" +
+    "  import app.ndjson --to /staging/app/ --yes",
+  flags: [
+    stringFlag("to", "replace the exported key or prefix with this one"),
+    boolFlag("no-header", "accept lines without the export header; a truncation goes unnoticed"),
+    ...WRITE_FLAGS,
+  ],
+  async run(context, flags) {
+    if (flags.words.length !== 1) badArguments("import needs one file, or - for standard input");
+    const to = flags.changed("to") ? bytesOfArgument(flags.text("to")) : undefined;
+    const options = writeOptions(flags);
+    await withTransferSession(context, flags, (session) =>
+      withInputFile(flags.words[0]!, context.io.stdin, (open) => {
+        const file = { open, allowsBareLines: flags.flag("no-header") };
+        return runTransfer(session, flags, { kind: "import", file, to, ...options });
+      }),
+    );
+  },
+};
+
+export const exportCommand: Command<ControlContext> = {
+  name: "export",
+  usage: "[options] <key> [file]",
+  short: "Saves a key or a prefix in a file that import reads",
+  long:
+    "Writes the keys of one revision as lines of JSON, to the file or to standard output.\n\n" +
+    "  export --prefix /app/ app.ndjson",
+  flags: [
+    boolFlag("prefix", "export all keys that begin with <key>"),
+    stringFlag("at", `export an earlier state: ${MOMENT_HELP}`),
+    ...ARCHIVE_FLAGS,
+  ],
+  async run(context, flags) {
+    const [key, path = "-", ...others] = flags.words;
+    if (key === undefined || others.length > 0) {
+      badArguments("export needs a key or, with --prefix, a prefix, and optionally a file");
+    }
+    if (flags.changed("write-out") || flags.changed("hex")) {
+      badArguments("export has only one format, so it takes neither --write-out nor --hex");
+    }
+    const selection = selectionOf(flags);
+    const at = flags.text("at");
+    const moment = at === "" ? NOW : momentOf("at", at, context.clock.wallMs());
+    await withTransferSession(context, flags, async (session) => {
+      const state = await PastState.open(session, flags, moment);
+      const store = new GrpcStore(session, (request) => state.range(request));
+      const printProgress = progressPrinter(context);
+      let summary = "";
+      async function* texts(signal?: AbortSignal): AsyncGenerator<string, void, void> {
+        for await (const { text, count, revision } of exportKeys(
+          store,
+          selection,
+          state.revision,
+        )) {
+          signal?.throwIfAborted();
+          yield text;
+          summary = `exported ${keyCountText(count)} as of revision ${revision}`;
+          printProgress(`read ${keyCountText(count)}`);
+        }
+      }
+      try {
+        if (path === "-") for await (const text of texts()) context.io.stdout.write(text);
+        else await interruptibly(context, (signal) => writeWholeFile(path, texts(signal)));
+        context.io.stderr.write(`${summary}\n`);
+      } finally {
+        await state.close();
+      }
+    });
+  },
+};
+
+export const searchCommand: Command<ControlContext> = {
+  name: "search",
+  usage: "[options] <text> [prefix]",
+  short: "Lists the keys whose value contains a text",
+  long:
+    "Reads all keys below the prefix, page by page, and compares their bytes with the text.\n\n" +
+    "  search db.example.com /app/",
+  flags: [
+    boolFlag("ignore-case", "ignore the case of ASCII letters"),
+    boolFlag("names", "search the names of the keys instead of their values"),
+    int64Flag("limit", "maximum number of results (0: all)"),
+  ],
+  async run(context, flags) {
+    const [text = "", prefix = "", ...others] = flags.words;
+    if (text === "" || others.length > 0)
+      badArguments("search needs a text, and optionally a prefix");
+    if (flags.number("limit") < 0) badArguments("--limit must not be negative");
+    const matches = matcherOf(bytesOfArgument(text), flags.flag("ignore-case"));
+    const field = flags.flag("names") ? "key" : "value";
+    const selection = { key: bytesOfArgument(prefix), isPrefix: true };
+    await withTransferSession(context, flags, async (session) => {
+      const [isJson, format] = [isJsonFormat(flags), keyFormatOf(flags)];
+      let left = flags.number("limit") || Number.POSITIVE_INFINITY;
+      for await (const page of scan(new GrpcStore(session), selection, { revision: "latest" })) {
+        const found = page.records.filter((record) => matches(record[field])).slice(0, left);
+        const lines = found.map(({ key, value, revision }) =>
+          isJson
+            ? jsonObject([
+                ["key", jsonBytes(key)],
+                ["mod_revision", String(revision)],
+                ["value", jsonBytes(value)],
+              ])
+            : format(key),
+        );
+        if (lines.length > 0) context.io.stdout.write(`${lines.join("\n")}\n`);
+        left -= found.length;
+        if (left === 0) return;
+      }
+    });
+  },
+};

@@ -1,0 +1,51 @@
+/** Gives the transfer module access to the member, in the name of a request's sender. */
+import { EtcdError } from "../../api/index.ts";
+import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../transfer/etcd/index.ts";
+import { failureOfMessage, type Store, type StoredRecord } from "../../transfer/index.ts";
+import { hold } from "./member-calls.ts";
+import type { Call } from "./operation.ts";
+import { preparePast } from "./readable-part.ts";
+
+/** Maximum number of keys in a page. It is small, because each value may be as large as a request. */
+const PAGE_KEYS_MAX = 16;
+
+/** The store has no `sleep`, so an unavailable cluster fails the request and the client retries. */
+export function memberStore(call: Call): Store {
+  const { client, encoded, memory, signal } = call;
+  return {
+    async readPage(request) {
+      const { revision } = request;
+      const range = rangeOfPage(request);
+      // A transfer works on one page at a time.
+      memory.releaseAll();
+      await preparePast({ ...call, query: { revision } }, range);
+      const limit = Math.min(request.limit, PAGE_KEYS_MAX);
+      const page = await encoded.range({ ...range, revision, limit });
+      hold(memory, page.byteCount);
+      const records = page.kvs.map(recordOf);
+      return { records, revision: revision || page.revision, hasMore: page.more };
+    },
+    async readKeys(keys) {
+      const records: (StoredRecord | undefined)[] = [];
+      let bytes = 0;
+      for (const key of keys) {
+        // After one linearizable read, this member has everything that was written before the call.
+        const { kvs, byteCount } = await encoded.range({ key, serializable: records.length > 0 });
+        hold(memory, byteCount);
+        bytes += byteCount;
+        records.push(kvs.map(recordOf)[0]);
+      }
+      memory.release(bytes);
+      return records;
+    },
+    async commit(transaction) {
+      const { succeeded, header } = await client.kv.txn(txnRequestOf(transaction), { signal });
+      return succeeded ? header!.revision : null;
+    },
+    async isLeaseAlive(lease) {
+      return (await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, { signal })).TTL > 0;
+    },
+    failureOf: (error) =>
+      error instanceof EtcdError ? failureOfMessage(error.message) : undefined,
+  };
+}
