@@ -8,6 +8,7 @@ import { sizedResponse } from "../fetch/sized-response.ts";
 import { entityTag, jsonAnswer, Refusal } from "./answers.ts";
 import { changeIf, isNotModified } from "./conditions.ts";
 import { decodedOf, decodeQuery } from "./decoded.ts";
+import { putExpiring } from "./expiring-put.ts";
 import { answerHistory, pastFields, revisionOf } from "./history.ts";
 import { entryTexts, largeJsonResponse, RenderedJson } from "./json-texts.ts";
 import { answerList, listQuery } from "./lists.ts";
@@ -115,7 +116,8 @@ const writeKey = operation({
     lease: z.optional(z.string()),
     ttl: z.optional(z.int()),
   }),
-  async run({ name: key, query, body: value, request, client }) {
+  async run(call) {
+    const { name: key, query, body: value, request, client } = call;
     const { ttl } = query;
     const write = async (lease: bigint | undefined) => {
       const written = { request_put: { key, value, lease } };
@@ -127,16 +129,9 @@ const writeKey = operation({
       return jsonAnswer({ revision: written }, { ETag: entityTag(written) });
     }
     if (query.lease !== undefined) throw new Refusal(400, "ttl and lease exclude each other");
-    const lease = await client.lease.leaseGrant({ TTL: Math.ceil(ttl / MS_PER_SECOND) });
-    try {
-      const written = await write(lease.ID);
-      const answer = { revision: written, lease: lease.ID.toString(16), ttl: lease.TTL };
-      return jsonAnswer(answer, { ETag: entityTag(written) });
-    } catch (error) {
-      // If this fails, too, the lease expires by itself.
-      await client.lease.leaseRevoke({ ID: lease.ID }).catch(() => {});
-      throw error;
-    }
+    const { revision, lease } = await putExpiring(call, Math.ceil(ttl / MS_PER_SECOND), write);
+    const answer = { revision, lease: lease.ID.toString(16), ttl: lease.TTL };
+    return jsonAnswer(answer, { ETag: entityTag(revision) });
   },
 });
 

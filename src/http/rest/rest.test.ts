@@ -96,6 +96,33 @@ test("a key with a time to live vanishes, and a refused one leaves no lease", as
   expect(await text("PUT /kv/a?tll=1s", {}, "1")).toStartWith("400 ");
 });
 
+test("a heartbeat renews its lease instead of leaving one behind for each beat", async () => {
+  const { world, text } = setup();
+  for (let beat = 0; beat < 4; beat++) {
+    expect(await text("PUT /kv/a?ttl=10s", {}, `${beat}`)).toContain('"ttl":10');
+    expect(world.member.state.lessor.count()).toBe(1);
+    world.run(7000);
+    expect(await text("GET /kv/a")).toBe(`200 ${beat}`);
+  }
+  // A write that fails its condition does not extend the life of the key.
+  expect(await text("PUT /kv/a?ttl=10s", { "If-Match": "1" }, "x")).toStartWith("412 ");
+  world.run(5000);
+  expect(await text("GET /kv/a")).toStartWith("404 ");
+});
+
+test("a time to live neither renews nor revokes a lease that others use", async () => {
+  const { text } = setup();
+  const leaseOf = async (line) => JSON.parse((await text(line, {}, "")).slice(4)).lease;
+  const shared = await leaseOf("PUT /kv/a?ttl=1h");
+  await text(`PUT /kv/b?lease=${shared}`, {}, "");
+  const own = await leaseOf("PUT /kv/a?ttl=1h");
+  expect(own).not.toBe(shared);
+  // The lease now has only the key b, but was not granted for it.
+  expect(await leaseOf("PUT /kv/b?ttl=1h")).not.toBe(shared);
+  expect(await text(`PUT /kv/c?lease=${shared}`, {}, "")).toStartWith("200 ");
+  expect(await leaseOf("PUT /kv/a?ttl=2h")).not.toBe(own);
+});
+
 interface ListPage {
   readonly entries: readonly { readonly key: string; readonly value: string }[];
   readonly count: number;
