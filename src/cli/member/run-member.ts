@@ -5,6 +5,7 @@
 import { availableParallelism } from "node:os";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { hostLookups } from "../../dns/index.ts";
+import { discardCompiledCode } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { DiskError } from "../../io/index.ts";
 import {
@@ -66,6 +67,7 @@ export async function runMember(
     }
     return status;
   }
+  discardCompiledCode();
   notifySupervisor(process.env.NOTIFY_SOCKET ?? "", log);
   if (showsHints) {
     process.stderr.write(greetingOf(config, process.argv0, process.env));

@@ -30,3 +30,12 @@ export class BunProcessMemory implements ProcessMemory {
     Bun.gc(true);
   }
 }
+
+/**
+ * Discards the code that has been compiled so far, once the current callback has returned. The last
+ * phase of a full collection visits all of it without interruption, so the code of the start-up would
+ * double those pauses for up to a minute. Bun has deprecated the function, but has no replacement.
+ */
+export function discardCompiledCode(): void {
+  Bun.shrink();
+}

@@ -2,7 +2,7 @@ export { SystemClock as BunClock } from "../system-clock.ts";
 export { newBunDigest } from "./bun-digest.ts";
 export { BunDisk } from "./bun-disk.ts";
 export { BunPasswordHasher } from "./bun-password-hasher.ts";
-export { BunProcessMemory } from "./bun-process-memory.ts";
+export { BunProcessMemory, discardCompiledCode } from "./bun-process-memory.ts";
 export { BunRandom } from "./bun-random.ts";
 export { KeyFileSigner } from "./key-file-signer.ts";
 export { KeyList, keySourceOf } from "./key-list.ts";
