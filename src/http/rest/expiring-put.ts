@@ -74,7 +74,8 @@ async function currentState({
   name: key,
 }: Call): Promise<{ readonly lease: bigint; readonly revision: number } | null> {
   try {
-    const read = { request_range: { key, keys_only: true } };
+    // A read with keys_only does not return the lease.
+    const read = { request_range: { key } };
     const { header, responses } = await changeIf(client, request.headers, key, read);
     return { lease: responses[0]!.response_range!.kvs[0]?.lease ?? 0n, revision: header!.revision };
   } catch (error) {

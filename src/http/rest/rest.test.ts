@@ -98,15 +98,16 @@ test("a key with a time to live vanishes, and a refused one leaves no lease", as
 
 test("a heartbeat renews its lease instead of leaving one behind for each beat", async () => {
   const { world, text } = setup();
+  const leases = new Set();
   for (let beat = 0; beat < 4; beat++) {
-    expect(await text("PUT /kv/a?ttl=10s", {}, `${beat}`)).toContain('"ttl":10');
-    expect(world.member.state.lessor.count()).toBe(1);
-    world.run(7000);
+    leases.add(JSON.parse((await text("PUT /kv/a?ttl=1m", {}, `${beat}`)).slice(4)).lease);
+    expect([leases.size, world.member.state.lessor.count()]).toEqual([1, 1]);
+    world.run(35_000);
     expect(await text("GET /kv/a")).toBe(`200 ${beat}`);
   }
   // A write that fails its condition does not extend the life of the key.
-  expect(await text("PUT /kv/a?ttl=10s", { "If-Match": "1" }, "x")).toStartWith("412 ");
-  world.run(5000);
+  expect(await text("PUT /kv/a?ttl=1m", { "If-Match": "1" }, "x")).toStartWith("412 ");
+  world.run(30_000);
   expect(await text("GET /kv/a")).toStartWith("404 ");
 });
 
