@@ -5,7 +5,6 @@ import type { Target } from "../targets.ts";
 export interface Manifest {
   readonly version: string;
   readonly license: string;
-  readonly files: readonly string[];
   readonly private: boolean;
   readonly scripts: object;
   readonly devDependencies: object;
@@ -22,7 +21,7 @@ export function toJson(value: object): string {
 /** The manifest of a release archive, which has its executable inside: that of the clone without its tools. */
 export function archiveManifest(manifest: Manifest): object {
   const { private: _isPrivate, scripts: _scripts, devDependencies: _tools, ...kept } = manifest;
-  return { ...kept, bin: { cairn: "lib/command.js" } };
+  return { ...kept, bin: { cairn: "lib/command.js" }, files: ["lib"] };
 }
 
 /**
@@ -32,7 +31,7 @@ export function archiveManifest(manifest: Manifest): object {
 export function mainManifest(manifest: Manifest): object {
   return {
     ...archiveManifest(manifest),
-    files: [...manifest.files, "!lib/cairn", "!lib/cairn.exe", "!lib/member-thread-*"],
+    files: ["lib", "!lib/cairn", "!lib/cairn.exe", "!lib/member-thread-*"],
   };
 }
 

@@ -9,20 +9,36 @@
 // All of them need one package with the executable inside. Only a user's own `npm pack` writes a package for each
 // platform, and `npm install` inside of a clone builds nothing.
 import { execFileSync } from "node:child_process";
-import { realpathSync, rmSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { cpSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = realpathSync(join(dirname(fileURLToPath(import.meta.url)), "..", ".."));
 const { env } = process;
 const isNpm = env.npm_execpath?.endsWith("npm-cli.js") === true;
 
-function build(mode) {
+function build(mode, cwd = root) {
   // Yarn takes the name of the packed file from the standard output.
-  const options = { cwd: root, stdio: ["ignore", 2, 2] };
+  const options = { cwd, stdio: ["ignore", 2, 2] };
   execFileSync(process.execPath, ["build/setup.mjs"], options);
-  const bun = join(root, "node_modules", ".bin", process.platform === "win32" ? "bun.cmd" : "bun");
+  const bun = join(cwd, "node_modules", ".bin", process.platform === "win32" ? "bun.cmd" : "bun");
   execFileSync(bun, ["build/package/main.ts", mode], options);
+}
+
+/**
+ * Builds in a temporary copy, as the other package managers do. The compiler and the bundler do not treat files below
+ * node_modules as sources, and the development packages should not stay in the user's project.
+ */
+function buildInCopy() {
+  const copy = mkdtempSync(join(tmpdir(), "cairn-build-"));
+  try {
+    cpSync(root, copy, { recursive: true, filter: (path) => path !== join(root, "node_modules") });
+    build("--whole", copy);
+    cpSync(join(copy, "lib"), join(root, "lib"), { recursive: true });
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
 }
 
 if (process.argv.includes("--pack")) {
@@ -30,9 +46,6 @@ if (process.argv.includes("--pack")) {
   const isRelease = isNpm && ["pack", "publish"].includes(env.npm_command) && !isForYarn;
   build(isRelease ? "--release" : "--whole");
 } else if (!isNpm || realpathSync(env.npm_config_local_prefix) !== root) {
-  build("--whole");
-  // Bun builds in place, where the tools would stay in the user's project.
-  if (basename(dirname(root)) === "node_modules") {
-    for (const name of ["node_modules", "dist"]) rmSync(join(root, name), { recursive: true });
-  }
+  if (root.split(sep).includes("node_modules")) buildInCopy();
+  else build("--whole");
 }

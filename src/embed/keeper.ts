@@ -9,8 +9,11 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import type { Socket } from "node:net";
 import type { Writable } from "node:stream";
+import { clock } from "./clock.ts";
 
 const SHELL = "/bin/sh";
+/** Maximum time for which the removal of the folder keeps the program alive. */
+const END_MS_MAX = 3_600_000;
 /**
  * Each line of the input names the members that run now. The end of the input is the end of their
  * owner. A member that is killed may still finish a write, so its folder can need a second attempt.
@@ -67,9 +70,9 @@ export class Keeper {
     const ended = once(this.#shell, "exit");
     this.#shell.stdin!.end();
     // Bun cannot take back `unref`, so a timer keeps the program alive meanwhile.
-    const alive = setInterval(() => {}, 1000);
+    const alive = clock.setTimer(END_MS_MAX, () => {});
     await ended;
-    clearInterval(alive);
+    alive.cancel();
   }
 
   #tell(): void {

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
+import { clock } from "./clock.ts";
 import { executablePath } from "./executable-path.ts";
 import { argumentsOf, MemberRun, type RunOptions } from "./member-run.ts";
 
@@ -53,9 +54,9 @@ export class MemberThread extends MemberRun {
     worker.removeAllListeners();
     worker.unref();
     idle.add(worker);
-    const timer = setTimeout(() => {
+    const timer = clock.setTimer(IDLE_MS, () => {
       if (idle.delete(worker)) void worker.terminate();
-    }, IDLE_MS);
-    timer.unref();
+    });
+    timer.unref?.();
   }
 }

@@ -106,6 +106,21 @@ test("a member is not in the program's process group, which Ctrl-C signals", asy
   expect(await new Response(child.stdout).text()).toBe("saved\n");
 });
 
+test("a cluster heals and stops while a test has replaced the timers and fetch", async () => {
+  const door = join(repositoryDirectory, "src", "embed", "testing", "index.ts");
+  const program = `
+    const { startCluster } = await import(${JSON.stringify(door)});
+    for (const name of ["setTimeout", "setInterval", "setImmediate", "fetch"]) {
+      globalThis[name] = () => { throw new Error(name + " was called"); };
+    }
+    const cluster = await startCluster({ members: 1 });
+    await cluster.heal();
+    await cluster.stop();
+    console.log("stopped");`;
+  const child = Bun.spawn([process.execPath, "-e", program]);
+  expect(await new Response(child.stdout).text()).toBe("stopped\n");
+});
+
 test("a misspelled setting is rejected", async () => {
   await expect(startMember({ datadir: "data" })).rejects.toThrow('did you mean "dataDir"');
   await expect(startCluster({ member: 1 })).rejects.toThrow('did you mean "members"');

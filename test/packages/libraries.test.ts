@@ -21,6 +21,11 @@ test("no manifest makes a package manager download another package", () => {
   expect(fieldsOf(manifest)).toEqual(["devDependencies"]);
 });
 
+test("the command of a git install is a committed file that every package manager packs", () => {
+  expect(manifest.files).toContain(manifest.bin.cairn);
+  expect(readFileSync(join(repositoryDirectory, manifest.bin.cairn), "utf8")).toStartWith("#!");
+});
+
 test("both builds have the same exports and recognize each other's errors", async () => {
   for (const name of ["client", "member"]) await writeLibrary(name, directory, "cjs");
   const required = require(join(directory, "client.cjs"));

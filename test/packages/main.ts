@@ -10,7 +10,6 @@ import {
   copyFileSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -19,6 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory as root } from "../reference.ts";
+import { checkTypes, filesOf, pack, run } from "./commands.ts";
 
 /** What npm itself starts, and git; nothing else is on the path. */
 const PROGRAMS = ["node", "npm", "npx", "sh", "env", "git", "basename", "sed", "uname"];
@@ -27,31 +27,9 @@ const STARTED = "ready to serve client requests";
 const work = mkdtempSync(join(tmpdir(), "cairn-packages-"));
 const bin = join(work, "bin");
 
-/** Runs a command to its end, and throws when it fails. */
-function run(cwd: string, cmd: readonly string[], env: Record<string, string> = {}): string {
-  const start = performance.now();
-  const done = Bun.spawnSync([...cmd], { cwd, env: { ...process.env, ...env } });
-  const text = `${done.stdout}${done.stderr}`;
-  if (done.exitCode !== 0) throw new Error(`${cmd.join(" ")}: exit ${done.exitCode}\n${text}`);
-  const seconds = ((performance.now() - start) / 1000).toFixed(1);
-  console.log(`ok  ${cmd.join(" ").replaceAll(work, "").replaceAll(root, ".")} (${seconds} s)`);
-  return text;
-}
-
-function filesOf(folder: string, ending: string): string[] {
-  const names = readdirSync(folder).filter((name) => name.endsWith(ending));
-  return names.map((name) => join(folder, name));
-}
-
 /** How the packages come to the user, as arguments of `npm install`. */
 const SOURCES: Readonly<Record<string, () => string[]>> = {
-  packed() {
-    const folder = join(work, "packed");
-    mkdirSync(folder);
-    const platform = [`--os=${process.platform}`, `--cpu=${process.arch}`];
-    run(root, ["npm", "pack", ...platform, `--pack-destination=${folder}`]);
-    return filesOf(folder, ".tgz");
-  },
+  packed: () => pack(join(work, "packed")),
   git: () => [`git+file://${root}`],
   archive() {
     run(root, [process.execPath, "build/release/main.ts", "--local"]);
@@ -78,21 +56,6 @@ function startOf(path: string): string[] {
   return name.includes(".test.") ? ["--test", name] : [name];
 }
 
-/** Compiles the program of the first version against the types that were installed. */
-function checkTypes(folder: string): void {
-  const compilerOptions = {
-    strict: true,
-    noEmit: true,
-    module: "nodenext",
-    target: "es2022",
-    types: ["node"],
-    typeRoots: [join(root, "node_modules", "@types")],
-  };
-  const settings = { compilerOptions, files: ["first-version.mts"] };
-  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(settings));
-  run(folder, [process.execPath, join(root, "node_modules", "typescript", "bin", "tsc")]);
-}
-
 async function runMember(folder: string): Promise<Bun.Subprocess> {
   const command = ["npx", "cairn-kv", "server", "--data-dir", "data"];
   const member = Bun.spawn(command, {
@@ -116,7 +79,7 @@ async function tryOut(source: string): Promise<void> {
   const user = { PATH: bin };
   run(folder, ["npm", "install", ...packages], user);
   const programs = writePrograms(folder);
-  checkTypes(folder);
+  checkTypes(folder, ["first-version.mts"], { module: "nodenext" });
   const member = await runMember(folder);
   try {
     for (const program of programs) run(folder, ["node", ...program], user);

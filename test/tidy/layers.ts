@@ -67,7 +67,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   tracing: layer(["api", "io", "client"]),
   tls: layer(["api", "io", "dns"]),
   member: layer([...below, "doctor", "server", "http", "client", "tracing", "tls"], ["zod/mini"]),
-  embed: layer(["client"]),
+  embed: layer(["io", "client"]),
   cli: layer(
     [
       ...below,

@@ -1,9 +1,11 @@
 /** A cluster of real members for tests, whose members can be killed, paused and cut off. */
 import { mkdtemp } from "node:fs/promises";
+import { get } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { callback, checkOptions, type Rules } from "../../client/index.ts";
 import { type ConnectOptions, connect, type Kv } from "../../client/public/index.ts";
+import { clock } from "../clock.ts";
 import { onFreePorts } from "../free-ports.ts";
 import { Keeper } from "../keeper.ts";
 import { MemberProcess } from "../member-process.ts";
@@ -143,11 +145,12 @@ class TestCluster implements Cluster {
     this.#paused.clear();
     this.#members = this.#members.map((each, i) => (each.signal.aborted ? this.#run(i) : each));
     await Promise.all(this.#members.map((member) => member.ready));
-    const untilMs = Date.now() + HEAL_MS_MAX;
+    const untilMs = clock.monotonicMs() + HEAL_MS_MAX;
     for (const url of this.urls) {
       while (!(await isHealthy(url))) {
-        if (Date.now() > untilMs) throw new MemberError(`the member at ${url} is not healthy`);
-        await new Promise((resolve) => setTimeout(resolve, HEALTH_POLL_MS));
+        if (clock.monotonicMs() > untilMs)
+          throw new MemberError(`the member at ${url} is not healthy`);
+        await new Promise<void>((resolve) => clock.setTimer(HEALTH_POLL_MS, resolve));
       }
     }
   }
@@ -182,12 +185,15 @@ class TestCluster implements Cluster {
   }
 }
 
-/** A member is healthy when it has a leader and reads from it. */
-async function isHealthy(url: string): Promise<boolean> {
-  try {
-    const signal = AbortSignal.timeout(HEALTH_TIMEOUT_MS);
-    return (await fetch(`${url}/health`, { signal })).ok;
-  } catch {
-    return false;
-  }
+/** A member is healthy when it has a leader and reads from it. This avoids `fetch`, which tests often replace. */
+function isHealthy(url: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = get(`${url}/health`, { agent: false, timeout: HEALTH_TIMEOUT_MS });
+    request.on("response", (response) => resolve(response.resume().statusCode === 200));
+    request.on("error", () => resolve(false));
+    request.on("timeout", () => {
+      resolve(false);
+      request.destroy();
+    });
+  });
 }

@@ -1,0 +1,3 @@
+import { use } from "./use.mjs";
+
+use().then(console.log);

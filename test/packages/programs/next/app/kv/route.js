@@ -1,0 +1,7 @@
+import { use } from "../../../use.mjs";
+
+export const dynamic = "force-dynamic";
+
+export async function GET() {
+  return new Response(await use());
+}
