@@ -4,7 +4,7 @@ import { type DecodedValue, VALUE_FORMS } from "../../api/answers/index.ts";
 import type { KeyValue } from "../../api/index.ts";
 import { numbersOf, Refusal } from "./answers.ts";
 import { hold } from "./member-calls.ts";
-import type { Call } from "./operation.ts";
+import { type Call, flag, optional } from "./operation.ts";
 
 /** Text in an answer without ?whole. */
 const PART_LENGTH = 100_000;
@@ -15,9 +15,7 @@ export const decodeQuery = {
   decode: z
     .optional(z.enum(["", ...VALUE_FORMS], `must be ${VALUE_FORMS.join(", ")} or without a value`))
     .check(z.describe("The value as people read it, in the form that says most, or in this one.")),
-  whole: z
-    .optional(z.literal(["", "true"], "takes no value"))
-    .check(z.describe("With decode: up to 4 MB of a large value, not only its first part.")),
+  whole: optional(flag, "With decode: up to 4 MB of a large value, not only its first part."),
 };
 
 interface DecodeQuery {

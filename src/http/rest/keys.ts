@@ -33,7 +33,7 @@ const CONDITIONS = {
 };
 const REFUSED = "The key is in another state. ETag has its revision.";
 
-const listPage = z.strictObject({
+export const listPage = z.strictObject({
   entries: z.array(z.partial(entry, { value: true })),
   revision: z.int(),
   count: z.optional(z.int()),
@@ -63,12 +63,15 @@ const readKey = operation({
     "If-None-Match": "Revision that the client has already.",
   },
   answers: {
-    200: "The value as it was written. ETag has its revision.",
+    200:
+      "The value as it was written, or an Entry if Accept is application/json. ETag has its revision. " +
+      "With list=json, tree, history or decode: a ListPage, TreePage, History or DecodedValue.",
     304: "The value is the one that the client has.",
     404: "There is no such key.",
     410: "The revision was compacted, or that of the time.",
     412: REFUSED,
   },
+  hasEntityTag: true,
   otherTypes: ["text/plain", "application/octet-stream", "application/x-ndjson"],
   result: z.union([entry, decodedValue, treePage, history, listPage]),
   async run(call) {
@@ -110,6 +113,7 @@ const writeKey = operation({
   }),
   headers: CONDITIONS,
   body: "bytes",
+  hasEntityTag: true,
   answers: { 200: "Written. The answer and ETag have the new revision.", 412: REFUSED },
   result: z.strictObject({
     revision: z.int(),

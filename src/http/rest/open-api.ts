@@ -1,6 +1,18 @@
 /** Describes the API for people in OpenAPI 3.1, from the schemas that check its requests. */
 import * as z from "zod/mini";
-import type { Operation } from "./operation.ts";
+import {
+  accessOverview,
+  archiveOverview,
+  clusterOverview,
+  decodedValue,
+  entry,
+  history,
+  leaseOverview,
+  textOrBytes,
+  treePage,
+} from "../../api/answers/index.ts";
+import { listPage } from "./keys.ts";
+import { flag, type Operation, revision } from "./operation.ts";
 
 const PROBLEM = { $ref: "#/components/schemas/Problem" };
 const TEXT: Parameter["schema"] = { type: "string" };
@@ -12,6 +24,37 @@ const COMMON_ERRORS = {
   503: "The member cannot serve the request now, for example because it has no leader.",
   default: "Another error.",
 };
+
+const ENTITY_TAG = { ETag: { description: "Revision of the key, in quotes.", schema: TEXT } };
+const RETRY_AFTER = {
+  "Retry-After": { description: "Seconds to wait before a retry.", schema: { type: "integer" } },
+};
+/** The body is stored as it is, whatever its media type. */
+const VALUE_CONTENT = {
+  "application/octet-stream": {},
+  "text/plain": { schema: TEXT },
+  "application/json": { schema: {} },
+};
+
+/** Schemas that have a name, so that a generated client has a type for each of them. */
+const NAMES = new Map<z.core.$ZodType, string>([
+  [textOrBytes, "TextOrBytes"],
+  [entry, "Entry"],
+  [listPage, "ListPage"],
+  [treePage, "TreePage"],
+  [history, "History"],
+  [decodedValue, "DecodedValue"],
+  [leaseOverview, "LeaseOverview"],
+  [clusterOverview, "ClusterOverview"],
+  [archiveOverview, "ArchiveOverview"],
+  [accessOverview, "AccessOverview"],
+]);
+
+/** Parameters are validated as strings, but a generated client should take the values that they stand for. */
+const PARAMETER_TYPES = new Map<z.core.$ZodType, object>([
+  [flag, { type: "boolean" }],
+  [revision, { type: "integer", format: "int64", minimum: 0 }],
+]);
 
 export interface Parameter {
   readonly name: string;
@@ -49,6 +92,9 @@ export function openApiOf(operations: readonly Operation[], version: string): ob
     components: {
       schemas: {
         Problem: { type: "object", properties: { error: TEXT }, required: ["error"] },
+        ...Object.fromEntries(
+          [...NAMES].map(([type, name]) => [name, schemaOf(type, "definition")]),
+        ),
       },
       securitySchemes: {
         password: { type: "http", scheme: "basic" },
@@ -67,12 +113,12 @@ function describe(operation: Operation, name = NAME_IN_PATH): object {
   const statuses = Object.entries({ ...COMMON_ERRORS, ...answers });
   const responses = statuses.map(([status, description]) => [
     status,
-    { description, content: contentOf(operation, status) },
+    { description, headers: headersOf(operation, status), content: contentOf(operation, status) },
   ]);
   const content =
     body === "bytes"
-      ? { "application/octet-stream": {} }
-      : body && { "application/json": { schema: schemaOf(body) } };
+      ? VALUE_CONTENT
+      : body && { "application/json": { schema: schemaOf(body, "request") } };
   return {
     operationId: idOf(operation) + (name === NAME_IN_QUERY ? "ByQuery" : ""),
     summary,
@@ -88,12 +134,18 @@ function idOf({ method, path }: Operation): string {
   return method.toLowerCase() + route[0]!.toUpperCase() + route.slice(1);
 }
 
+function headersOf({ hasEntityTag }: Operation, status: string): object | undefined {
+  if (status === "503") return RETRY_AFTER;
+  const hasTag = status === "304" || status === "412" || (status === "200" && hasEntityTag);
+  return hasTag ? ENTITY_TAG : undefined;
+}
+
 function contentOf({ result, otherTypes = [] }: Operation, status: string): object | undefined {
   if (status === "304") return undefined;
   if (status !== "200") return { "application/json": { schema: PROBLEM } };
   const content: Record<string, object> = {};
   for (const type of otherTypes) content[type] = { schema: TEXT };
-  if (result !== undefined) content["application/json"] = { schema: schemaOf(result) };
+  if (result !== undefined) content["application/json"] = { schema: schemaOf(result, "response") };
   return content;
 }
 
@@ -101,7 +153,7 @@ export function parametersOf(
   { path, query, headers = {} }: Operation,
   name = NAME_IN_PATH,
 ): Parameter[] {
-  const { properties = {}, required = [] } = schemaOf(query);
+  const { properties = {}, required = [] } = schemaOf(query, "request");
   return [
     ...(path.endsWith(NAME) ? [name] : []),
     ...Object.entries(properties).map(([name, { description, ...schema }]) => ({
@@ -128,7 +180,28 @@ interface ObjectSchema {
   readonly required?: readonly string[];
 }
 
-function schemaOf(type: z.ZodMiniType): ObjectSchema {
-  const { $schema, ...schema } = z.toJSONSchema(type, { io: "input" });
+/** A "definition" is the schema of a response that has a name, where the others refer to that name. */
+function schemaOf(type: z.core.$ZodType, use: "request" | "response" | "definition"): ObjectSchema {
+  const { $schema, ...schema } = z.toJSONSchema(type, {
+    io: "input",
+    override({ zodSchema, jsonSchema }) {
+      const name = use === "definition" && zodSchema === type ? undefined : NAMES.get(zodSchema);
+      // A copy of a named schema with its own description has inherited the reference.
+      const $ref = name === undefined ? jsonSchema.$ref : `#/components/schemas/${name}`;
+      const { description } = jsonSchema;
+      const replacement =
+        $ref === undefined ? PARAMETER_TYPES.get(zodSchema) : { $ref, description };
+      if (replacement !== undefined) {
+        for (const key of Object.keys(jsonSchema)) delete jsonSchema[key];
+        Object.assign(jsonSchema, replacement);
+      }
+      // Without a format, generators for other languages choose 32 bits, which revisions and sizes exceed.
+      if (jsonSchema.type === "integer") jsonSchema.format = "int64";
+      // A client that validates responses must accept the fields that later releases add.
+      if (use !== "request" && jsonSchema.additionalProperties === false) {
+        delete jsonSchema.additionalProperties;
+      }
+    },
+  });
   return schema as ObjectSchema;
 }

@@ -100,6 +100,8 @@ export interface OperationText {
   readonly headers?: Readonly<Record<string, string>>;
   /** Meaning of each status. */
   readonly answers: Readonly<Record<number, string>>;
+  /** Whether a successful response may have the revision of the key in ETag. */
+  readonly hasEntityTag?: boolean;
   /** Form of its JSON after a success. */
   readonly result?: z.ZodMiniType;
   /** Media types other than JSON that a successful response may have. */
@@ -127,8 +129,11 @@ export function optional<Type extends z.ZodMiniType>(type: Type, description: st
   return z.optional(type).check(z.describe(description));
 }
 
-/** Value of a parameter that is there or not. */
-export const flag = z.literal(["", "true"], "takes no value");
+/** A boolean parameter. "false" counts as absent, because generated clients send it for an option that is off. */
+export const flag = z.pipe(
+  z.literal(["", "true", "false"], "must be true, false or without a value"),
+  z.transform((text) => (text === "false" ? undefined : text)),
+);
 
 export const revision = z.pipe(
   z.string().check(z.regex(/^[0-9]{1,15}$/, "must be a whole number")),

@@ -36,7 +36,7 @@ ${body === undefined ? "" : html`<label>body<textarea name="body" rows="4"></tex
 
 function fieldOf({ name, in: place, description = "", schema }: Parameter) {
   const input = html`<input name="${name}" data-place="${place}" placeholder="${schema.examples?.[0] ?? ""}">`;
-  const options = schema.enum?.map(
+  const options = (schema.type === "boolean" ? [""] : schema.enum)?.map(
     (value) => html`<option value="=${value}">${value || "yes"}</option>`,
   );
   const field =

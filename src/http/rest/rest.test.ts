@@ -469,6 +469,34 @@ test("the description has unique operation ids, errors and the media types of va
   expect(content).toContainKeys(["text/plain", "application/octet-stream", "application/json"]);
 });
 
+test("the description has the types that a generated client needs", async () => {
+  const { text } = setup();
+  const description = (await text("GET /openapi.json")).slice(4);
+  const { paths, components } = JSON.parse(description);
+  const { parameters, responses } = paths["/kv/{name}"].get;
+  const types = Object.fromEntries(parameters.map(({ name, schema }) => [name, schema.type]));
+  expect(types).toMatchObject({ limit: "integer", revision: "integer", whole: "boolean" });
+  expect(responses[200].headers).toContainKey("ETag");
+  expect(responses[200].content["application/json"].schema.anyOf).toContainEqual({
+    $ref: "#/components/schemas/Entry",
+  });
+  for (const [, name] of description.matchAll(/"#\/components\/schemas\/(\w+)"/g)) {
+    expect(components.schemas[name]).toContainAnyKeys(["properties", "anyOf"]);
+  }
+  expect(components.schemas.Entry.properties.revision.format).toBe("int64");
+  expect(JSON.stringify(components)).not.toContain('"additionalProperties":false');
+  expect(await text("GET /api")).toContain('<select name="whole"');
+});
+
+test("a boolean parameter that is false has no effect", async () => {
+  const { text } = setup();
+  for (const name of ["a", "ab"]) await text(`PUT /kv/${name}`, {}, "value");
+  expect(await text("GET /kv/a?tree=false&history=false&stale=false")).toBe("200 value");
+  expect(await text("DELETE /kv/a?prefix=no")).toStartWith("400 ");
+  expect(await text("DELETE /kv/a?prefix=false")).toContain('"deleted":1');
+  expect(await text("GET /kv/?list&exact=false")).toBe("200 ab\n");
+});
+
 test("a watch on a member without a leader ends and says why", async () => {
   const { ask, text, done, world } = setup();
   const { node } = world.member.state;

@@ -50,7 +50,9 @@ export const watchOperation: Operation = operation({
   query: watchQuery,
   headers: { "Last-Event-ID": "Revision that the client has seen. The events behind it follow." },
   answers: {
-    200: "Server-sent events `put` and `delete`. Their ids are revisions, their data is JSON.",
+    200:
+      "Server-sent events, whose ids are revisions. The data of `put` is an Entry, that of `delete` " +
+      "has its key and revision, and that of `error` is a Problem.",
     410: "The revision was compacted.",
   },
   otherTypes: [EVENT_STREAM],
