@@ -55,6 +55,8 @@ export function loaders(work: string, packed: () => string[]): Rows {
 
   return {
     "Node, import and require": () => ["main.mjs", "both.cjs"].map(node),
+    "Node, both builds in one program": () =>
+      runProgram(project(), ["node", "--no-experimental-require-module", "both.cjs"]),
     "Bun, import and require": () =>
       ["main.mjs", "both.cjs"].map((file) => runProgram(project(), [process.execPath, file])),
     "TypeScript, node16": types({ module: "node16" }),

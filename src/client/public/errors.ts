@@ -186,6 +186,10 @@ export interface SchemaIssue {
  * if (error instanceof ValidationError) return Response.json(error.issues, { status: 400 });
  */
 export class ValidationError extends KvError {
+  static {
+    shareAcrossCopies(ValidationError, "ValidationError");
+  }
+
   readonly issues: readonly SchemaIssue[];
 
   constructor(message: string, issues: readonly SchemaIssue[]) {

@@ -8,6 +8,8 @@ module.exports = async function withFakeTimers({ connect, TimeoutError }, { star
     await kv.put("bytes", Buffer.from([1, 2]));
     const { revision } = await kv.put("json", { json: { count: 1 } });
     assert.deepEqual([...(await kv.get("bytes")).bytes], [1, 2]);
+    const isSame = kv.value("bytes").is(new Uint8Array([1, 2]));
+    assert.ok((await kv.if([isSame, kv.revision(Buffer.from("no")).is(0)], () => [])).succeeded);
     const watch = kv.watch("json", { after: revision });
     await kv.transaction(async (t) => t.put("json", { json: (await t.get("json")).json().count }));
     assert.equal((await watch.next()).value.entry.text(), "1");
