@@ -50,7 +50,8 @@ test("locks are listed whatever leases they have", async () => {
   const { ask, done } = setup();
   const leases: string[] = [];
   for (const lock of ["backup", "", "", "backup"]) {
-    const { lease } = (await done((await ask("PUT /kv/a?ttl=60s")).json())) as Lists;
+    const response = await ask(`PUT /kv/${leases.length}?ttl=60s`);
+    const { lease } = (await done(response.json())) as Lists;
     leases.push(lease!);
     if (lock !== "") await ask(`PUT /kv/${lock}/${lease}?lease=${lease}`);
   }

@@ -3,8 +3,12 @@
  * certificate, from inside of the user's network.
  */
 
-/** Names that no stranger can let point to this address: bare ones, and ends that public name servers never serve. */
-const PRIVATE_NAME = /^[^.]*$|\.(?:localhost|local|internal|svc|home\.arpa)\.?$/i;
+/**
+ * Names that no stranger can point to this address: bare ones, and those with an ending that public name servers do not
+ * serve. Of the namespaces of Kubernetes only the built-in ones qualify, because one such as "dev" is a public domain.
+ */
+const PRIVATE_NAME =
+  /^[^.]*$|\.(?:localhost|local|internal|svc|default|kube-system|home\.arpa)\.?$/i;
 const ADDRESS = /^(?:[0-9.]+|\[.*\])$/;
 
 /** Returns why the request is refused, or null. `ownNames` are the names by which users call the member. */

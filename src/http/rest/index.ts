@@ -29,7 +29,7 @@ import { EncodedCalls } from "./member-calls.ts";
 import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
-import { checked, checkWriteHeaders, namedIn } from "./request-parts.ts";
+import { checked, checkHeaders, namedIn } from "./request-parts.ts";
 import { transferOperations } from "./transfers.ts";
 import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
@@ -124,7 +124,7 @@ class Rest {
     if (method !== "GET" && isFromConsole && this.#options.isConsoleReadOnly) {
       throw new Refusal(403, "the console is read-only unless the member has --console=write");
     }
-    if (method !== "GET") checkWriteHeaders(operation, request.headers);
+    checkHeaders(operation, request.headers);
     const { name, query: given } = namedIn(info.target, operation.path);
     const query = checked(operation.query, given);
     const isOver = new AbortController();

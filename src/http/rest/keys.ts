@@ -93,7 +93,7 @@ const readKey = operation({
     if (query.decode !== undefined) {
       return largeJsonResponse(call, await decodedOf(call, found), headers);
     }
-    if (request.headers.get("accept")?.includes("application/json") === true) {
+    if (acceptsJson(request.headers)) {
       hold(memory, found.value.length);
       return largeJsonResponse(call, new RenderedJson(entryTexts(found)), headers);
     }
@@ -170,6 +170,12 @@ const deleteKey = operation({
 
 export const keyOperations: readonly Operation[] = [readKey, writeKey, deleteKey];
 
+/** Returns whether the Accept header names JSON, other than with the weight 0 that excludes a type. */
+function acceptsJson(headers: Headers): boolean {
+  const ranges = (headers.get("accept") ?? "").toLowerCase().split(",");
+  return ranges.some((each) => each.includes("application/json") && !/;\s*q=0\.?0*\s*$/.test(each));
+}
+
 /** Rejects parameters and headers that the chosen kind of read would ignore. */
 function checkReadOptions(query: Readonly<Record<string, unknown>>, headers: Headers): void {
   const has = (name: string): boolean => query[name] !== undefined;
@@ -189,6 +195,7 @@ function checkReadOptions(query: Readonly<Record<string, unknown>>, headers: Hea
   if (query.list === "export" && partial !== undefined) {
     throw new Refusal(400, `list=export and ${partial} exclude each other`);
   }
+  if (has("keys") && !isMany) throw new Refusal(400, "keys needs list");
   if (has("after") && !isMany) throw new Refusal(400, "after needs list or tree");
   if (has("decode") && isMany) throw new Refusal(400, "decode is only for single keys");
 }

@@ -12,6 +12,7 @@ import type { Steps } from "../../base/budget.ts";
 import { base64Bytes, utf8 } from "../../base/bytes.ts";
 import { parseDurationMs } from "../../base/go-duration.ts";
 import type { EtcdClient } from "../../client/index.ts";
+import { leaseIdOf } from "../../transfer/etcd/index.ts";
 import type { ResponseMemory } from "../fetch/response-memory.ts";
 import type { StepRunner } from "../fetch/streamed-response.ts";
 import type { TopCaller } from "../pages/debug-top.ts";
@@ -164,8 +165,8 @@ export const durationOrZero = durationOf(true);
 
 /** Leases have their ids in hexadecimal, as in etcdctl. */
 export const leaseId = z.pipe(
-  z.string().check(z.regex(/^[0-9a-f]{1,16}$/i, "must be the id of a lease, in hexadecimal")),
-  z.transform((text) => BigInt(`0x${text}`)),
+  z.string().check(z.regex(/^-?[0-9a-f]{1,16}$/i, "must be the id of a lease, in hexadecimal")),
+  z.transform((text) => leaseIdOf(text)),
 );
 
 export const bytes = z

@@ -1,7 +1,7 @@
 /** Reads the parts of a request. What is wrong with them is told in words. */
 import type * as z from "zod/mini";
 import { JsonTextError, parseJson } from "../../api/json/index.ts";
-import type { Steps } from "../../base/budget.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { Refusal } from "./answers.ts";
 import { bytesOfUrl } from "./names.ts";
@@ -9,6 +9,11 @@ import type { Operation } from "./operation.ts";
 
 /** Maximum number of parameters of a request. No operation has half as many. */
 const PARAMETERS_MAX = 64;
+
+/** Maximum size of a body that an operation without one ignores. Some clients always send `{}` or `null`. */
+const PLACEHOLDER_BYTES_MAX = 4;
+/** An escape in a JSON string. The group matches a surrogate without its partner. */
+const ESCAPE = /\\(?:ud[89ab]..\\ud[c-f]|(ud[89a-f])|.)/gi;
 
 /** Rejects invalid bytes, and skips a byte order mark. */
 const bodyDecoder = new TextDecoder("utf-8", { fatal: true });
@@ -56,14 +61,19 @@ function decoded(text: string): Uint8Array {
   return bytes;
 }
 
-/** Rejects the headers of a write that would store something unintended if they were ignored. */
-export function checkWriteHeaders(operation: Operation, headers: Headers): void {
-  for (const name of ["If-Match", "If-None-Match"]) {
+/** Rejects the headers of a request that would have an unintended result if they were ignored. */
+export function checkHeaders(operation: Operation, headers: Headers): void {
+  // A read that ignores If-None-Match only sends more than was necessary.
+  for (const name of operation.method === "GET" ? ["If-Match"] : ["If-Match", "If-None-Match"]) {
     if (headers.has(name) && operation.headers?.[name] === undefined) {
       throw new Refusal(400, `${name} is only supported for single keys`);
     }
   }
-  if (operation.body === undefined) return;
+  if (operation.body === undefined) {
+    const hasBody = Number(headers.get("content-length")) > PLACEHOLDER_BYTES_MAX;
+    if (!hasBody || operation.method === "GET") return;
+    throw new Refusal(400, "this request takes no body: put its parameters into the URL");
+  }
   if (headers.has("content-range")) {
     throw new Refusal(400, "Content-Range is not supported: send the whole body");
   }
@@ -78,11 +88,43 @@ export function checkWriteHeaders(operation: Operation, headers: Headers): void 
 
 /** Parses a body. `count` is called for each item in it, and throws if there are too many. */
 export function* jsonOf(body: Uint8Array, count: Parameters<typeof parseJson>[1]): Steps<unknown> {
+  const text = bodyText(body);
+  let itemCount = 0;
   try {
-    return yield* parseJson(bodyText(body), count);
+    const json = yield* parseJson(text, (itemsBefore, depth) => {
+      itemCount++;
+      count(itemsBefore, depth);
+    });
+    // The parser keeps only the last of two fields with the same name, which could drop a condition.
+    if ((yield* countItems(json)) < itemCount) throw new Refusal(400, "the body repeats a field");
+    yield* checkSurrogates(text);
+    return json;
   } catch (error) {
     if (!(error instanceof JsonTextError)) throw error;
     throw new Refusal(400, `the body is no JSON: ${error.message}`);
+  }
+}
+
+function* countItems(json: unknown): Steps<number> {
+  if (typeof json !== "object" || json === null) return 0;
+  let count = 0;
+  for (const item of Object.values(json)) {
+    count += 1 + (yield* countItems(item));
+    budget.spend(0.25);
+    if (budget.isSpent()) yield;
+  }
+  return count;
+}
+
+/** UTF-8 cannot represent half of a surrogate pair, so U+FFFD would be stored in its place. */
+function* checkSurrogates(text: string): Steps<void> {
+  if (!/\\ud[89a-f]/i.test(text)) return;
+  for (const [, unpaired] of text.matchAll(ESCAPE)) {
+    if (unpaired !== undefined) {
+      throw new Refusal(400, "the body has an unpaired surrogate: send such bytes as {base64}");
+    }
+    budget.spend(0.25);
+    if (budget.isSpent()) yield;
   }
 }
 

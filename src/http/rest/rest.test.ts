@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { errNoLeader, PermissionType } from "../../api/index.ts";
+import { errNoLeader, errPermissionDenied, PermissionType } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
@@ -339,6 +339,7 @@ test("pages of other sites can neither read nor write", async () => {
     "127.0.0.1:2379",
     "[::1]:2379",
     "etcd",
+    "etcd.default:2379",
     "etcd.default.svc:2379",
     "Store.example",
     "etcd.default.svc.cluster.local.:2379",
@@ -512,4 +513,45 @@ test("a watch on a member without a leader ends and says why", async () => {
   expect(await text("GET /watch/a")).toStartWith("503 ");
   expect(await text("GET /watch/a", { "last-event-id": "1" })).toStartWith("503 ");
   expect(await text("GET /watch/a", { accept: "text/event-stream" })).toBe(`200 ${event}`);
+});
+
+test("a watch that has begun ends with an event for any error", async () => {
+  const { world, ask, done } = setup();
+  const watching = spyOn(world.member.api.watch, "watch");
+  for (const [end, reason] of [
+    [(call) => call.send({ canceled: true, compact_revision: 5 }), "has been compacted"],
+    [(call) => call.fail(errPermissionDenied), "permission denied"],
+  ]) {
+    const response = await ask("GET /watch/a");
+    end(watching.mock.calls.at(-1)[1]);
+    expect(await done(response.text())).toMatch(new RegExp(`event: error\\ndata: .*${reason}`));
+  }
+});
+
+test("no condition, character or parameter of a request is dropped silently", async () => {
+  const { world, text } = setup();
+  const put = (value, start = "") => `{${start}"then":[{"put":"a","value":"${value}"}]}`;
+  for (const body of [
+    put("x", '"if":[{"key":"a","exists":true}],"if":[],'),
+    put('x","value":"y'),
+    put("\\ud83d"),
+    put("\\\\\\udcf6"),
+  ]) {
+    expect(await text("POST /txn", {}, body)).toMatch(/^400 .*(?:repeats|surrogate)/);
+  }
+  expect(await text("POST /txn", {}, put("\\ud83d\\ude00\\\\ud83d"))).toStartWith("200 ");
+  const refusing = { accept: "application/json;q=0, text/plain" };
+  expect(await text("GET /kv/a", refusing)).toBe("200 😀\\ud83d");
+  expect(await text("GET /kv/a", { accept: "Application/JSON;q=0.5" })).toContain('"revision"');
+  expect(await text("GET /kv/a?history&keys")).toStartWith("400 ");
+  expect(await text("GET /leases", { "if-match": "1" })).toStartWith("400 ");
+  const post = (line, body) => text(line, { "content-length": `${body.length}` }, body);
+  expect(await post("POST /locks/a", "ttl=5s")).toStartWith("400 ");
+  expect(await post("POST /move/a?to=b", "preview")).toStartWith("400 ");
+  expect(await post("POST /locks/a", "{}")).toStartWith("200 ");
+  // Lists show a negative lease ID with its sign, so writes must accept that form.
+  world.member.api.lease.leaseGrant({ ID: -5n, TTL: 600 }, newTestCall());
+  world.run();
+  expect(await text("PUT /kv/b?lease=-5", {}, "")).toStartWith("200 ");
+  expect(await text("GET /kv/b?list=ndjson")).toContain('"lease":"-5"');
 });

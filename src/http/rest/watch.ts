@@ -2,12 +2,13 @@
 import * as z from "zod/mini";
 import {
   decodeEvent,
-  type EtcdError,
+  EtcdError,
   EventEventType,
   errCompacted,
   errFutureRev,
   errNoLeader,
   errorOfMessage,
+  GrpcCode,
   PieceReader,
 } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
@@ -89,7 +90,6 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
   stream.send({ create_request });
   const timer = every(client.clock, PROGRESS_MS, () => stream.send({ progress_request: {} }));
   const writer = new EventWriter(seen);
-  let hasBegun = false;
   try {
     while (response !== null || outcome === undefined) {
       if (response === null) {
@@ -99,16 +99,18 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
       const reader = new PieceReader(response.pieces);
       const texts = writer.textsOf(reader, response.restBytes > 0);
       response = null;
-      hasBegun = true;
       memory.add(reader.byteCount);
       yield memory.releasing(reader, texts);
+      if (writer.endError !== null) throw writer.endError;
       stream.resume();
     }
-    if (outcome === null || call.signal.aborted) return;
+    if (outcome !== null && !call.signal.aborted) throw outcome;
+  } catch (error) {
     // An EventSource stops retrying after an error status, but reconnects when a stream ends.
     const isEventSource = call.request.headers.get("accept") === EVENT_STREAM;
-    if (outcome !== errNoLeader || !(hasBegun || isEventSource)) throw outcome;
-    yield [writer.errorText(refusalOf(outcome).message)];
+    const isEvent = writer.hasBegun || (isEventSource && error === errNoLeader);
+    if (!isEvent || !(error instanceof EtcdError)) throw error;
+    yield [writer.errorText(refusalOf(error).message)];
   } finally {
     timer.cancel();
     stream.cancel();
@@ -124,10 +126,10 @@ function seenRevision({ query, request }: WatchCall): number | null {
   return parsed.data;
 }
 
-function endOf(compactRevision: number, cancelReason: string): Refusal | EtcdError {
+function endOf(compactRevision: number, cancelReason: string): EtcdError {
   if (compactRevision > 0) return errCompacted;
   const reason = cancelReason.replace(/^rpc error: .* desc = /, "");
-  return errorOfMessage(reason) ?? new Refusal(400, reason);
+  return errorOfMessage(reason) ?? new EtcdError(GrpcCode.InvalidArgument, reason);
 }
 
 /** Fails if the revision is compacted: the watch would find out when the status is sent. */
@@ -142,6 +144,10 @@ async function checkHistory({ client, name }: WatchCall, revision: number): Prom
 
 /** Renders responses. An id counts for everything before it, so only the last event of a revision has one. */
 class EventWriter {
+  /** Whether any text has been written, which means that the status has been sent. */
+  hasBegun = false;
+  /** Reason why the member has canceled the watch. */
+  endError: EtcdError | null = null;
   readonly #seen: number | null;
   /** Revision of the last event if the blank line that ends it has not been written, or 0. */
   #openRevision = 0;
@@ -150,7 +156,6 @@ class EventWriter {
     this.#seen = seen;
   }
 
-  /** Throws if the response cancels the watch. */
   *textsOf(reader: PieceReader, isContinued: boolean): Generator<string, void> {
     let revision = 0;
     let isCreated = false;
@@ -167,8 +172,9 @@ class EventWriter {
       else if (tag === CANCEL_REASON_TAG) cancelReason = utf8Text(reader.take(reader.varint()));
       else reader.skip(tag);
     }
-    if (isCanceled) throw endOf(compactRevision, cancelReason);
-    if (isContinued) return;
+    if (isCanceled) this.endError = endOf(compactRevision, cancelReason);
+    if (isCanceled || isContinued) return;
+    this.hasBegun = true;
     if (isCreated) revision = this.#seen ?? revision;
     yield `id: ${this.#openRevision || revision}\n\n`;
     this.#openRevision = 0;
