@@ -26,6 +26,11 @@ test("the command of a git install is a committed file that every package manage
   expect(readFileSync(join(repositoryDirectory, manifest.bin.cairn), "utf8")).toStartWith("#!");
 });
 
+test("Yarn extracts every package that may contain the executable", () => {
+  const packages = [manifest, archiveManifest(manifest), platformManifest(manifest, TARGETS[0])];
+  for (const each of packages) expect(each.preferUnplugged).toBe(true);
+});
+
 test("both builds have the same exports and recognize each other's errors", async () => {
   for (const name of ["client", "member"]) await writeLibrary(name, directory, "cjs");
   const required = require(join(directory, "client.cjs"));

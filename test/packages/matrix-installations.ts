@@ -10,7 +10,7 @@ import { filesOf, run } from "./commands.ts";
 import { createProject, once, type Rows, runProgram } from "./matrix-project.ts";
 
 interface Manager {
-  /** The package that has the package manager, and the path of its program in node_modules. */
+  /** A program that is installed already, or the package that has it with its path in node_modules. */
   readonly program: string | readonly [spec: string, path: string];
   readonly add: string[];
   /** Flags of `add` for optional dependencies, which may be for other platforms. */
@@ -136,10 +136,10 @@ export function installations(work: string, packed: () => string[]): Rows {
     };
     rows[`${name}, git`] = () => {
       const project = createProject(work);
-      // Yarn 4 rejects a URL without a host, which git ignores for files.
+      // Yarn 4 needs the name of the package, and a host, which git ignores for files.
       const url = `git+file://${name === "Yarn 4" ? "127.0.0.1" : ""}${root}`;
-      const commit = run(root, ["git", "rev-parse", "HEAD"]).trim();
-      check(project, [[...(manager.allowGit?.(project, url) ?? []), `cairn-kv@${url}#${commit}`]]);
+      const spec = name === "Yarn 4" ? `cairn-kv@${url}` : url;
+      check(project, [[...(manager.allowGit?.(project, url) ?? []), spec]]);
     };
   }
   return rows;
