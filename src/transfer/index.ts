@@ -22,6 +22,7 @@ export {
   TransferError,
 } from "./store.ts";
 export {
+  affectedCount,
   applyTransfer,
   type Example,
   OUTCOMES,

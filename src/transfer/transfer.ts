@@ -166,6 +166,11 @@ export async function applyTransfer(
   return result;
 }
 
+/** Returns the number of keys that a transfer writes or deletes. */
+export function affectedCount({ transfer }: Plan, { counts }: Report): number {
+  return counts.created + counts.overwritten + (transfer.kind === "move" ? counts.identical : 0);
+}
+
 type KeyTransfer = Extract<Transfer, { readonly from: Selection }>;
 
 /** Reports the keys that were written to the source during a move, including those behind the scan's position. */

@@ -134,6 +134,7 @@ describeInBrowser("the console in a browser", (browser) => {
     await see("4 keys changed since");
     expect(await read("config/shop/?list")).toBe("");
     await press("Put 4 keys back");
+    await see("4 keys put back in 1 transaction.");
     await page.waitForURL("**/keys?prefix=config/shop/");
     expect(await read("config/shop/banner")).toBe("Free shipping until Monday");
     // It still vanishes with its lease.
@@ -176,6 +177,8 @@ describeInBrowser("the console in a browser", (browser) => {
       await see("This console is read-only");
       expect(await page.innerText(".context")).toContain("--console=write");
       expect(await page.locator("textarea").count()).toBe(0);
+      await see("Export …");
+      expect(await page.locator(".actions > *").allInnerTexts()).toEqual(["Export …"]);
     }
     await page.goto("about:blank");
   });

@@ -39,6 +39,10 @@ describeInBrowser("the console's status", (browser) => {
     await page.getByRole("treeitem", { name: "banner" }).waitFor();
     expect(await page.locator(".problem").count()).toBe(0);
     await checkView("keys-no-quorum");
+    await tab.press("Export …");
+    await see("1 key at revision");
+    await page.locator("dialog .stale-note").waitFor();
+    await tab.press("Close");
 
     cluster.restart(m2);
     await page.locator(".outage, .stale-note").first().waitFor({ state: "detached" });

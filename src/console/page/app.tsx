@@ -20,6 +20,7 @@ import { askForLogin, useSession } from "./state/session.ts";
 import { useConnection, useIsRestricted } from "./state/status.ts";
 import { countOf } from "./text/format.ts";
 import { visibleName } from "./text/visible.ts";
+import { JobDialog } from "./transfer/job-dialog.tsx";
 
 interface View {
   readonly path: string;
@@ -77,6 +78,7 @@ export function App() {
       <ContextBar />
       {hasBanner && <OutageBanner />}
       <main id="main">{isLoginNeeded ? <Login /> : <Content key={path} view={view} />}</main>
+      <JobDialog />
     </>
   );
 }

@@ -2,11 +2,15 @@ import { render } from "hono/jsx/dom";
 import { App } from "./app.tsx";
 import { listenForHotkeys } from "./hotkeys.ts";
 import { followLinks } from "./state/address.ts";
-import { warnBeforeLosingDrafts } from "./state/drafts.ts";
+import { hasDrafts } from "./state/drafts.ts";
 import { pollStatus } from "./state/status.ts";
+import { isJobRunning } from "./transfer/job.ts";
 
 followLinks();
 listenForHotkeys();
 pollStatus();
-warnBeforeLosingDrafts();
+// A page cannot tell a reload from a closing tab, so the browser asks before either.
+addEventListener("beforeunload", (event) => {
+  if (hasDrafts() || isJobRunning()) event.preventDefault();
+});
 render(<App />, document.getElementById("app")!);

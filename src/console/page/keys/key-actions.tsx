@@ -8,6 +8,7 @@ import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
 import { readEntry } from "../state/keys.ts";
 import { mayWrite, putBack } from "../state/writes.ts";
+import { TransferButtons } from "../transfer/transfer-buttons.tsx";
 import { Deletion } from "./deletion.tsx";
 
 interface KeyActionsProps {
@@ -18,18 +19,20 @@ interface KeyActionsProps {
 
 export function KeyActions({ name, value, isPast }: KeyActionsProps) {
   const [isDeleting, setIsDeleting] = useState(false);
-  if (!mayWrite()) return null;
-  if (isPast) return <PutBack name={name} value={value} />;
+  if (isPast) return mayWrite() ? <PutBack name={name} value={value} /> : null;
   return (
     <div class="actions">
-      {value.types.includes("text") && (
+      {mayWrite() && value.types.includes("text") && (
         <a class="button" data-hotkey="e" href={keyAddress(name, { edit: "" })}>
           Edit
         </a>
       )}
-      <button type="button" data-hotkey="Delete" onClick={() => setIsDeleting(true)}>
-        Delete …
-      </button>
+      <TransferButtons name={name} isPrefix={false} />
+      {mayWrite() && (
+        <button type="button" data-hotkey="Delete" onClick={() => setIsDeleting(true)}>
+          Delete …
+        </button>
+      )}
       {isDeleting && <Deletion name={name} seen={value} onClose={() => setIsDeleting(false)} />}
     </div>
   );

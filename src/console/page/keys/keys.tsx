@@ -1,6 +1,7 @@
 /** Shows the keys: a tree on one side, and a value with its history on the other. */
 import { StaleNote } from "../parts/states.tsx";
 import { useAddress } from "../state/address.ts";
+import { searchOf } from "../state/search.ts";
 import { KeyView } from "./key-view.tsx";
 import { Matches } from "./matches.tsx";
 import { PrefixView } from "./prefix-view.tsx";
@@ -15,8 +16,12 @@ export function Keys() {
   return (
     <div class={`keys ${side}`}>
       <nav class="side" aria-label="Keys">
-        <SearchField find={find} />
-        {find ? <Matches find={find} selected={key} /> : <Tree selected={key ?? prefix} />}
+        <SearchField search={searchOf(fields)} />
+        {find ? (
+          <Matches search={searchOf(fields)} selected={key} />
+        ) : (
+          <Tree selected={key ?? prefix} />
+        )}
       </nav>
       <div class="detail">
         <StaleNote />

@@ -1,15 +1,12 @@
 /** Shows the changes below a prefix since an earlier state, and restores it. */
-import { useRef, useState } from "hono/jsx/dom";
-import { useAction } from "../parts/action.ts";
-import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
-import { ProblemNote, Shown } from "../parts/states.tsx";
-import { goTo } from "../state/address.ts";
+import { keyAddress, NameText } from "../parts/key-link.tsx";
+import { Shown } from "../parts/states.tsx";
 import type { KeyName } from "../state/key-name.ts";
 import { type ChangeSince, changesSince } from "../state/past.ts";
-import { Problem } from "../state/requests.ts";
 import { useData } from "../state/use-data.ts";
-import { mayWrite, putBack } from "../state/writes.ts";
+import { mayWrite, useWrites } from "../state/writes.ts";
 import { countOf, countText } from "../text/format.ts";
+import { putKeysBack } from "../transfer/put-back.ts";
 
 interface PastProps {
   readonly prefix: KeyName;
@@ -17,7 +14,7 @@ interface PastProps {
 }
 
 export function Past({ prefix, revision }: PastProps) {
-  const changes = useData(`${prefix} ${revision}`, (signal) =>
+  const changes = useData(`${prefix} ${revision} ${useWrites()}`, (signal) =>
     changesSince(prefix, revision, signal),
   );
   return (
@@ -71,53 +68,16 @@ interface WayBackProps extends PastProps {
   readonly changes: readonly ChangeSince[];
 }
 
-/** Statuses for a key that has changed or is gone. */
-const CHANGED_MEANWHILE = [404, 412];
-
-/**
- * Restores what was changed or deleted since. New keys stay, and those of ended leases are not
- * restored.
- */
+/** Restores what was changed or deleted since. New keys stay, and those of expired leases are not restored. */
 function WayBack({ prefix, changes, revision }: WayBackProps) {
   const lost = changes.filter(({ kind }) => kind !== "created");
-  const [done, setDone] = useState(0);
-  const [leftAlone, setLeftAlone] = useState(0);
-  const next = useRef(0);
-  const { isBusy, problem, run } = useAction(async () => {
-    let left = 0;
-    // After a failure, the next try continues after the keys that are done.
-    for (; next.current < lost.length; next.current++) {
-      const { name, now } = lost[next.current]!;
-      try {
-        await putBack(name, revision, now);
-      } catch (error) {
-        if (!(error instanceof Problem) || !CHANGED_MEANWHILE.includes(error.status)) throw error;
-        left++;
-      }
-      setDone(next.current + 1);
-    }
-    if (left === 0) goTo(prefixAddress(prefix));
-    else setLeftAlone(left);
-  });
   if (lost.length === 0) return null;
-  if (leftAlone > 0) {
-    return (
-      <p>
-        {countOf(leftAlone, "key")} changed meanwhile, and stayed as they are. The others are back.
-      </p>
-    );
-  }
   return (
-    <>
-      {problem !== "" && <ProblemNote text={problem} />}
-      <div class="actions">
-        <button type="button" class="main" disabled={isBusy} onClick={run}>
-          {isBusy
-            ? `${countText(done)} of ${countText(lost.length)}`
-            : `Put ${countOf(lost.length, "key")} back`}
-        </button>
-        <span class="note">New keys stay. Keys whose lease has ended stay away.</span>
-      </div>
-    </>
+    <div class="actions">
+      <button type="button" class="main" onClick={() => putKeysBack(prefix, revision, lost)}>
+        Put {countOf(lost.length, "key")} back
+      </button>
+      <span class="note">New keys stay. Keys whose lease has expired are skipped.</span>
+    </div>
   );
 }

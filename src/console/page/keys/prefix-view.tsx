@@ -11,11 +11,13 @@ import type { KeyName } from "../state/key-name.ts";
 import type { TreeEntry } from "../state/keys.ts";
 import { mayWrite } from "../state/writes.ts";
 import { countOf, countText } from "../text/format.ts";
+import { TransferButtons } from "../transfer/transfer-buttons.tsx";
 import { Breadcrumb } from "./breadcrumb.tsx";
 import { Deletion } from "./deletion.tsx";
 import { NewKey } from "./editor.tsx";
 import { Live } from "./live.tsx";
 import { Past } from "./past.tsx";
+import { SeparatorChoice } from "./separator-choice.tsx";
 import { useTree } from "./use-tree.ts";
 
 interface PrefixViewProps {
@@ -47,7 +49,7 @@ export function PrefixView({ prefix, fields }: PrefixViewProps) {
       <Breadcrumb name={prefix} />
       <div class="bar">
         <Tabs label="Show" tabs={tabs} />
-        {mayWrite() && <PrefixActions prefix={prefix} />}
+        {!isNew && <PrefixActions prefix={prefix} />}
       </div>
       {fields.new !== undefined && !isNew && <ReadOnlyNote />}
       {isNew && <NewKey prefix={prefix} />}
@@ -62,10 +64,13 @@ function PrefixActions({ prefix }: { readonly prefix: KeyName }) {
   const [isDeleting, setIsDeleting] = useState(false);
   return (
     <div class="actions">
-      <a class="button" data-hotkey="n" href={prefixAddress(prefix, { new: "" })}>
-        New key
-      </a>
-      {prefix !== "" && (
+      {mayWrite() && (
+        <a class="button" data-hotkey="n" href={prefixAddress(prefix, { new: "" })}>
+          New key
+        </a>
+      )}
+      <TransferButtons name={prefix} isPrefix />
+      {mayWrite() && prefix !== "" && (
         <button type="button" data-hotkey="Delete" onClick={() => setIsDeleting(true)}>
           Delete …
         </button>
@@ -83,10 +88,13 @@ export function Contents({ prefix }: { readonly prefix: KeyName }) {
         const bytes = entries.reduce((sum, entry) => sum + (entry.bytes ?? 0), 0);
         return (
           <>
-            <p>
-              {countOf(count, "key")}
-              {isReadable && isAll && `, ${byteSizeText(bytes)}`}
-            </p>
+            <div class="bar">
+              <p>
+                {countOf(count, "key")}
+                {isReadable && isAll && `, ${byteSizeText(bytes)}`}
+              </p>
+              <SeparatorChoice />
+            </div>
             <Rows prefix={prefix} entries={entries} bytes={isReadable ? bytes : null} />
             {showMore !== null && (
               <button type="button" class="quiet" onClick={showMore}>

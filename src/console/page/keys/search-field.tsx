@@ -1,13 +1,14 @@
 import { useEffect, useRef } from "hono/jsx/dom";
 import { Icon } from "../parts/icon.tsx";
-import { addressOf, goTo } from "../state/address.ts";
+import { addressOf, type Fields, goTo } from "../state/address.ts";
 import { type KeyName, nameOfText, textOfName } from "../state/key-name.ts";
 
 const PAUSE_MS = 150;
 const OPEN_TRIES = 20;
 
 /** Searches while the user types. The address has the search, so that it can be sent to others. */
-export function SearchField({ find }: { readonly find: KeyName | undefined }) {
+export function SearchField({ search: fields }: { readonly search: Fields }) {
+  const { find } = fields;
   const field = useRef<HTMLInputElement>(null);
   const timer = useRef(0);
   useEffect(() => {
@@ -20,7 +21,7 @@ export function SearchField({ find }: { readonly find: KeyName | undefined }) {
     clearTimeout(timer.current);
     timer.current = window.setTimeout(() => {
       const text = nameOfText(field.current!.value);
-      goTo(addressOf("keys", { find: text || undefined }), find !== undefined);
+      goTo(addressOf("keys", text ? { ...fields, find: text } : {}), find !== undefined);
     }, PAUSE_MS);
   };
   const onKeyDown = (event: KeyboardEvent) => {
@@ -40,7 +41,7 @@ export function SearchField({ find }: { readonly find: KeyName | undefined }) {
           ref={field}
           data-hotkey="/"
           type="search"
-          placeholder="Search keys"
+          placeholder="Search names or values"
           autocomplete="off"
           spellCheck="false"
           onInput={search}

@@ -4,8 +4,9 @@ import { byteSizeText } from "../../../base/byte-size.ts";
 import { Icon } from "../parts/icon.tsx";
 import { keyAddress, NameText, prefixAddress } from "../parts/key-link.tsx";
 import { goTo } from "../state/address.ts";
-import type { KeyName } from "../state/key-name.ts";
+import { childOf, type KeyName } from "../state/key-name.ts";
 import type { TreeEntry } from "../state/keys.ts";
+import { useSeparators } from "../state/separators.ts";
 import { countText } from "../text/format.ts";
 import { useTree } from "./use-tree.ts";
 import { walkItems } from "./walk-items.ts";
@@ -31,11 +32,12 @@ interface BranchProps extends TreeProps {
 function Branch(props: BranchProps) {
   const { prefix, selected, level } = props;
   const { data, problem } = useTree(prefix);
+  const separators = useSeparators();
   // A tree may have no elements with another role.
   if (data === undefined && problem !== undefined) return <p class="empty">{problem.message}</p>;
   if (data === undefined) return <p class="waiting">Waiting for keys …</p>;
   const { count, entries, isAll, showMore } = data;
-  const far = isAll ? null : farEntry(prefix, entries, selected);
+  const far = isAll ? null : farEntry(prefix, entries, selected, separators);
   return (
     <>
       {entries.map((entry) => (
@@ -63,13 +65,14 @@ function farEntry(
   prefix: KeyName,
   entries: readonly TreeEntry[],
   selected: KeyName,
+  separators: string,
 ): TreeEntry | null {
   const isShown = ({ name, isPrefix }: TreeEntry) =>
     name === selected || (isPrefix && selected.startsWith(name));
   if (!selected.startsWith(prefix) || selected === prefix || entries.some(isShown)) return null;
-  const end = selected.indexOf("/", prefix.length + 1);
-  const isPrefix = end >= 0;
-  return { name: isPrefix ? selected.slice(0, end + 1) : selected, isKey: !isPrefix, isPrefix };
+  const name = childOf(prefix, selected, separators);
+  const isPrefix = separators.includes(name.at(-1)!);
+  return { name, isKey: !isPrefix, isPrefix };
 }
 
 interface ItemProps extends BranchProps {

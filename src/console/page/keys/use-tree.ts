@@ -2,6 +2,7 @@
 import { useState } from "hono/jsx/dom";
 import type { KeyName } from "../state/key-name.ts";
 import { readTree, type TreeEntry, treePath } from "../state/keys.ts";
+import { useSeparators } from "../state/separators.ts";
 import { type Loaded, useData } from "../state/use-data.ts";
 import { useWrites } from "../state/writes.ts";
 
@@ -28,9 +29,14 @@ export interface Children {
 
 export function useTree(prefix: KeyName): Loaded<Children> {
   const [limit, setLimit] = useState(LIMIT);
-  const path = treePath(prefix, limit);
+  const separators = useSeparators();
+  const path = treePath(prefix, limit, separators);
   const everyMs = limit > POLLED_MAX ? 0 : EVERY_MS;
-  const page = useData(`${path} ${useWrites()}`, (signal) => readTree(path, signal), everyMs);
+  const page = useData(
+    `${path} ${useWrites()}`,
+    (signal) => readTree(path, separators, signal),
+    everyMs,
+  );
   if (page.data === undefined) return { ...page, data: undefined };
   const { count, entries, revision, next } = page.data;
   const isAll = next === undefined;

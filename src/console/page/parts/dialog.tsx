@@ -2,16 +2,17 @@ import { type Child, useEffect, useRef } from "hono/jsx/dom";
 
 interface DialogProps {
   readonly title: string;
+  readonly isWide?: boolean;
   readonly onClose: () => void;
   readonly children?: Child;
 }
 
 /** Window in front of the page. The browser keeps the focus inside, and closes it with Escape. */
-export function Dialog({ title, onClose, children }: DialogProps) {
+export function Dialog({ title, isWide, onClose, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current!.showModal(), []);
   return (
-    <dialog ref={dialog} aria-label={title} onClose={onClose}>
+    <dialog ref={dialog} class={isWide ? "large" : undefined} aria-label={title} onClose={onClose}>
       <h2>{title}</h2>
       {children}
     </dialog>

@@ -35,17 +35,23 @@ export function ReadFailure({ problem, hasData }: ReadFailureProps) {
   return hasData ? null : <p class="empty">Not available during the outage.</p>;
 }
 
+/** Repeats an outage inside a dialog, which covers the banner. */
+export function OutageNote() {
+  const outage = useOutage();
+  return outage === null ? null : <p class="caution">{outage.consequence}</p>;
+}
+
 /** Marks keys that were not read through the leader, or that can no longer be refreshed. */
 export function StaleNote() {
   const { status, state } = useConnection();
   const isSerializable = serializableReads.use();
-  if (status === undefined || (state !== "unreachable" && !isSerializable)) return null;
+  if (!isSerializable) return null;
   return (
     <p class="caution stale-note">
       <strong>Possibly out of date.</strong>{" "}
       {state === "unreachable"
-        ? "These keys were loaded before the connection failed."
-        : `These keys come from the local copy of ${status.name} (a serializable read).`}
+        ? "These keys cannot be refreshed until the connection is restored."
+        : `These keys come from the local copy of ${status?.name ?? "the member"} (a serializable read).`}
     </p>
   );
 }

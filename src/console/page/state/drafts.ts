@@ -94,10 +94,3 @@ export function useDrafts(): readonly KeptDraft[] {
 export function hasDrafts(): boolean {
   return store.get().length > 0;
 }
-
-/** Makes the browser ask before it leaves the page. A page cannot tell a reload from a closing tab. */
-export function warnBeforeLosingDrafts(): void {
-  addEventListener("beforeunload", (event) => {
-    if (hasDrafts()) event.preventDefault();
-  });
-}

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import {
   bytesOfJson,
   bytesOfName,
+  childOf,
   nameOfBytes,
   nameOfText,
   parentOf,
@@ -26,7 +27,8 @@ test("a name is shown as text, and bytes that are none by their digits", () => {
 });
 
 test("a slash in front belongs to the first part", () => {
-  const above = (name: string): string[] => (name === "" ? [] : [name, ...above(parentOf(name))]);
+  const above = (name: string): string[] =>
+    name === "" ? [] : [name, ...above(parentOf(name, "/"))];
   expect(above("/registry/pods/web")).toEqual([
     "/registry/pods/web",
     "/registry/pods/",
@@ -34,4 +36,19 @@ test("a slash in front belongs to the first part", () => {
   ]);
   expect(above("//a/")).toEqual(["//a/", "//"]);
   expect(above("/")).toEqual(["/"]);
+});
+
+test("names are split at each of the chosen separators", () => {
+  const name = "app/session:user:17";
+  expect(["/", ":", "/:"].map((each) => parentOf(name, each))).toEqual([
+    "app/",
+    "app/session:user:",
+    "app/session:user:",
+  ]);
+  expect(["/", ":", "/:"].map((each) => childOf("", name, each))).toEqual([
+    "app/",
+    "app/session:",
+    "app/",
+  ]);
+  expect(childOf("app/", name, "/")).toBe(name);
 });

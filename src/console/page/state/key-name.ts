@@ -58,11 +58,16 @@ export function textOfName(name: KeyName): string {
   return text ?? name.replace(/%([0-9A-F]{2})/g, (_, digits) => `\\x${digits.toLowerCase()}`);
 }
 
-/**
- * Returns the prefix above a key or prefix, or "" at the top. A leading slash belongs to the first
- * part.
- */
-export function parentOf(name: KeyName): KeyName {
-  const slash = name.lastIndexOf("/", name.length - 2);
-  return slash <= 0 ? "" : name.slice(0, slash + 1);
+/** Returns the prefix above a key or prefix, or "" at the top. A leading separator belongs to the first part. */
+export function parentOf(name: KeyName, separators: string): KeyName {
+  const end = Math.max(...[...separators].map((each) => name.lastIndexOf(each, name.length - 2)));
+  return end <= 0 ? "" : name.slice(0, end + 1);
+}
+
+/** Returns the key or prefix directly below `prefix` that leads to `name`. */
+export function childOf(prefix: KeyName, name: KeyName, separators: string): KeyName {
+  const ends = [...separators].map(
+    (each) => name.indexOf(each, prefix.length + 1) + 1 || name.length,
+  );
+  return name.slice(0, Math.min(...ends));
 }

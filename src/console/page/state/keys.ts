@@ -27,16 +27,20 @@ export interface TreePage extends Omit<TreeAnswer, "entries"> {
   readonly entries: readonly TreeEntry[];
 }
 
-export function treePath(prefix: KeyName, limit: number): string {
-  return `/kv/${prefix}?tree&limit=${limit}`;
+export function treePath(prefix: KeyName, limit: number, separators: string): string {
+  return `/kv/${prefix}?tree&limit=${limit}&separator=${separators}`;
 }
 
-export async function readTree(path: string, signal?: AbortSignal): Promise<TreePage> {
+export async function readTree(
+  path: string,
+  separators: string,
+  signal?: AbortSignal,
+): Promise<TreePage> {
   const page = await getJson<TreeAnswer>(path, signal);
   const entries = page.entries.map(({ name: given, ...entry }) => {
     const name = nameOfJson(given);
     const { isKey, count } = entry;
-    return { ...entry, name, isPrefix: !isKey || (name.endsWith("/") && count > 1) };
+    return { ...entry, name, isPrefix: !isKey || (separators.includes(name.at(-1)!) && count > 1) };
   });
   return { ...page, entries };
 }

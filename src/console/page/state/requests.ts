@@ -6,6 +6,7 @@ import { createStore } from "./store.ts";
 /** No answer; and answers of proxies without their member, and of members without a leader. */
 const PASSING: readonly number[] = [0, 502, 503, 504];
 const FORBIDDEN = 403;
+const TIMEOUT_MS = 60_000;
 
 /** Failed request, with the member's message. */
 export class Problem extends Error {
@@ -59,6 +60,15 @@ export async function send(path: string, options: RequestInit = {}): Promise<Res
   const message = messageOf(text)?.replace(/^etcdserver: /, "") ?? unknown;
   if (status === 401 || WANTS_LOGIN.test(message)) askForLogin();
   throw new Problem(status, message === DENIED ? NOT_ALLOWED : message);
+}
+
+/** Sends a request that fails if the member does not respond in time. */
+export async function sendWithTimeout(path: string, options: RequestInit = {}): Promise<Response> {
+  try {
+    return await send(path, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  } catch (error) {
+    throw error instanceof Problem ? error : new Problem(0, "The request timed out.");
+  }
 }
 
 function withConsistency(path: string, { method = "GET" }: RequestInit): string {

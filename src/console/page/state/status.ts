@@ -25,8 +25,7 @@ export function pollStatus(): void {
     const own = ++latest;
     const connection = await readConnection();
     if (own !== latest) return;
-    const { status } = connection;
-    if (status !== undefined) serializableReads.set(!status.hasLeader || status.isLearner);
+    serializableReads.set(needsSerializableReads(connection));
     if (JSON.stringify(connection) !== JSON.stringify(store.get())) store.set(connection);
     if (!document.hidden) timer = window.setTimeout(poll, POLL_MS);
   };
@@ -37,6 +36,15 @@ export function pollStatus(): void {
     void poll();
   });
   void poll();
+}
+
+/**
+ * An unreachable member counts too: reads that wait for a leader can occupy all of the browser's connections, so that
+ * no status request gets through until they are replaced.
+ */
+function needsSerializableReads({ status, state }: Connection): boolean {
+  if (state === "unreachable") return true;
+  return status !== undefined && (!status.hasLeader || status.isLearner);
 }
 
 async function readConnection(): Promise<Connection> {

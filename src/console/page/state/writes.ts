@@ -1,10 +1,11 @@
 /** Changes keys, each only if it is still in the state that the user has seen. */
 import type { JsonBytes } from "../../../api/answers/index.ts";
 import { bytesOfJson, type KeyName } from "./key-name.ts";
-import { getJson, Problem, send } from "./requests.ts";
+import { getJson, Problem, sendWithTimeout } from "./requests.ts";
 import { createStore } from "./store.ts";
 
-const WRITE_TIMEOUT_MS = 60_000;
+/** Errors with status 503 that mean that nothing was written. */
+const REJECTED = /space|quota|too many requests/;
 
 let writes = 0;
 const told = createStore(0);
@@ -19,16 +20,22 @@ export function tellWrites(): void {
   told.set(writes);
 }
 
+/** Makes the views read the keys again after writes that did not go through this module. */
+export function refreshKeys(): void {
+  writes++;
+  tellWrites();
+}
+
 async function change(path: string, options: RequestInit): Promise<Response> {
   writes++;
   try {
-    return await send(path, { ...options, signal: AbortSignal.timeout(WRITE_TIMEOUT_MS) });
+    return await sendWithTimeout(path, options);
   } catch (error) {
-    if (error instanceof Problem && !error.isPassing) throw error;
-    const reason = error instanceof Problem ? error.message : "The request timed out.";
+    const { isPassing, message } = error as Problem;
+    if (!isPassing || REJECTED.test(message)) throw error;
     throw new Problem(
       0,
-      `The write was not confirmed, so it may or may not have been applied. ${reason}`,
+      `The write was not confirmed, so it may or may not have been applied. ${message}`,
     );
   }
 }
@@ -91,10 +98,7 @@ interface Before extends Seen {
 export async function putBack(name: KeyName, revision: number, now: Seen | null): Promise<boolean> {
   const { value, lease } = await getJson<Before>(`/kv/${name}?revision=${revision}`);
   if (now === null && lease !== undefined && !(await isAlive(lease))) return false;
-  // Lists of names do not contain leases.
-  const present = now === null ? null : await getJson<Seen>(`/kv/${name}`);
-  const seen = now === null ? null : { revision: now.revision, lease: present?.lease };
-  await writeKey(name, bytesOfJson(value), seen, { lease });
+  await writeKey(name, bytesOfJson(value), now, { lease });
   return true;
 }
 

@@ -1,0 +1,113 @@
+/**
+ * Runs a write of many keys outside of any view, so that its report outlives an expired session. The progress is
+ * also kept in sessionStorage, so that the page can report an interruption by a reload.
+ */
+import type { Store } from "../../../transfer/index.ts";
+import { goTo, ROOT } from "../state/address.ts";
+import type { KeyName } from "../state/key-name.ts";
+import { createStore } from "../state/store.ts";
+import { refreshKeys } from "../state/writes.ts";
+import { memberStore } from "./member-store.ts";
+
+/** Keys that have the same outcome. */
+export interface KeyGroup {
+  /** Words that follow the number of keys, such as "to create". */
+  readonly label: string;
+  readonly count: number;
+  /** The first keys, with their source if it has another name. */
+  readonly examples: readonly { readonly from?: KeyName | undefined; readonly to: KeyName }[];
+}
+
+export interface Progress {
+  /** Number of keys whose transactions were confirmed. */
+  readonly done: number;
+  readonly transactions: number;
+  readonly skipped: readonly KeyGroup[];
+  readonly note?: string | undefined;
+}
+
+export interface JobDescription {
+  readonly title: string;
+  /** Past participle for the report, such as "moved". */
+  readonly verb: string;
+  readonly total: number;
+  /** How to finish the work after an interruption. */
+  readonly advice: string;
+  /** Address that is shown once the work is complete. */
+  readonly destination: string;
+}
+
+export interface Job extends JobDescription, Progress {
+  /** After `failed`, a transaction may have been applied that was not confirmed. */
+  readonly state: "running" | "complete" | "stopped" | "failed";
+  readonly error?: string;
+}
+
+export type Work = (
+  store: Store,
+  signal: AbortSignal,
+  report: (progress: Progress) => void,
+) => Promise<void>;
+
+const STORAGE_KEY = `cairn-job ${ROOT}`;
+
+const current = createStore<Job | null>(interruptedJob());
+let stop = new AbortController();
+
+function interruptedJob(): Job | null {
+  try {
+    const job: Job | null = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
+    if (job?.state !== "running") return job;
+    return { ...job, state: "failed", error: "The page was reloaded or closed." };
+  } catch {
+    return null;
+  }
+}
+
+function update(job: Job | null): void {
+  current.set(job);
+  try {
+    if (job === null || job.state === "complete") sessionStorage.removeItem(STORAGE_KEY);
+    else sessionStorage.setItem(STORAGE_KEY, JSON.stringify(job));
+  } catch {
+    // A full storage must not end the work.
+  }
+}
+
+/** Runs the work while its progress is shown, and returns whether it was completed. */
+export async function runJob(description: JobDescription, work: Work): Promise<boolean> {
+  if (isJobRunning()) return false;
+  stop = new AbortController();
+  const { signal } = stop;
+  const change = (fields: Partial<Job>): void => update({ ...current.get()!, ...fields });
+  update({ ...description, state: "running", done: 0, transactions: 0, skipped: [] });
+  try {
+    await work(memberStore(signal), signal, change);
+    change({ state: "complete" });
+    goTo(description.destination);
+    return true;
+  } catch (error) {
+    if (error === signal.reason) change({ state: "stopped" });
+    else change({ state: "failed", error: (error as Error).message });
+    return false;
+  } finally {
+    refreshKeys();
+  }
+}
+
+/** Stops the work after the current transaction. */
+export function stopJob(): void {
+  stop.abort();
+}
+
+export function dismissJob(): void {
+  update(null);
+}
+
+export function isJobRunning(): boolean {
+  return current.get()?.state === "running";
+}
+
+export function useJob(): Job | null {
+  return current.use();
+}

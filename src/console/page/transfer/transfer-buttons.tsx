@@ -1,0 +1,39 @@
+import { useState } from "hono/jsx/dom";
+import type { Transfer } from "../../../transfer/index.ts";
+import { bytesOfName, type KeyName } from "../state/key-name.ts";
+import { mayWrite } from "../state/writes.ts";
+import { ExportDialog } from "./export-dialog.tsx";
+import { TransferDialog } from "./transfer-dialog.tsx";
+
+type Kind = Transfer["kind"] | "export";
+
+interface TransferButtonsProps {
+  readonly name: KeyName;
+  readonly isPrefix: boolean;
+}
+
+/** Offers the transfers for a key or a prefix. A read-only console can only export. */
+export function TransferButtons({ name, isPrefix }: TransferButtonsProps) {
+  const [open, setOpen] = useState<Kind | null>(null);
+  const from = { key: bytesOfName(name), isPrefix };
+  const close = () => setOpen(null);
+  const button = (kind: Kind, label: string) => (
+    <button type="button" onClick={() => setOpen(kind)}>
+      {label} …
+    </button>
+  );
+  // Every destination is inside the empty prefix.
+  const isMovable = mayWrite() && name !== "";
+  return (
+    <>
+      {isMovable && button("copy", "Copy")}
+      {isMovable && button("move", "Move")}
+      {button("export", "Export")}
+      {mayWrite() && isPrefix && button("import", "Import")}
+      {open === "export" && <ExportDialog from={from} onClose={close} />}
+      {open !== null && open !== "export" && (
+        <TransferDialog kind={open} from={from} onClose={close} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,12 @@
+import { useEffect, useRef } from "hono/jsx/dom";
+
+/** Returns a function that aborts the previous signal and returns a new one. Unmounting aborts the last signal. */
+export function useAbort(): () => AbortSignal {
+  const controller = useRef<AbortController>(null);
+  useEffect(() => () => controller.current?.abort(), []);
+  return () => {
+    controller.current?.abort();
+    controller.current = new AbortController();
+    return controller.current.signal;
+  };
+}
