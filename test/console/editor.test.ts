@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeKeys } from "./made-up-store.ts";
 import { type ConsoleMember, startFilled } from "./member.ts";
 import { describeInBrowser, openTab } from "./suite.ts";
+import { limitAccess } from "./users.ts";
 
 describeInBrowser("the console's editor", (browser) => {
   let member: ConsoleMember;
@@ -52,6 +53,7 @@ describeInBrowser("the console's editor", (browser) => {
   test("the draft of a credential is not stored, and the browser asks before a reload", async () => {
     await using tab = await edit("db/password", "old", "hunter2");
     await tab.see("only kept in memory");
+    await tab.checkView("editor-credential");
     expect(await tab.page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).toBe(
       "[{},{}]",
     );
@@ -159,5 +161,27 @@ describeInBrowser("the console's editor", (browser) => {
       value: "Closed today",
       lease: expect.any(String),
     });
+  });
+
+  test("a draft is hidden from other users, and logging out discards it after a confirmation", async () => {
+    await limitAccess(member.url);
+    await using tab = await openTab(browser(), member.url);
+    const { page, press, see } = tab;
+    await tab.open("/keys?key=config/shop/banner&edit");
+    await tab.logIn("ann", "word");
+    await page.locator("textarea:focus").fill("written by ann");
+    await page.evaluate(() => sessionStorage.removeItem("cairn-session"));
+    await page.reload();
+    await see("Your unsaved drafts are kept");
+    await tab.logIn("root", "secret");
+    expect(await page.locator("textarea:focus").inputValue()).toBe("Free shipping until Sunday");
+    await press("Log out");
+    await tab.logIn("ann", "word");
+    expect(await page.locator("textarea:focus").inputValue()).toBe("written by ann");
+    await press("Log out");
+    await tab.checkView("log-out");
+    await press("Discard and log out");
+    await page.getByLabel("Password").waitFor();
+    expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
   });
 });

@@ -43,6 +43,9 @@ describeInBrowser("the console's status", (browser) => {
     await see("1 key at revision");
     await page.locator("dialog .stale-note").waitFor();
     await tab.press("Close");
+    await open("/keys?prefix=config/&live");
+    await see("The watch is interrupted");
+    await checkView("live-no-quorum");
 
     cluster.restart(m2);
     await page.locator(".outage, .stale-note").first().waitFor({ state: "detached" });
@@ -100,5 +103,6 @@ describeInBrowser("the console's status", (browser) => {
       }),
     });
     await see("Writes are rejected: the cluster has exceeded its space quota.");
+    await tab.checkView("user-denied-alarm");
   });
 });
