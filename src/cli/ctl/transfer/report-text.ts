@@ -1,5 +1,6 @@
 /** Formats the plan and the result of a transfer. */
 import {
+  affectedCount,
   OUTCOMES,
   type Outcome,
   type Plan,
@@ -56,11 +57,6 @@ export function planText(plan: Plan, format: KeyFormat): string {
     sections.push(`${keyCountText(plan.leased)} will expire with a lease (see --drop-leases)\n`);
   }
   return `${sections.join("")}${byteSizeText(plan.bytes)} to write, as of revision ${plan.revision}\n`;
-}
-
-/** Returns the number of keys that a transfer writes or deletes. */
-export function affectedCount({ transfer }: Plan, { counts }: Report): number {
-  return counts.created + counts.overwritten + (transfer.kind === "move" ? counts.identical : 0);
 }
 
 export function resultText(plan: Plan, result: Result, format: KeyFormat): string {

@@ -1,5 +1,6 @@
 /** Previews a transfer, and applies it if the user has confirmed it. */
 import {
+  affectedCount,
   applyTransfer,
   type Plan,
   planTransfer,
@@ -12,14 +13,7 @@ import { hexText, keyText } from "../../output/index.ts";
 import type { ControlContext } from "../context.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
 import { GrpcStore } from "./grpc-store.ts";
-import {
-  affectedCount,
-  type KeyFormat,
-  keyCountText,
-  planText,
-  reportJson,
-  resultText,
-} from "./report-text.ts";
+import { type KeyFormat, keyCountText, planText, reportJson, resultText } from "./report-text.ts";
 
 const PROGRESS_MS = 2000;
 const INTERRUPTED_STATUS = 130;
