@@ -1,16 +1,16 @@
 /**
  * Context of a call from the headers of its request: `Grpc-Metadata-X` is metadata x, `Authorization` is the token,
- * `Grpc-Timeout` is the deadline.
+ * `Grpc-Timeout` is the deadline. Browsers cannot send metadata to another origin, so the query can require a leader.
  */
 import { type CallContext, EtcdError, GrpcCode } from "../../api/index.ts";
 import { bareToken } from "../bare-token.ts";
-import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
+import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import { UNIT_MS } from "../grpc/index.ts";
 import { versionLabel } from "../version-label.ts";
 
 export function callContext(
   headers: Headers,
-  info: ConnectionInfo,
+  info: RequestInfo,
   nowMs: () => number,
 ): CallContext | EtcdError {
   const timeout = headers.get("grpc-timeout");
@@ -29,7 +29,9 @@ export function callContext(
     headers.get("grpc-metadata-authorization");
   return {
     token: token === null ? null : bareToken(token),
-    requireLeader: headers.get("grpc-metadata-hasleader") === "true",
+    requireLeader:
+      headers.get("grpc-metadata-hasleader") === "true" ||
+      parameterOf(info, "require_leader") === "true",
     clientApiVersion: versionLabel(headers.get("grpc-metadata-client-api-version") ?? "unknown"),
     peerName: "",
     viaGateway: true,
@@ -37,6 +39,22 @@ export function callContext(
     deadlineMs,
     span: null,
   };
+}
+
+/** Returns the interval of the heartbeats that a stream should send: 0 for none, or an error. */
+export function heartbeatMsOf(info: RequestInfo): number | EtcdError {
+  const seconds = parameterOf(info, "heartbeat");
+  if (seconds === null) return 0;
+  if (/^[1-9][0-9]{0,3}$/.test(seconds)) return Number(seconds) * 1000;
+  return new EtcdError(
+    GrpcCode.InvalidArgument,
+    "heartbeat must be a number of seconds from 1 to 9999",
+  );
+}
+
+function parameterOf({ target }: RequestInfo, name: string): string | null {
+  const at = target.indexOf("?");
+  return at < 0 ? null : new URLSearchParams(target.slice(at)).get(name);
 }
 
 /** A whole number and a unit; null for anything else. */

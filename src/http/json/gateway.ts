@@ -29,7 +29,7 @@ import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { ResponseMemory } from "../fetch/response-memory.ts";
 import { stepRunner } from "../fetch/streamed-response.ts";
-import { callContext } from "./call-context.ts";
+import { callContext, heartbeatMsOf } from "./call-context.ts";
 import { type CallCounters, MethodCounter } from "./call-counters.ts";
 import { HeldBytes } from "./held-bytes.ts";
 import { errorResponse, gatewayError } from "./http-status.ts";
@@ -103,13 +103,22 @@ class GatewayMethod {
     const { clock } = this.#options;
     const context = callContext(request.headers, info, () => clock.monotonicMs());
     if (context instanceof EtcdError) return errorResponse(context);
+    const heartbeatMs = this.#row.serverStream ? heartbeatMsOf(info) : 0;
+    if (heartbeatMs instanceof EtcdError) return errorResponse(heartbeatMs);
     const held = new HeldBytes(info.requests);
     const memory = new ResponseMemory(info.answers, request.signal);
-    if (this.#row.clientStream) return this.#startStream(request, context, held, memory);
+    if (this.#row.clientStream)
+      return this.#startStream(request, context, held, memory, heartbeatMs);
     try {
       const decoded = await this.#readMessage(request, context, held);
       if (decoded instanceof EtcdError) return errorResponse(decoded);
-      return this.#call(request, this.#traced(context, request.headers), decoded, memory);
+      return this.#call(
+        request,
+        this.#traced(context, request.headers),
+        decoded,
+        memory,
+        heartbeatMs,
+      );
     } catch (error) {
       return canceledResponse(error);
     } finally {
@@ -159,6 +168,7 @@ class GatewayMethod {
     context: CallContext,
     decoded: DecodedRequest,
     memory: ResponseMemory,
+    heartbeatMs: number,
   ): Response | Promise<Response> {
     const { message } = decoded;
     const handler = this.#handler;
@@ -167,7 +177,7 @@ class GatewayMethod {
       this.#counter.start();
       this.#counter.receive();
       if (this.#row.serverStream) {
-        const call = this.#streamCall(context, memory, respond);
+        const call = this.#streamCall(context, memory, heartbeatMs, respond);
         (handler as (request: unknown, call: StreamCall<unknown>) => void)(message, call);
         call.watch(this.#options.clock, request.signal);
         return;
@@ -192,6 +202,7 @@ class GatewayMethod {
     context: CallContext,
     held: HeldBytes,
     memory: ResponseMemory,
+    heartbeatMs: number,
   ): Response | Promise<Response> {
     const handler = this.#handler;
     if (handler instanceof EtcdError) return errorResponse(handler);
@@ -209,7 +220,7 @@ class GatewayMethod {
         refuse: (error) => call.refuse(error),
       });
       const traced = this.#traced(context, request.headers);
-      const call = this.#streamCall(traced, memory, respond, () => requests.stop());
+      const call = this.#streamCall(traced, memory, heartbeatMs, respond, () => requests.stop());
       this.#counter.start();
       (handler as (requests: RequestStream<unknown>, call: StreamCall<unknown>) => void)(
         requests,
@@ -223,12 +234,15 @@ class GatewayMethod {
   #streamCall(
     context: CallContext,
     memory: ResponseMemory,
+    heartbeatMs: number,
     respond: (response: Response) => void,
     onEnded: () => void = () => {},
   ): JsonStreamCall {
     return new JsonStreamCall(context, {
       row: this.#row,
       limits: STREAM_LIMITS,
+      clock: this.#options.clock,
+      heartbeatMs,
       background: this.#options.background,
       memory,
       counter: this.#counter,

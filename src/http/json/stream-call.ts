@@ -16,7 +16,7 @@ import {
 import { encodeJsonErrorLine, encodeJsonLine, type Section } from "../../api/json/index.ts";
 import { assert } from "../../base/assert.ts";
 import { utf8 } from "../../base/bytes.ts";
-import type { Background, Clock } from "../../io/index.ts";
+import { type Background, type Clock, every, type Timer } from "../../io/index.ts";
 import type { ResponseMemory } from "../fetch/response-memory.ts";
 import { nextPart } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
@@ -33,6 +33,9 @@ export interface StreamLimits {
 export interface StreamCallParts {
   readonly row: MethodRow;
   readonly limits: StreamLimits;
+  readonly clock: Clock;
+  /** Interval of the lines that show that an idle stream is alive; 0 for none. */
+  readonly heartbeatMs: number;
   readonly background: Background;
   readonly memory: ResponseMemory;
   readonly counter: MethodCounter;
@@ -47,6 +50,7 @@ interface Result extends Section {
 
 /** Memory that a waiting result takes besides its bytes. */
 const RESULT_BYTES = 128;
+const HEARTBEAT_LINE = "{}\n";
 
 export class JsonStreamCall implements StreamCall<unknown> {
   readonly context: CallContext;
@@ -67,6 +71,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
   #isClosed = false;
   #isFull = false;
   #drainListener: (() => void) | null = null;
+  #heartbeats: Timer | null = null;
 
   constructor(context: CallContext, parts: StreamCallParts) {
     this.context = context;
@@ -75,7 +80,10 @@ export class JsonStreamCall implements StreamCall<unknown> {
       parts.counter,
       context.span,
       (error) => this.fail(error),
-      parts.onEnded,
+      () => {
+        this.#heartbeats?.cancel();
+        parts.onEnded();
+      },
     );
   }
 
@@ -102,12 +110,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
       return false;
     }
     counter.send();
-    if (this.#controller === null) {
-      this.#open(200, {
-        "Content-Type": JSON_CONTENT_TYPE,
-        "Grpc-Metadata-Content-Type": "application/grpc",
-      });
-    }
+    if (this.#controller === null) this.#openForResults();
     let bytes = 0;
     for (const piece of pieces) bytes += piece.length;
     memory.add(bytes);
@@ -157,6 +160,27 @@ export class JsonStreamCall implements StreamCall<unknown> {
   #finish(lastLine: string): void {
     this.#lastLine = this.#isWithinLine ? `\n${lastLine}` : lastLine;
     this.#render();
+  }
+
+  #openForResults(): void {
+    const { clock, heartbeatMs } = this.#parts;
+    const headers = {
+      "Content-Type": JSON_CONTENT_TYPE,
+      "Grpc-Metadata-Content-Type": "application/grpc",
+    };
+    // The additional header tells nginx not to buffer the response.
+    this.#open(200, heartbeatMs === 0 ? headers : { ...headers, "X-Accel-Buffering": "no" });
+    if (heartbeatMs === 0) return;
+    // The first heartbeat tells the client that it can rely on the others.
+    this.#beat();
+    this.#heartbeats = every(clock, heartbeatMs, () => this.#beat());
+  }
+
+  /** Sends a heartbeat, unless a line is incomplete or the client has not read the previous ones. */
+  #beat(): void {
+    const controller = this.#controller!;
+    if (this.#texts !== null || this.#results.length > 0 || this.#isWithinLine) return;
+    if (controller.desiredSize! > 0) controller.enqueue(utf8(HEARTBEAT_LINE));
   }
 
   #open(status: number, headers: Record<string, string>): void {

@@ -188,3 +188,24 @@ test("the parts of a result become one line, and an error after a part starts a 
     "",
   ]);
 });
+
+test("the query can require a leader and ask for heartbeats between results", async () => {
+  const app = testApplication();
+  const response = app.fetch("/v3/watch?require_leader=true&heartbeat=5", {
+    method: "POST",
+    body: "{}",
+  });
+  await until(() => app.fake.streams.length > 0);
+  const { call } = app.fake.streams[0] as HeldStream;
+  expect(call.context.requireLeader).toBe(true);
+  app.clock.advance(20_000);
+  call.send({ created: true });
+  const reader = (await response).body!.getReader();
+  const next = async () => decoder.decode((await reader.read()).value);
+  expect([await next(), await next()]).toEqual(["{}\n", '{"result":{"created":true}}\n']);
+  app.clock.advance(5000);
+  expect(await next()).toBe("{}\n");
+  await reader.cancel();
+  expect(app.clock.pendingCount).toBe(0);
+  expect((await app.post("/v3/watch?heartbeat=0", "{}"))[0]).toBe(400);
+});

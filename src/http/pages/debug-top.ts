@@ -5,7 +5,7 @@
 import { Hono } from "hono";
 import { type CallContext, EtcdError, type TopReport } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
-import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
+import type { ConnectionInfo, RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { callContext, errorResponse } from "../json/index.ts";
@@ -35,7 +35,7 @@ export function debugTopPart(clock: Clock, readTop: ReadTop): Part {
 
 async function debugTopPage(
   request: Request,
-  info: ConnectionInfo,
+  info: RequestInfo,
   clock: Clock,
   readTop: ReadTop,
 ): Promise<Response> {
