@@ -266,7 +266,7 @@ export function emitMessages({ messages, enums }: Definitions, imports: string):
     imports,
     "",
     "// One reader serves all decoders: decoding is synchronous and never re-entered.",
-    "const reader = new ProtoReader();",
+    "const reader = /* @__PURE__ */ new ProtoReader();",
     "",
     "function readNested<T>(read: (end: number) => T, end: number): T {",
     "  const stop = reader.lengthEnd(end);",

@@ -45,6 +45,7 @@ export async function writeLibraries(directory: string): Promise<void> {
     await writeLibrary(name, directory, "esm");
     await writeLibrary(name, directory, "cjs");
   }
+  await writeFetchLibrary(directory);
   writeDeclarations(LIBRARIES, directory);
 }
 
@@ -62,6 +63,17 @@ export async function writeLibrary(
     format,
     ...(format === "cjs" && COMMONJS),
     plugins: [sharedClient(format)],
+  });
+}
+
+/** Writes the client for runtimes without sockets. It has the same types as the other one. */
+export async function writeFetchLibrary(directory: string): Promise<void> {
+  await Bun.build({
+    entrypoints: [join(source, "client/public/fetch.ts")],
+    outdir: directory,
+    naming: "client-fetch.js",
+    // With the target "browser", an import of a module of Node would be replaced by a polyfill without notice.
+    target: "node",
   });
 }
 

@@ -31,7 +31,7 @@ const LOG_INS_MAX = 10;
 /** Attempts at each endpoint. */
 const ROUNDS_MAX = 100;
 /** Outcomes by which a member says that it has done nothing, and that others can serve the call. */
-const REFUSALS: readonly string[] = [errNoLeader.message, errNotSupportedForLearner.message];
+export const REFUSALS: readonly string[] = [errNoLeader.message, errNotSupportedForLearner.message];
 const ROUND_PAUSE_MS = 25;
 const ROUND_PAUSE_MAX_MS = 500;
 
@@ -44,8 +44,8 @@ export interface Deadline {
   readonly signal: AbortSignal | undefined;
 }
 
-/** `Message` is the form in which requests and responses are transported. */
-export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead">, Message>
+/** `Sent` and `Received` are the forms that requests and responses have in the transport. */
+export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead">, Sent, Received>
   implements Caller
 {
   readonly clock: Clock;
@@ -71,17 +71,17 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   ): Promise<OpenStream>;
   abstract close(): void;
   protected abstract get endpointCount(): number;
-  protected abstract encode(method: Method, request: unknown): Message;
-  protected abstract decode<Response>(method: Method, message: Message): Response;
+  protected abstract encode(method: Method, request: unknown): Sent;
+  protected abstract decode<Response>(method: Method, message: Received): Response;
 
   /** Sends a request once. The outcome is an `UnsentError` if it certainly has not reached a member. */
   protected abstract attempt(
     method: Method,
-    message: Message,
+    message: Sent,
     options: CallOptions,
     deadline: Deadline,
     attempt: number,
-  ): Promise<Message | EtcdError>;
+  ): Promise<Received | EtcdError>;
 
   setLogIn(logIn: LogIn): void {
     this.#logIn = logIn;
@@ -113,7 +113,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       if (refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
         // Users who change all the time, or a member that is behind, may refuse the new token, too.
         if (refusals++ > 0) await this.#pause();
-        await this.#renewToken(token, deadline);
+        await this.#renewToken(token);
         continue;
       }
       const isRefused = options.awaitsLeader === true && REFUSALS.includes(outcome.message);
@@ -140,13 +140,13 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     return isLate && this.#token === null ? ROUNDS_MAX : 0;
   }
 
-  async #renewToken(refused: string | null, deadline: Deadline): Promise<void> {
+  async #renewToken(refused: string | null): Promise<void> {
     if (this.#logIn === null || this.#token !== refused) return;
-    await this.shareLogIn(this.#logIn, deadline);
+    await this.shareLogIn(this.#logIn);
   }
 
   /** Logs in once for all calls that were refused with the same token, and sets the new one. */
-  protected async shareLogIn(logIn: LogIn, _deadline: Deadline): Promise<void> {
+  protected async shareLogIn(logIn: LogIn): Promise<void> {
     this.#newToken ??= logIn().finally(() => {
       this.#newToken = null;
     });

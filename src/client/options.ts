@@ -21,17 +21,21 @@ export function isTlsByDefault(tls: TlsOptions | undefined): boolean {
   return tls !== undefined && tls.onlyWithScheme !== true;
 }
 
+/** Left out of the published types, which must not depend on those of Node. @internal */
 export interface DialListener {
   onOpen(socket: Socket): void;
   onFailure(text: string): void;
 }
 
-/** Starts to connect, and returns a function that cancels the attempt. */
+/** Starts to connect, and returns a function that cancels the attempt. @internal */
 export type Dial = (
   endpoint: Endpoint,
   tls: TlsOptions | undefined,
   listener: DialListener,
 ) => () => void;
+
+/** The part of `fetch` that the client uses. */
+export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 export interface ClientOptions {
   readonly clock: Clock;
@@ -40,7 +44,7 @@ export interface ClientOptions {
   readonly tls?: TlsOptions;
   /** Returns the certificates for each new connection, instead of `tls`. */
   readonly currentTls?: () => TlsOptions;
-  /** Opens the connections instead of the default, which connects directly. */
+  /** Opens the connections instead of the default, which connects directly. @internal */
   readonly dial?: Dial;
   /** Bounds one attempt to connect, up to the server's first settings frame; 0: no limit. */
   readonly dialTimeoutMs?: number;

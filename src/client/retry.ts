@@ -4,7 +4,6 @@ import {
   errContextCanceled,
   errContextDeadlineExceeded,
   errNotPrimary,
-  errorOfMessage,
   errRequestTooManyRequests,
   GrpcCode,
 } from "../api/index.ts";
@@ -60,9 +59,10 @@ export async function prepareRetry(
 }
 
 /** Members cancel a watch with a reason that includes the gRPC code. */
-function withoutCode(error: EtcdError): EtcdError {
-  const text = /^rpc error: code = \w+ desc = (.*)$/s.exec(error.message)?.[1];
-  return text === undefined ? error : (errorOfMessage(text) ?? new EtcdError(error.code, text));
+export function withoutCode(error: EtcdError): EtcdError {
+  const [, name, text] = /^rpc error: code = (\w+) desc = (.*)$/s.exec(error.message) ?? [];
+  if (text === undefined) return error;
+  return new EtcdError(GrpcCode[name as keyof typeof GrpcCode] ?? error.code, text);
 }
 
 /** Retries a step that is safe to repeat, on members that have a leader, until the signal or the timeout ends it. */

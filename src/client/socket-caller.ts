@@ -26,7 +26,7 @@ import { RequestHeads } from "./request-heads.ts";
 
 const FRAME_PREFIX_BYTES = 5;
 
-export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array> {
+export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8Array> {
   readonly #options: ClientOptions;
   readonly #balancer: Balancer;
   readonly #receiveBytesMax: number;

@@ -8,7 +8,7 @@ const monotonicNow = performance.now.bind(performance);
 
 /** The system's clocks and timers. */
 export class SystemClock extends WebClock {
-  constructor(setTimeout = realSetTimeout) {
+  constructor(setTimeout: typeof globalThis.setTimeout = realSetTimeout) {
     super({ setTimeout, clearTimeout });
   }
 

@@ -1,5 +1,5 @@
 // Runs the scenarios with the built library on Node, Bun and Deno, against cairn and a real etcd. CAIRN_CLIENT_RUNS
-// chooses others, such as "node-etcd,bun-cairn-tls". The remaining combinations run only the sequences of faults.
+// chooses others, such as "bun-cairn-tls,node-etcd-fetch". The remaining combinations run only the sequences of faults.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   node: ["node"],
   deno: ["deno", "run", "--allow-all"],
 };
-const FULL_RUNS = ["node-cairn-tls", "bun-etcd", "deno-cairn"];
+const FULL_RUNS = ["node-cairn-tls", "bun-etcd", "deno-cairn", "node-cairn-fetch"];
 const FAULT_RUNS = ["node-etcd", "bun-cairn", "deno-etcd"];
 const requested = process.env.CAIRN_CLIENT_RUNS?.split(",");
 const chosen = requested ?? [...FULL_RUNS, ...FAULT_RUNS];
@@ -63,7 +63,7 @@ function serveFaults(cluster: Cluster) {
 
 describeLong("cairn-kv/client", () => {
   for (const run of chosen) {
-    const [runtime, kind, tls] = run.split("-") as [string, MemberKind, "tls"?];
+    const [runtime, kind, transport] = run.split("-") as [string, MemberKind, string?];
     const command = COMMANDS[runtime]!;
     const missing = [
       ...(Bun.which(command[0]!) === null ? [runtime] : []),
@@ -74,11 +74,16 @@ describeLong("cairn-kv/client", () => {
       continue;
     }
     test(run, async () => {
-      const certificates = tls === undefined ? null : await writeCertificates(directory);
+      const certificates = transport === "tls" ? await writeCertificates(directory) : null;
       const cluster = await Cluster.start(kind, 3, join(directory, run), certificates);
       await using faults = serveFaults(cluster);
       const { urls } = cluster;
-      const argument = JSON.stringify({ urls, faultsUrl: faults.url, ca: certificates?.ca });
+      const argument = JSON.stringify({
+        urls,
+        faultsUrl: faults.url,
+        ca: certificates?.ca,
+        transport,
+      });
       const only = requested === undefined && FAULT_RUNS.includes(run) ? "two faults" : "";
       const program = Bun.spawn([...command, join(directory, "scenarios.mjs"), argument, only], {
         stderr: "inherit",

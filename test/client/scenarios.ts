@@ -28,11 +28,14 @@ interface Cluster {
   readonly faultsUrl: string;
   /** Certificate authority, if the URLs are https. */
   readonly ca?: string;
+  /** "fetch" uses that transport instead of sockets. */
+  readonly transport?: string;
 }
 
-const { urls, faultsUrl, ca } = JSON.parse(process.argv[2]!) as Cluster;
+const { urls, faultsUrl, ca, transport } = JSON.parse(process.argv[2]!) as Cluster;
 
 function connect(to: string | readonly string[], options: ConnectOptions = {}): Kv {
+  if (transport === "fetch") return connectTo(to, { ...options, fetch });
   return connectTo(to, { ...options, tls: ca === undefined ? undefined : { ca } });
 }
 
@@ -405,12 +408,12 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     const client = connect(proxy.url, { namespace: "errors/", timeout: "500ms" });
     await client.put("a", "1");
     proxy.freeze();
+    proxy.isDown = true;
     const lost = await failure(client.put("a", "2"));
     assert(lost instanceof TimeoutError);
     assert.equal(lost.mayHaveHappened, true);
     const read = await failure(client.get("a"));
     assert.equal(read.mayHaveHappened, false);
-    proxy.isDown = true;
     proxy.cut();
     await failure(client.get("a"));
     const refused = await failure(client.put("a", "3"));

@@ -19,6 +19,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryDirectory as root } from "../reference.ts";
 import { checkTypes, filesOf, pack, run } from "./commands.ts";
+import { runWorkerExample } from "./worker-example.ts";
 
 /** What npm itself starts, and git; nothing else is on the path. */
 const PROGRAMS = ["node", "npm", "npx", "sh", "env", "git", "basename", "sed", "uname"];
@@ -80,11 +81,15 @@ async function tryOut(source: string): Promise<void> {
   run(folder, ["npm", "install", ...packages], user);
   const programs = writePrograms(folder);
   checkTypes(folder, ["first-version.mts"], { module: "nodenext" });
+  // Projects for browsers and Workers do not have the types of Node.
+  writeFileSync(join(folder, "web.mts"), 'export * from "cairn-kv/client/fetch";');
+  checkTypes(folder, ["web.mts"], { module: "nodenext", types: [], lib: ["es2022", "dom"] });
   const member = await runMember(folder);
   try {
     for (const program of programs) run(folder, ["node", ...program], user);
     // In this version of Bun, a member runs in a thread.
     run(folder, [process.execPath, "first-version.mjs"], user);
+    await runWorkerExample(folder);
   } finally {
     process.kill(-member.pid, "SIGTERM");
     await member.exited;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { onFreePorts } from "../../src/embed/free-ports.ts";
+import { startCluster } from "../../src/embed/testing/index.ts";
 import { until } from "../until.ts";
 import { checkTypes, run } from "./commands.ts";
 import { createProject, once, type Rows, runProgram, SUCCESS } from "./matrix-project.ts";
@@ -45,11 +46,14 @@ export function loaders(work: string, packed: () => string[]): Rows {
     build([bin("next"), "build", "next", bundler], NEXT_ENVIRONMENT);
     await onFreePorts(1, async ([port]) => {
       const cmd = [bin("next"), "start", "next", "--hostname=127.0.0.1", `--port=${port}`];
-      const env = { ...process.env, ...NEXT_ENVIRONMENT };
+      await using cluster = await startCluster({ members: 1 });
+      const env = { ...process.env, ...NEXT_ENVIRONMENT, CAIRN_URLS: cluster.urls.join() };
       await using _server = Bun.spawn(cmd, { cwd: project(), env, stdout: "ignore" });
       const url = `http://127.0.0.1:${port}`;
       await until(() => fetch(url).then(Boolean, () => false));
-      assert.equal(await (await fetch(`${url}/kv`)).text(), SUCCESS);
+      for (const route of ["kv", "edge"]) {
+        assert.equal(await (await fetch(`${url}/${route}`)).text(), SUCCESS);
+      }
     });
   }
 

@@ -4,7 +4,7 @@ import { ProtoReader } from "../protobuf/reader.ts";
 import type { ProtoWriter } from "../protobuf/writer.ts";
 
 // One reader serves all decoders: decoding is synchronous and never re-entered.
-const reader = new ProtoReader();
+const reader = /* @__PURE__ */ new ProtoReader();
 
 function readNested<T>(read: (end: number) => T, end: number): T {
   const stop = reader.lengthEnd(end);

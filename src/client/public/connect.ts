@@ -1,8 +1,7 @@
 import { utf8Text } from "../../base/bytes.ts";
-import { SystemClock } from "../../io/index.ts";
-import { Client } from "../client.ts";
 import { parseEndpoint } from "../endpoint.ts";
-import type { TlsOptions as ClientTlsOptions } from "../options.ts";
+import type { EtcdClient } from "../etcd-client.ts";
+import type { ClientOptions, TlsOptions as ClientTlsOptions, Fetch } from "../options.ts";
 import {
   abortSignal,
   callback,
@@ -52,6 +51,11 @@ export interface ConnectOptions extends KvOptions {
   readonly token?: string | undefined;
   /** A function is called for each new connection, so that it can return renewed certificates. */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
+  /**
+   * Sends all requests through this function instead of sockets or the runtime's `fetch`. An object with a method
+   * `fetch` works too, such as an mTLS binding of Cloudflare Workers.
+   */
+  readonly fetch?: Fetch | { readonly fetch: Fetch } | undefined;
   /** Called when the connection to a member is established or lost, or fails for a new reason. */
   readonly onConnection?: ((event: ConnectionEvent) => void) | undefined;
   /** Closes the client when it aborts. */
@@ -79,6 +83,13 @@ function clientTlsOf(given: TlsOptions): ClientTlsOptions {
   return { ...(tls as ClientTlsOptions), skipVerify: tls.rejectUnauthorized === false };
 }
 
+function fetchOf(value: unknown, name: string): unknown {
+  const binding = value as { fetch: Fetch };
+  if (typeof value === "function" || typeof binding.fetch !== "function")
+    return callback(value, name);
+  return binding.fetch.bind(binding);
+}
+
 const CONNECT_RULES: Rules<ConnectOptions> = {
   namespace: (value) => keyBytesOf(value as Key),
   timeout: duration,
@@ -86,20 +97,16 @@ const CONNECT_RULES: Rules<ConnectOptions> = {
   password: (value, name) => (typeof value === "function" ? value : string(value, name)),
   token: string,
   tls: (value) => (value === true ? {} : value || undefined),
+  fetch: fetchOf,
   onConnection: callback,
   signal: abortSignal,
 };
 
-/**
- * Makes a client of a cluster. It connects with the first call, to all members in turns.
- *
- * @example
- * const kv = connect(["https://a:2379", "https://b:2379"], { user: "ann", password: "secret", tls: { ca } });
- */
-export function connect(
-  urls: string | URL | readonly (string | URL)[],
-  options?: ConnectOptions,
-): Kv {
+/** Creates the client of a transport. */
+export type NewClient = (options: Omit<ClientOptions, "clock">, fetch?: Fetch) => EtcdClient;
+
+/** Checks the arguments of `connect`, which are the same for every transport. */
+export function connectWith(newClient: NewClient, urls: unknown, options?: ConnectOptions): Kv {
   options = checkOptions("connect", options, CONNECT_RULES);
   const { tls, token, signal } = options;
   const { endpoints, credentials } = parseUrls(urls);
@@ -108,8 +115,7 @@ export function connect(
     warnOnce('connect ignores the option "password", because there is no "user"');
   }
   const currentTls = typeof tls === "function" ? () => clientTlsOf(tls()) : undefined;
-  const client = new Client({
-    clock: new SystemClock(),
+  const settings = {
     endpoints,
     user,
     password: typeof password === "string" ? password : undefined,
@@ -121,7 +127,8 @@ export function connect(
     onConnectionChange: connectionReporter(options.onConnection),
     // The members know what they take (--max-request-bytes).
     sendBytesMax: Number.POSITIVE_INFINITY,
-  });
+  };
+  const client = newClient(settings, options.fetch as Fetch | undefined);
   const kv = new Kv(client, options);
   if (signal?.aborted) client.close();
   else signal?.addEventListener("abort", () => void kv.close(), { once: true });

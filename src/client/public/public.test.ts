@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "./connect.ts";
+import { connect } from "./index.ts";
 import { bytesOf, type Duration, millisecondsOf } from "./values.ts";
 
 const EXPORTED = /^export (?:async )?(?:class|interface|type|function) (\w+)/;

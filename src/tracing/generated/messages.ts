@@ -3,7 +3,7 @@ import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ProtoReader, type ProtoWriter } from "../../api/index.ts";
 
 // One reader serves all decoders: decoding is synchronous and never re-entered.
-const reader = new ProtoReader();
+const reader = /* @__PURE__ */ new ProtoReader();
 
 function readNested<T>(read: (end: number) => T, end: number): T {
   const stop = reader.lengthEnd(end);

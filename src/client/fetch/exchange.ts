@@ -1,0 +1,167 @@
+/**
+ * One request to one member, from its start to the end of its response. `fetch` has no pings, so an exchange notices
+ * a silent member by the heartbeats of a watch, or else by probing the member.
+ */
+import { type AnyMessage, type EtcdError, errNoLeader } from "../../api/index.ts";
+import type { Clock, Timer } from "../../io/index.ts";
+import type { Deadline } from "../cluster-caller.ts";
+import type { OpenCall, OpenCalls } from "../open-calls.ts";
+import { KEEPALIVE_TIME_MIN_MS, KEEPALIVE_TIMEOUT_DEFAULT_MS } from "../options.ts";
+import { warnOnce } from "../public/arguments.ts";
+import { TransportError } from "./failures.ts";
+import { type Gateway, type GatewayRequest, type Receiver, WATCH_PATH } from "./gateway.ts";
+import type { Member, Members } from "./members.ts";
+
+/** Parts of a client that all of its exchanges use. */
+export interface Transport {
+  readonly clock: Clock;
+  readonly gateway: Gateway;
+  readonly members: Members;
+  readonly calls: OpenCalls;
+}
+
+export interface ExchangeRequest extends GatewayRequest {
+  /** Whether the request may be given up early, because it can be sent to another member. */
+  readonly isRepeatable: boolean;
+}
+
+/** Receives a message. Nothing more is read until a returned promise resolves. */
+export type OnMessage = (message: AnyMessage) => Promise<void> | undefined;
+
+const CHECK_INTERVAL_MS = 1000;
+/** Silence after which a member is probed, and the time that it has to respond. */
+const HASTY = { quietMs: 1000, timeoutMs: 2000 };
+const PATIENT = { quietMs: KEEPALIVE_TIME_MIN_MS, timeoutMs: KEEPALIVE_TIMEOUT_DEFAULT_MS };
+const SILENCE_MS_MAX = PATIENT.quietMs + PATIENT.timeoutMs;
+
+export class Exchange implements Receiver {
+  /** Resolves with null if the response has ended without an error. */
+  readonly outcome: Promise<EtcdError | null>;
+  readonly #transport: Transport;
+  readonly #member: Member;
+  readonly #request: ExchangeRequest;
+  readonly #call: OpenCall;
+  readonly #end = new AbortController();
+  #resolve!: (outcome: EtcdError | null) => void;
+  #timer: Timer;
+  #heardAtMs: number;
+  #hasMessage = false;
+  #hasHeartbeats = false;
+  #isPaused = false;
+
+  /** Sends the request. Throws without sending it if the client is closed or the signal has aborted. */
+  constructor(
+    transport: Transport,
+    member: Member,
+    request: ExchangeRequest,
+    { atMs, signal }: Deadline,
+    onMessage: OnMessage,
+  ) {
+    const { clock, calls } = transport;
+    this.#transport = transport;
+    this.#member = member;
+    this.#request = request;
+    this.#heardAtMs = clock.monotonicMs();
+    const timeoutMs = Number.isFinite(atMs) ? Math.max(0, atMs - this.#heardAtMs) : undefined;
+    this.#call = calls.begin({ timeoutMs, signal }, (error) => this.#finish(error));
+    this.outcome = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    this.#timer = clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
+    this.#receive(onMessage).then(
+      () => this.#call.end() && this.#finish(null),
+      (error: EtcdError) => {
+        if (this.#call.isOpen && !(error instanceof TransportError)) this.#onResponse();
+        this.#call.endEarly(error);
+      },
+    );
+  }
+
+  get signal(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  /** Whether a message has been delivered. */
+  get hasMessage(): boolean {
+    return this.#hasMessage;
+  }
+
+  onData(): void {
+    this.#heardAtMs = this.#member.heardAtMs = this.#transport.clock.monotonicMs();
+  }
+
+  onHeartbeat(): void {
+    this.#hasHeartbeats = true;
+  }
+
+  async #receive(onMessage: OnMessage): Promise<void> {
+    const { url } = this.#member;
+    for await (const message of this.#transport.gateway.send(url, this.#request, this)) {
+      if (!this.#call.isOpen) return;
+      this.#onResponse();
+      this.#hasMessage = true;
+      this.#isPaused = true;
+      await onMessage(message);
+      this.#isPaused = false;
+    }
+    const { path, clientStream } = this.#request.rpc;
+    // A watch has no regular end, and a renewal always has a response.
+    if (path === WATCH_PATH || (clientStream && !this.#hasMessage)) {
+      throw new TransportError(`${url} has closed the stream`);
+    }
+  }
+
+  #onResponse(): void {
+    if (!this.#hasMessage) this.#transport.members.responded(this.#member);
+  }
+
+  #finish(outcome: EtcdError | null): void {
+    this.#timer.cancel();
+    this.#end.abort();
+    if (outcome !== null) this.#transport.members.failed(this.#member, outcome);
+    this.#resolve(outcome);
+  }
+
+  #check(): void {
+    const { clock, members } = this.#transport;
+    const { rpc, isRepeatable } = this.#request;
+    const member = this.#member;
+    const nowMs = clock.monotonicMs();
+    this.#timer = clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
+    if (this.#isPaused) this.#heardAtMs = nowMs;
+    const isHasty = isRepeatable && !this.#hasMessage && members.count > 1;
+    const { quietMs, timeoutMs } = isHasty ? HASTY : PATIENT;
+    const silentMs = nowMs - this.#heardAtMs;
+    if (silentMs < quietMs) return;
+    const error =
+      this.#probeError() ?? (rpc.path === WATCH_PATH ? this.#watchError(silentMs) : null);
+    if (error !== null) this.#call.endEarly(error);
+    else if (nowMs - member.probedAtMs >= quietMs)
+      void members.probe(member, timeoutMs, this.signal);
+  }
+
+  /** Returns an error if the member has failed a probe since this exchange last heard from it. */
+  #probeError(): EtcdError | null {
+    const { failedProbe } = this.#member;
+    if (failedProbe === null || failedProbe.atMs < this.#heardAtMs) return null;
+    // The probe's own error may say that nothing was sent, which is not true of this request.
+    if (failedProbe.error !== errNoLeader) return new TransportError(failedProbe.error.message);
+    // A browser cannot ask etcd to end a stream when the leader is lost.
+    const { requireLeader, rpc } = this.#request;
+    return this.#transport.gateway.isBrowser && requireLeader && rpc.serverStream
+      ? errNoLeader
+      : null;
+  }
+
+  /** Returns an error if the first response or the heartbeats of a watch are overdue. */
+  #watchError(silentMs: number): EtcdError | null {
+    if (silentMs < SILENCE_MS_MAX || (this.#hasMessage && !this.#hasHeartbeats)) return null;
+    const { url, respondedAtMs } = this.#member;
+    if (!this.#hasMessage && respondedAtMs > this.#heardAtMs) {
+      warnOnce(
+        `${url} responds to calls but not to watches; turn off response buffering in your proxy`,
+      );
+    }
+    return new TransportError(`${url}: the watch has gone silent`);
+  }
+}

@@ -1,0 +1,292 @@
+// The fetch transport in virtual time, against a `fetch` whose responses each test decides.
+import { afterEach, beforeEach, expect, jest, spyOn, test } from "bun:test";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { EtcdClient } from "../etcd-client.ts";
+import { connect, Kv } from "../public/index.ts";
+import { FetchCaller } from "./fetch-caller.ts";
+
+const header = { revision: "5" };
+const STATUS = "maintenance/status";
+const html = (status) => new Response("<html>", { status });
+const silence = ({ signal }) =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+const refusal = () => Promise.reject(new TypeError("Failed to fetch"));
+const etcdError = (status, code, message) => Response.json({ code, message }, { status });
+const line = (result) => `${JSON.stringify({ result: { header, ...result } })}\n`;
+const event = (revision) => line({ events: [{ kv: { key: "aw==", mod_revision: revision } }] });
+
+/** Returns a response that stays open after these chunks. */
+function openStream({ signal }, ...chunks) {
+  const start = (controller) => {
+    for (const chunk of chunks) controller.enqueue(Buffer.from(chunk));
+    signal.addEventListener("abort", () => controller.error(signal.reason));
+  };
+  return new Response(new ReadableStream({ start }));
+}
+
+beforeEach(() => spyOn(Math, "random").mockReturnValue(0));
+afterEach(() => {
+  jest.restoreAllMocks();
+  delete globalThis.location;
+});
+
+/** Requests that `respond` leaves alone succeed. */
+function clientOf(hosts, respond, options = {}) {
+  const clock = new SimClock();
+  const requests = [];
+  const fetch = async (url, init) => {
+    const { hostname: host, pathname, search } = new URL(url);
+    const request = { ...init, url, host, route: pathname.split("/v3/")[1], search };
+    requests.push(request);
+    return (await respond(request)) ?? Response.json({ header, leader: "1" });
+  };
+  const endpoints = hosts.map((host) => `http://${host}`);
+  const caller = new FetchCaller({ clock, endpoints, ...options }, fetch);
+  /** Advances the clock whenever nothing else can happen, and returns the result or the error. */
+  async function settle(promise) {
+    let outcome;
+    const note = (value) => (outcome = { value });
+    promise.then(note, note);
+    for (;;) {
+      await new Promise(setImmediate);
+      if (outcome !== undefined) return outcome.value;
+      expect(clock.runNext(600_000)).toBe(true);
+    }
+  }
+  const hostsOf = (route) =>
+    requests.filter((each) => each.route === route).map(({ host }) => host);
+  return { kv: new Kv(new EtcdClient(caller)), clock, requests, settle, hostsOf };
+}
+
+test("64-bit numbers and bytes pass through JSON unchanged", async () => {
+  const kvs = [{ key: "AP8=", lease: "9007199254740993", unknown: 1 }];
+  const { kv, requests } = clientOf(["a"], () => Response.json({ header, kvs }));
+  const response = await kv.etcd.range({ key: new Uint8Array([0, 255]), limit: Infinity });
+  expect(JSON.parse(requests[0].body)).toEqual({ key: "AP8=", limit: "9223372036854775807" });
+  expect(response).toMatchObject({ more: false, count: 0, header: { revision: 5, member_id: 0n } });
+  expect(response.kvs[0]).toMatchObject({ key: new Uint8Array([0, 255]), lease: 2n ** 53n + 1n });
+  await kv.etcd.leaseTimeToLive({ ID: 2n ** 64n - 1n });
+  expect(requests[1].body).toBe('{"ID":"-1"}');
+});
+
+test.each([refusal, silence, () => html(502), () => Response.json({ header })])(
+  "a write is not sent to a member that fails its probe (%#)",
+  async (fail) => {
+    const { kv, settle, hostsOf, clock } = clientOf(["a", "b"], (request) =>
+      request.host === "a" ? fail(request) : undefined,
+    );
+    await settle(Promise.all([kv.put("k", "1"), kv.put("k", "2"), kv.put("k", "3")]));
+    expect([hostsOf(STATUS), hostsOf("kv/put")]).toEqual([
+      ["a", "b"],
+      ["b", "b", "b"],
+    ]);
+    expect(clock.pendingCount).toBe(0);
+  },
+);
+
+test.each([refusal, silence, () => html(200), () => Response.json({})])(
+  "a read needs no probe, and moves on from a member that fails (%#)",
+  async (fail) => {
+    const { kv, settle, hostsOf, requests } = clientOf(["a", "b"], (request) =>
+      request.host === "a" ? fail(request) : undefined,
+    );
+    expect([await settle(kv.get("k")), await settle(kv.get("k"))]).toEqual([null, null]);
+    expect([requests[0].route, hostsOf("kv/range")]).toEqual(["kv/range", ["a", "b", "b"]]);
+  },
+);
+
+test("without any member, calls time out with the reason, and work again later", async () => {
+  let isDown = true;
+  const { kv, settle } = clientOf(["a"], () => (isDown ? refusal() : undefined));
+  const message = "no answer in time: http://a: Failed to fetch";
+  for (const call of [() => kv.get("k"), () => kv.put("k", "v")]) {
+    expect(await settle(call())).toMatchObject({
+      code: "TIMEOUT",
+      mayHaveHappened: false,
+      message,
+    });
+  }
+  isDown = false;
+  expect((await settle(kv.put("k", "v"))).revision).toBe(5);
+});
+
+test.each([
+  ["UNAVAILABLE", true, refusal],
+  ["TIMEOUT", true, silence],
+  ["UNAVAILABLE", true, () => html(200)],
+  ["UNAVAILABLE", true, () => html(504)],
+  ["UNAVAILABLE", true, () => new Response('{"header":{"revi')],
+  ["UNAVAILABLE", true, () => etcdError(499, 1, "context canceled")],
+  ["DENIED", false, () => html(403)],
+  ["LIMIT", false, () => html(413)],
+  ["INVALID", false, () => html(404)],
+  ["INVALID", false, () => Response.redirect("http://other/", 307)],
+])("a write fails with %s and is not retried (%#)", async (code, mayHaveHappened, fail) => {
+  const { kv, settle, hostsOf } = clientOf(["a", "b"], (request) =>
+    request.route === "kv/put" ? fail(request) : undefined,
+  );
+  expect(await settle(kv.put("k", "v"))).toMatchObject({ code, mayHaveHappened });
+  expect(hostsOf("kv/put")).toEqual(["a"]);
+});
+
+test.each([
+  () => etcdError(503, 14, "etcdserver: no leader"),
+  () => html(429),
+  () => Promise.reject(new TypeError("fetch failed", { cause: { code: "ECONNREFUSED" } })),
+])("a write that certainly had no effect goes to the next member (%#)", async (fail) => {
+  const { kv, settle, hostsOf } = clientOf(["a", "b"], ({ host, route }) =>
+    host === "a" && route === "kv/put" ? fail() : undefined,
+  );
+  expect((await settle(kv.put("k", "v"))).revision).toBe(5);
+  expect(hostsOf("kv/put")).toEqual(["a", "b"]);
+});
+
+test("a write stays uncertain if its member then refuses connections", async () => {
+  const refused = new TypeError("fetch failed", { cause: { code: "ECONNREFUSED" } });
+  const { kv, settle, hostsOf } = clientOf(["a", "b"], (request) => {
+    if (request.route === "kv/put") return silence(request);
+    return hostsOf("kv/put").length > 0 ? Promise.reject(refused) : undefined;
+  });
+  const error = await settle(kv.put("k", "v", { timeout: "1m" }));
+  expect([error.code, error.mayHaveHappened]).toEqual(["UNAVAILABLE", true]);
+});
+
+test.each([STATUS, "auth/authenticate"])(
+  "calls share %s, but do not depend on one that never ends, as in a canceled Worker request",
+  async (stuck) => {
+    const respond = ({ route, headers }) => {
+      if (route === stuck && hostsOf(stuck).length === 1) return new Promise(() => {});
+      if (route === "auth/authenticate") return Response.json({ token: "t" });
+      if (headers.authorization !== "t") return etcdError(400, 3, "etcdserver: user name is empty");
+    };
+    const { kv, settle, hostsOf, clock } = clientOf(["a"], respond, { user: "ann" });
+    void kv.put("k", "v");
+    await new Promise(setImmediate);
+    clock.forgetAll();
+    clock.stand(3000);
+    const puts = await settle(Promise.all([1, 2, 3].map(() => kv.put("k", "v"))));
+    expect([puts.length, hostsOf(stuck).length]).toEqual([3, 2]);
+  },
+);
+
+test("a browser sends no header that etcd's CORS rules reject", async () => {
+  const [edge] = await requestsOfGet();
+  globalThis.location = {};
+  const [browser] = await requestsOfGet();
+  expect(edge).toMatchObject({ cache: "no-store", headers: { "grpc-metadata-hasleader": "true" } });
+  expect([browser.headers, browser.search]).toEqual([
+    { authorization: "t" },
+    "?require_leader=true",
+  ]);
+
+  async function requestsOfGet() {
+    const { kv, requests } = clientOf(["a"], () => {}, { token: "t" });
+    await kv.get("k");
+    return requests;
+  }
+});
+
+test.each([
+  ["its heartbeats stop", (request) => openStream(request, "{}\n", event(6))],
+  ["its last line is cut off", () => new Response(event(6) + event(7).slice(0, -9))],
+  [
+    "etcd 3.5 reports an error",
+    () => new Response(`${event(6)}{"error":{"grpc_code":14,"message":"x"}}\n`),
+  ],
+])("a watch resumes after %s", async (_what, first) => {
+  const { kv, settle, hostsOf, requests } = clientOf(["a"], (request) => {
+    if (request.route !== "watch") return;
+    return hostsOf("watch").length === 1 ? first(request) : openStream(request, ...event(7));
+  });
+  const changes = kv.watch("k", { after: 5 });
+  for (const revision of [6, 7])
+    expect((await settle(changes.next())).value.entry.revision).toBe(revision);
+  expect(JSON.parse(requests.at(-1).body).create_request.start_revision).toBe("7");
+  await changes.return();
+  expect(requests.every(({ route, signal }) => route !== "watch" || signal.aborted)).toBe(true);
+});
+
+test.each([
+  ["goes silent", silence],
+  ["loses its leader", () => Response.json({ header })],
+])("an idle watch without heartbeats stays until its member %s", async (_what, fail) => {
+  globalThis.location = {};
+  const { kv, settle, hostsOf, clock } = clientOf(["a", "b"], (request) => {
+    const { host, route } = request;
+    if (route === "watch")
+      return openStream(request, host === "a" ? line({ created: true }) : event(6));
+    return host === "a" && clock.monotonicMs() > 60_000 ? fail(request) : undefined;
+  });
+  expect((await settle(kv.watch("k", { after: 5 }).next())).value.entry.revision).toBe(6);
+  expect([hostsOf("watch"), clock.monotonicMs() > 60_000]).toEqual([["a", "b"], true]);
+});
+
+test("a proxy that buffers a watch causes a warning", async () => {
+  const warn = spyOn(console, "warn").mockImplementation(() => {});
+  const { kv, settle, hostsOf } = clientOf(["buffering"], (request) => {
+    if (request.route !== "watch") return;
+    return hostsOf("watch").length === 1 ? silence(request) : openStream(request, event(6));
+  });
+  await settle(kv.watch("k", { after: 5 }).next());
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("turn off response buffering")]]);
+});
+
+test("a lease is renewed by another member if its own goes silent", async () => {
+  const { kv, settle, hostsOf, clock } = clientOf(["a", "b"], (request) => {
+    if (request.host === "a" && clock.monotonicMs() > 2000) return silence(request);
+    if (request.route === "lease/keepalive") return new Response(line({ ID: "1", TTL: "6" }));
+  });
+  const lease = await settle(kv.lease("6s"));
+  await settle(new Promise((resolve) => clock.setTimer(20_000, resolve)));
+  expect([lease.signal.aborted, hostsOf("lease/keepalive").at(-1)]).toEqual([false, "b"]);
+  await settle(kv.close());
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("what needs a duplex stream or has no route is rejected", async () => {
+  const { kv, settle, clock } = clientOf(["a"], silence);
+  async function* requests() {
+    yield { create_request: { key: "k" } };
+    await new Promise((resolve) => clock.setTimer(100, resolve));
+    yield { progress_request: {} };
+  }
+  expect((await settle(kv.etcd.watch(requests()).next())).message).toContain("when it is opened");
+  for (const call of [kv.etcd.settingList, () => kv.etcd.rangeStream().next()]) {
+    expect(await settle(call())).toMatchObject({ code: "INVALID", mayHaveHappened: false });
+  }
+});
+
+test("a redirect does not take the password to another server", async () => {
+  const paths = [];
+  using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch({ url }) {
+      paths.push(new URL(url).pathname);
+      if (url.includes("authenticate")) return Response.redirect("/elsewhere", 307);
+      return etcdError(400, 3, "etcdserver: user name is empty");
+    },
+  });
+  const kv = connect(`${server.url}etcd/`, { user: "ann", password: "secret", fetch });
+  await expect(kv.get("k")).rejects.toThrow("redirect");
+  expect(paths).toEqual(["/etcd/v3/kv/range", "/etcd/v3/auth/authenticate"]);
+});
+
+test("connect takes a binding, and rejects what fetch cannot do", async () => {
+  const binding = {
+    urls: [],
+    async fetch(url) {
+      this.urls.push(url.split("/v3/")[0]);
+      return Response.json({ header });
+    },
+  };
+  await connect("a", { fetch: binding, tls: true }).get("k");
+  await connect("https://a", { fetch: binding }).get("k");
+  expect(binding.urls).toEqual(["https://a:2379", "https://a"]);
+  for (const tls of [{ ca: "x" }, { serverName: "b" }, { rejectUnauthorized: false }, () => ({})]) {
+    expect(() => connect("https://a", { fetch, tls })).toThrow('"tls" does not work over fetch');
+  }
+  connect("https://a", { fetch, tls: { rejectUnauthorized: true } });
+  expect(() => connect("unix://socket", { fetch })).toThrow("use an http or https URL");
+  expect(() => connect("a", { fetch: "yes" })).toThrow("fetch must be a function");
+});

@@ -1,0 +1,142 @@
+/** Makes calls to a cluster with `fetch`, through the JSON gateway that cairn and etcd both have. */
+import { type AnyMessage, EtcdError, type RpcRow } from "../../api/index.ts";
+import { pause } from "../../io/index.ts";
+import { authenticate } from "../authenticate.ts";
+import { type OpenStream, rpcOf, type StreamListener, UnsentError } from "../caller.ts";
+import { ClusterCaller, type Deadline, type LogIn } from "../cluster-caller.ts";
+import { parseEndpoint } from "../endpoint.ts";
+import { mayRepeat } from "../may-repeat.ts";
+import { OpenCalls } from "../open-calls.ts";
+import type { CallOptions, ClientOptions, Fetch } from "../options.ts";
+import { Exchange, type ExchangeRequest, type Transport } from "./exchange.ts";
+import { TransportError } from "./failures.ts";
+import { FetchStream } from "./fetch-stream.ts";
+import { encodeRequest, Gateway } from "./gateway.ts";
+import { Member, Members } from "./members.ts";
+
+/** Maximum time for which a call waits for the login of another one, which may have been canceled. */
+const LOG_IN_WAIT_MS = 2000;
+const LOG_IN_POLL_MS = 10;
+
+interface EncodedRequest {
+  readonly body: string;
+  /** True if the request cannot change the store. */
+  readonly isRead: boolean;
+}
+
+export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessage> {
+  readonly #transport: Transport;
+  #logInEndMs = 0;
+
+  /** Without `fetch`, the runtime's own is used. */
+  constructor(options: ClientOptions, fetch?: Fetch) {
+    super(options);
+    const { clock, endpoints, tls } = options;
+    const gateway = new Gateway(clock, fetch);
+    const all = endpoints.map((name) => new Member(name, urlOf(name, tls !== undefined)));
+    const members = new Members(all, gateway, options, () => this.token);
+    this.#transport = { clock, gateway, members, calls: new OpenCalls(clock) };
+    if (options.user === undefined) return;
+    const anonymous = {
+      unary: <Response>(path: string, request: unknown, limits?: CallOptions) =>
+        this.unary<Response>(path, request, { ...limits, token: "" }),
+    };
+    this.setLogIn(() => authenticate(anonymous, options));
+  }
+
+  async unary<Response>(path: string, request: unknown, options?: CallOptions): Promise<Response> {
+    return this.callMethod(rpcOf(path), request, options);
+  }
+
+  async stream(
+    path: string,
+    listener: StreamListener,
+    options: CallOptions = {},
+  ): Promise<OpenStream> {
+    const rpc = rpcOf(path);
+    const requestOf = (body: string) => this.#requestOf(rpc, body, options, true);
+    return new FetchStream(this.#transport, rpc, listener, options, requestOf);
+  }
+
+  close(): void {
+    this.#transport.members.close();
+    this.#transport.calls.close();
+  }
+
+  protected get endpointCount(): number {
+    return this.#transport.members.count;
+  }
+
+  protected encode(rpc: RpcRow, request: unknown): EncodedRequest {
+    const isRead = rpc.handlerKey === "txn" ? mayRepeat(rpc, request) : rpc.isRead;
+    return { body: encodeRequest(rpc, request), isRead };
+  }
+
+  protected decode<Response>(_rpc: RpcRow, message: AnyMessage): Response {
+    return message as Response;
+  }
+
+  protected async attempt(
+    rpc: RpcRow,
+    { body, isRead }: EncodedRequest,
+    options: CallOptions,
+    deadline: Deadline,
+  ): Promise<AnyMessage | EtcdError> {
+    let response: AnyMessage;
+    let exchange: Exchange;
+    try {
+      const needs = { leader: options.awaitsLeader === true, proof: !isRead };
+      const member = await this.#transport.members.pick(needs, deadline);
+      const request = this.#requestOf(rpc, body, options, options.mayRepeat ?? isRead);
+      exchange = new Exchange(this.#transport, member, request, deadline, (message) => {
+        response = message;
+      });
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      return new UnsentError(error.code, error.message);
+    }
+    const error = await exchange.outcome;
+    if (error instanceof TransportError && (error.isUnsent || isRead))
+      return new UnsentError(error.code, error.message);
+    return error ?? response!;
+  }
+
+  /** Shares a login without sharing its promise, which in a Worker belongs to one incoming request. */
+  protected override async shareLogIn(logIn: LogIn): Promise<void> {
+    const { clock, token } = this;
+    const endMs = this.#logInEndMs;
+    while (this.#logInEndMs === endMs && clock.monotonicMs() < endMs)
+      await pause(clock, LOG_IN_POLL_MS);
+    if (this.token !== token) return;
+    this.#logInEndMs = clock.monotonicMs() + LOG_IN_WAIT_MS;
+    try {
+      this.setToken(await logIn());
+    } finally {
+      this.#logInEndMs = 0;
+    }
+  }
+
+  #requestOf(
+    rpc: RpcRow,
+    body: string,
+    options: CallOptions,
+    isRepeatable: boolean,
+  ): ExchangeRequest {
+    const requireLeader = options.requireLeader === true || options.awaitsLeader === true;
+    return { rpc, body, token: options.token ?? this.token, requireLeader, isRepeatable };
+  }
+}
+
+/** A URL means what it means to `fetch`, and may have the path of a proxy. A bare address has etcd's default port. */
+function urlOf(name: string, isTlsByDefault: boolean): string {
+  if (/^https?:\/\//i.test(name)) {
+    const { origin, pathname } = new URL(name);
+    return origin + pathname.replace(/\/+$/, "");
+  }
+  const result = parseEndpoint(name, isTlsByDefault);
+  if ("failure" in result || result.endpoint.path !== "") {
+    throw new TypeError(`fetch cannot connect to "${name}"; use an http or https URL`);
+  }
+  const { tls, authority } = result.endpoint;
+  return `${tls ? "https" : "http"}://${authority}`;
+}

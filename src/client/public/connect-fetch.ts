@@ -1,0 +1,34 @@
+/** `connect` for runtimes that have only `fetch`. */
+import { WebClock } from "../../io/index.ts";
+import { EtcdClient } from "../etcd-client.ts";
+import { FetchCaller } from "../fetch/fetch-caller.ts";
+import { type ConnectOptions, connectWith, type NewClient } from "./connect.ts";
+import type { Kv } from "./kv.ts";
+
+export const newFetchClient: NewClient = (options, fetch) => {
+  const { tls = {}, currentTls } = options;
+  if (
+    currentTls !== undefined ||
+    tls.skipVerify ||
+    (tls.ca ?? tls.cert ?? tls.key ?? tls.serverName) !== undefined
+  ) {
+    throw new TypeError(
+      'the option "tls" does not work over fetch, because the runtime handles TLS; ' +
+        'use https URLs, and pass a "fetch" that has your certificates',
+    );
+  }
+  return new EtcdClient(new FetchCaller({ ...options, clock: new WebClock() }, fetch));
+};
+
+/**
+ * Makes a client of a cluster that sends its calls with `fetch`.
+ *
+ * @example
+ * const kv = connect("https://kv.example.com:2379", { user: "ann", password: "secret" });
+ */
+export function connect(
+  urls: string | URL | readonly (string | URL)[],
+  options?: ConnectOptions,
+): Kv {
+  return connectWith(newFetchClient, urls, options);
+}

@@ -1,0 +1,27 @@
+/** `connect` for Node, Bun and Deno. */
+import { SystemClock } from "../../io/index.ts";
+import { Client } from "../client.ts";
+import { type ConnectOptions, connectWith, type NewClient } from "./connect.ts";
+import { newFetchClient } from "./connect-fetch.ts";
+import type { Kv } from "./kv.ts";
+
+const newClient: NewClient = (options, fetch) => {
+  // Frameworks that bundle for Node also deploy to Workers, where sockets lack most options.
+  const isWorker = globalThis.navigator?.userAgent === "Cloudflare-Workers";
+  if (fetch !== undefined || isWorker) return newFetchClient(options, fetch);
+  return new Client({ ...options, clock: new SystemClock() });
+};
+
+/**
+ * Makes a client of a cluster. It connects with the first call, over gRPC where the runtime has sockets, and
+ * otherwise with `fetch`.
+ *
+ * @example
+ * const kv = connect(["https://a:2379", "https://b:2379"], { user: "ann", password: "secret", tls: { ca } });
+ */
+export function connect(
+  urls: string | URL | readonly (string | URL)[],
+  options?: ConnectOptions,
+): Kv {
+  return connectWith(newClient, urls, options);
+}

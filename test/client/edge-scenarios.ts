@@ -1,0 +1,109 @@
+/**
+ * Uses the client where only web APIs exist. This file is bundled for each runtime, which supplies `SETTINGS`. The
+ * test causes the faults when a scenario requests them from its control server.
+ */
+import { connect, KvError } from "cairn-kv/client";
+
+declare const SETTINGS: { urls: string[]; control: string; faults: string[]; credentials: object };
+const { urls, control, faults, credentials } = SETTINGS;
+
+/** In a Worker, all requests share this client. */
+const shared = connect(urls, { ...credentials, timeout: "30s", onConnection() {} });
+
+const cause = async (fault) => (await fetch(`${control}/${fault}`)).text();
+const count = (length) => Array.from({ length }, (_, at) => at);
+
+function check(actual, expected) {
+  const [got, wanted] = [actual, expected].map((each) => JSON.stringify(each));
+  if (got !== wanted) throw new Error(`expected ${wanted}, but got ${got}`);
+}
+
+/** Creates a key exactly once, even if the outcome of an attempt is unknown. */
+async function putForSure(kv, key, value) {
+  for (;;) {
+    const error = await kv.put(key, value, { ifRevision: 0 }).then(
+      () => null,
+      (reason) => reason,
+    );
+    if (error === null || error.code === "CONFLICT") return;
+    if (!(error instanceof KvError && error.mayHaveHappened)) throw error;
+  }
+}
+
+const scenarios = {
+  async "reads, writes and transactions"(kv) {
+    await kv.put("a", "grüße");
+    await kv.put("b", new Uint8Array(count(300_000)), { ttl: "1m" });
+    const [a, b, missing] = await kv.getMany(["a", "b", "c"]);
+    check([a.text(), b.bytes.length, b.bytes[255], missing], ["grüße", 300_000, 255, null]);
+    await Promise.all(count(120).map((at) => kv.put(`list/${1000 + at}`, { json: at })));
+    const listed = [];
+    for await (const entry of kv.list("list/")) listed.push(entry.json());
+    check(listed, count(120));
+    const add = () =>
+      kv.transaction(async (t) => t.put("sum", { json: ((await t.get("sum"))?.json() ?? 0) + 1 }));
+    await Promise.all([add(), add(), add()]);
+    const { succeeded, result } = await kv.if(kv.value("sum").is("3"), (t) => t.get("a"));
+    check([succeeded, String(result)], [true, "grüße"]);
+    check(await kv.put("a", "", { ifRevision: 0 }).catch(({ code }) => code), "CONFLICT");
+  },
+
+  async "more watches and locks than a browser has connections"(kv) {
+    const { revision } = await kv.put("start", "");
+    const firsts = count(20).map((at) =>
+      kv.watch(`${at}`, { exact: true, after: revision }).next(),
+    );
+    const locks = await Promise.all(count(8).map((at) => kv.lock(`lock/${at}`)));
+    check(await kv.tryLock("lock/0"), null);
+    const waiting = kv.lock("lock/0");
+    for (const at of count(20)) await kv.put(`${at}`, { json: at });
+    const seen = (await Promise.all(firsts)).map(({ value }) => value.entry.json());
+    check(seen, count(20));
+    await locks[0].release();
+    check((await waiting).token > locks[0].token, true);
+  },
+
+  async "a watch, a lease and a lock survive faults"(kv) {
+    const lock = await kv.lock("lock", { ttl: "20s" });
+    const lease = await kv.lease("20s");
+    const { revision } = await kv.put("leased", "", { lease });
+    const changes = kv.watch("fault/", { after: revision });
+    for (const fault of faults) {
+      const next = changes.next();
+      await cause(fault);
+      await putForSure(kv, `fault/${fault}`, "");
+      check((await next).value.entry.key, `fault/${fault}`);
+      await cause("heal");
+    }
+    check([lock.signal.aborted, lease.signal.aborted], [false, false]);
+    check([(await kv.get("leased")).lease, await kv.tryLock("lock")], [lease.id, null]);
+    await lease.release();
+    check(await kv.get("leased"), null);
+  },
+
+  async "a short lease is renewed"(kv) {
+    const kept = await kv.lease("5s");
+    await kv.put("kept", "", { lease: kept });
+    const { revision } = await kv.put("clock", "", { ttl: "6s" });
+    await kv.watch("clock", { after: revision }).next();
+    check([kept.signal.aborted, (await kv.get("kept"))?.lease], [false, kept.id]);
+  },
+};
+
+/** Returns "ok", or what went wrong. */
+export async function run(name) {
+  const kv = shared.namespace(`${crypto.randomUUID()}/`);
+  try {
+    await scenarios[name](kv);
+    return "ok";
+  } catch (error) {
+    return `${error}\n${error.stack}`;
+  } finally {
+    await kv.close();
+  }
+}
+
+export async function respond(request) {
+  const name = new URL(request.url).searchParams.get("name");
+  return new Response(name === null ? "ready" : await run(name));
+}
