@@ -1,7 +1,7 @@
 /** Chooses the provider for each kind of `--auth-token`. */
 import { errAuthFailed } from "../../api/index.ts";
 import { ResponsiveClock, type TokenSigner } from "../../io/index.ts";
-import { SignedTokens } from "./signed-tokens.ts";
+import { type PasswordHashOf, SignedTokens } from "./signed-tokens.ts";
 import { SimpleTokens, type SimpleTokensParts } from "./simple-tokens.ts";
 import type { TokenProvider } from "./token-provider.ts";
 
@@ -20,6 +20,7 @@ const NO_TOKENS: TokenProvider = {
 export function openTokens(
   settings: TokenSettings,
   parts: Omit<SimpleTokensParts, "ttlMs">,
+  passwordHashOf: PasswordHashOf,
 ): TokenProvider {
   switch (settings.kind) {
     case "none":
@@ -31,6 +32,6 @@ export function openTokens(
         ttlMs: settings.ttlMs,
       });
     case "signed":
-      return new SignedTokens(settings.signer, parts.clock, settings.ttlMs);
+      return new SignedTokens(settings.signer, parts.clock, settings.ttlMs, passwordHashOf);
   }
 }

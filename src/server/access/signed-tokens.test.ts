@@ -26,7 +26,7 @@ class CountingSigner implements TokenSigner {
 function open(ttlMs = 600_000) {
   const clock = new SimClock();
   const signer = new CountingSigner();
-  const tokens = new SignedTokens(signer, clock, ttlMs);
+  const tokens = new SignedTokens(signer, clock, ttlMs, () => undefined);
   const tokenOf = (userName: string): string => {
     let made: unknown;
     tokens.create({ ...ANN, userName }, (token) => {

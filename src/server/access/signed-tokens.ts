@@ -2,17 +2,26 @@
  * Makes and reads the tokens of `--auth-token=jwt` (RFC 7519). A token names its user in etcd's
  * claims: username, revision and exp. So members need not share tokens, and tokens stay valid after
  * a restart. After any change of users or roles its revision is too old, and the client has to log
- * in again.
+ * in again. A restore takes that revision back, so a further claim ties the token to the password.
  */
 import * as z from "zod/mini";
 import { type EtcdError, errVerifyOnlyKey } from "../../api/index.ts";
 import type { Identity } from "../../auth/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { crc32c } from "../../base/crc32c.ts";
 import type { Clock, TokenSigner } from "../../io/index.ts";
 import type { TokenProvider } from "./token-provider.ts";
 
+/** Returns the hash of a user's password; undefined if there is no such user. */
+export type PasswordHashOf = (userName: string) => Uint8Array | undefined;
+
 interface Verdict {
-  readonly identity: Identity;
+  readonly claimed: Identity;
+  /** Checksum of the password's salted hash; undefined in the tokens of other programs. */
+  readonly credential: number | undefined;
+  /** Identity at the auth revision `checkedRevision`. */
+  identity: Identity;
+  checkedRevision: number;
   /** Seconds since 1970; Infinity for a token that never expires. */
   readonly expires: number;
   readonly verifiedMs: number;
@@ -29,6 +38,7 @@ const CLAIMS = z.object({
   revision: z.int().check(z.nonnegative()),
   exp: z._default(z.number(), Number.POSITIVE_INFINITY),
   nbf: z._default(z.number(), 0),
+  cairn_credential: z.optional(z.number()),
 });
 
 /**
@@ -47,9 +57,11 @@ export class SignedTokens implements TokenProvider {
   readonly #signer: TokenSigner;
   readonly #clock: Clock;
   readonly #ttlMs: number;
+  readonly #passwordHashOf: PasswordHashOf;
   readonly #verdicts = new Map<string, Verdict>();
 
-  constructor(signer: TokenSigner, clock: Clock, ttlMs: number) {
+  constructor(signer: TokenSigner, clock: Clock, ttlMs: number, passwordHashOf: PasswordHashOf) {
+    this.#passwordHashOf = passwordHashOf;
     this.#signer = signer;
     this.#clock = clock;
     this.#ttlMs = ttlMs;
@@ -59,18 +71,35 @@ export class SignedTokens implements TokenProvider {
     const { userName, authRevision } = identity;
     const exp = Math.floor((this.#clock.wallMs() + this.#ttlMs) / 1000);
     const head = encodePart({ alg: this.#signer.method, typ: "JWT" });
-    const claims = encodePart({ exp, revision: authRevision, username: userName });
+    const claims = encodePart({
+      exp,
+      revision: authRevision,
+      username: userName,
+      cairn_credential: this.#credentialOf(userName),
+    });
     const signed = `${head}.${claims}`;
     this.#signer.sign(utf8(signed), (signature) =>
       done(signature === null ? errVerifyOnlyKey : `${signed}.${base64Url(signature)}`),
     );
   }
 
-  identityOf(token: string): Identity | null {
+  identityOf(token: string, authRevision: number): Identity | null {
     const verdict = this.#knownVerdict(token) ?? this.#verify(token);
-    return verdict !== null && verdict.expires > this.#clock.wallMs() / 1000
-      ? verdict.identity
-      : null;
+    if (verdict === null || verdict.expires <= this.#clock.wallMs() / 1000) return null;
+    if (verdict.checkedRevision !== authRevision) {
+      const { claimed, credential } = verdict;
+      // A member that is behind may not know the user yet. The log decides then.
+      const current = this.#credentialOf(claimed.userName) ?? credential;
+      const isOutdated = credential !== undefined && credential !== current;
+      verdict.identity = isOutdated ? { ...claimed, authRevision: 0 } : claimed;
+      verdict.checkedRevision = authRevision;
+    }
+    return verdict.identity;
+  }
+
+  #credentialOf(userName: string): number | undefined {
+    const hash = this.#passwordHashOf(userName);
+    return hash === undefined ? undefined : crc32c(hash);
   }
 
   #knownVerdict(token: string): Verdict | null {
@@ -93,7 +122,14 @@ export class SignedTokens implements TokenProvider {
     const claimed = decodePart(claims, CLAIMS);
     if (claimed === null || claimed.nbf > this.#clock.wallMs() / 1000) return null;
     const identity = { userName: claimed.username, authRevision: claimed.revision };
-    const verdict = { identity, expires: claimed.exp, verifiedMs: this.#clock.monotonicMs() };
+    const verdict = {
+      claimed: identity,
+      credential: claimed.cairn_credential,
+      identity,
+      checkedRevision: -1,
+      expires: claimed.exp,
+      verifiedMs: this.#clock.monotonicMs(),
+    };
     this.#verdicts.set(token, verdict);
     if (this.#verdicts.size > VERDICTS_MAX) {
       this.#verdicts.delete(this.#verdicts.keys().next().value!);

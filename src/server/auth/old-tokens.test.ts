@@ -86,3 +86,19 @@ test("a signed token from before a change of users opens nothing", async () => {
     expect([what, ...refusals]).toEqual([what, refused, ""]);
   }
 });
+
+test("a signed token of a history that was undone ends with a change of the password", async () => {
+  const tokens = { kind: "signed", ttlMs: 600_000, signer: SIGNER } as const;
+  const [undone, restored] = [0, 1].map(() => secured({ auth: { ...TEST_AUTH, tokens } }));
+  for (const name of ["r1", "r2", "r3"]) {
+    const root = { token: undone.login("root", "secret") };
+    undone.call((call) => undone.member.services.auth.roleAdd({ name }, call), root);
+  }
+  const token = undone.login("ann", "word");
+  expect(await ATTEMPTS["a write"](restored, token)).toBe("");
+  const change = { name: "ann", password: "changed", hashedPassword: "" };
+  const root = { token: restored.login("root", "secret") };
+  restored.call((call) => restored.member.services.auth.userChangePassword(change, call), root);
+  expect(await ATTEMPTS["a write"](restored, token)).toBe(TOO_OLD);
+  expect(await ATTEMPTS["a read"](restored, token)).toBe(TOO_OLD);
+});

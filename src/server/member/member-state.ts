@@ -70,7 +70,9 @@ function loadState(
   // The index in one of etcd's tokens is that of the entry before the one that brings it.
   const lag = options.followsEtcd ? 1 : 0;
   const appliedIndex = (): number => database.appliedIndex() - lag;
-  const tokens = openTokens(options.auth.tokens, { clock, random, appliedIndex });
+  const passwordHashOf = (name: string): Uint8Array | undefined =>
+    state.auth.user(name)?.passwordHash;
+  const tokens = openTokens(options.auth.tokens, { clock, random, appliedIndex }, passwordHashOf);
   const earlier = sameState(options, database);
   const checkpoint = earlier ? undefined : CheckpointFile.open(disk, checkpointPath(storage));
   const hashSeed = random.uint32();
