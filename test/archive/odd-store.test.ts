@@ -47,6 +47,19 @@ async function createRequest(address, bytes = BYTES) {
   return seen.promise;
 }
 
+test.each(["s3", "gs", "azblob"])(
+  "a proxy's page does not confirm a write to %s",
+  async (scheme) => {
+    const page = new Response("<html>Maintenance</html>", {
+      headers: { "content-type": "text/html" },
+    });
+    expect(await createWith(scheme, page)).toMatchObject({
+      code: "ForeignResponse",
+      isTransient: true,
+    });
+  },
+);
+
 describe("an error is classified by its code", () => {
   test.each([
     ["s3", 412, "PreconditionFailed"],

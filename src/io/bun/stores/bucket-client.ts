@@ -51,6 +51,10 @@ export class BucketClient<Credentials> {
     const authorized = this.#protocol.authorize(request, credentials);
     const response = await sendRequest(label, authorized, attempt);
     const { status } = response;
+    if (response.ok && isForeignPage(request, response)) {
+      const message = `${label}: the response with status ${status} is not the store's; a proxy may have sent a page of its own`;
+      throw new ObjectStoreError(message, { code: "ForeignResponse", isTransient: true });
+    }
     const rejection = response.ok ? null : this.#protocol.parseRejection(response);
     if (rejection === null || isExpected(status, rejection.code)) {
       this.#accepted = credentials;
@@ -66,4 +70,11 @@ export class BucketClient<Credentials> {
     const message = `${label}: ${summary}${hint === undefined ? "" : `; ${hint}`}`;
     throw new ObjectStoreError(message, { status, code, isTransient });
   }
+}
+
+/** No store responds with HTML, and none confirms a PUT or a DELETE with a body. */
+function isForeignPage({ method }: HttpRequest, { headers, body }: HttpResponse): boolean {
+  if (body.length === 0) return false;
+  const isHtml = /^text\/html\b/i.test(headers.get("content-type") ?? "");
+  return isHtml || method === "PUT" || method === "DELETE";
 }
