@@ -20,3 +20,6 @@ export function memberPaths(dataDirectory: string, walDirectory: string): Member
     databasePath: `${snapshotDirectory}/db`,
   };
 }
+
+/** Database of a restore command, in the data directory. It remains only if the command is killed. */
+export const UNFINISHED_RESTORE = "restore.unfinished";

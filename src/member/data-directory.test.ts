@@ -36,6 +36,11 @@ test.each([
   expect(readdirSync(directory)).toEqual(before);
 });
 
+test("no member starts on the directory of a restore that was killed", () => {
+  const problem = prepareDataDirectory(directoryOf("restore.unfinished"), silentLogger, "new");
+  expect(problem?.message).toContain("is running or was interrupted");
+});
+
 test("the directory named member is no data directory", () => {
   const directory = directoryOf("member/snap/db");
   expect(prepareDataDirectory(join(directory, "member"), silentLogger, "new")?.message).toBe(

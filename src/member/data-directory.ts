@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileErrorText } from "../base/file-error-text.ts";
+import { UNFINISHED_RESTORE } from "../base/member-paths.ts";
 import { BunDisk } from "../io/bun/index.ts";
 import type { Logger } from "../io/index.ts";
 import { misplacedMember } from "./misplaced-member.ts";
@@ -25,6 +26,7 @@ export function prepareDataDirectory(
     const before = statSync(path, { throwIfNoEntry: false });
     if (before === undefined) new BunDisk().makeDirectory(path);
     else {
+      if (kind === "empty" && existsSync(join(path, UNFINISHED_RESTORE))) return midRestore(path);
       // A member that joins again begins without its earlier data, which may lie beside.
       const misplaced = clusterState === "new" ? misplacedMember(path) : null;
       if (misplaced !== null) return new ConfigProblem("start", misplaced);
@@ -41,6 +43,14 @@ export function prepareDataDirectory(
     return refusal(fileErrorText("open", probe, error));
   }
   return null;
+}
+
+function midRestore(path: string): ConfigProblem {
+  return new ConfigProblem(
+    "start",
+    `a restore into ${path} is running or was interrupted: wait for it or repeat it. To start without ` +
+      `the restored data, remove ${join(path, UNFINISHED_RESTORE)}`,
+  );
 }
 
 function refusal(why: string): ConfigProblem {

@@ -87,7 +87,7 @@ test("a restore does not trust the file that a killed restore of another state l
   await restore(`--to-snapshot=${place}/latest.db`);
   await restore(`--to-snapshot=${place}/expected.db`, "--revision=3");
   mkdirSync(`${place}/data`);
-  for (const leftover of ["data/restore.partial", "s.db.partial"]) {
+  for (const leftover of ["data/restore.unfinished", "s.db.partial"]) {
     writeFileSync(join(place, leftover), readFileSync(`${place}/latest.db`));
     writeFileSync(join(place, `${leftover}.index`), "the index of another database");
   }
@@ -126,7 +126,7 @@ test("prune accepts a retention that reaches back before 1970", async () => {
 });
 
 test.each([
-  ["SIGINT", "util", "restore --from=ARCHIVE --data-dir=a/b", "a/b/restore.partial"],
+  ["SIGINT", "util", "restore --from=ARCHIVE --data-dir=a/b", "a/b/restore.unfinished"],
   ["SIGTERM", "util", "restore --from=ARCHIVE --to-snapshot=s.db", "s.db.partial"],
   ["SIGTERM", "archive", "rehearse ARCHIVE --directory=a/b", "a/b"],
 ] as const)("%s removes the files of %s %s", async (signal, program, words, created) => {

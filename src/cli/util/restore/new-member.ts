@@ -1,7 +1,7 @@
 /** Reads the flags that say which member of which new cluster a restore creates. */
 import { ArchiveProblem, indexPathOf } from "../../../archive/index.ts";
 import { parentDirectory, withoutEndSlash } from "../../../base/directory-path.ts";
-import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
+import { type MemberPaths, memberPaths, UNFINISHED_RESTORE } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import {
   type InitialCluster,
@@ -20,8 +20,6 @@ import { RestoreProblem } from "./restore-problem.ts";
 import { handleSignals, removeUnlessFinished, type UnfinishedOutput } from "./unfinished-output.ts";
 
 const CALLER = "util/restore";
-/** Database of an unfinished restore, in the data directory. It remains only if the process is killed. */
-const UNFINISHED = "restore.partial";
 const EXPECTED_ERRORS = [
   ArchiveProblem,
   DiskError,
@@ -69,7 +67,7 @@ export function createMember(
 ): Promise<void> {
   const { disk, clock } = context;
   const { dataDirectory, paths } = member;
-  const path = `${dataDirectory}/${UNFINISHED}`;
+  const path = `${dataDirectory}/${UNFINISHED_RESTORE}`;
   return writeRestored(context, async (output) => {
     output.makeDirectory(dataDirectory);
     output.claim(path);
@@ -121,7 +119,7 @@ function refuseExisting(
   dataDirectory: string,
   walDirectory: string,
 ): void {
-  const allowed = [UNFINISHED, indexPathOf(UNFINISHED)];
+  const allowed = [UNFINISHED_RESTORE, indexPathOf(UNFINISHED_RESTORE)];
   const isFree =
     !disk.exists(dataDirectory) ||
     (disk.isDirectory(dataDirectory) &&
