@@ -49,7 +49,7 @@ export interface ArchiverOptions extends ProverParts {
   readonly keepsNeedingArchive?: boolean;
   /** Whether the member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
-  /** Whether the member was started with --force-new-cluster. */
+  /** Whether --force-new-cluster has just removed other members. */
   readonly isForced: boolean;
   /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */
   readonly onProgress: () => void;

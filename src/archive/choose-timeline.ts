@@ -3,6 +3,7 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import {
   type CurrentTimeline,
+  describeInterruptedSwitch,
   gapAncestry,
   listTimelines,
   readSwitches,
@@ -14,7 +15,12 @@ import { surveyTimeline, type TimelineSurvey } from "./survey.ts";
 /** Returns timelines in the order in which a restore searches them. Throws ArchiveProblem. */
 export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Promise<string[]> {
   const switches = await readSwitches(archive);
-  return orderTimelines(archive, await listTimelines(archive, switches[0]), switches, moment);
+  const names = await listTimelines(archive, switches[0]);
+  const current = switches[0]?.timeline;
+  const isChoice = moment.kind === "newest" && names.length > 1 && current;
+  const interrupted = isChoice ? await describeInterruptedSwitch(archive, current) : null;
+  if (interrupted === null) return orderTimelines(archive, names, switches, moment);
+  throw new ArchiveProblem(`it is not clear which timeline is meant: ${interrupted}`);
 }
 
 async function orderTimelines(

@@ -2,7 +2,7 @@
  * Reads and changes which timeline is the current one: the one that a member without data continues,
  * and that a restore uses by default. It is never simply the latest one, which may be a test copy's.
  */
-import { pause } from "../io/index.ts";
+import { ObjectStoreError, pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { beginEpoch, type Instance, LEASE_MARGIN, unseenRevisions } from "./begin-epoch.ts";
@@ -115,14 +115,40 @@ export async function promoteTimeline(
     });
   }
   const previous = current?.timeline || null;
-  if (previous !== null && previous !== timeline) {
-    await retireTimeline(archive, instance, previous, { successor: timeline, isPromotion });
-    // The old owner may still serve reads. After a rollback, the next instance waits for it instead.
-    const leaseMs = isPromotion ? ((await findEnd(archive, previous))?.leaseMs ?? 0) : 0;
-    if (leaseMs > 0) await pause(archive.clock, leaseMs * LEASE_MARGIN);
+  try {
+    if (previous !== null && previous !== timeline) {
+      await retireTimeline(archive, instance, previous, { successor: timeline, isPromotion });
+      // The old owner may still serve reads. After a rollback, the next instance waits for it instead.
+      const leaseMs = isPromotion ? ((await findEnd(archive, previous))?.leaseMs ?? 0) : 0;
+      if (leaseMs > 0) await pause(archive.clock, leaseMs * LEASE_MARGIN);
+    }
+    if (await markCurrent(archive, current, timeline)) return previous;
+  } catch (error) {
+    if (!(error instanceof ObjectStoreError) || previous === null || previous === timeline)
+      throw error;
+    throw new ArchiveProblem(
+      `${error.message}. The change may have taken effect in part. ${howToSettle(archive, previous, timeline)}`,
+    );
   }
-  if (await markCurrent(archive, current, timeline)) return previous;
   throw new ArchiveProblem("somebody else changed the current timeline at the same time");
+}
+
+/** Returns what to do if a change of the current timeline was interrupted, or null if none was. */
+export async function describeInterruptedSwitch(
+  archive: ArchiveFiles,
+  current: string,
+): Promise<string | null> {
+  const end = await findEnd(archive, current).catch(damageOf);
+  const successor = end === null || end instanceof ArchiveProblem ? "" : successorOf(end);
+  if (successor === "") return null;
+  return `the change from timeline ${current} to ${successor} was interrupted. ${howToSettle(archive, current, successor)}`;
+}
+
+function howToSettle({ store }: ArchiveFiles, previous: string, next: string): string {
+  return (
+    `A member that starts now may continue ${next}. To complete the change, run "cairn archive promote ` +
+    `${store.url} --timeline ${next}"; to cancel it, promote ${previous}`
+  );
 }
 
 /** Returns a revision above all that clients may have seen, although a member still writes `timeline`. */

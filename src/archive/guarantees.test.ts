@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from "bun:test";
 import { ObjectStoreError } from "../io/index.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { beginEpoch } from "./begin-epoch.ts";
-import { timelineToContinue } from "./choose-timeline.ts";
+import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
 import { promoteTimeline, readCurrent } from "./current-timeline.ts";
 import { logAfter } from "./log-files.ts";
 import { Pruner } from "./pruning.ts";
@@ -177,6 +177,20 @@ test("a clone of the disk replaces the running instance", async () => {
   expect(await log.files.timelines()).toHaveLength(1);
 });
 
+test.each([
+  ["with --force-new-cluster writes a timeline that is not current", true],
+  ["that takes the timeline over does not stop the cluster", false],
+])("a copy of one member's disk %s", async (_, isForced) => {
+  const leader = Object.assign(new ArchivingMember(log), { isLeading: true });
+  await writeEvery(5000, 1, leader);
+  const { timeline } = leader.epoch!;
+  const { member: copy } = await startAlone({ epoch: leader.epoch, isForced });
+  await writeEvery(1000, 5, leader);
+  expect(leader.takenOver).toBeNull();
+  expect((await readCurrent(log.files))!.timeline).toBe(timeline);
+  expect([leader.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([isForced, !isForced]);
+});
+
 test("a busy owner pauses for a takeover, and continues if none comes", async () => {
   const { member, timeline } = await startAlone({ isSynced: true });
   await fixture.store.create(`${timeline}/yield/${"0".repeat(16)}`, new Uint8Array(0));
@@ -313,6 +327,19 @@ test("a base that fails uploads no further parts", async () => {
   await expect(writer.write({ timeline: "t", last: { index: 0 } })).rejects.toThrow("403");
   await log.advance(1000);
   expect(uploads).toBeLessThan(10);
+});
+
+test("a promotion that fails at its last step says so, and a restore does not choose", async () => {
+  const { member, timeline } = await startAlone();
+  const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });
+  const create = fixture.store.create.bind(fixture.store);
+  fixture.store.create = (name, bytes) =>
+    name.startsWith("current/") ? Promise.reject(new ObjectStoreError("503")) : create(name, bytes);
+  await expect(promoteTimeline(log.files, OPERATOR, copy)).rejects.toThrow("taken effect in part");
+  await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("was interrupted");
+  fixture.store.create = create;
+  await promoteTimeline(log.files, OPERATOR, timeline);
+  expect(await chooseTimelines(log.files, { kind: "newest" })).toEqual([timeline]);
 });
 
 test("a corrupt record of the current timeline is reported, and a promotion replaces it", async () => {

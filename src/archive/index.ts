@@ -10,6 +10,7 @@ export { Archiver, type ArchiverOptions, type StartedTimeline } from "./archiver
 export { type BegunEpoch, beginCluster, beginEpoch, type Instance } from "./begin-epoch.ts";
 export { timelineToContinue } from "./choose-timeline.ts";
 export {
+  describeInterruptedSwitch,
   lineageOf,
   listTimelines,
   markCurrent,

@@ -11,7 +11,12 @@ import { type Mark, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
 import { clusterOf, nextTimeline, timelinesOf } from "./names.ts";
 import { removeTimeline } from "./pruning.ts";
-import { type Restored, type RestoreOptions, restoreDatabase } from "./restore-database.ts";
+import {
+  indexPathOf,
+  type Restored,
+  type RestoreOptions,
+  restoreDatabase,
+} from "./restore-database.ts";
 import { withMemberClock } from "./store-time.ts";
 import {
   appendObject,
@@ -44,14 +49,13 @@ export async function rollBack(
     throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
   }
   const archive = await withMemberClock(given, previous);
+  const latestCount = await countLatestMembers(archive, previous, options);
+  if (latestCount > 1) throw notSingle(`the cluster has ${latestCount} members`);
   const restored = await restoreDatabase(archive, options);
   const memberCount = restored.state.membership.members().length;
-  if (memberCount !== 1 || clusterOf(restored.timeline) !== clusterOf(previous)) {
-    const what = memberCount === 1 ? "belongs to another cluster" : `has ${memberCount} members`;
-    throw new ArchiveProblem(
-      `that state ${what}, and a rollback is for a single member: restore each member with ` +
-        '"cairn util restore", start them, and run "cairn archive promote"',
-    );
+  if (memberCount !== 1) throw notSingle(`that state has ${memberCount} members`);
+  if (clusterOf(restored.timeline) !== clusterOf(previous)) {
+    throw notSingle("that state belongs to another cluster");
   }
   await archive.prepare();
   if (current?.timeline !== previous) await markCurrent(archive, current, previous);
@@ -68,6 +72,31 @@ export async function rollBack(
   }
   await promoteTimeline(archive, instance, timeline, false);
   return { timeline, previous, mark: restored.mark, caveat: restored.caveat };
+}
+
+/** Returns 0 if the latest state cannot be restored, which may be the reason for the rollback. */
+async function countLatestMembers(
+  archive: ArchiveFiles,
+  timeline: string,
+  options: RestoreOptions,
+): Promise<number> {
+  const { disk, path } = options;
+  try {
+    const latest = { ...options, timeline, moment: { kind: "newest" } } as const;
+    return (await restoreDatabase(archive, latest)).state.membership.members().length;
+  } catch (error) {
+    if (error instanceof ArchiveProblem) return 0;
+    throw error;
+  } finally {
+    for (const file of [path, indexPathOf(path)]) if (disk.exists(file)) disk.remove(file);
+  }
+}
+
+function notSingle(reason: string): ArchiveProblem {
+  return new ArchiveProblem(
+    `${reason}, and a rollback is for a single member: restore each member with ` +
+      '"cairn util restore", start them, and run "cairn archive promote"',
+  );
 }
 
 async function beginTimeline(

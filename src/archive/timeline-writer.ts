@@ -63,7 +63,7 @@ export interface WriterDeps {
   readonly marks: MarkSampler;
   /** Maximum size of the entries in one object. */
   readonly objectBytes: number;
-  /** Whether an operator made this member a cluster of its own, which may have lost archived entries. */
+  /** Whether an operator has just cut this member off from the other members, which may still run. */
   readonly isForced: boolean;
   /** Whether this member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
@@ -97,6 +97,7 @@ export class TimelineWriter {
   attemptedNumber = 0;
   readonly #deps: WriterDeps;
   #own: Epoch | null;
+  #mustFork: boolean;
   /** Digest of the last object that this instance created. */
   #ownDigest: Uint8Array | null = null;
   /** Timelines that the latest search has compared with this member's log. */
@@ -106,6 +107,7 @@ export class TimelineWriter {
   constructor(deps: WriterDeps, own: Epoch | null) {
     this.#deps = deps;
     this.#own = own;
+    this.#mustFork = deps.isForced;
   }
 
   /**
@@ -122,12 +124,13 @@ export class TimelineWriter {
 
   /** Continues this member's timeline, or begins one. Returns true if it began one. Throws TakenOver. */
   async acquire(): Promise<boolean> {
-    const { source, instance, isForced, onAcquired } = this.#deps;
+    const { source, instance, onAcquired } = this.#deps;
+    if (this.#mustFork) return this.#fork();
     const found = await this.#search(false);
     if (found === null) return this.#begin("copy", null);
     const { begun, relation } = found;
     let { end } = found;
-    if (relation === "unrelated" && !isForced) {
+    if (relation === "unrelated") {
       // Another instance continued from a copy of this disk. The restart finds that it is out of date.
       if (source.isAlone()) throw new TakenOver(null, !this.isOwner);
       return this.#begin("copy", null);
@@ -150,6 +153,15 @@ export class TimelineWriter {
     if (relation !== "continues") return this.#begin("gap", end);
     this.position = end;
     return false;
+  }
+
+  /** A recovery cannot be told from a test on a copied disk, so its timeline needs a promotion. */
+  async #fork(): Promise<boolean> {
+    const timelines = await this.#deps.archive.timelines();
+    this.#searched = new Set([...timelines, this.#own?.timeline ?? ""]);
+    const hasBegun = await this.#begin("copy", null);
+    this.#mustFork = !hasBegun;
+    return hasBegun;
   }
 
   /**
@@ -323,6 +335,8 @@ export class TimelineWriter {
     // The members of a cluster keep serving from their disks after a promotion of other ones.
     if (successorOf(end) !== "" && !(isOwn && source.isAlone())) return "unrelated";
     if (isOwn && own?.timeline === end.timeline && isTakenOver(own, end)) {
+      // Several members have a quorum of their own, whatever a copy of one disk has written.
+      if (!source.isAlone()) return "unrelated";
       throw new TakenOver(end.takeover ?? (await this.#takeoverOf(end)));
     }
     // The entry was committed before it was archived. So once this member is up to date, an entry

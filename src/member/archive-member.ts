@@ -56,7 +56,7 @@ function archiveMember(
     disk,
     memberDirectory: `${dataDirectory}/member`,
     isInMemory: config["in-memory"],
-    isForced: config["force-new-cluster"],
+    isForced: config["force-new-cluster"] && start.hasPeers === true,
     clock,
     logger,
     intervalMs: config["archive-interval"],

@@ -9,7 +9,7 @@ import type { ArchivedStart } from "./take-over.ts";
 /** Maximum wait for the archive before a member that can do without it serves clients. */
 const BEGIN_MS = 10_000;
 /** Time for the last objects when a member stops. Cloud Run kills a container after 10 s. */
-const STOP_MS = 8000;
+const STOP_MS = 7000;
 /** Maximum wait for the remaining time of all leases to be recorded. */
 const CHECKPOINT_MS = 1000;
 

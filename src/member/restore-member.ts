@@ -25,7 +25,7 @@ const UNFINISHED = "restore.partial";
 /** The member's files while they are made. */
 const NEXT = "member.next";
 /** Files of a member that was replaced and came back, until that happens again. */
-const REPLACED = "member.replaced";
+export const REPLACED = "member.replaced";
 /** Maximum number of timelines that a start follows from one to its successor. */
 const SUCCESSORS_MAX = 8;
 

@@ -40,7 +40,7 @@ import {
 } from "../server/index.ts";
 import { LogReader } from "../wal/index.ts";
 import { isRestored, readEpoch, type StoredEpoch, writeEpoch } from "./epoch-file.ts";
-import { restoreMember } from "./restore-member.ts";
+import { REPLACED, restoreMember } from "./restore-member.ts";
 
 /** Time for the archive to tell whether a member that can do without it was replaced. */
 const ANSWER_MS = 10_000;
@@ -56,6 +56,8 @@ export interface ArchivedStart {
   /** See `ArchiverOptions`. */
   readonly needsArchive: boolean;
   readonly hasJoined?: boolean;
+  /** Whether the member's files list other members. */
+  readonly hasPeers?: boolean;
   readonly started?: StartedTimeline;
   /** Time for which the cluster was scaled to zero. */
   readonly idleMs?: number;
@@ -132,7 +134,7 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     );
   }
   // One member cannot take over a cluster of several.
-  if (memberCount > 1) return { ...asBefore, needsArchive: instance.isSynced };
+  if (memberCount > 1) return { ...asBefore, needsArchive: instance.isSynced, hasPeers: true };
   const end = await awaitArchive(start, findOwnEnd(archive, own));
   if (own === null || end === null) return asBefore;
   const { logger, clock } = options;
@@ -144,7 +146,10 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     );
   }
   if (successorOf(end) !== "" || isTakenOver(own, end)) {
-    logger.warn("another instance took this cluster over");
+    logger.warn(
+      "another instance took this cluster over; writes that this member had not archived are discarded",
+      { "old-database": `${options.dataDirectory}/${REPLACED}/snap/db` },
+    );
     // The successor may have been replaced and pruned since.
     const clusterId = clusterOf(own.timeline);
     const current = successorOf(end) === "" ? null : await timelineToContinue(archive, clusterId);

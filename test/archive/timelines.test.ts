@@ -121,6 +121,20 @@ longTest("a lease runs out across instances that each live shorter than it", asy
 });
 
 longTest(
+  "a cluster that has grown is not rolled back to the time when it had one member",
+  async () => {
+    const archive = `file://${newDirectory()}`;
+    const first = await startMember(...CLUSTER, `--archive=${archive}`);
+    const revision = await first.put("alone");
+    await first.put("later");
+    await first.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
+    await first.stop();
+    const { code, stderr } = await run("archive", "rollback", archive, `--revision=${revision}`);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("the cluster has 2 members")]);
+  },
+);
+
+longTest(
   "a rollback holds after pruning, and if the first object of its timeline is lost",
   async () => {
     const place = newDirectory();

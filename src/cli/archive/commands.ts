@@ -2,6 +2,7 @@
 import { hostname } from "node:os";
 import {
   ArchiveProblem,
+  describeInterruptedSwitch,
   type Instance,
   listTimelines,
   promoteTimeline,
@@ -54,6 +55,9 @@ export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<vo
     io.stdout.write(tableText(header, surveys.map(rowOf)));
     const current = await readCurrent(files);
     if (surveys.length > 1) io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
+    const interrupted =
+      current?.timeline && (await describeInterruptedSwitch(files, current.timeline));
+    if (interrupted) io.stdout.write(`${interrupted}\n`);
     for (const { timeline, missing } of surveys) {
       if (missing !== null)
         io.stdout.write(`${timeline}: the latest state cannot be restored: ${missing}\n`);
