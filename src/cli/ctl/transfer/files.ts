@@ -1,6 +1,6 @@
 /** The files and streams that `export` writes and `import` reads. */
 import { mkdtempSync, rmSync } from "node:fs";
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, realpath, rename, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileErrorText } from "../../../base/file-error-text.ts";
@@ -17,13 +17,15 @@ export async function writeWholeFile(path: string, texts: AsyncIterable<string>)
   const existing = await stat(path).catch(() => null);
   // A device or a named pipe must not be replaced.
   const isInPlace = existing !== null && !existing.isFile();
-  const written = isInPlace ? path : `${path}.${process.pid}.part`;
+  // A symbolic link stays, and the file that it points to is replaced.
+  const target = await realpath(path).catch(() => path);
+  const written = isInPlace ? path : `${target}.${process.pid}.part`;
   const file = await onFile("open", path, open(written, isInPlace ? "w" : "wx", OWNER_ONLY));
   try {
     for await (const text of texts) await onFile("write", path, file.writeFile(text));
     if (isInPlace) return;
     await onFile("sync", path, file.sync());
-    await onFile("rename", path, rename(written, path));
+    await onFile("rename", path, rename(written, target));
   } finally {
     await file.close();
     if (!isInPlace) await rm(written, { force: true });

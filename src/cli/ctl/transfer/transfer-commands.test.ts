@@ -1,7 +1,7 @@
 // Runs the commands against cairn and a real etcd, both with limits below the defaults.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { TEST_MS } from "../../../../test/limits.ts";
 import { describeLong, describeLongWithReference } from "../../../../test/long-test.ts";
@@ -112,6 +112,9 @@ for (const [kind, describe] of [
       await client.kv.compact({ revision: header.revision + 1 });
       expect(await ctl(`export --prefix e/ ${path} --at 2`)).toMatch(/^1 .*compacted/);
       expect(readFileSync(path, "utf8")).toBe(content);
+      symlinkSync(path, `${path}.link`);
+      await ctl(`export e/0 ${path}.link`);
+      expect(readFileSync(path, "utf8")).toContain('"later"');
       expect(readdirSync(member.directory).filter((name) => name.endsWith(".part"))).toEqual([]);
     });
 
