@@ -473,7 +473,8 @@ export class Archiver {
     const target = Math.min(source.committed(), this.#stop?.index ?? Number.POSITIVE_INFINITY);
     while (!this.#isOver && !this.#ownership.isYielding()) {
       const isRequired = this.#isObjectRequired;
-      const limit = this.#isHeld() ? 0 : target;
+      // A base waits for the log up to its last entry, which was applied already.
+      const limit = this.#isHeld() ? Math.min(target, this.#maintenance.bases.index) : target;
       if (!(await writer.write({ limit, isRequired, isWaiting: this.#ownership.isWaiting() })))
         break;
       if (isRequired) this.#isObjectRequired = false;

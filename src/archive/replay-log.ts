@@ -163,9 +163,11 @@ class Replay {
   }
 
   /** Returns true when the moment is reached. */
-  add({ entries, marks, takeover, isComplete, state }: ReadLogObject): boolean {
+  add({ entries, marks, takeover, isComplete, state, wallMs = 0 }: ReadLogObject): boolean {
     this.#isComplete = isComplete || state !== WriterState.running;
-    if (takeover !== null) return this.#takeOver(takeover);
+    // A takeover that skips no revisions records no step of the clock, so its time may have gone back.
+    if (takeover !== null)
+      return this.#takeOver({ ...takeover, wallMs: Math.max(takeover.wallMs, wallMs) });
     const applied = this.state.database.appliedIndex();
     for (const entry of entries) {
       if (entry.index <= applied) continue;

@@ -224,9 +224,11 @@ export class TimelineWriter {
     let isOwnClock = position.digest === this.#ownDigest;
     // A write is not acknowledged before its object is stored, however long ago it was committed.
     const isExact = instance.isSynced && position.isComplete;
-    for (const { sinceMs, ...mark } of marks) {
+    const nowMs = archive.clock.wallMs();
+    for (const { sinceMs, ...sampled } of marks) {
+      const mark = isExact ? { ...sampled, wallMs: nowMs } : sampled;
       const limitMs = previous.wallMs - TIME_PRECISION_MS;
-      const isStep = mark.wallMs < limitMs && (isOwnClock || archive.clock.wallMs() < limitMs);
+      const isStep = mark.wallMs < limitMs && (isOwnClock || nowMs < limitMs);
       if (isStep) {
         const { timeline } = position;
         await recordClockStep(archive, timeline, previous.index + 1, previous.wallMs, mark.wallMs);

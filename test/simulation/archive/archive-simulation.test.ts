@@ -35,4 +35,7 @@ test.each([
   ["no base is dated by a clock that has just gone back", 612, undefined],
   ["a clock that was ahead is not trusted because the next one is behind", 5926, undefined],
   ["a lease that expires during an idle stop does not keep the others alive", 6200, undefined],
+  ["a synced member starts although an emptied archive lacks applied entries", 8434, undefined],
+  ["a takeover under a slow clock does not date the writes before it", 8519, undefined],
+  ["a clock that jumps ahead does not date synced writes into the past", 8699, undefined],
 ] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));
