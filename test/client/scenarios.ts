@@ -78,7 +78,10 @@ async function untilAnswered<Result>(call: () => Promise<Result>): Promise<Resul
  */
 async function withWorkload(
   namespace: string,
-  faults: (check: () => Promise<void>, isConnected: (member: number) => boolean) => Promise<void>,
+  faults: (
+    check: () => Promise<void>,
+    untilConnected: (member: number, isConnected: boolean) => Promise<void>,
+  ) => Promise<void>,
 ): Promise<void> {
   const states = new Map<string, string>();
   const kv = connect(urls, { namespace, onConnection: ({ url, type }) => states.set(url, type) });
@@ -103,7 +106,11 @@ async function withWorkload(
   }
   try {
     await check();
-    await faults(check, (member) => states.get(urls[member]!) === "connected");
+    await faults(check, async (member, isConnected) => {
+      // The fetch transport keeps no connections, and reports only on the members that it uses.
+      if (transport === "fetch") return;
+      await until(() => (states.get(urls[member]!) === "connected") === isConnected);
+    });
   } finally {
     await kv.close();
   }
@@ -469,14 +476,14 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
   },
 
   "two faults: two members restart, and then the third one hangs": () =>
-    withWorkload("restarts/", async (check, isConnected) => {
+    withWorkload("restarts/", async (check, untilConnected) => {
       for (const member of [0, 1]) {
         await inject("SIGKILL", member);
-        await until(() => !isConnected(member));
+        await untilConnected(member, false);
         await check();
         await inject("restart", member);
         // No call asks for this connection.
-        await until(() => isConnected(member));
+        await untilConnected(member, true);
       }
       await inject("SIGSTOP", 2);
       await check().finally(() => inject("SIGCONT", 2));
@@ -484,11 +491,11 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     }),
 
   "two faults: a member is killed, and then the cluster loses quorum": () =>
-    withWorkload("quorum/", async (check, isConnected) => {
+    withWorkload("quorum/", async (check, untilConnected) => {
       await inject("SIGKILL", 0);
       await check();
       await inject("SIGKILL", 1);
-      await until(() => !isConnected(1));
+      await untilConnected(1, false);
       await Promise.all([check(), inject("restart", 0), inject("restart", 1)]);
       await check();
     }),

@@ -24,24 +24,43 @@ function openStream({ signal }, ...chunks) {
   return new Response(new ReadableStream({ start }));
 }
 
+const realWebSocket = WebSocket;
 beforeEach(() => spyOn(Math, "random").mockReturnValue(0));
 afterEach(() => {
   jest.restoreAllMocks();
   delete globalThis.location;
+  globalThis.WebSocket = realWebSocket;
 });
+
+/** Returns the list of WebSockets. `serve` is called for each one instead of a handshake. */
+function actAsBrowser(serve) {
+  globalThis.location = {};
+  const sockets = [];
+  globalThis.WebSocket = class {
+    isClosed = false;
+    constructor(url, protocols) {
+      sockets.push(Object.assign(this, { url, protocols }));
+      queueMicrotask(() => serve(this));
+    }
+    close() {
+      this.isClosed = true;
+    }
+  };
+  return sockets;
+}
 
 /** Requests that `respond` leaves alone succeed. */
 function clientOf(hosts, respond, options = {}) {
   const clock = new SimClock();
   const requests = [];
-  const fetch = async (url, init) => {
+  spyOn(globalThis, "fetch").mockImplementation(async (url, init) => {
     const { hostname: host, pathname, search } = new URL(url);
     const request = { ...init, url, host, route: pathname.split("/v3/")[1], search };
     requests.push(request);
     return (await respond(request)) ?? Response.json({ header, leader: "1" });
-  };
+  });
   const endpoints = hosts.map((host) => `http://${host}`);
-  const caller = new FetchCaller({ clock, endpoints, ...options }, fetch);
+  const caller = new FetchCaller({ clock, endpoints, ...options });
   /** Advances the clock whenever nothing else can happen, and returns the result or the error. */
   async function settle(promise) {
     let outcome;
@@ -210,7 +229,7 @@ test.each([
   ["goes silent", silence],
   ["loses its leader", () => Response.json({ header })],
 ])("an idle watch without heartbeats stays until its member %s", async (_what, fail) => {
-  globalThis.location = {};
+  actAsBrowser((socket) => socket.onerror());
   const { kv, settle, hostsOf, clock } = clientOf(["a", "b"], (request) => {
     const { host, route } = request;
     if (route === "watch")
@@ -219,6 +238,41 @@ test.each([
   });
   expect((await settle(kv.watch("k", { after: 5 }).next())).value.entry.revision).toBe(6);
   expect([hostsOf("watch"), clock.monotonicMs() > 60_000]).toEqual([["a", "b"], true]);
+});
+
+test.each([
+  ["never opens", () => {}],
+  [
+    "rejects the token",
+    (socket) =>
+      socket.onmessage({
+        data: line({ canceled: true, cancel_reason: "etcdserver: invalid auth token" }),
+      }),
+  ],
+])("a browser watches with fetch if a WebSocket %s", async (_what, serve) => {
+  const sockets = actAsBrowser(serve);
+  const respond = (request) =>
+    request.route === "watch" ? openStream(request, event(6)) : undefined;
+  const { kv, settle } = clientOf(["a"], respond, { token: "t" });
+  expect((await settle(kv.watch("k", { after: 5 }).next())).value.entry.revision).toBe(6);
+  expect(sockets).toMatchObject([{ protocols: ["Bearer", "t"], isClosed: true }]);
+});
+
+test("a WebSocket is closed while its reader is far behind, and the watch then resumes", async () => {
+  const padding = " ".repeat(2 ** 20);
+  const sockets = actAsBrowser((socket) => {
+    socket.send = (body) => {
+      let revision = Number(JSON.parse(body).create_request.start_revision);
+      while (!socket.isClosed) socket.onmessage({ data: event(revision++) + padding });
+    };
+    socket.onopen();
+  });
+  const { kv, settle } = clientOf(["a"], () => {});
+  const changes = kv.watch("k", { after: 0 });
+  for (let revision = 1; revision <= 12; revision++) {
+    expect((await settle(changes.next())).value.entry.revision).toBe(revision);
+  }
+  expect(sockets.length).toBe(2);
 });
 
 test("a proxy that buffers a watch causes a warning", async () => {
