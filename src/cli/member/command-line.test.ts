@@ -193,7 +193,9 @@ test.each([
   ["listen-peer-urls", "http://a:b", 'parse "http://a:b": invalid port ":b" after host'],
   ["listen-peer-urls", "http://a:1/", "URL must not contain a path: http://a:1/"],
   ["cors", "*", ["*"]],
-  ["cors", "*,http://a:1", `${SCHEME}*`],
+  ["cors", "*,http://a:1", ["*", "http://a:1"]],
+  ["cors", "https://a.example, http://[::1]", ["http://[::1]", "https://a.example"]],
+  ["cors", "https://*.example", `${FORM}https://*.example`],
   ["cors", "", SCHEME],
   ["host-whitelist", "a, b,a,", ["a", "b"]],
 ] as const)("readValue of %s %p", (name, text, expected) => {

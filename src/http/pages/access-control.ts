@@ -44,7 +44,7 @@ class AccessControl {
   readonly #certificateNamesCount: () => boolean;
 
   constructor(options: AccessOptions) {
-    this.#origins = new Set(options.corsOrigins);
+    this.#origins = new Set(options.corsOrigins.map(asSentByBrowsers));
     this.#hosts = new Set(options.hostWhitelist);
     this.#certificateNamesCount = options.certificateNamesCount;
   }
@@ -100,6 +100,11 @@ export const TEXT_HEADERS = {
   "Content-Type": "text/plain; charset=utf-8",
   "X-Content-Type-Options": "nosniff",
 };
+
+/** Returns an origin without its default port. */
+function asSentByBrowsers(origin: string): string {
+  return origin.replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2");
+}
 
 /** The Host header without its port. */
 function hostName(host: string): string {

@@ -129,7 +129,7 @@ test("the metrics listener has probes and metrics and nothing else", async () =>
 test("hosts, origins and certificate names are checked as configured", async () => {
   const app = testApplication({
     hostWhitelist: ["good.example", "::1"],
-    corsOrigins: ["http://a"],
+    corsOrigins: ["http://a", "https://c:443"],
   });
   const statusOf = async (host: string) =>
     (await app.fetch("/health", { headers: { host } })).status;
@@ -143,6 +143,7 @@ test("hosts, origins and certificate names are checked as configured", async () 
     return response.headers.get("access-control-allow-origin");
   };
   expect([await origin("http://a"), await origin("http://b")]).toEqual(["http://a", null]);
+  expect([await origin("https://c"), await origin("http://c")]).toEqual(["https://c", null]);
 });
 
 test("a certificate's name is no user of the gateway, and said to be none", async () => {

@@ -56,11 +56,16 @@ function readWord({ name, words }: FlagRow, text: string): Parsed<FlagValue> {
   return { failure: name === "v2-deprecation" ? `invalid value "${text}"` : "invalid value" };
 }
 
+/** Browsers leave the default port out of an origin, and `*` stands for every origin. */
+const ORIGIN_WITHOUT_PORT = /^(?:\*|https?:\/\/(?:[\w.-]+|\[[\da-f:.]+\]))$/i;
+
 function readUrls({ name, kind }: FlagRow, text: string): Parsed<FlagValue> {
   if (kind === "urls" && text === "") return { value: [] };
-  if (kind === "origins" && text === "*") return { value: ["*"] };
-  const failure = urlListFailure(text);
-  if (failure !== null) return { failure };
+  for (const part of text.split(",")) {
+    if (kind === "origins" && ORIGIN_WITHOUT_PORT.test(part.trim())) continue;
+    const failure = urlListFailure(part);
+    if (failure !== null) return { failure };
+  }
   const urls = splitList(text).map(name.startsWith("listen-") ? listenUrlOf : withLowerCaseScheme);
   return { value: [...new Set(urls)].sort() };
 }
