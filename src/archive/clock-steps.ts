@@ -41,7 +41,9 @@ export async function readTimeFilter(
     const wasAhead = fromMs > futureMs || fromMs > modifiedMs + CLOCK_SKEW_MS_MAX;
     const isBehindStore = modifiedMs > toMs + CLOCK_SKEW_MS_MAX;
     // A store on the same machine shares the wrong clock, but no right one is before the timeline.
-    const isBeforeStart = toMs < begunMs - CLOCK_SKEW_MS_MAX && fromMs <= futureMs;
+    // If both sides of the step are before it, the timeline itself began under a wrong clock.
+    const earliestMs = begunMs - CLOCK_SKEW_MS_MAX;
+    const isBeforeStart = toMs < earliestMs && fromMs >= earliestMs && fromMs <= futureMs;
     const isConfirmed = fromMs > futureMs && !isBehindStore;
     const wentBehind = (isBehindStore && !wasAhead) || isBeforeStart;
     // The earlier clock may have been ahead as well. No right timestamp is later than the step itself.

@@ -141,7 +141,8 @@ export async function describeInterruptedSwitch(
   const end = await findEnd(archive, current).catch(damageOf);
   const successor = end === null || end instanceof ArchiveProblem ? "" : successorOf(end);
   if (successor === "") return null;
-  return `the change from timeline ${current} to ${successor} was interrupted. ${howToSettle(archive, current, successor)}`;
+  const advice = howToSettle(archive, current, successor);
+  return `the change from timeline ${current} to ${successor} was interrupted. ${advice}`;
 }
 
 function howToSettle({ store }: ArchiveFiles, previous: string, next: string): string {

@@ -4,7 +4,7 @@
  */
 import type { ArchiveFiles } from "./archive-files.ts";
 import { readTimeFilter } from "./clock-steps.ts";
-import { gapAncestry, readSwitches } from "./current-timeline.ts";
+import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
 import { clusterOf, type Listing, type LogFile, takeoverName, timelineObject } from "./names.ts";
@@ -55,10 +55,10 @@ export class Pruner {
    */
   async pruneOthers(own: string): Promise<number> {
     const archive = this.#archive;
-    const others = (await archive.timelines()).filter((timeline) => timeline !== own);
+    const switches = await readSwitches(archive);
+    const others = (await withLeftovers(archive, switches)).filter((timeline) => timeline !== own);
     // The others may be all that is left.
     if (others.length === 0 || (await surveyTimeline(archive, own)).missing !== null) return 0;
-    const switches = await readSwitches(archive);
     const ancestry = await gapAncestry(archive, own);
     const isCurrent = switches[0]?.timeline === own;
     let count = 0;
@@ -109,6 +109,21 @@ export class Pruner {
     }
     return modifiedMs <= this.#storeNowMs - this.#retentionMs;
   }
+}
+
+/** Returns all timelines, and removed ones to which a late request has added data again. */
+async function withLeftovers(
+  archive: ArchiveFiles,
+  switches: readonly CurrentTimeline[],
+): Promise<string[]> {
+  const names = await archive.timelines();
+  for (const { timeline } of switches) {
+    if (timeline === "" || names.includes(timeline)) continue;
+    const { parts, merged, logs, takeovers } = await archive.listing(timeline);
+    const hasEntries = merged.length > 0 || logs.some(({ first }) => !takeovers.has(first));
+    if (hasEntries || parts.length > 0) names.push(timeline);
+  }
+  return names;
 }
 
 /** Removes a timeline except for its takeovers. Returns the number of removed objects. */

@@ -38,4 +38,6 @@ test.each([
   ["a synced member starts although an emptied archive lacks applied entries", 8434, undefined],
   ["a takeover under a slow clock does not date the writes before it", 8519, undefined],
   ["a clock that jumps ahead does not date synced writes into the past", 8699, undefined],
+  ["a part that arrives after its timeline was removed is pruned, too", 1326, undefined],
+  ["a timeline that began under a fast clock does not vouch for later clocks", 3660, undefined],
 ] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));

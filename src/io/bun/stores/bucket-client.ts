@@ -52,7 +52,7 @@ export class BucketClient<Credentials> {
     const response = await sendRequest(label, authorized, attempt);
     const { status } = response;
     if (response.ok && isForeignPage(request, response)) {
-      const message = `${label}: the response with status ${status} is not the store's; a proxy may have sent a page of its own`;
+      const message = `${label}: ${status} with a page that is not the store's; check the proxy in front of it`;
       throw new ObjectStoreError(message, { code: "ForeignResponse", isTransient: true });
     }
     const rejection = response.ok ? null : this.#protocol.parseRejection(response);
