@@ -105,6 +105,25 @@ const HANDSHAKE =
   "GET /v3/watch HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n" +
   "sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
 
+test.each([
+  [403, "https://named.example", "https://other.example"],
+  [403, "https://named.example", "http://a:8080"],
+  [403, "https://named.example", "null"],
+  [101, "https://named.example", "https://named.example"],
+  [101, "https://named.example", "http://a"],
+  [101, "https://named.example", "wss://A:443/"],
+  [101, "https://named.example", "a"],
+  [101, "https://named.example", null],
+  [101, "*", "https://other.example"],
+])("unlike in etcd, a handshake gets %d with --cors=%s from %s", async (status, cors, origin) => {
+  const { port } = await serve({ fetch: testApplication({ corsOrigins: [cors] }).handler });
+  const socket = connect(port, "127.0.0.1");
+  cleanups.push(() => socket.destroy());
+  socket.write(origin ? HANDSHAKE.replace("host:", `origin: ${origin}\r\nhost:`) : HANDSHAKE);
+  expect(String(await once(socket, "data"))).toStartWith(`HTTP/1.1 ${status} `);
+  if (status === 403) await once(socket, "close");
+});
+
 test("a client that answers no ping is given up", async () => {
   const { port } = await serve({
     keepalive: { ...DEFAULT_KEEPALIVE, intervalMs: 10, timeoutMs: 10 },

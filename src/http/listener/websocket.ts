@@ -66,17 +66,45 @@ export class WebSocketCalls {
 
   accept(upgraded: Upgraded): void {
     const { incoming, socket, head } = upgraded;
-    this.#server().handleUpgrade(incoming, socket, head, (webSocket) => {
-      this.#watch(webSocket, upgraded);
-      this.#serve(webSocket, upgraded).catch((error) => {
-        if (socket.destroyed) return;
-        this.#services.logger.error("failed to serve a WebSocket", {
-          path: incoming.url ?? "",
-          error: String(error),
-        });
-        socket.destroy();
+    const fail = (error: unknown): void => {
+      if (socket.destroyed) return;
+      this.#services.logger.error("failed to serve a WebSocket", {
+        path: incoming.url ?? "",
+        error: String(error),
       });
-    });
+      socket.destroy();
+    };
+    const upgrade = (): void =>
+      this.#server().handleUpgrade(incoming, socket, head, (webSocket) => {
+        this.#watch(webSocket, upgraded);
+        this.#serve(webSocket, upgraded).catch(fail);
+      });
+    if (incoming.headers.origin === undefined) upgrade();
+    else this.#checkOrigin(upgraded, upgrade).catch(fail);
+  }
+
+  /** Sends the handler the preflight request that browsers omit for WebSockets, and upgrades unless it is forbidden. */
+  async #checkOrigin(upgraded: Upgraded, upgrade: () => void): Promise<void> {
+    const { incoming, socket } = upgraded;
+    socket.on("error", () => socket.destroy());
+    const headers = headersOf(incoming);
+    headers.set("upgrade", "websocket");
+    const response = await this.#request(upgraded, { method: "OPTIONS", headers });
+    if (response.status !== 403) return upgrade();
+    const text = await response.text();
+    const head = [
+      "HTTP/1.1 403 Forbidden",
+      "Connection: close",
+      "Content-Type: text/plain; charset=utf-8",
+      `Content-Length: ${Buffer.byteLength(text)}`,
+    ];
+    socket.end(`${head.join("\r\n")}\r\n\r\n${text}`, () => socket.destroy());
+  }
+
+  #request({ incoming, info, answers }: Upgraded, init: RequestInit): ReturnType<FetchHandler> {
+    const target = incoming.url!;
+    const url = requestUrl(info.isTls ? "https" : "http", incoming.headers.host ?? "", target)!;
+    return this.#fetch(new Request(url, init), { ...info, target, answers });
   }
 
   #watch(webSocket: WebSocket, { socket, info }: Upgraded): void {
@@ -109,17 +137,13 @@ export class WebSocketCalls {
   }
 
   async #serve(webSocket: WebSocket, upgraded: Upgraded): Promise<void> {
-    const { incoming, socket, info, answers } = upgraded;
+    const { incoming, socket, answers } = upgraded;
     const abort = new AbortController();
     webSocket.on("close", () => abort.abort());
-    const { host = "" } = incoming.headers;
-    const target = incoming.url!;
-    const url = requestUrl(info.isTls ? "https" : "http", host, target)!;
     const headers = headersOf(incoming);
     const { signal } = abort;
     const body = messagesOf(webSocket);
-    const request = new Request(url, { method: "POST", headers, signal, body });
-    const response = await this.#fetch(request, { ...info, target, answers });
+    const response = await this.#request(upgraded, { method: "POST", headers, signal, body });
     const lines = new LineMessages(webSocket);
     const write = (piece: Uint8Array): boolean => {
       lines.push(piece);

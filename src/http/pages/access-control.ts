@@ -2,7 +2,7 @@
  * etcd's checks for all parts behind this one. It refuses hosts that are not on the list (for plain
  * HTTP, against DNS rebinding) and gateway calls whose certificate names a user. It answers
  * OPTIONS, redirects to clean paths, and adds the CORS headers. Unlike etcd, it does not let pages
- * of other sites use the client certificate of a browser.
+ * of other sites use the client certificate of a browser, and it applies --cors to WebSockets.
  */
 import { Hono } from "hono";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
@@ -51,7 +51,7 @@ class AccessControl {
 
   /** Returns the answer to a request that is not passed on, or null. */
   refuse(request: Request, path: string, info: ConnectionInfo): Response | null {
-    if (this.#borrowsIdentity(request, path, info)) {
+    if (this.#borrowsIdentity(request, path, info) || this.#isForeignWebSocket(request)) {
       const text =
         "Pages of other sites may not send this request unless --cors names their origin.\n";
       return sizedResponse(text, 403, TEXT_HEADERS);
@@ -90,6 +90,15 @@ class AccessControl {
     return isFromOtherSite(request, info.isTls) && (origin === null || !this.#origins.has(origin));
   }
 
+  /** Returns whether --cors excludes the page that opens a WebSocket. Browsers leave that check to the server. */
+  #isForeignWebSocket({ headers }: Request): boolean {
+    if (this.#origins.has("*") || headers.get("upgrade") !== "websocket") return false;
+    const origin = headers.get("origin");
+    if (origin === null || this.#origins.has(origin)) return false;
+    // Libraries derive an origin from the URL, with any scheme or with none.
+    return authorityOf(origin) !== authorityOf(headers.get("host") ?? "");
+  }
+
   #isHostAllowed(host: string): boolean {
     return this.#hosts.size === 0 || this.#hosts.has("*") || this.#hosts.has(host);
   }
@@ -104,6 +113,11 @@ export const TEXT_HEADERS = {
 /** Returns an origin without its default port. */
 function asSentByBrowsers(origin: string): string {
   return origin.replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2");
+}
+
+/** Returns the host of an origin or Host header, with its port unless that is a default one. */
+function authorityOf(address: string): string {
+  return address.toLowerCase().replace(/^\w+:\/\/|(?::80|:443)?\/?$/g, "");
 }
 
 /** The Host header without its port. */
