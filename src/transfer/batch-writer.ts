@@ -83,7 +83,7 @@ export class BatchWriter<Item extends Write> {
   async #commit(batch: readonly Item[]): Promise<readonly Item[]> {
     const store = this.#store;
     const transaction = transactionOf(batch);
-    let mayBeApplied = false;
+    let mayBeApplied = store.mayResend === true;
     for (let round = 0; round < ATTEMPTS_MAX; round++) {
       // A retry is safe, because the guards fail if the previous attempt was applied.
       const revision = await withRetries(store, (attempt) => {

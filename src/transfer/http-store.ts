@@ -38,6 +38,8 @@ export function httpStore(send: Send, sleep: Store["sleep"]): Store {
   const txn = (body: object): Promise<TxnResponse> =>
     json("/txn", { method: "POST", body: JSON.stringify(body) });
   return {
+    // Browsers resend a request if a reused connection closes before the response.
+    mayResend: true,
     async readPage({ key, isPrefix, after, revision, limit }) {
       // Unlike a get, a list returns the revision even if the key is missing.
       let path = `/kv/?name=${urlField(key)}&list=json&limit=${limit}`;

@@ -55,6 +55,8 @@ export type Failure =
   "unavailable" | "compacted" | "tooManyOperations" | "tooLarge" | "leaseNotFound";
 
 export interface Store {
+  /** Whether a request can be sent twice without notice, so that a commit fails on its own earlier result. */
+  readonly mayResend?: boolean;
   readPage(request: PageRequest): Promise<Page>;
   /** Reads the latest state of the keys. Missing keys are undefined. */
   readKeys(keys: readonly Uint8Array[]): Promise<(StoredRecord | undefined)[]>;

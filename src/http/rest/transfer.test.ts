@@ -96,6 +96,19 @@ test("the HTTP store moves, exports and imports keys with any bytes", async () =
   expect(await text("GET /kv/1/")).toBe("200 größer\x7f");
 });
 
+test("a move is reported correctly if a browser sends its transaction twice", async () => {
+  const { send, text, done } = setup();
+  const sendTwice = async (path, { method = "GET", body } = {}) => {
+    await send(`${method} ${path}`, {}, body);
+    return send(`${method} ${path}`, {}, body);
+  };
+  const store = httpStore(sendTwice, async () => {});
+  await text("PUT /kv/a", {}, "v");
+  const move = { kind: "move", from: { key: utf8("a"), isPrefix: false }, to: utf8("b") };
+  const { counts } = await done(applyTransfer(store, await done(planTransfer(store, move))));
+  expect([counts.created, await text("GET /kv/b")]).toEqual([1, "200 v"]);
+});
+
 test("the member previews, copies and moves keys, and guards them by the preview", async () => {
   const { text, world } = setup();
   for (let i = 10; i < 90; i++) world.put(`a/${i}`, "v");
