@@ -4,6 +4,20 @@ import type { Clock, Timer } from "../io/index.ts";
 import { ClosedError } from "./caller.ts";
 import type { CallOptions } from "./options.ts";
 
+const WORKER_ITEMS_MAX = 1000;
+
+/**
+ * Adds something that `close` must end to a set. In a Cloudflare Worker, the code of a finished request never runs
+ * again, so it cannot remove what it left open. The oldest item is therefore forgotten there when the set is full.
+ */
+export function track<Item>(items: Set<Item>, item: Item): void {
+  items.add(item);
+  if (items.size > WORKER_ITEMS_MAX && "WebSocketPair" in globalThis) {
+    const [oldest] = items;
+    items.delete(oldest!);
+  }
+}
+
 export class OpenCalls {
   readonly #clock: Clock;
   readonly #calls = new Set<OpenCall>();
@@ -36,6 +50,7 @@ export class OpenCalls {
 export class OpenCall {
   /** Runs until the deadline, if there is one. */
   timer: Timer | null = null;
+  isOpen = true;
   readonly #calls: Set<OpenCall>;
   readonly #signal: AbortSignal | undefined;
   readonly #onEarlyEnd: (error: EtcdError) => void;
@@ -48,19 +63,17 @@ export class OpenCall {
     this.#calls = calls;
     this.#signal = signal;
     this.#onEarlyEnd = onEarlyEnd;
-    calls.add(this);
+    track(calls, this);
     signal?.addEventListener("abort", this.cancel);
-  }
-
-  get isOpen(): boolean {
-    return this.#calls.has(this);
   }
 
   readonly cancel = (): void => this.endEarly(errContextCanceled);
 
   /** Notes that the call has its outcome. Returns false if it had ended already. */
   end(): boolean {
-    if (!this.#calls.delete(this)) return false;
+    if (!this.isOpen) return false;
+    this.isOpen = false;
+    this.#calls.delete(this);
     this.timer?.cancel();
     this.#signal?.removeEventListener("abort", this.cancel);
     return true;

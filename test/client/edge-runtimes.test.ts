@@ -10,6 +10,7 @@ import { Cluster } from "../bench/compare/cluster.ts";
 import { describeLong } from "../long-test.ts";
 import { referenceDirectory } from "../reference.ts";
 import { installPackage, RUNTIMES } from "./edge-runtimes.ts";
+import { FlakyProxy } from "./flaky-proxy.ts";
 
 const DEFAULT_RUNS = "workerd-cairn,chromium-cairn,edge-etcd";
 const ROOT = { user: "root", password: "secret" };
@@ -73,7 +74,9 @@ describeLong("cairn-kv/client over fetch", () => {
         port: 0,
         idleTimeout: 0,
         async fetch({ url }) {
-          await cause(cluster, new URL(url).pathname);
+          const { pathname } = new URL(url);
+          if (pathname === "/lose-response") proxy.losesWriteResponse = true;
+          else await cause(cluster, pathname);
           return new Response("done");
         },
       });
@@ -81,10 +84,14 @@ describeLong("cairn-kv/client over fetch", () => {
       const control = server.url.origin;
       const { cluster, faults } = await CLUSTERS[kind](directory, control);
       stack.defer(() => cluster.stop());
+      const { urls } = cluster;
+      const proxy = await FlakyProxy.start(urls[0]);
+      stack.defer(() => proxy.stop());
       await installPackage(directory);
-      const settings = { urls: cluster.urls, control, faults, credentials: ROOT };
+      const settings = { urls, proxy: proxy.url, control, faults, credentials: ROOT };
       const runtime = stack.use(await RUNTIMES[name].start(directory, settings));
 
+      expect(await runtime.run("a write whose response is lost is applied once")).toBe("ok");
       expect(await runtime.run("more watches and locks than a browser has connections")).toBe("ok");
       await enableAuthentication(cluster);
       // Concurrent requests of a Worker share the client, and all of them need the login.

@@ -4,8 +4,14 @@
  */
 import { connect, KvError } from "cairn-kv/client";
 
-declare const SETTINGS: { urls: string[]; control: string; faults: string[]; credentials: object };
-const { urls, control, faults, credentials } = SETTINGS;
+declare const SETTINGS: {
+  urls: string[];
+  proxy: string;
+  control: string;
+  faults: string[];
+  credentials: object;
+};
+const { urls, proxy, control, faults, credentials } = SETTINGS;
 
 /** In a Worker, all requests share this client. */
 const shared = connect(urls, { ...credentials, timeout: "30s", onConnection() {} });
@@ -36,6 +42,7 @@ const scenarios = {
     await kv.put("b", new Uint8Array(count(300_000)), { ttl: "1m" });
     const [a, b, missing] = await kv.getMany(["a", "b", "c"]);
     check([a.text(), b.bytes.length, b.bytes[255], missing], ["grüße", 300_000, 255, null]);
+    check((await kv.put("b", "", { returnOld: true })).old.bytes.length, 300_000);
     await Promise.all(count(120).map((at) => kv.put(`list/${1000 + at}`, { json: at })));
     const listed = [];
     for await (const entry of kv.list("list/")) listed.push(entry.json());
@@ -46,6 +53,27 @@ const scenarios = {
     const { succeeded, result } = await kv.if(kv.value("sum").is("3"), (t) => t.get("a"));
     check([succeeded, String(result)], [true, "grüße"]);
     check(await kv.put("a", "", { ifRevision: 0 }).catch(({ code }) => code), "CONFLICT");
+  },
+
+  async "a write whose response is lost is applied once"() {
+    const kv = connect(proxy);
+    const writes = {
+      put: () => kv.put("put", ""),
+      guarded: () => kv.put("guarded", "", { ifRevision: 0 }),
+      transaction: () =>
+        kv.transaction(async (t) => t.put("transaction", `${await t.get("transaction")}+`)),
+    };
+    const outcomes = [];
+    for (const [key, write] of Object.entries(writes)) {
+      // This leaves an idle connection for the browser to reuse.
+      await kv.get(key);
+      await cause("lose-response");
+      const error = await write().catch((reason) => reason);
+      outcomes.push([key, (await kv.get(key)).version, error?.code, error?.mayHaveHappened]);
+    }
+    await kv.close();
+    const expected = Object.keys(writes).map((key) => [key, 1, "UNAVAILABLE", true]);
+    check(outcomes, expected);
   },
 
   async "more watches and locks than a browser has connections"(kv) {

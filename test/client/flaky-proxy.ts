@@ -4,6 +4,8 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 export class FlakyProxy {
   readonly url: string;
   isDown = false;
+  /** Whether to close the connection instead of forwarding the next response to a put or transaction. */
+  losesWriteResponse = false;
   readonly #server: Server;
   readonly #sockets: Set<Socket>;
 
@@ -33,8 +35,17 @@ export class FlakyProxy {
           other.destroy();
         });
       }
-      near.on("data", (bytes) => far.write(bytes));
-      far.on("data", (bytes) => near.write(bytes));
+      let isWrite = false;
+      near.on("data", (bytes) => {
+        isWrite ||= proxy.losesWriteResponse && /^\w+ \/v3\/kv\/(?:put|txn)/.test(String(bytes));
+        far.write(bytes);
+      });
+      far.on("data", (bytes) => {
+        if (isWrite && proxy.losesWriteResponse && bytes.includes('"header"')) {
+          proxy.losesWriteResponse = false;
+          near.destroy();
+        } else near.write(bytes);
+      });
     });
     let proxy: FlakyProxy;
     return new Promise((resolve) =>

@@ -20,11 +20,6 @@ export interface Transport {
   readonly calls: OpenCalls;
 }
 
-export interface ExchangeRequest extends GatewayRequest {
-  /** Whether the request may be given up early, because it can be sent to another member. */
-  readonly isRepeatable: boolean;
-}
-
 /** Receives a message. Nothing more is read until a returned promise resolves. */
 export type OnMessage = (message: AnyMessage) => Promise<void> | undefined;
 
@@ -39,7 +34,7 @@ export class Exchange implements Receiver {
   readonly outcome: Promise<EtcdError | null>;
   readonly #transport: Transport;
   readonly #member: Member;
-  readonly #request: ExchangeRequest;
+  readonly #request: GatewayRequest;
   readonly #call: OpenCall;
   readonly #end = new AbortController();
   #resolve!: (outcome: EtcdError | null) => void;
@@ -53,7 +48,7 @@ export class Exchange implements Receiver {
   constructor(
     transport: Transport,
     member: Member,
-    request: ExchangeRequest,
+    request: GatewayRequest,
     { atMs, signal }: Deadline,
     onMessage: OnMessage,
   ) {

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, jest, spyOn, test } from "bun:test";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { EtcdClient } from "../etcd-client.ts";
+import { OpenCall } from "../open-calls.ts";
 import { connect, Kv } from "../public/index.ts";
 import { FetchCaller } from "./fetch-caller.ts";
 
@@ -29,6 +30,7 @@ beforeEach(() => spyOn(Math, "random").mockReturnValue(0));
 afterEach(() => {
   jest.restoreAllMocks();
   delete globalThis.location;
+  delete globalThis.WebSocketPair;
   globalThis.WebSocket = realWebSocket;
 });
 
@@ -273,6 +275,73 @@ test("a WebSocket is closed while its reader is far behind, and the watch then r
     expect((await settle(changes.next())).value.entry.revision).toBe(revision);
   }
   expect(sockets.length).toBe(2);
+});
+
+/** Completes the handshake, and calls `respond` when the request arrives. */
+const onRequest = (respond) => (socket) => {
+  socket.send = () => respond(socket);
+  socket.onopen();
+};
+const reply = (json) => onRequest((socket) => socket.onmessage({ data: JSON.stringify(json) }));
+const closeWith = (code) => onRequest((socket) => socket.onclose({ code }));
+
+test.each([
+  [{ revision: 5 }, reply({ header })],
+  [{ code: "DENIED" }, reply({ code: 7, message: "etcdserver: permission denied" })],
+  [{ code: "UNAVAILABLE", mayHaveHappened: true }, closeWith(1006)],
+  [{ code: "UNAVAILABLE", mayHaveHappened: true }, onRequest((socket) => socket.onerror())],
+  [{ code: "LIMIT", mayHaveHappened: false }, closeWith(1009)],
+])("a browser sends a write once, over a WebSocket (%j)", async (outcome, serve) => {
+  const sockets = actAsBrowser(serve);
+  const { kv, settle, hostsOf } = clientOf(["a", "b"], () => {});
+  expect(await settle(kv.put("k", "v"))).toMatchObject(outcome);
+  expect([sockets, hostsOf("kv/put")]).toMatchObject([[{ isClosed: true }], []]);
+});
+
+test("a browser's write moves on if a handshake fails, and never falls back to fetch", async () => {
+  const serve = (socket) =>
+    socket.url.includes("//b") ? reply({ header })(socket) : socket.onerror();
+  actAsBrowser(serve);
+  const two = clientOf(["a", "b"], () => {});
+  expect((await two.settle(two.kv.put("k", "v"))).revision).toBe(5);
+  const { kv, settle, hostsOf } = clientOf(["a"], () => {});
+  const error = await settle(kv.put("k", "v"));
+  expect([error.mayHaveHappened, hostsOf("kv/put")]).toEqual([false, []]);
+  expect(error.message).toContain("WebSocket");
+});
+
+test("handshakes take turns, and a write that has timed out in the meantime is not sent", async () => {
+  const sockets = actAsBrowser(() => {});
+  const { kv, settle } = clientOf(["a"], () => {});
+  const puts = ["2s", "1s"].map((timeout) => kv.put("k", "v", { timeout }));
+  await settle(Promise.allSettled(puts));
+  expect(sockets).toMatchObject([{ isClosed: true }]);
+});
+
+test("a browser writes with fetch, and warns, if a token is valid only there", async () => {
+  const warn = spyOn(console, "warn").mockImplementation(() => {});
+  actAsBrowser(reply({ code: 16, message: "etcdserver: invalid auth token" }));
+  const { kv, settle } = clientOf(["old"], () => {}, { token: "t" });
+  expect((await settle(kv.put("k", "v"))).revision).toBe(5);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("may send a write twice")]]);
+});
+
+test.each([
+  [true, 1000],
+  [false, 1010],
+])("abandoned watches are forgotten only in a Worker (%p)", async (isWorker, kept) => {
+  if (isWorker) globalThis.WebSocketPair = class {};
+  const { kv, clock } = clientOf(["a"], () => {});
+  for (let count = 0; count < 1010; count++)
+    kv.watch("k", { after: 5 })
+      .next()
+      .catch(() => {});
+  await new Promise(setImmediate);
+  clock.forgetAll();
+  const endEarly = spyOn(OpenCall.prototype, "endEarly").mockImplementation(() => {});
+  await kv.close();
+  // The scope cancels each stream that it remembers, and the caller then closes each one that it remembers.
+  expect(endEarly).toHaveBeenCalledTimes(2 * kept);
 });
 
 test("a proxy that buffers a watch causes a warning", async () => {

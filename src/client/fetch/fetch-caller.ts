@@ -8,10 +8,10 @@ import { parseEndpoint } from "../endpoint.ts";
 import { mayRepeat } from "../may-repeat.ts";
 import { OpenCalls } from "../open-calls.ts";
 import type { CallOptions, ClientOptions, Fetch } from "../options.ts";
-import { Exchange, type ExchangeRequest, type Transport } from "./exchange.ts";
+import { Exchange, type Transport } from "./exchange.ts";
 import { TransportError } from "./failures.ts";
 import { FetchStream } from "./fetch-stream.ts";
-import { encodeRequest, Gateway } from "./gateway.ts";
+import { encodeRequest, Gateway, type GatewayRequest } from "./gateway.ts";
 import { Member, Members } from "./members.ts";
 
 /** Maximum time for which a call waits for the login of another one, which may have been canceled. */
@@ -39,7 +39,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     if (options.user === undefined) return;
     const anonymous = {
       unary: <Response>(path: string, request: unknown, limits?: CallOptions) =>
-        this.unary<Response>(path, request, { ...limits, token: "" }),
+        this.unary<Response>(path, request, { ...limits, token: "", mayRepeat: true }),
     };
     this.setLogIn(() => authenticate(anonymous, options));
   }
@@ -121,7 +121,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     body: string,
     options: CallOptions,
     isRepeatable: boolean,
-  ): ExchangeRequest {
+  ): GatewayRequest {
     const requireLeader = options.requireLeader === true || options.awaitsLeader === true;
     return { rpc, body, token: options.token ?? this.token, requireLeader, isRepeatable };
   }

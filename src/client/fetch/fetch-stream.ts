@@ -13,16 +13,16 @@ import { pause } from "../../io/index.ts";
 import type { OpenStream, StreamListener } from "../caller.ts";
 import type { OpenCall } from "../open-calls.ts";
 import type { CallOptions } from "../options.ts";
-import { Exchange, type ExchangeRequest, type Transport } from "./exchange.ts";
+import { Exchange, type Transport } from "./exchange.ts";
 import { TransportError } from "./failures.ts";
-import { encodeRequest, WATCH_PATH } from "./gateway.ts";
+import { encodeRequest, type GatewayRequest, WATCH_PATH } from "./gateway.ts";
 import type { Member } from "./members.ts";
 
 export class FetchStream implements OpenStream {
   readonly #transport: Transport;
   readonly #rpc: RpcRow;
   readonly #listener: StreamListener;
-  readonly #requestOf: (body: string) => ExchangeRequest;
+  readonly #requestOf: (body: string) => GatewayRequest;
   readonly #needsLeader: boolean;
   readonly #call: OpenCall;
   readonly #end = new AbortController();
@@ -41,7 +41,7 @@ export class FetchStream implements OpenStream {
     rpc: RpcRow,
     listener: StreamListener,
     options: CallOptions,
-    requestOf: (body: string) => ExchangeRequest,
+    requestOf: (body: string) => GatewayRequest,
   ) {
     this.#transport = transport;
     this.#rpc = rpc;

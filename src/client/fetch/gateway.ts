@@ -1,9 +1,15 @@
 /** Sends one request to the JSON gateway of one member, and reads the response. */
-import { type AnyMessage, EtcdError, GrpcCode, ROUTES, type RpcRow } from "../../api/index.ts";
+import {
+  type AnyMessage,
+  errInvalidAuthToken,
+  GrpcCode,
+  ROUTES,
+  type RpcRow,
+} from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
-import { isTokenError, UnsentError } from "../caller.ts";
+import { UnsentError } from "../caller.ts";
 import type { Fetch } from "../options.ts";
-import { withoutCode } from "../retry.ts";
+import { warnOnce } from "../public/arguments.ts";
 import { memberError, networkError, parseJson, responseError, TransportError } from "./failures.ts";
 import { fromJson, toJson } from "./json-messages.ts";
 import { webSocketLines } from "./web-socket.ts";
@@ -13,6 +19,8 @@ export interface GatewayRequest {
   readonly body: string;
   readonly token: string | null;
   readonly requireLeader: boolean;
+  /** Whether it is harmless if the request is executed twice. */
+  readonly isRepeatable: boolean;
 }
 
 export interface Receiver {
@@ -57,19 +65,26 @@ export class Gateway {
     request: GatewayRequest,
     receiver: Receiver,
   ): AsyncGenerator<AnyMessage> {
-    const { rpc } = request;
+    const { rpc, isRepeatable } = request;
     const query = [
       ...(request.requireLeader ? ["require_leader=true"] : []),
       ...(rpc.path === WATCH_PATH ? [`heartbeat=${HEARTBEAT_SECONDS}`] : []),
     ].join("&");
     const target = `${url}${routes.get(rpc.path)}${query && "?"}${query}`;
     try {
-      if (rpc.path === WATCH_PATH && this.isBrowser && this.#fetch === undefined) {
-        const lines = webSocketLines(this.#clock, target, request, receiver);
+      const usesWebSockets = this.isBrowser && this.#fetch === undefined;
+      const lines = usesWebSockets && webSocketLines(this.#clock, target, request, receiver);
+      if (lines && !isRepeatable) {
+        const json = await firstJson(url, lines);
+        const error = memberError(json);
+        if (error === null) return yield decode(url, rpc, json);
+        // Only `fetch` can tell an expired token from etcd 3.5, which rejects every token in a handshake.
+        if (!isTokenRejection(error.message)) throw error;
+      } else if (lines && rpc.path === WATCH_PATH) {
         let isAccepted = false;
         for await (const message of messagesOf(url, rpc, lines, receiver)) {
           // etcd 3.5 rejects every token in a WebSocket handshake.
-          if (!isAccepted && isTokenRejection(message)) break;
+          if (!isAccepted && isTokenRejection(message.cancel_reason as string)) break;
           isAccepted = true;
           yield message;
         }
@@ -78,6 +93,9 @@ export class Gateway {
       const response = await (this.#fetch ?? fetch)(target, this.#init(request, receiver.signal));
       const texts = textsOf(response, receiver);
       if (!response.ok) throw responseError(url, response, await joined(texts, ERROR_LENGTH_MAX));
+      if (lines && !isRepeatable) {
+        warnOnce(`${url} rejects tokens over WebSockets, so the browser may send a write twice`);
+      }
       if (rpc.serverStream) yield* messagesOf(url, rpc, linesOf(texts), receiver);
       else yield decode(url, rpc, parseJson(await joined(texts)));
     } catch (error) {
@@ -107,8 +125,14 @@ function noStore(): RequestInit {
   }
 }
 
-function isTokenRejection({ cancel_reason }: AnyMessage): boolean {
-  return isTokenError(withoutCode(new EtcdError(GrpcCode.Unknown, cancel_reason as string)));
+function isTokenRejection(reason: string): boolean {
+  return reason.endsWith(errInvalidAuthToken.message);
+}
+
+/** Returns the response to a write. Falling back to `fetch` would let the browser send the write twice. */
+async function firstJson(url: string, lines: AsyncIterable<string>): Promise<unknown> {
+  for await (const line of lines) return parseJson(line);
+  throw new TransportError(`${url}: failed to open a WebSocket for a write`, true);
 }
 
 async function* textsOf({ body }: Response, receiver: Receiver): AsyncGenerator<string> {

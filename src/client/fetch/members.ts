@@ -163,7 +163,8 @@ export class Members {
     const timer = this.#clock.setTimer(timeoutMs, abort);
     signal.addEventListener("abort", abort);
     const rpc = rpcOf("/etcdserverpb.Maintenance/Status");
-    const request = { rpc, body: "{}", token: this.#token(), requireLeader: false };
+    const token = this.#token();
+    const request = { rpc, body: "{}", token, requireLeader: false, isRepeatable: true };
     try {
       const { value } = await this.#gateway.send(url, request, { signal: end.signal }).next();
       const { leader, isLearner } = value as AnyMessage;

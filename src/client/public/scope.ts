@@ -3,6 +3,7 @@ import type { KeyValue } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
 import { type Calls, callsOf } from "../calls.ts";
 import type { EtcdClient } from "../etcd-client.ts";
+import { track } from "../open-calls.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { retry } from "../retry.ts";
 import { Entry } from "./entry.ts";
@@ -54,7 +55,7 @@ export class Scope {
   /** Lets a resource end with the client, until it is dropped. */
   hold(resource: Held): void {
     this.#checkOpen();
-    this.#held.add(resource);
+    track(this.#held, resource);
     this.#outer?.hold(resource);
   }
 
@@ -72,7 +73,7 @@ export class Scope {
     if (!kinds.some((kind) => error instanceof kind)) return cleanup;
     const resource = { release: () => cleanup };
     for (let scope: Scope | null = this; scope !== null; scope = scope.#outer) {
-      scope.#held.add(resource);
+      track(scope.#held, resource);
     }
     const drop = () => this.drop(resource);
     cleanup.then(drop, drop);
