@@ -37,7 +37,8 @@ export class CheckpointFile {
   /** Length of the file before this process wrote to it; 0 for a new one. */
   readonly #start: number;
   #position: number;
-  #pending: Uint8Array[] = [];
+  /** Reused for all writes, because no garbage is collected during the last checkpoint of a member. */
+  #pending = new Uint8Array(0);
   #pendingBytes = 0;
   #failure: DiskError | null = null;
 
@@ -88,8 +89,14 @@ export class CheckpointFile {
 
   /** Writes a copy of the bytes. */
   write(bytes: Uint8Array): void {
-    this.#pending.push(bytes.slice());
-    this.#pendingBytes += bytes.length;
+    const end = this.#pendingBytes + bytes.length;
+    if (end > this.#pending.length) {
+      const larger = new Uint8Array(2 * end);
+      larger.set(this.#pending.subarray(0, this.#pendingBytes));
+      this.#pending = larger;
+    }
+    this.#pending.set(bytes, this.#pendingBytes);
+    this.#pendingBytes = end;
     if (this.#pendingBytes >= WRITE_BYTES) this.#flush();
   }
 
@@ -125,12 +132,10 @@ export class CheckpointFile {
   }
 
   #flush(): void {
-    const buffers = this.#pending;
-    this.#pending = [];
     const bytes = this.#pendingBytes;
     this.#pendingBytes = 0;
     if (this.#failure !== null || bytes === 0) return;
-    this.#failure = attempt(() => this.#file.writeManyAt(buffers, this.#position));
+    this.#failure = attempt(() => this.#file.writeAt(this.#pending, 0, bytes, this.#position));
     this.#position += bytes;
   }
 
