@@ -341,7 +341,9 @@ export class AuthStore {
     this.#users.set(user.name, user);
     this.#permissions.delete(user.name);
     budget.spend(4 + user.roles.length / 4);
-    this.#database.put("authUsers", utf8(user.name), encodeStoredUser(user));
+    const row = encodeStoredUser(user);
+    budget.spendItem(row.length);
+    this.#database.put("authUsers", utf8(user.name), row);
   }
 
   #putRole(role: Role): void {

@@ -5,5 +5,5 @@ export { AuthStore } from "./auth-store.ts";
 export type { KeyRange } from "./key-ranges.ts";
 export type { RangeOrder } from "./range-tree.ts";
 export type { Role } from "./role.ts";
-export { ROOT, ROOT_PERMISSION } from "./role.ts";
+export { indexOfRange, permissionBytes, ROOT, ROOT_PERMISSION, storedRoleBytes } from "./role.ts";
 export type { User } from "./user.ts";

@@ -31,11 +31,25 @@ interface Encoding {
   readonly sizes: readonly number[];
 }
 
+/** Tags, lengths and type of a short permission. */
+const PERMISSION_FIELD_BYTES = 8;
+
 /** A role is one row. With its encoding at hand, a change copies the other permissions as bytes. */
 const encodings = new WeakMap<Role, Encoding>();
 
 export function encodeStoredRole(role: Role): Uint8Array {
   return (encodings.get(role) ?? encodeAnew(role)).bytes;
+}
+
+/** Returns the approximate size of a permission in a stored role. */
+export function permissionBytes({ key, range_end }: Permission): number {
+  return PERMISSION_FIELD_BYTES + key.length + range_end.length;
+}
+
+/** Returns the approximate size of a stored role without encoding it. */
+export function storedRoleBytes(role: Role): number {
+  const known = encodings.get(role)?.bytes.length;
+  return known ?? role.permissions.reduce((sum, each) => sum + permissionBytes(each), 0);
 }
 
 function encodeAnew(role: Role): Encoding {
@@ -46,6 +60,7 @@ function encodeAnew(role: Role): Encoding {
     bytes: concatBytes([encoded(encodeRole, { name: utf8(name) }), ...fields]),
     sizes: fields.map(({ length }) => length),
   };
+  budget.spendItem(2 * encoding.bytes.length);
   const isSorted = permissions.every(
     ({ key }, i) => i === 0 || compareBytes(permissions[i - 1]!.key, key) <= 0,
   );

@@ -11,3 +11,13 @@ export function once<Results extends unknown[]>(
     done(...results);
   };
 }
+
+/** Returns a function that returns the value once and then forgets it, so that it can be collected. */
+export function takeOnce<T>(value: T | undefined): () => T | undefined {
+  let kept = value;
+  return () => {
+    const taken = kept;
+    kept = undefined;
+    return taken;
+  };
+}

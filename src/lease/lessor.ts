@@ -85,6 +85,13 @@ export class Lessor {
     this.#primary = null;
   }
 
+  /** Frees the leases and their keys in a lessor that is never used again. */
+  discard(): void {
+    this.#leases = new LeaseTable();
+    this.#keys = new AttachedKeys(this.#hashSeed);
+    this.#primary = null;
+  }
+
   /** Takes over the attached keys of a stopped lessor over the same database. */
   attachAs(other: Lessor): void {
     this.#keys = other.#keys;

@@ -1,5 +1,6 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 import type { ArchiveFiles } from "../archive/index.ts";
+import { takeOnce } from "../base/once.ts";
 import { type MemberOptions, StartProblem } from "../server/index.ts";
 import { openArchiveAt } from "./archive/index.ts";
 import { attachArchiver } from "./attach-archiver.ts";
@@ -16,8 +17,8 @@ const IDLE_MS = 60_000;
 const OBJECTS_PER_MERGE = 1000;
 
 export interface OpenedArchive {
-  /** State in memory of a member that was restored. */
-  readonly earlier: Pick<MemberOptions, "earlier">;
+  /** Hands over the state in memory of a member that was restored. */
+  readonly takeEarlier: MemberOptions["takeEarlier"];
   archive(running: RunningMember, host: MemberHost): RunningArchive;
 }
 
@@ -30,7 +31,7 @@ export async function openArchive(config: Config, options: MemberOptions): Promi
   if (keyId !== null) logger.info("encrypting the archive", { "key-id": keyId });
   const { earlier, ...found } = await takeOver(files, options, config["archive-sync"]);
   return {
-    earlier: earlier === undefined ? {} : { earlier },
+    takeEarlier: takeOnce(earlier),
     archive: (running, host) => archiveMember(config, files, running, found, host),
   };
 }

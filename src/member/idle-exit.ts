@@ -16,6 +16,7 @@ export function stopWhenIdle(
   // The start may have taken longer than that, and the connection that woke the member waits.
   const startMs = clock.monotonicMs();
   const look = (): void => {
+    if (running.isStopping) return;
     const idle = Math.min(
       clock.monotonicMs() - startMs,
       ...running.listeners.client.map((listener) => listener.idleMs),

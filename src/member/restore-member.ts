@@ -18,7 +18,13 @@ import {
 } from "../archive/index.ts";
 import type { Member } from "../cluster/index.ts";
 import { DatabaseImage } from "../database/index.ts";
-import { continueLog, type MemberOptions, StartProblem, storedMembersOf } from "../server/index.ts";
+import {
+  continueLog,
+  type EarlierState,
+  type MemberOptions,
+  StartProblem,
+  storedMembersOf,
+} from "../server/index.ts";
 import { writeEpoch } from "./epoch-file.ts";
 
 const UNFINISHED = "restore.partial";
@@ -35,7 +41,7 @@ export interface RestoredMember {
   /** End of the log before the takeover. */
   readonly previous: Position;
   /** State in memory, so that the start need not read all keys again. */
-  readonly earlier: MemberOptions["earlier"];
+  readonly earlier: EarlierState | undefined;
 }
 
 /** The timeline was replaced by another one. */

@@ -3,6 +3,8 @@
  * current ones and closes all files. A member that was removed from the cluster disconnects its
  * clients at once and stops by itself.
  */
+import { assert } from "../base/assert.ts";
+import { isCorruption } from "../database/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { Member } from "../server/index.ts";
 import type { Tracing } from "../tracing/index.ts";
@@ -82,13 +84,14 @@ export interface RunningParts {
 export class RunningMember {
   readonly #config: Config;
   readonly #host: MemberHost;
-  readonly #parts: RunningParts;
+  /** Null after `release`. */
+  #parts: Omit<RunningParts, "listeners"> | null;
   #listeners: MemberListeners;
   /** Null without an archive, and until the member is ready. */
   archive: RunningArchive | null = null;
   #removal: ReturnType<typeof setTimeout> | undefined;
   #isRemoved = false;
-  /** Whether anything but a repair has stopped the member. */
+  /** Whether anything but a restart in this process has stopped the member. */
   isStopRequested = false;
   #clientsClosed: Promise<unknown> | null = null;
   #stopped: Promise<void> | null = null;
@@ -101,6 +104,7 @@ export class RunningMember {
   }
 
   get member(): Member {
+    assert(this.#parts !== null, "the member has not been released");
     return this.#parts.member;
   }
 
@@ -109,9 +113,14 @@ export class RunningMember {
     return this.#listeners;
   }
 
+  /** Returns whether the member has begun to stop, for whatever reason. */
+  get isStopping(): boolean {
+    return this.#stopped !== null;
+  }
+
   /** Writes the pending lines of the audit log, for a process that ends at once. */
   flushAuditLog(): void {
-    this.#parts.member.flushAuditLog();
+    this.#parts?.member.flushAuditLog();
   }
 
   /**
@@ -144,17 +153,33 @@ export class RunningMember {
 
   /** Returns true if an uncaught error is corruption that the member has taken care of. */
   contain(error: unknown): boolean {
-    return this.#parts.member.edge.containCorruption(error);
+    return this.#parts?.member.edge.containCorruption(error) ?? isCorruption(error);
   }
 
   /** Stops once; later calls wait for the first one. */
   stop(graceMs = STOP_GRACE_MS): Promise<void> {
     this.isStopRequested = true;
-    return this.retire(graceMs);
+    return this.#stopOnce(graceMs);
   }
 
-  /** Stops the member so that this process can start it again. */
-  retire(graceMs = LAST_CALLS_MS): Promise<void> {
+  /** Stops the member and frees its state, so that this process can start it again from its files. */
+  async retire(): Promise<void> {
+    await this.#stopOnce(LAST_CALLS_MS);
+    this.member.discardState();
+    this.release();
+  }
+
+  /**
+   * Drops all references to a stopped member. Signal handlers and promises may keep this object for
+   * the life of the process, and must not keep the member with it.
+   */
+  release(): void {
+    this.#parts = null;
+    this.#listeners = { peer: [], metrics: [], client: [] };
+    this.archive = null;
+  }
+
+  #stopOnce(graceMs: number): Promise<void> {
     clearTimeout(this.#removal);
     this.#stopped ??= this.#stop(graceMs);
     return this.#stopped;
@@ -162,7 +187,7 @@ export class RunningMember {
 
   async #stop(graceMs: number): Promise<void> {
     const config = this.#config;
-    const { member, tracing } = this.#parts;
+    const { member, tracing } = this.#parts!;
     const { log } = this.#host;
     const fields = {
       name: config.name,

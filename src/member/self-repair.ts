@@ -5,6 +5,9 @@
  *
  * A running member takes part in raft while it fetches, but serves no clients. A member that finds
  * the corruption while it opens its files only connects to its peers.
+ *
+ * A member also restarts in this way if a received snapshot does not fit into memory beside its
+ * current state. The start then adopts the snapshot, as it does after a crash.
  */
 import { type MemberPaths, memberPaths } from "../base/member-paths.ts";
 import { type Member as ClusterMember, parseInitialCluster } from "../cluster/index.ts";
@@ -60,11 +63,13 @@ export interface SelfRepairParts {
   readonly restart: (host: MemberHost, history: RepairHistory) => Promise<RunningMember>;
 }
 
+type RestartCause = Corruption | "large snapshot";
+
 export class SelfRepair {
   readonly #parts: SelfRepairParts;
   readonly #paths: MemberPaths;
   readonly #startMs: number;
-  readonly #found = Promise.withResolvers<Corruption>();
+  readonly #found = Promise.withResolvers<RestartCause>();
   readonly #locked: DiskFile[] = [];
 
   constructor(parts: SelfRepairParts) {
@@ -77,18 +82,25 @@ export class SelfRepair {
   /** Called by the member when it has found corruption. */
   readonly onCorruption = (cause: Corruption): void => this.#found.resolve(cause);
 
+  /** Called by the member when it has no memory to load a snapshot beside its current state. */
+  readonly onSnapshotTooLarge = (): void => this.#found.resolve("large snapshot");
+
   /**
    * Watches over a member from its start on. Resolves like `serving`, or with the repaired member if
    * corruption comes first. Rejects if the member has no peers then.
    */
   async watch(running: RunningMember, serving: Promise<unknown>): Promise<RunningMember> {
     const early = await Promise.race([serving.then(() => null), this.#found.promise]);
+    if (early === "large snapshot") return this.#restartForSnapshot(running);
     if (early !== null) {
       if (peersOf(running).length === 0) throw early;
       return this.#repairRunning(running, early);
     }
     this.#found.promise
-      .then((cause) => (peersOf(running).length > 0 ? this.#repairRunning(running, cause) : null))
+      .then((cause) => {
+        if (cause === "large snapshot") return this.#restartForSnapshot(running);
+        return peersOf(running).length > 0 ? this.#repairRunning(running, cause) : null;
+      })
       .catch(this.#parts.host.fail);
     return running;
   }
@@ -130,7 +142,20 @@ export class SelfRepair {
     } finally {
       this.#unlock();
     }
-    return this.#restart(host);
+    return this.#parts.restart(host, this.#historyAfterRepair());
+  }
+
+  /** Never resolves if the member is stopped in the meantime. */
+  async #restartForSnapshot(running: RunningMember): Promise<RunningMember> {
+    const { host, history, options, restart } = this.#parts;
+    options.logger.warn("not enough memory for a second state; restarting to load the snapshot");
+    // A checkpoint of the outdated index would only delay the restart.
+    running.member.edge.endCheckpoints();
+    history.lock.hold();
+    await running.retire();
+    if (!running.isStopRequested) return restart(hostAfter(running, host), history);
+    history.lock.release();
+    return Promise.withResolvers<RunningMember>().promise;
   }
 
   /** Never resolves if the member is stopped in the meantime, like a start that is interrupted. */
@@ -169,13 +194,7 @@ export class SelfRepair {
     }
     // The sockets of a supervisor are closed now. It passes them on again with the next process.
     if ((host.sockets ?? []).length > 0) host.stopped();
-    return this.#restart({
-      ...host,
-      opened: (next) => {
-        if (running.isStopRequested) void next.stop();
-        else host.opened(next);
-      },
-    });
+    return this.#parts.restart(hostAfter(running, host), this.#historyAfterRepair());
   }
 
   async #fetch(
@@ -209,10 +228,10 @@ export class SelfRepair {
     else logger.warn("the fetched database does not fit the log", { error: refusal });
   }
 
-  #restart(host: MemberHost): Promise<RunningMember> {
+  #historyAfterRepair(): RepairHistory {
     const backoffMs = Math.min(Math.max(2 * this.#delayMs(), BACKOFF_MS_MIN), BACKOFF_MS_MAX);
     const { count, lock } = this.#parts.history;
-    return this.#parts.restart(host, { count: count + 1, backoffMs, lock });
+    return { count: count + 1, backoffMs, lock };
   }
 
   #delayMs(): number {
@@ -270,6 +289,17 @@ export class SelfRepair {
     }
     return [];
   }
+}
+
+/** Returns the host of the next member, which inherits a request to stop the previous one. */
+function hostAfter(previous: RunningMember, host: MemberHost): MemberHost {
+  return {
+    ...host,
+    opened: (next) => {
+      if (previous.isStopRequested) void next.stop();
+      else host.opened(next);
+    },
+  };
 }
 
 function peersOf({ member }: RunningMember): bigint[] {

@@ -8,7 +8,7 @@ import { isCorruption } from "../database/index.ts";
 import type { Listener } from "../http/index.ts";
 import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import type { LogFields } from "../io/index.ts";
+import { type LogFields, type ProcessMemory, pause } from "../io/index.ts";
 import {
   Member,
   type MemberEdge,
@@ -103,8 +103,7 @@ export async function startWithPeers(
   warnOfPlatform(process.platform, log);
   waitForDatabase(options, paths.databasePath);
   await takeOverEtcd(options);
-  const restart: SelfRepairParts["restart"] = (nextHost, repairs) =>
-    startWithPeers({ ...given, "force-new-cluster": false }, nextHost, findPeers, repairs);
+  const restart = restarter(given, findPeers, options.memory);
   // A member in memory would lose its log with the restart.
   const canRepair = peers.identify !== undefined && !config["in-memory"];
   const repair = canRepair
@@ -117,8 +116,10 @@ export async function startWithPeers(
     opened = await archiving?.openArchive(config, options);
     const found = {
       ...options,
-      ...opened?.earlier,
+      takeEarlier: opened?.takeEarlier,
       onCorruption: repair?.onCorruption,
+      // The sockets of a supervisor cannot be opened again once they are closed.
+      onSnapshotTooLarge: (host.sockets ?? []).length > 0 ? undefined : repair?.onSnapshotTooLarge,
       repairCount: history.count,
     };
     // A member that finds corruption while it opens its files closes them again.
@@ -135,6 +136,23 @@ export async function startWithPeers(
   history.lock.release();
   const serving = serve(config, host, peers, running, opened);
   return repair === null ? serving : repair.watch(running, serving);
+}
+
+/**
+ * Returns the function that starts the next member of this process. It is created here, because a
+ * closure in `startWithPeers` would keep the previous member alive while the next one loads.
+ */
+function restarter(
+  given: Config,
+  findPeers: FindPeers,
+  memory: ProcessMemory,
+): SelfRepairParts["restart"] {
+  return async (host, history) => {
+    // The callers still have the previous member on the stack.
+    await pause(new BunClock(), 1);
+    memory.collect();
+    return startWithPeers({ ...given, "force-new-cluster": false }, host, findPeers, history);
+  };
 }
 
 /** Starts an opened member, and resolves when it serves clients. */
@@ -194,7 +212,10 @@ function openMember(
   const ownParts = { clock, log, connectionsMax, sockets: host.sockets ?? [] };
   const listeners = makeListeners(config, member.edge, peers, edges, ownParts);
   const running = new RunningMember(config, host, { member, listeners, tracing });
-  peers.opened(member.edge, () => running.stop(0));
+  peers.opened(member.edge, async () => {
+    await running.stop(0);
+    running.release();
+  });
   host.opened(running);
   return running;
 }

@@ -33,6 +33,7 @@ import { initialClusterOf, parseInitialCluster } from "../cluster/index.ts";
 import { DatabaseImage } from "../database/index.ts";
 import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../io/index.ts";
 import {
+  type EarlierState,
   type MemberOptions,
   replaySettingsOf,
   StartProblem,
@@ -62,7 +63,7 @@ export interface ArchivedStart {
   /** Time for which the cluster was scaled to zero. */
   readonly idleMs?: number;
   /** See `RestoredMember`. */
-  readonly earlier?: MemberOptions["earlier"];
+  readonly earlier?: EarlierState | undefined;
 }
 
 interface Start {

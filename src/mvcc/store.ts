@@ -116,6 +116,12 @@ export class Store implements PinnableChangeSource {
     this.#notifySettled();
   }
 
+  /** Frees the key index and the caches of a store that is never used again. */
+  discard(): void {
+    this.#core.index.clear();
+    this.#core.dropCaches();
+  }
+
   #begin(found: Pick<StoreLoader, "checkpointRevision" | "scheduled" | "finished">): void {
     const { checkpointRevision, scheduled, finished } = found;
     this.#checkpointRevision = checkpointRevision;

@@ -5,7 +5,7 @@ export { repairPeers } from "./corruption/repair-peers.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";
 export { Member } from "./member/member.ts";
 export type { MemberEdge } from "./member/member-edge.ts";
-export type { MemberOptions } from "./member/member-options.ts";
+export type { EarlierState, MemberOptions } from "./member/member-options.ts";
 export type { StateFeed } from "./member/state-feed.ts";
 export { replaySettingsOf } from "./member/state-feed.ts";
 export { logShare, pageCacheShare } from "./memory/memory-shares.ts";

@@ -5,7 +5,7 @@
 import { AlarmType } from "../../api/index.ts";
 import { hexId } from "../../cluster/index.ts";
 import type { EtcdTransport } from "../../etcd/follow/index.ts";
-import { type Clock, type Logger, pause } from "../../io/index.ts";
+import { type Clock, type Logger, pause, type Timer } from "../../io/index.ts";
 import type { MemberEdge } from "../../server/index.ts";
 import { hasChanges } from "./changes.ts";
 import { type Comparison, compare, findForkOfUsers } from "./comparison.ts";
@@ -60,6 +60,7 @@ export class Migration {
   readonly #parts: MigrationParts;
   #isBusy = false;
   #isStopped = false;
+  #compareTimer: Timer | null = null;
 
   constructor(parts: MigrationParts) {
     this.#parts = parts;
@@ -121,6 +122,7 @@ export class Migration {
 
   stop(): void {
     this.#isStopped = true;
+    this.#compareTimer?.cancel();
   }
 
   /**
@@ -244,22 +246,27 @@ export class Migration {
   /** Repeats the comparison regularly, so that a difference is noticed long before the cutover. */
   #compareLater(turn = 0, tookMs = 0): void {
     const { clock, logger, member } = this.#parts;
-    clock.setTimer(Math.max(COMPARE_EVERY_MS, tookMs / COMPARE_SHARE), async () => {
-      if (this.#isStopped) return;
-      const self = member.state.membership.member(member.memberId);
-      if (self?.isLearner === false) {
-        logger.error("this member was promoted in etcd, and does not vote: remove it there");
-      }
-      const startMs = clock.monotonicMs();
-      try {
-        const { isEqual, text } = await compare({ ...this.#parts, turn });
-        const say = isEqual ? logger.info : logger.error;
-        say("compared the data with etcd's", { result: text });
-      } catch (error) {
-        logger.warn("could not compare the data with etcd's", { error: (error as Error).message });
-      }
-      this.#compareLater(turn + 1, clock.monotonicMs() - startMs);
-    });
+    if (this.#isStopped) return;
+    this.#compareTimer = clock.setTimer(
+      Math.max(COMPARE_EVERY_MS, tookMs / COMPARE_SHARE),
+      async () => {
+        const self = member.state.membership.member(member.memberId);
+        if (self?.isLearner === false) {
+          logger.error("this member was promoted in etcd, and does not vote: remove it there");
+        }
+        const startMs = clock.monotonicMs();
+        try {
+          const { isEqual, text } = await compare({ ...this.#parts, turn });
+          const say = isEqual ? logger.info : logger.error;
+          say("compared the data with etcd's", { result: text });
+        } catch (error) {
+          logger.warn("could not compare the data with etcd's", {
+            error: (error as Error).message,
+          });
+        }
+        this.#compareLater(turn + 1, clock.monotonicMs() - startMs);
+      },
+    );
   }
 
   async #alone(work: () => Promise<void>): Promise<void> {

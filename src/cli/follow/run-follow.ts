@@ -1,4 +1,5 @@
 /** `cairn follow`: runs a member that joins an etcd cluster as a learner. */
+import { takeOnce } from "../../base/once.ts";
 import { EtcdTransport, Identity } from "../../etcd/follow/index.ts";
 import { BunClock, BunRandom } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
@@ -108,7 +109,7 @@ async function membersOfEtcd(
     member.endCheckpoints();
     await retire();
     source.close();
-    await startAlone(config, log, member);
+    await startAlone(config, log, takeOnce(member.state));
     control?.stop();
     removeLeaveNote(dataDirectory);
   };
@@ -156,11 +157,15 @@ function identityOf(
 }
 
 /** Starts a cluster of one with the state that the follower has in memory. */
-async function startAlone(config: Config, log: RootLogger, { state }: MemberEdge): Promise<void> {
+async function startAlone(
+  config: Config,
+  log: RootLogger,
+  takeEarlier: MemberOptions["takeEarlier"],
+): Promise<void> {
   const alone = { ...config, "force-new-cluster": true };
   const status = await runMember(alone, log, async (...found) => ({
     ...(await membersOfCairn(...found)),
-    settings: { earlier: state },
+    settings: { takeEarlier },
   }));
   if (status >= 0) process.exit(status);
 }

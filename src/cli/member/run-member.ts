@@ -56,6 +56,7 @@ export async function runMember(
     stopped: () => process.exit(EXIT_OK),
   };
   dieOfQuit(log);
+  process.on("exit", () => running?.flushAuditLog());
   const showsHints = process.stderr.isTTY && allowsHints(config, process.argv0);
   try {
     if (findPeers === undefined) await startMember(config, host);
@@ -125,7 +126,6 @@ function stopOnSignals(member: RunningMember, log: RootLogger): void {
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   };
-  process.on("exit", () => member.flushAuditLog());
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.removeAllListeners(signal);
     process.on(signal, () => void stop(signal));

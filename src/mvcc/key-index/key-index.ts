@@ -31,18 +31,19 @@ import { ID_MASK, LIVE_BIT } from "./tree-nodes.ts";
 const RECENT_CHANGES = 1 << 16;
 
 export class KeyIndex {
-  readonly #keys = new KeyArena();
-  readonly #entries = new EntryPool();
-  readonly #history = new RevisionHistory();
-  readonly #tree = new KeyTree(this.#entries, this.#keys);
-  readonly #hash: KeyHash;
-  readonly #relocation = new KeyRelocation(this.#entries, this.#keys);
+  #keys!: KeyArena;
+  #entries!: EntryPool;
+  #history!: RevisionHistory;
+  #tree!: KeyTree;
+  #hash!: KeyHash;
+  #relocation!: KeyRelocation;
+  readonly #hashSeed: number;
   /** Last creations and deletions. */
   toggles = new ToggleLog(0);
   #changed = new RecentIds(RECENT_CHANGES, 0);
-  readonly #backlog: HashBacklog;
+  #backlog!: HashBacklog;
   /** Adds entries that are read from disk. */
-  readonly restored: RestoredKeys;
+  restored!: RestoredKeys;
   /** Revision that the last successful `locate` found. */
   foundMain = 0;
   /** Sub of that revision, with TOMBSTONE_BIT. */
@@ -52,11 +53,22 @@ export class KeyIndex {
 
   /** `hashSeed` is an unpredictable number, so that nobody can choose keys that collide. */
   constructor({ hashSeed }: { readonly hashSeed: number }) {
+    this.#hashSeed = hashSeed;
+    this.clear();
+  }
+
+  /** Drops all keys, so that their memory is freed even while something refers to this index. */
+  clear(): void {
+    this.#keys = new KeyArena();
+    this.#entries = new EntryPool();
+    this.#history = new RevisionHistory();
+    this.#tree = new KeyTree(this.#entries, this.#keys);
+    this.#relocation = new KeyRelocation(this.#entries, this.#keys);
     const equality = {
       hasKey: (id: number, key: Uint8Array) =>
         this.#keys.equals(this.#entries.keyReference(id), key),
     };
-    this.#hash = new KeyHash(equality, hashSeed);
+    this.#hash = new KeyHash(equality, this.#hashSeed);
     this.#backlog = new HashBacklog(this.#entries, this.#keys, this.#hash);
     this.restored = new RestoredKeys({
       keys: this.#keys,

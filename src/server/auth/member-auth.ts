@@ -70,9 +70,12 @@ import {
 import {
   type AuthStore,
   type Identity,
+  indexOfRange,
   type Need,
+  permissionBytes,
   ROOT,
   ROOT_PERMISSION,
+  storedRoleBytes,
 } from "../../auth/index.ts";
 import { base64Text, utf8 } from "../../base/bytes.ts";
 import type { Background } from "../../io/index.ts";
@@ -80,10 +83,12 @@ import type { Store } from "../../mvcc/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import { AuthLists } from "./auth-lists.ts";
+import { GrantLimit } from "./grant-limit.ts";
 import { PASSWORD_BYTES_MAX, type Passwords } from "./passwords.ts";
 
 export interface MemberAuthParts {
@@ -92,6 +97,7 @@ export interface MemberAuthParts {
   readonly background: Background;
   readonly passwords: Passwords;
   readonly tokens: TokenProvider;
+  readonly memory: Pick<MemoryGuard, "limitBytes">;
   readonly proposer: Pick<Proposer, "propose" | "proposeAs">;
   readonly reads: Pick<Reads, "wait">;
   /** Tells whether this is a single member with a corrupt database, which only serves reads. */
@@ -111,10 +117,14 @@ type Encode<Request> = (writer: ProtoWriter, request: Request) => void;
 export class MemberAuth implements AuthService {
   readonly #parts: MemberAuthParts;
   readonly #lists: AuthLists;
+  readonly #roleLimit: GrantLimit;
+  readonly #userLimit: GrantLimit;
 
   constructor(parts: MemberAuthParts) {
     this.#parts = parts;
     this.#lists = new AuthLists(parts.background);
+    this.#roleLimit = new GrantLimit("role", parts.memory);
+    this.#userLimit = new GrantLimit("user", parts.memory);
   }
 
   authEnable(request: AuthEnableRequest, call: UnaryCall<AuthEnableResponseInit>): void {
@@ -294,7 +304,14 @@ export class MemberAuth implements AuthService {
     request: AuthUserGrantRoleRequest,
     call: UnaryCall<AuthUserGrantRoleResponseInit>,
   ): void {
-    this.#propose(CommandKind.authUserGrantRole, encodeAuthUserGrantRoleRequest, request, call);
+    const { auth, proposer } = this.#parts;
+    const roles = auth.user(request.user)?.roles ?? [];
+    const storedBytes = roles.reduce((sum, role) => sum + Buffer.byteLength(role), 0);
+    const addedBytes = roles.includes(request.role) ? 0 : Buffer.byteLength(request.role);
+    const waiter = this.#userLimit.admit(request.user, storedBytes, addedBytes, call);
+    if (waiter === null) return;
+    const encode = encodeAuthUserGrantRoleRequest;
+    proposer.propose(CommandKind.authUserGrantRole, encode, request, call, waiter);
   }
 
   userRevokeRole(
@@ -349,8 +366,15 @@ export class MemberAuth implements AuthService {
     request: AuthRoleGrantPermissionRequest,
     call: UnaryCall<AuthRoleGrantPermissionResponseInit>,
   ): void {
+    const { auth, proposer } = this.#parts;
+    const { name, perm } = request;
+    const role = auth.role(name) ?? { name, permissions: [] };
+    const addedBytes =
+      perm === undefined || indexOfRange(role, perm) >= 0 ? 0 : permissionBytes(perm);
+    const waiter = this.#roleLimit.admit(name, storedRoleBytes(role), addedBytes, call);
+    if (waiter === null) return;
     const encode = encodeAuthRoleGrantPermissionRequest;
-    this.#propose(CommandKind.authRoleGrantPermission, encode, request, call);
+    proposer.propose(CommandKind.authRoleGrantPermission, encode, request, call, waiter);
   }
 
   roleRevokePermission(

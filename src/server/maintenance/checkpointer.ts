@@ -196,7 +196,7 @@ export class Checkpointer {
 
   /**
    * Stops writing checkpoints, including the last one of `stop`. Used when a successor in this
-   * process takes over the index from memory.
+   * process takes over the index from memory, or loads a snapshot.
    */
   end(): void {
     this.#stopped = true;

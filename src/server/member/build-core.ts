@@ -203,6 +203,8 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     clock,
     logger,
     onDiskFailure: options.onDiskFailure,
+    memory,
+    onTooLarge: options.onSnapshotTooLarge,
     database,
     store,
     lessor,
@@ -291,6 +293,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
       timeoutMs,
     }),
     identify: (context) => access.identify(context),
+    memory,
     applyingSinceMs: applier.replyingSinceMs,
     times,
   });

@@ -46,10 +46,11 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   /** Version of the etcd whose data directory this member took over, such as 3.6.14. */
   readonly previousEtcdVersion?: string;
   /**
-   * State of a member that has ended in this process and used the same files. Its memory is reused,
-   * so a large store starts as fast as an empty one.
+   * Returns the state of a member that has ended in this process and used the same files. Its key
+   * index is reused, so a large store starts as fast as an empty one. The options live as long as
+   * the member, so the function must forget the state (`takeOnce`).
    */
-  readonly earlier?: EarlierState;
+  readonly takeEarlier?: (() => EarlierState | undefined) | undefined;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   /**
@@ -110,6 +111,11 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
    * Without this option, corruption is thrown and ends the process.
    */
   readonly onCorruption?: ((cause: Corruption) => void) | undefined;
+  /**
+   * Called if a received snapshot does not fit into memory beside the current state. The member must
+   * then be stopped and started again. Without this option, it loads the snapshot regardless.
+   */
+  readonly onSnapshotTooLarge?: (() => void) | undefined;
   /** Number of times that this process has repaired the member, for metrics. */
   readonly repairCount?: number;
   readonly auth: AuthOptions;

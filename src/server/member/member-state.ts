@@ -141,6 +141,7 @@ export function checkpointPath(storage: Bootstrapped): string {
 }
 
 /** Returns the state of the member before, if the database still holds exactly that. */
-function sameState({ earlier }: MemberOptions, database: Database): EarlierState | undefined {
+function sameState(options: MemberOptions, database: Database): EarlierState | undefined {
+  const earlier = options.takeEarlier?.();
   return earlier?.stateMachine.appliedIndex() === database.appliedIndex() ? earlier : undefined;
 }

@@ -41,14 +41,14 @@ test("Member goes on with what an earlier one had in memory, where the files are
   world.run();
   const earlier = world.member.state;
   world.stop();
-  const next = new MemberWorld({ earlier, disk: world.disk });
+  const next = new MemberWorld({ takeEarlier: () => earlier, disk: world.disk });
   next.start();
   expect([next.get("a"), next.member.state.store.revision()]).toEqual(["1", 2]);
   next.put("a", "2");
   next.run();
   next.stop();
   // The first member's memory is now older than the files.
-  const last = new MemberWorld({ earlier, disk: world.disk }).start();
+  const last = new MemberWorld({ takeEarlier: () => earlier, disk: world.disk }).start();
   expect([last.get("a"), last.member.state.store.revision()]).toEqual(["2", 3]);
   last.stop();
 });

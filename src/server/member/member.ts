@@ -293,6 +293,15 @@ export class Member {
     }
   }
 
+  /**
+   * Frees the key index and the leases after `stop`. Closing connections and the runtime's compiler
+   * still refer to the member for some seconds, during which its successor already loads its own.
+   */
+  discardState(): void {
+    this.state.store.discard();
+    this.state.lessor.discard();
+  }
+
   #watchLeadership(): void {
     const { logger } = this.options;
     const { node, loop, reads, proposer, state } = this.parts;

@@ -35,6 +35,8 @@ import {
   MEMBER_URLS_MAX,
   type MemberChange,
 } from "../../state-machine/index.ts";
+import { ITEM_BYTES } from "../memory/command-growth.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { MembershipProposer } from "./membership-proposer.ts";
@@ -44,6 +46,7 @@ export interface ClusterServerParts {
   readonly membership: Membership;
   readonly proposer: MembershipProposer;
   readonly guard: ReconfigurationGuard;
+  readonly memory: Pick<MemoryGuard, "refuse">;
   readonly reads: Pick<Reads, "wait">;
   readonly headers: HeaderFactory;
   readonly clock: Clock;
@@ -89,7 +92,7 @@ export class MemberCluster implements ClusterService {
   }
 
   memberAdd(request: MemberAddRequest, call: UnaryCall<MemberAddResponseInit>): void {
-    const { guard, clock, newDigest } = this.#parts;
+    const { guard, memory, clock, newDigest } = this.#parts;
     const peerUrls = readUrls(request.peerURLs);
     if (peerUrls === null) {
       call.fail(errMemberBadURLs);
@@ -102,7 +105,9 @@ export class MemberCluster implements ClusterService {
     const id = memberIdOf(newDigest, peerUrls, seconds);
     const member = { id, peerUrls, name: "", clientUrls: [], isLearner };
     const change = isLearner ? "add-learner" : "add-voter";
-    this.#change(change, member, guard.refusalToAdd(member), call, (response) => {
+    const refusal =
+      guard.refusalToAdd(member) ?? memory.refuse(call, ITEM_BYTES + peerUrls.join().length);
+    this.#change(change, member, refusal, call, (response) => {
       call.succeed({ ...response, member: wireMember(member) });
     });
   }

@@ -1,7 +1,7 @@
 /**
  * Keeps the process below its memory limit. Calls that make it grow ask the guard first: puts, new
- * leases and watchers, and long lists. Calls that free memory never ask, so deletes, compactions
- * and the end of leases always go through, and so do heartbeats.
+ * leases and watchers, other commands that add state, and long lists. Calls that free memory never
+ * ask, so deletes, compactions and the end of leases always go through, and so do heartbeats.
  *
  * The guard looks at the memory of the whole process, because no sum of parts would count the
  * runtime and its garbage. There are three marks below the limit. Above each of them garbage is

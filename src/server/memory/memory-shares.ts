@@ -43,10 +43,16 @@ const MEMORY_LOG_PART = 64;
 const MEMORY_LOG_BYTES_MAX = 32 * MIB;
 const BATCH_PART = 64;
 const RECORD_CACHE_PART = 32;
+const AUTH_ROW_PART = 64;
 
 /** Returns the page cache's share of a memory limit. */
 export function pageCacheShare(limitBytes: number): number {
   return Math.floor(limitBytes / PAGE_CACHE_PART);
+}
+
+/** Returns the maximum size of one role or user. Every change of it makes several copies. */
+export function authRowShare(limitBytes: number): number {
+  return Math.floor(limitBytes / AUTH_ROW_PART);
 }
 
 /** Returns the share of the write-ahead log of a member that keeps its files in memory. */

@@ -63,6 +63,7 @@ function setup() {
       ask: (_kind, done) => state.asked.push(done),
     },
     identify: () => NOBODY,
+    memory: { refuse: () => null },
     applyingSinceMs: () => null,
     times: { command: (kind, isGood, seconds) => times.push([kind, isGood, seconds]) },
   });

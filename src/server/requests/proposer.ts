@@ -19,6 +19,8 @@ import {
   type Reply,
   type StateMachine,
 } from "../../state-machine/index.ts";
+import { commandGrowth } from "../memory/command-growth.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { RaftLoop } from "../replication/raft-loop.ts";
 import type { HeaderFactory } from "./header-factory.ts";
@@ -47,6 +49,7 @@ export interface ProposerParts {
   readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "ask">;
   /** Returns the caller's identity, or an error for an invalid token. */
   readonly identify: (context: CallContext) => Identity | EtcdError;
+  readonly memory: Pick<MemoryGuard, "refuse">;
   readonly applyingSinceMs: ApplyingSinceMs;
   readonly times: Pick<RequestTimes, "command">;
 }
@@ -74,9 +77,11 @@ export class Proposer {
     call: Waiter & { readonly context: CallContext },
     waiter: Waiter = call,
   ): void {
-    const { identify, applyingSinceMs } = this.#parts;
+    const { identify, memory, applyingSinceMs } = this.#parts;
     const { span } = call.context;
-    const asker = identify(call.context);
+    const growthBytes = commandGrowth(kind, request);
+    const asker =
+      (growthBytes > 0 ? memory.refuse(call, growthBytes) : null) ?? identify(call.context);
     if (asker instanceof EtcdError) waiter.fail(asker);
     else if (span === null) this.proposeAs(asker, kind, encode, request, waiter);
     else {

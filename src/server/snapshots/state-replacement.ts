@@ -11,6 +11,9 @@
  *   3 once no commit is running, the database, store, leases, members, alarms, applied index and watchers change to
  *     the new state within one turn of the event loop
  *
+ * If memory runs out in step 2, the installation stays unfinished and the member restarts, because a
+ * start loads only the new state.
+ *
  * Long work continues meanwhile. Snapshots and hashes keep the old file open until they end. Ranges
  * read at their pinned revision, which the new state contains too. Compaction and defragmentation
  * continue with the new state. A checkpoint of the index is abandoned.
@@ -28,6 +31,7 @@ import { type Store, StoreLoader } from "../../mvcc/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
 import type { SnapshotMetadata } from "../../raft/index.ts";
 import type { StateMachine } from "../../state-machine/index.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { ReceivedSnapshots } from "./received-snapshots.ts";
 
 export interface StateReplacementParts {
@@ -49,6 +53,9 @@ export interface StateReplacementParts {
   readonly logger: Logger;
   /** Ends the process, because the state that the log refers to cannot be opened. */
   readonly onDiskFailure: (error: DiskError) => void;
+  readonly memory: Pick<MemoryGuard, "isExhausted">;
+  /** Restarts the member. Absent if it cannot restart, in which case step 2 always continues. */
+  readonly onTooLarge?: (() => void) | undefined;
 }
 
 interface Installation {
@@ -120,7 +127,7 @@ export class StateReplacement {
   }
 
   #start(): void {
-    const { clock, logger, stateMachine, background } = this.#parts;
+    const { clock, logger, stateMachine, background, memory, onTooLarge } = this.#parts;
     const { metadata } = this.#installations[0]!;
     this.#startMs = clock.monotonicMs();
     logger.info("applying snapshot", {
@@ -133,6 +140,10 @@ export class StateReplacement {
     const steps = this.#load(file);
     background.add(() => {
       if (this.#stopped) return false;
+      if (onTooLarge !== undefined && memory.isExhausted()) {
+        onTooLarge();
+        return false;
+      }
       const step = this.#orFail(() => steps.next());
       if (step?.done === true) this.#swapWhenIdle(step.value);
       return step?.done === false;

@@ -74,6 +74,7 @@ export class StateFixture {
       logger,
       pageCacheBytes,
       onDiskFailure,
+      memory: { isExhausted: () => false },
       hashSeed: () => 5,
     });
     // Applies the committed entries that the state lacks, as raft would.

@@ -1,0 +1,27 @@
+import { expect, test } from "bun:test";
+import { silentLogger } from "../io/index.ts";
+import { MemberWorld } from "../server/testing/member-world.ts";
+import { RunningMember } from "./running-member.ts";
+
+test("a retired member frees its key index, although other objects still refer to it", async () => {
+  const world = new MemberWorld().start();
+  const { member } = world;
+  const { store } = member.state;
+  const emptyBytes = store.indexBytes();
+  for (const letter of "abc") world.put(letter.repeat(600_000));
+  world.run();
+  expect(store.indexBytes()).toBeGreaterThan(emptyBytes);
+  const listeners = { peer: [], metrics: [], client: [] };
+  const running = new RunningMember(
+    {},
+    { log: silentLogger },
+    { member, listeners, tracing: null },
+  );
+  await Promise.all([running.retire(), world.settle()]);
+  expect(store.indexBytes()).toBeLessThanOrEqual(emptyBytes);
+  expect(() => running.member).toThrow("released");
+  // A signal may arrive before the next member is open.
+  running.flushAuditLog();
+  await running.stop();
+  expect(running.isStopRequested).toBe(true);
+});
