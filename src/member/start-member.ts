@@ -109,7 +109,11 @@ export async function startWithPeers(
   const repair = canRepair
     ? new SelfRepair({ config, options, host, peers, history, restart })
     : null;
-  const archiving = config.archive === "" ? null : await import("./archive-member.ts");
+  // A follower's log is etcd's, and its flags do not name the cluster that it will become.
+  const isFollower = peers.settings?.followsEtcd === true;
+  if (isFollower && config.archive !== "") log.info("archiving begins after the cutover");
+  const archiving =
+    config.archive === "" || isFollower ? null : await import("./archive-member.ts");
   let opened: OpenedArchive | undefined;
   let running: RunningMember;
   try {

@@ -1,6 +1,7 @@
 // The way out of a real etcd: a cutover while clients write, one that is refused, and the way back.
 
 import { afterAll, describe, expect, test } from "bun:test";
+import { existsSync } from "node:fs";
 import { writeLeaveNote } from "../../src/cli/follow/leave-note.ts";
 import { testSeed } from "../../src/io/testing/test-seed.ts";
 import { cairnCommand, cairnExists } from "../cairn-command.ts";
@@ -63,7 +64,9 @@ describeLongWithReference("cairn ctl migrate", () => {
       async () => {
         const { cluster, follower } = await follow(3);
         await plainLoad(cluster, 500);
-        follower.spawn(followerFlags);
+        const archive = `${follower.dataDirectory}.archive`;
+        const flags = [...followerFlags, `--archive=file://${archive}`];
+        follower.spawn(flags);
         await cluster.waitHealthy([follower]);
         const writing = countUp(cluster);
         const refused = await migrate(follower, "cutover", "--wait=1s");
@@ -71,6 +74,7 @@ describeLongWithReference("cairn ctl migrate", () => {
           1,
           expect.stringContaining("still written to"),
         ]);
+        expect(existsSync(`${archive}/timelines`)).toBe(false);
         const done = await migrate(follower, "cutover", "--fence");
         expect([done.code, done.stderr]).toEqual([0, ""]);
         expect(done.stdout).toContain(`point clients at http://${follower.endpoint}`);
@@ -90,8 +94,9 @@ describeLongWithReference("cairn ctl migrate", () => {
         expect("ok" in listed && (listed.ok as JsonObject).members).toHaveLength(1);
         expect(await cluster.memberList()).toHaveLength(3);
         // The same command line starts it again, as what it is now.
+        await cluster.wait("a current timeline", async () => existsSync(`${archive}/current`));
         await follower.kill();
-        follower.spawn(followerFlags);
+        follower.spawn(flags);
         await cluster.waitHealthy([follower]);
         const put = await follower.client.unary(method("KV", "Put"), { key: "own", value: "1" });
         expect("ok" in put && ((put.ok as JsonObject).header as JsonObject).revision).toBe(
