@@ -1,6 +1,7 @@
 /** Chooses the timeline for a restore or a member without data, and fails rather than guess. */
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
+import { TIME_PRECISION_MS } from "./clock-steps.ts";
 import {
   type CurrentTimeline,
   describeInterruptedSwitch,
@@ -65,7 +66,12 @@ async function orderTimelines(
     }
     // A restored cluster that nobody promoted may be the one that the clients use.
     const isLater = moments!.newest.wallMs > Math.max(newest.wallMs, switches[0]!.wallMs);
-    const hasMoment = moment.kind === "newest" || moment.wallMs >= moments!.oldest.wallMs;
+    // If it continues the same log, the cluster also ran in the time between the two.
+    const isSameLog =
+      clusterOf(timeline) === clusterOf(first.timeline) && moments!.oldest.index > newest.index;
+    const fromMs = isSameLog ? newest.wallMs + TIME_PRECISION_MS : Number.POSITIVE_INFINITY;
+    const hasMoment =
+      moment.kind === "newest" || moment.wallMs >= Math.min(fromMs, moments!.oldest.wallMs);
     return isLater && hasMoment && !history.includes(timeline);
   };
   const rivals = surveys.filter((survey) => survey !== first && contradicts(survey));

@@ -5,7 +5,7 @@ import { readTimeFilter, TIME_PRECISION_MS, type TimeFilter } from "./clock-step
 import { type LogFiles, logAfter } from "./log-files.ts";
 import type { Mark } from "./log-object.ts";
 import { type Base, emptyBase, type Timeline } from "./manifests.ts";
-import type { BaseFile, Listing } from "./names.ts";
+import { type BaseFile, clusterOf, type Listing } from "./names.ts";
 
 export type Moment =
   | { readonly kind: "newest" }
@@ -59,8 +59,8 @@ export async function* findMoment(
   timelines: readonly string[],
 ): AsyncGenerator<FoundMoment> {
   let oldest: Mark | null = null;
-  /** Whether the timeline searched before began after a gap, and so after unarchived writes. */
-  let followsGap = false;
+  /** First object of the timeline that was searched before. */
+  let next: Timeline | null = null;
   for (const name of timelines) {
     const [listing, begun] = await Promise.all([
       archive.listing(name, "base", "log", "merged"),
@@ -69,7 +69,7 @@ export async function* findMoment(
     if (begun === null && listing.bases.length === 0) throw await unknownTimeline(archive, name);
     const isTrusted: TimeFilter =
       moment.kind === "time" ? await readTimeFilter(archive, name, begun?.wallMs ?? 0) : () => true;
-    const nextBegins = followsGap ? oldest : null;
+    const nextBegins = next === null ? null : oldest;
     let damage: ArchiveProblem | null = null;
     let isFound = false;
     for await (const base of newestFirst(archive, name, listing, begun)) {
@@ -87,8 +87,8 @@ export async function* findMoment(
       if (moment.kind === "entry") {
         if ((await newestMark(archive, listing, base)).index < moment.index) break;
       } else if (moment.kind === "time" && nextBegins !== null) {
-        const { wallMs } = await newestMark(archive, listing, base);
-        if (moment.wallMs > wallMs + TIME_PRECISION_MS) {
+        const { wallMs, index } = await newestMark(archive, listing, base);
+        if (moment.wallMs > wallMs + TIME_PRECISION_MS && beginsAfterGap(next!, name, index)) {
           throw missingTime("the archive has a gap", wallMs, nextBegins.wallMs);
         }
       }
@@ -99,7 +99,7 @@ export async function* findMoment(
     if (isFound) return;
     if (damage !== null) throw damage;
     if (moment.kind === "newest" && begun !== null) break;
-    followsGap = begun?.origin === "gap";
+    next = begun;
   }
   const { url } = archive.store;
   if (timelines.length === 0) throw new ArchiveProblem(`${url} holds no archive`);
@@ -107,6 +107,15 @@ export async function* findMoment(
   const wanted = moment.kind === "revision" ? `revision ${moment.revision}` : "that moment";
   const begins = new Date(oldest.wallMs).toISOString();
   throw new MissingMoment(`the archive does not hold ${wanted}: it begins at ${begins}`);
+}
+
+/**
+ * Returns whether the cluster ran unarchived between the last entry of a timeline and the next one. The
+ * log of a restored cluster starts over, so a higher index means that the old log was continued.
+ */
+function beginsAfterGap(next: Timeline, timeline: string, lastIndex: number): boolean {
+  const isSameLog = next.origin === "copy" && next.clusterId === clusterOf(timeline);
+  return next.origin === "gap" || (isSameLog && next.start.index > lastIndex);
 }
 
 /** Returns the error for a time between two that can be restored. `afterMs` is null if there is no later one. */

@@ -90,14 +90,21 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
     replay.applyRest();
     if (!replay.isDone) await apply(options.log);
     if (takeOver === undefined) replay.finishCompactions();
-    else await apply(await takeOver(replay.state.membership.members()));
+    else {
+      // A disk that is too small must fail before the previous instance is stopped.
+      database.commitNow();
+      await apply(await takeOver(replay.state.membership.members()));
+    }
     database.commitNow();
     const { state } = replay;
     const revision = state.store.revision();
     const mark = { ...replay.mark, index: database.appliedIndex(), revision };
-    return { mark, isReached: replay.isDone, caveat: replay.caveat, state };
-  } finally {
     database.close();
+    return { mark, isReached: replay.isDone, caveat: replay.caveat, state };
+  } catch (error) {
+    // A commit may have failed halfway, so the database cannot be closed as usual.
+    await new Promise<void>((done) => database.abandon(error as Error, done));
+    throw error;
   }
 }
 

@@ -1,5 +1,6 @@
 // Restores by time around steps of the clock and changes of the current timeline.
-import { beforeEach, expect, test } from "bun:test";
+import { beforeEach, expect, mock, test } from "bun:test";
+import { DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { MissingMoment } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
@@ -84,6 +85,41 @@ test("a write that waits for the store while a slow clock is corrected is not da
   await log.advance(30_000);
   expect((await endOfTimeline(log.files, timeline!)).last.index).toBe(before.index + 1);
   await expectExactOrMissing(before.wallMs, before.index);
+});
+
+test("a time at which the cluster ran with another archive is not restored", async () => {
+  await Promise.all([member.archiver.stop(8000), log.advance(8000)]);
+  await write(3);
+  const { wallMs } = log.moments.at(-2)!;
+  const elsewhere = { timeline: "0000000000000005-0002", epoch: 0 };
+  member = Object.assign(new ArchivingMember(log, elsewhere), {
+    isLeading: true,
+    isAloneInCluster: true,
+  });
+  await write(2);
+  await expect(restoreAt(wallMs)).rejects.toThrow("which timeline");
+  const operator = { id: "operator", host: "laptop", isSynced: false };
+  await promoteTimeline(log.files, operator, member.epoch!.timeline);
+  await expect(restoreAt(wallMs)).rejects.toThrow("the archive has a gap");
+});
+
+test("a disk that is too small fails a restore before it takes the cluster over", async () => {
+  await write(200);
+  const disk = new FaultDisk();
+  const takeOver = mock();
+  const onProgress = (step) => {
+    if (step === "log") disk.capacityBytes = Math.min(disk.capacityBytes, disk.usedBytes());
+  };
+  const options = {
+    disk,
+    path: "db",
+    timeline: "",
+    moment: { kind: "newest" },
+    onProgress,
+    takeOver,
+  };
+  await expect(restoreDatabase(log.files, options)).rejects.toThrow(DiskError);
+  expect(takeOver).not.toHaveBeenCalled();
 });
 
 test("a promoted copy does not answer for the time before its promotion", async () => {

@@ -32,6 +32,8 @@ const UNFINISHED = "restore.partial";
 const NEXT = "member.next";
 /** Files of a member that was replaced and came back, until that happens again. */
 export const REPLACED = "member.replaced";
+/** Free space that a member needs to start, in addition to its database. */
+const ROOM_BYTES = 4 << 20;
 /** Maximum number of timelines that a start follows from one to its successor. */
 const SUCCESSORS_MAX = 8;
 
@@ -119,6 +121,7 @@ async function restoreFrom(
     // A new epoch ends the instance before, so it begins only when this one can go on.
     takeOver: async (members, { end: known, base, begun }) => {
       checkAlone(members);
+      checkRoom(options);
       const end = known ?? (await endOfTimeline(archive, timeline));
       const claim = { keepsRevision: false, check: rejectRetired };
       const begunEpoch: BegunEpoch = await beginEpoch(archive, instance, end, claim);
@@ -162,6 +165,19 @@ function checkAlone(members: readonly Member[]): void {
     `the archive holds a cluster of ${members.length} members, which one member cannot take over: ` +
       "use cairn util restore",
   );
+}
+
+/** Throws DiskError if the disk has no room for the beginning of a log beside the database. */
+function checkRoom({ disk, dataDirectory, walSegmentBytes = ROOM_BYTES }: MemberOptions): void {
+  const path = `${dataDirectory}/${UNFINISHED}.room`;
+  const zeros = new Uint8Array(Math.min(ROOM_BYTES, walSegmentBytes));
+  const file = disk.open(path, { create: true });
+  try {
+    file.writeAt(zeros, 0, zeros.length, 0);
+  } finally {
+    file.close();
+    disk.remove(path);
+  }
 }
 
 /** Creates a log that continues after the database in `directory`. */

@@ -80,6 +80,7 @@ export async function openArchivedState(
       keepsHistory,
       onProgress: progressOf(context, files.store.url),
     });
+    if (restored.caveat !== null) context.io.stderr.write(`Warning: ${restored.caveat}\n`);
     const file = disk.open(path);
     const database = openFileDatabase(file);
     const store = openFileStore(file, database);
