@@ -1,8 +1,10 @@
 /** Writes keys in guarded transactions that fit the limits of the cluster. */
-import { compare, quote } from "./bytes.ts";
-import { ATTEMPTS_MAX, Limits, readKeys, withRetries } from "./reads.ts";
+import { AppliedRevision } from "./applied-revision.ts";
+import { quote } from "./bytes.ts";
+import { ATTEMPTS_MAX, Limits, peek, readKeys, withRetries } from "./reads.ts";
 import {
   type Guard,
+  isSameRecord,
   type KeyRecord,
   type Store,
   type Transaction,
@@ -25,19 +27,19 @@ export interface Write extends KeyRecord {
 /** "gone" means that the lease has ended or the source was deleted. Only "written" changes anything. */
 export type WriteOutcome = "written" | "destinationChanged" | "sourceChanged" | "gone";
 
-export function isSameRecord(a: KeyRecord, b: KeyRecord | undefined): boolean {
-  return b !== undefined && a.lease === b.lease && compare(a.value, b.value) === 0;
-}
-
 export class BatchWriter<Item extends Write> {
   /** Number of transactions that were committed. */
   transactions = 0;
   /** Revision of the last of them. */
   revision = 0;
+  /** Whether the last transaction may have been applied although its writes were not reported. */
+  isInDoubt = false;
   readonly limits = new Limits();
   readonly #store: Store;
   readonly #report: (write: Item, outcome: WriteOutcome) => void;
   #pending: Item[] = [];
+  /** A revision from before the next transaction, or 0 if none is known yet. */
+  #before = 0;
 
   /** `report` is called exactly once for each write, unless an error ends the work. */
   constructor(store: Store, report: (write: Item, outcome: WriteOutcome) => void) {
@@ -83,23 +85,65 @@ export class BatchWriter<Item extends Write> {
   async #commit(batch: readonly Item[]): Promise<readonly Item[]> {
     const store = this.#store;
     const transaction = transactionOf(batch);
-    let mayBeApplied = store.mayResend === true;
+    const findApplied = await this.#finderOf(batch, transaction);
     for (let round = 0; round < ATTEMPTS_MAX; round++) {
-      // A retry is safe, because the guards fail if the previous attempt was applied.
-      const revision = await withRetries(store, (attempt) => {
-        mayBeApplied ||= attempt > 1;
-        return store.commit(transaction);
-      });
+      let revision = await this.#send(transaction, findApplied);
+      // The guards may have failed on the result of an earlier attempt.
+      this.isInDoubt ||= store.mayResend === true;
+      if (revision === null && this.isInDoubt) revision = await withRetries(store, findApplied);
       if (revision !== null) {
+        this.isInDoubt = false;
         this.transactions++;
-        this.revision = revision;
+        this.revision = this.#before = revision;
         for (const write of batch) this.#report(write, "written");
         return [];
       }
-      const left = await this.#withoutConflicts(batch, mayBeApplied);
+      const left = await this.#withoutConflicts(batch, this.isInDoubt);
+      this.isInDoubt = false;
       if (left.length < batch.length) return left;
     }
     throw new TransferError("the destination keys are being created and deleted continuously");
+  }
+
+  /** Sends a transaction, and again only if the previous attempts were not applied. */
+  #send(
+    transaction: Transaction,
+    findApplied: () => Promise<number | null>,
+  ): Promise<number | null> {
+    const store = this.#store;
+    return withRetries(store, async () => {
+      const wasInDoubt = this.isInDoubt;
+      const applied = wasInDoubt ? await findApplied() : null;
+      if (applied !== null) return applied;
+      try {
+        return await store.commit(transaction);
+      } catch (error) {
+        this.isInDoubt = wasInDoubt || (store.failureOf(error) ?? "unavailable") === "unavailable";
+        throw error;
+      }
+    });
+  }
+
+  /** Returns a function that looks up the revision at which the batch was applied, if it was. */
+  async #finderOf(
+    batch: readonly Item[],
+    { puts }: Transaction,
+  ): Promise<() => Promise<number | null>> {
+    const store = this.#store;
+    if (puts.length === 0 || (store.sleep === undefined && !store.mayResend))
+      return async () => null;
+    this.#before ||= (await peek(store, { key: puts[0]!.key, isPrefix: false })).revision;
+    const applied = new AppliedRevision(store, puts, this.#before);
+    return async () => {
+      const revision = await applied.find();
+      if (revision !== "unknown") return revision;
+      // The guard of a new key holds again once the key is deleted. All other guards fail for good.
+      if (batch.every(({ expected, source }) => expected !== 0 || source)) return null;
+      throw new TransferError(
+        `the outcome of the transaction that begins with ${quote(puts[0]!.key)} is unknown, ` +
+          "because the history since then is compacted or too long to search",
+      );
+    };
   }
 
   /** Finds out which guards failed, reports those writes, and returns the others. */

@@ -26,6 +26,15 @@ interface TxnResponse {
   readonly results: readonly { readonly entries?: readonly JsonRecord[] }[];
 }
 
+/** Returns the header by which a member recognizes a write that a browser has resent. */
+export function writeIdHeader(): Record<string, string> {
+  // `crypto.randomUUID` is missing on pages that are served without TLS.
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return {
+    "X-Console-Write": Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""),
+  };
+}
+
 export function httpStore(send: Send, sleep: Store["sleep"]): Store {
   const json = async <Body>(path: string, options?: RequestInit): Promise<Body> => {
     const response = await send(path, options);
@@ -35,8 +44,8 @@ export function httpStore(send: Send, sleep: Store["sleep"]): Store {
       throw Object.assign(new Error("the response was cut off", { cause: error }), { status: 0 });
     }
   };
-  const txn = (body: object): Promise<TxnResponse> =>
-    json("/txn", { method: "POST", body: JSON.stringify(body) });
+  const txn = (body: object, headers?: Record<string, string>): Promise<TxnResponse> =>
+    json("/txn", { method: "POST", headers, body: JSON.stringify(body) });
   return {
     // Browsers resend a request if a reused connection closes before the response.
     mayResend: true,
@@ -56,28 +65,33 @@ export function httpStore(send: Send, sleep: Store["sleep"]): Store {
       return results.map(({ entries }) => entries?.[0] && recordOf(entries[0]));
     },
     async commit({ guards, puts, deletes }) {
-      const { succeeded, revision } = await txn({
-        if: guards.map(({ key, revision }) => ({ key: base64(key), revision })),
-        // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
-        then: [
-          ...puts.map(({ key, value, lease }) => ({
-            put: base64(key),
-            value: base64(value),
-            lease,
-          })),
-          ...deletes.map((key) => ({ delete: base64(key) })),
-        ],
-      });
+      const { succeeded, revision } = await txn(
+        {
+          if: guards.map(({ key, revision }) => ({ key: base64(key), revision })),
+          // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
+          then: [
+            ...puts.map(({ key, value, lease }) => ({
+              put: base64(key),
+              value: base64(value),
+              lease,
+            })),
+            ...deletes.map((key) => ({ delete: base64(key) })),
+          ],
+        },
+        writeIdHeader(),
+      );
       return succeeded ? revision : null;
     },
     async isLeaseAlive(lease) {
       return (await json<{ leases: readonly object[] }>(`/leases?id=${lease}`)).leases.length > 0;
     },
     failureOf(error) {
-      const { status, message = "" } = error as { status?: number; message?: string };
+      const { status = -1, message = "" } = error as { status?: number; message?: string };
       if (status === 413) return "tooLarge";
       // A full database also has status 503, but waiting does not help.
-      const isUnavailable = UNAVAILABLE_STATUSES.includes(status) && !/space|quota/.test(message);
+      const isRejected = /space|quota/.test(message) || (status >= 400 && status < 500);
+      if (isRejected) return failureOfMessage(message) ?? "rejected";
+      const isUnavailable = UNAVAILABLE_STATUSES.includes(status);
       return failureOfMessage(message) ?? (isUnavailable ? "unavailable" : undefined);
     },
     sleep,

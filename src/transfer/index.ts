@@ -7,7 +7,7 @@ export {
   exportTrailer,
   type ImportFile,
 } from "./export-file.ts";
-export { httpStore, type Send } from "./http-store.ts";
+export { httpStore, type Send, writeIdHeader } from "./http-store.ts";
 export { scan } from "./reads.ts";
 export { matcherOf, SEARCH_BYTES_MAX } from "./search.ts";
 export {

@@ -1,5 +1,5 @@
 /** Reads keys in pages and batches, and retries while the cluster is unavailable. */
-import type { Page, Selection, Store, StoredRecord } from "./store.ts";
+import type { Failure, Page, Selection, Store, StoredRecord } from "./store.ts";
 
 export const ATTEMPTS_MAX = 8;
 const RETRY_DELAY_MS = 100;
@@ -10,19 +10,33 @@ const PAGE_BYTES = 1 << 20;
 const FIRST_PAGE_KEYS = 16;
 const PAGE_KEYS_MAX = 512;
 
+/** Retries a call while the cluster is unavailable or overloaded, unless `isHandled` accepts the error. */
 export async function withRetries<Result>(
   store: Store,
-  call: (attempt: number) => Promise<Result>,
+  call: () => Promise<Result>,
+  isHandled?: (failure: Failure) => boolean,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await call(attempt);
+      return await call();
     } catch (error) {
       if (attempt === ATTEMPTS_MAX || store.sleep === undefined) throw error;
-      if (store.failureOf(error) !== "unavailable") throw error;
+      const failure = store.failureOf(error);
+      if ((failure !== "unavailable" && failure !== "overloaded") || isHandled?.(failure))
+        throw error;
       await store.sleep(Math.min(RETRY_DELAY_MS * 2 ** attempt, RETRY_DELAY_MS_MAX));
     }
   }
+}
+
+/** Returns whether a read may succeed with fewer keys. A member at its memory limit reports an overload. */
+function needsFewerKeys(failure: Failure | undefined, keyCount: number): boolean {
+  return keyCount > 1 && (failure === "tooLarge" || failure === "overloaded");
+}
+
+/** Every rejected read costs the member memory, so the next one is much smaller. */
+function reducedCount(keyCount: number): number {
+  return Math.min(Math.ceil(keyCount / 4), FIRST_PAGE_KEYS);
 }
 
 /** Reads the first key of a selection, which also yields the current revision. */
@@ -50,10 +64,14 @@ export async function* scan(
     const request = { key, isPrefix, after, limit, revision: revision === "latest" ? 0 : revision };
     let page: Page;
     try {
-      page = await withRetries(store, () => store.readPage(request));
+      page = await withRetries(
+        store,
+        () => store.readPage(request),
+        (failure) => needsFewerKeys(failure, limit),
+      );
     } catch (error) {
       const failure = store.failureOf(error);
-      if (failure === "tooLarge" && limit > 1) limit = Math.ceil(limit / 2);
+      if (needsFewerKeys(failure, limit)) limit = reducedCount(limit);
       else if (failure === "compacted" && revision !== "latest" && options.onCompacted) {
         options.onCompacted();
         revision = "latest";
@@ -74,6 +92,7 @@ export async function* scan(
 export class Limits {
   operationsMax = 128;
   bytesMax = 1 << 20;
+  readKeysMax = 128;
 }
 
 /** Reads the latest state of any number of keys. */
@@ -83,17 +102,21 @@ export async function readKeys(
   keys: readonly Uint8Array[],
 ): Promise<(StoredRecord | undefined)[]> {
   const records: (StoredRecord | undefined)[] = [];
-  for (let countMax = limits.operationsMax; records.length < keys.length; ) {
+  for (
+    let countMax = Math.min(limits.operationsMax, limits.readKeysMax);
+    records.length < keys.length;
+  ) {
     const part = keys.slice(records.length, records.length + countMax);
     try {
-      records.push(...(await withRetries(store, () => store.readKeys(part))));
+      const isHandled = (failure: Failure): boolean => needsFewerKeys(failure, part.length);
+      records.push(...(await withRetries(store, () => store.readKeys(part), isHandled)));
     } catch (error) {
       const failure = store.failureOf(error);
-      if (part.length === 1 || (failure !== "tooManyOperations" && failure !== "tooLarge")) {
-        throw error;
-      }
-      countMax = Math.ceil(part.length / 2);
-      if (failure === "tooManyOperations") limits.operationsMax = countMax;
+      if (needsFewerKeys(failure, part.length))
+        countMax = limits.readKeysMax = reducedCount(part.length);
+      else if (failure === "tooManyOperations" && part.length > 1) {
+        countMax = limits.operationsMax = Math.ceil(part.length / 2);
+      } else throw error;
     }
   }
   return records;

@@ -1,4 +1,5 @@
 /** The operations that a transfer needs from a cluster, independent of the protocol. */
+import { compare } from "./bytes.ts";
 
 /** A key with its value. */
 export interface KeyRecord {
@@ -6,6 +7,10 @@ export interface KeyRecord {
   readonly value: Uint8Array;
   /** Lease ID in hexadecimal. */
   readonly lease?: string | undefined;
+}
+
+export function isSameRecord(a: KeyRecord, b: KeyRecord | undefined): boolean {
+  return b !== undefined && a.lease === b.lease && compare(a.value, b.value) === 0;
 }
 
 export interface StoredRecord extends KeyRecord {
@@ -50,9 +55,15 @@ export interface Transaction {
   readonly deletes: readonly Uint8Array[];
 }
 
-/** Errors that a transfer can recover from. After "unavailable", a write may have been applied. */
+/** Kinds of errors. Only after "unavailable" may a write have been applied, and only "rejected" is final. */
 export type Failure =
-  "unavailable" | "compacted" | "tooManyOperations" | "tooLarge" | "leaseNotFound";
+  | "unavailable"
+  | "overloaded"
+  | "rejected"
+  | "compacted"
+  | "tooManyOperations"
+  | "tooLarge"
+  | "leaseNotFound";
 
 export interface Store {
   /** Whether a request can be sent twice without notice, so that a commit fails on its own earlier result. */
@@ -63,7 +74,7 @@ export interface Store {
   /** Returns the revision of the transaction, or null if a guard failed. */
   commit(transaction: Transaction): Promise<number | null>;
   isLeaseAlive(lease: string): Promise<boolean>;
-  /** Classifies an error that one of the methods threw. Any other error ends the transfer. */
+  /** Classifies an error that one of the methods threw. Any other error ends the transfer with an unknown outcome. */
   failureOf(error: unknown): Failure | undefined;
   /** Waits before a retry. Without it, an unavailable cluster ends the transfer. */
   sleep?(ms: number): Promise<void>;
@@ -73,11 +84,12 @@ export interface Store {
 export class TransferError extends Error {}
 
 const FAILURE_MESSAGES: readonly (readonly [RegExp, Failure])[] = [
+  [/request was applied/, "unavailable"],
   [/required revision has been compacted/, "compacted"],
   [/too many operations in txn request/, "tooManyOperations"],
   [/request is too large|response is larger than|message larger than max/, "tooLarge"],
   [/requested lease not found/, "leaseNotFound"],
-  [/too many requests/, "unavailable"],
+  [/too many requests/, "overloaded"],
 ];
 
 /** Classifies an error by its message, which is the same over gRPC and HTTP. */

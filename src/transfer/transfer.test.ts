@@ -109,6 +109,69 @@ test.each(["copy", "move"])("%s survives lost requests and lost responses", asyn
   expect(store.dump()).toEqual({ ...(kind === "copy" && many("a/", 300)), ...many("b/", 300) });
 });
 
+/** Loses the response to the first transaction, and runs `meanwhile` before the retry. */
+function loseFirstResponse(store, meanwhile) {
+  store.around = (apply) => {
+    const revision = apply();
+    if (store.commitCount > 1) return revision;
+    meanwhile();
+    if (store.mayResend) return apply();
+    throw new Error("lost");
+  };
+}
+const remove = (store, ...keys) =>
+  store.write({ guards: [], puts: [], deletes: keys.map(latin1Bytes) });
+
+test.each([
+  [["b/1", "b/2"], false],
+  [["b/1"], false],
+  [["b/2"], false],
+  [["b/2"], true],
+])("keys that are deleted after a lost response stay deleted (%j, %p)", async (keys, mayResend) => {
+  const store = Object.assign(new MemoryStore().put({ "a/1": "x", "a/2": "y" }), { mayResend });
+  loseFirstResponse(store, () => remove(store, ...keys));
+  const result = await run(store, transfer("copy", "a/", "b/"));
+  expect([countsOf(result), result.revision, store.revision]).toEqual([{ created: 2 }, 3, 4]);
+});
+
+test("a transfer stops if the history cannot show whether a transaction was applied", async () => {
+  const store = new MemoryStore().put({ "a/1": "x" });
+  loseFirstResponse(store, () => (store.compacted = remove(store, "b/1")));
+  let latest;
+  const options = { onProgress: (result) => (latest = result) };
+  await expect(run(store, transfer("copy", "a/", "b/"), options)).rejects.toThrow("is unknown");
+  expect([latest.isInDoubt, store.commitCount]).toEqual([true, 1]);
+});
+
+test.each([
+  [["denied"], false],
+  [["lost", "denied"], true],
+])("only a lost response leaves the outcome in doubt (%j)", async (errors, isInDoubt) => {
+  const store = new MemoryStore().put({ "a/1": "x" });
+  store.around = () => {
+    throw new Error(errors[store.commitCount - 1]);
+  };
+  let latest;
+  const options = { onProgress: (result) => (latest = result) };
+  await expect(run(store, transfer("move", "a/", "b/"), options)).rejects.toThrow("denied");
+  expect(latest.isInDoubt).toBe(isInDoubt);
+});
+
+test.each(["too many requests", "message larger than max"])(
+  "a page shrinks at once after the error %p",
+  async (message) => {
+    const store = new MemoryStore().put(many("a/", 100));
+    const readPage = store.readPage.bind(store);
+    const limits = [];
+    store.readPage = (request) => {
+      limits.push(request.limit);
+      return request.limit > 100 ? Promise.reject(new Error(message)) : readPage(request);
+    };
+    expect(await exported(store)).toContain('"count":100');
+    expect(limits).toEqual([16, 64, 256, 16, 64]);
+  },
+);
+
 test("running an interrupted move again completes it", async () => {
   const store = new MemoryStore().put(many("a/", 200));
   const stop = new AbortController();

@@ -1,9 +1,10 @@
 /** Plans and applies a copy, a move or an import. Both passes stream, so memory does not grow with the keys. */
-import { BatchWriter, isSameRecord, leaseChecker, type Write } from "./batch-writer.ts";
+import { BatchWriter, leaseChecker, type Write } from "./batch-writer.ts";
 import { compare, join, quote, startsWith } from "./bytes.ts";
 import { type ImportFile, readExport } from "./export-file.ts";
 import { Limits, peek, readKeys, scan } from "./reads.ts";
 import {
+  isSameRecord,
   type KeyRecord,
   type Selection,
   type Store,
@@ -79,6 +80,8 @@ export interface Result extends Report {
   revision: number;
   /** False if a compaction forced a copy to read some keys at a later revision than the plan's. */
   isSnapshot: boolean;
+  /** Whether an error left it open if one more transaction was applied. */
+  isInDoubt: boolean;
 }
 
 export interface RunOptions<Progress> {
@@ -128,7 +131,13 @@ export async function applyTransfer(
   { signal, onProgress }: RunOptions<Result> = {},
 ): Promise<Result> {
   const { transfer, revision } = plan;
-  const result: Result = { ...emptyReport(), transactions: 0, revision: 0, isSnapshot: true };
+  const result: Result = {
+    ...emptyReport(),
+    transactions: 0,
+    revision: 0,
+    isSnapshot: true,
+    isInDoubt: false,
+  };
   const writer = new BatchWriter<Step>(store, (step, outcome) => {
     if (outcome === "written") record(result, step, step.outcome);
     else if (outcome === "gone") record(result, step, "gone");
@@ -137,6 +146,7 @@ export async function applyTransfer(
   const reportProgress = (): void => {
     result.transactions = writer.transactions;
     result.revision = writer.revision;
+    result.isInDoubt = writer.isInDoubt;
     onProgress?.(result);
   };
   const onCompacted = (): void => {

@@ -87,6 +87,7 @@ export class MemoryStore implements Store {
 
   failureOf(error: unknown) {
     const { message } = error as Error;
+    if (message === "denied") return "rejected";
     return message === "lost" ? "unavailable" : failureOfMessage(message);
   }
 

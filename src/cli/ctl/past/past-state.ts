@@ -69,11 +69,15 @@ export class PastState {
     this.revision = (await this.#archived).revision;
   }
 
-  async range(request: RangeRequestInit): Promise<RangeResponse> {
+  /** `read` replaces the call that reads from the members. */
+  async range(
+    request: RangeRequestInit,
+    read = (pinned: RangeRequestInit): Promise<RangeResponse> =>
+      this.#session.client.kv.range(pinned, this.#session.bounded),
+  ): Promise<RangeResponse> {
     if (this.#archived === null) {
       try {
-        const { client, bounded } = this.#session;
-        const answer = await client.kv.range({ ...request, revision: this.revision }, bounded);
+        const answer = await read({ ...request, revision: this.revision });
         // All later parts come from the same revision.
         this.revision ||= answer.header!.revision;
         return answer;

@@ -1,8 +1,8 @@
 /** Finds keys that are missing since a moment, and writes them again. */
 import type { KeyRange } from "../../../base/bytes.ts";
 import { recordOf } from "../../../transfer/etcd/index.ts";
-import { BatchWriter, leaseChecker, type Write } from "../../../transfer/index.ts";
-import type { FlagSet } from "../../args/index.ts";
+import { BatchWriter, leaseChecker, TransferError, type Write } from "../../../transfer/index.ts";
+import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import type { Session } from "../session.ts";
 import { GrpcStore } from "../transfer/grpc-store.ts";
 import { differences } from "./compare-states.ts";
@@ -60,7 +60,11 @@ export async function writeAgain(
     else if (outcome === "gone") counts.expired++;
     else counts.conflicts++;
   });
-  for await (const write of lost) await writer.add([write]);
-  await writer.flush();
+  try {
+    for await (const write of lost) await writer.add([write]);
+    await writer.flush();
+  } catch (error) {
+    throw error instanceof TransferError ? new ExitError(ExitCode.error, error.message) : error;
+  }
   return { ...counts, transactions: writer.transactions, revision: writer.revision };
 }

@@ -1,5 +1,5 @@
 /** Gives the transfer module access to a cluster over etcd's API. */
-import { EtcdError, type RangeRequestInit, type RangeResponse } from "../../../api/index.ts";
+import { EtcdError, type RangeResponse } from "../../../api/index.ts";
 import { compareBytes, equalBytes, type KeyRange } from "../../../base/bytes.ts";
 import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../../transfer/etcd/index.ts";
 import {
@@ -12,11 +12,10 @@ import {
   type Transaction,
 } from "../../../transfer/index.ts";
 import { isLostAnswer, type Session } from "../session.ts";
+import { pageReader, type ReadRange } from "./page-reader.ts";
 
 /** etcd counts the whole range for every page, so a large range is read in windows of this many keys. */
 const WINDOW_KEYS = 10_000;
-
-type ReadRange = (request: RangeRequestInit) => Promise<RangeResponse>;
 
 /** The first part of a range, which ends before `end`. */
 interface Window extends KeyRange {
@@ -33,7 +32,7 @@ export class GrpcStore implements Store {
   /** `range` replaces the source of pages. */
   constructor(session: Session, range?: ReadRange) {
     this.#session = session;
-    this.#range = range ?? ((request) => session.client.kv.range(request, session.bounded));
+    this.#range = range ?? pageReader(session);
   }
 
   async readPage(request: PageRequest): Promise<Page> {
@@ -41,7 +40,8 @@ export class GrpcStore implements Store {
     const range = rangeOfPage(request);
     const pageOf = ({ kvs, header }: RangeResponse, hasMore: boolean): Page => ({
       records: kvs.map(recordOf),
-      revision: revision || header!.revision,
+      // A page that was ended early has no header, but was read no earlier than its latest write.
+      revision: revision || (header?.revision ?? Math.max(...kvs.map((kv) => kv.mod_revision))),
       hasMore,
     });
     if (this.#window !== undefined && startsInWindow(range, this.#window)) {
@@ -81,7 +81,7 @@ export class GrpcStore implements Store {
 
   failureOf(error: unknown): Failure | undefined {
     if (isLostAnswer(error)) return this.#hasConnected ? "unavailable" : undefined;
-    return error instanceof EtcdError ? failureOfMessage(error.message) : undefined;
+    return error instanceof EtcdError ? (failureOfMessage(error.message) ?? "rejected") : undefined;
   }
 
   sleep(ms: number): Promise<void> {

@@ -16,6 +16,8 @@ import { GrpcStore } from "./grpc-store.ts";
 import { type KeyFormat, keyCountText, planText, reportJson, resultText } from "./report-text.ts";
 
 const PROGRESS_MS = 2000;
+/** Exit status of a transfer that ran to its end, but skipped keys without being told to. */
+const SKIPPED_STATUS = 7;
 const INTERRUPTED_STATUS = 130;
 
 /** Runs `work` in a session that reports errors in one line, and does not log the attempts that it recovers from. */
@@ -100,10 +102,13 @@ export async function runTransfer(
     stdout.write(isJson ? reportJson(plan, result) : resultText(plan, result, format));
   };
   const { counts } = await apply(session, store, plan, print);
-  if (counts.changed > 0) {
-    const reason = `concurrent writes affected ${keyCountText(counts.changed)}`;
-    throw new ExitError(ExitCode.error, `${reason}; run the command again to include them`);
-  }
+  const { changed, gone } = counts;
+  const reasons = [
+    changed > 0 &&
+      `concurrent writes affected ${keyCountText(changed)}; run the command again to include them`,
+    gone > 0 && `skipped ${keyCountText(gone)} because of a deletion or a missing lease`,
+  ].filter(Boolean);
+  if (reasons.length > 0) throw new ExitError(SKIPPED_STATUS, reasons.join("; "));
 }
 
 /** Applies a plan, and prints what was done even if it ends early. */
@@ -124,7 +129,7 @@ async function apply(
       applyTransfer(store, plan, { signal, onProgress }),
     );
   } catch (error) {
-    const doubt = isLostAnswer(error) ? ", and its last transaction may have been applied" : "";
+    const doubt = latest?.isInDoubt ? ", and its last transaction may have been applied" : "";
     context.io.stderr.write(
       `the ${plan.transfer.kind} is incomplete${doubt}; running the command again continues it\n`,
     );

@@ -71,7 +71,7 @@ for (const [kind, describe] of [
     test("a move with the revision of a preview leaves later writes alone", async () => {
       const { header } = await put("one", "1");
       await put("one", "2");
-      expect(await ctl(`move one two --yes --rev ${header.revision}`)).toMatch(/^1 .*concurrent/s);
+      expect(await ctl(`move one two --yes --rev ${header.revision}`)).toMatch(/^7 .*concurrent/s);
       expect(await ctl("move one two --yes")).toContain("moved 1 key in one transaction");
       expect([await dump("one"), await dump("two")]).toEqual([{}, { "": ["2", 0n] }]);
     });
@@ -116,6 +116,11 @@ for (const [kind, describe] of [
       await ctl(`export e/0 ${path}.link`);
       expect(readFileSync(path, "utf8")).toContain('"later"');
       expect(readdirSync(member.directory).filter((name) => name.endsWith(".part"))).toEqual([]);
+    });
+
+    test("an import that skips a key has its own exit status", async () => {
+      const line = '{"key":"leased","value":"","lease":"1f"}';
+      expect(await ctl("import - --no-header --yes", line)).toMatch(/^7 .*missing lease/s);
     });
 
     test("search finds values, and a tree splits at colons", async () => {

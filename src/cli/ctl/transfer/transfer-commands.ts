@@ -20,6 +20,7 @@ import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf, NOW } from "../past/moment.ts";
 import { PastState } from "../past/past-state.ts";
 import { withInputFile, writeWholeFile } from "./files.ts";
 import { GrpcStore } from "./grpc-store.ts";
+import { pageReader } from "./page-reader.ts";
 import { keyCountText } from "./report-text.ts";
 import {
   interruptibly,
@@ -146,7 +147,8 @@ export const exportCommand: Command<ControlContext> = {
     const moment = at === "" ? NOW : momentOf("at", at, context.clock.wallMs());
     await withTransferSession(context, flags, async (session) => {
       const state = await PastState.open(session, flags, moment);
-      const store = new GrpcStore(session, (request) => state.range(request));
+      const readPage = pageReader(session);
+      const store = new GrpcStore(session, (request) => state.range(request, readPage));
       const printProgress = progressPrinter(context);
       let summary = "";
       async function* texts(signal?: AbortSignal): AsyncGenerator<string, void, void> {

@@ -1,0 +1,53 @@
+/** Reads pages of a limited size. A range is only limited by its number of keys, but a stream can end early. */
+import {
+  type EtcdError,
+  GrpcCode,
+  type KeyValue,
+  type RangeRequestInit,
+  type RangeResponse,
+} from "../../../api/index.ts";
+import type { Session } from "../session.ts";
+
+/** Maximum number of keys that are read in one message, whatever their size. */
+const UNARY_KEYS_MAX = 16;
+/** A page ends with the chunk that reaches this size. */
+const PAGE_BYTES_MAX = 4 << 20;
+
+export type ReadRange = (request: RangeRequestInit) => Promise<RangeResponse>;
+
+/** A page that ends early has neither a header nor a count. */
+export function pageReader(session: Session): ReadRange {
+  let hasStreams = true;
+  return async (request) => {
+    if (hasStreams && (request.limit ?? 0) > UNARY_KEYS_MAX && !request.keys_only) {
+      try {
+        return await streamPage(session, request);
+      } catch (error) {
+        const { code } = error as EtcdError;
+        // RangeStream came with etcd 3.7. An expired token is renewed by the call below.
+        if (code === GrpcCode.Unimplemented) hasStreams = false;
+        else if (code !== GrpcCode.Unauthenticated && code !== GrpcCode.InvalidArgument)
+          throw error;
+      }
+    }
+    return session.client.kv.range(request, session.bounded);
+  };
+}
+
+async function streamPage(
+  { client, bounded }: Session,
+  request: RangeRequestInit,
+): Promise<RangeResponse> {
+  const kvs: KeyValue[] = [];
+  let bytes = 0;
+  for await (const { range_response: chunk } of client.kv.rangeStream(request, bounded)) {
+    for (const kv of chunk?.kvs ?? []) {
+      kvs.push(kv);
+      bytes += kv.key.length + kv.value.length;
+    }
+    // Only the last chunk has a header.
+    if (chunk?.header !== undefined) return { ...chunk, kvs };
+    if (bytes >= PAGE_BYTES_MAX) break;
+  }
+  return { header: undefined, kvs, more: true, count: 0 };
+}
