@@ -122,6 +122,24 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
   return { severity: "fault", what, remedy };
 }
 
+function shortfallText(alive: number, all: number): string {
+  return `Only ${alive} of ${all} voters answer, and a write needs ${Math.floor(all / 2) + 1}.`;
+}
+
+export function lostQuorumFinding(alive: number, all: number): Finding {
+  const what = `As seen from here, the cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
+  const remedy =
+    "Start the other members, or repair the network: behind a partition they may still accept " +
+    "writes. Only if you have confirmed that they are permanently lost, restore one member with " +
+    "cairn util snapshot restore FILE, or start it with --force-new-cluster";
+  return { severity: "fault", what, remedy };
+}
+
+export function noLeaderFinding(subject: string): Finding {
+  const what = `${subject} has no leader and rejects writes.`;
+  return { severity: "fault", what, remedy: CHECK_PEER_URLS };
+}
+
 const quorum: ClusterCheck = {
   name: "quorum",
   question: "Can the cluster write, and would it after one more failure?",
@@ -132,25 +150,17 @@ const quorum: ClusterCheck = {
     const knowsLeader = reporting(facts).some(({ report }) => report.leader !== 0n);
     if (alive < needed) {
       if (facts.hasQuorum === true) return [];
-      const count = `Only ${alive} of ${all} voters answer, and a write needs ${needed}.`;
       // The status may have come from an isolated member, while another one follows a leader.
       if (facts.hasQuorum === null || knowsLeader) {
-        const what = `The cluster has not confirmed that it accepts writes. ${count}`;
+        const what = `The cluster has not confirmed that it accepts writes. ${shortfallText(alive, all)}`;
         const remedy = "Check again in a few seconds, and from the machine of another member.";
         return [{ severity: "fault", what, remedy }];
       }
-      const what = `As seen from here, the cluster has lost quorum and rejects writes. ${count}`;
-      const remedy =
-        "Start the other members, or repair the network: behind a partition they may still accept " +
-        "writes. Only if you have confirmed that they are permanently lost, restore one member with " +
-        "cairn util snapshot restore FILE, or start it with --force-new-cluster";
-      return [{ severity: "fault", what, remedy }];
+      return [lostQuorumFinding(alive, all)];
     }
     if (facts.hasQuorum === false && !knowsLeader) {
       const leaderless = reporting(facts).filter(({ isLearner }) => !isLearner).length;
-      const subject = leaderless >= needed ? "The cluster" : "The member that answered";
-      const what = `${subject} has no leader and rejects writes.`;
-      return [{ severity: "fault", what, remedy: CHECK_PEER_URLS }];
+      return [noLeaderFinding(leaderless >= needed ? "The cluster" : "The member that answered")];
     }
     if (alive > needed || all < 3) return [];
     const condition = facts.downIds === null ? "if the rest are down, " : "";

@@ -1,4 +1,9 @@
-export { CLUSTER_CHECKS, isSpaceScarce } from "./cluster-checks.ts";
+export {
+  CLUSTER_CHECKS,
+  isSpaceScarce,
+  lostQuorumFinding,
+  noLeaderFinding,
+} from "./cluster-checks.ts";
 export {
   type ArchiveReport,
   type ClusterFacts,

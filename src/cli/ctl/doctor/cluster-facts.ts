@@ -74,7 +74,8 @@ async function downIdsOf(
     const { status, text } = await memberPage(session, endpoint, "/cluster");
     if (status !== 200) continue;
     const { members: seen } = JSON.parse(text) as ClusterOverview;
-    const running = seen.filter(({ isReachable }) => isReachable).map(({ id }) => id);
+    // A frozen member keeps its connections for a while, so only a member that reported its state is running.
+    const running = seen.filter(({ version }) => version !== undefined).map(({ id }) => id);
     return members.map(({ id }) => id).filter((id) => !running.includes(hexId(id)));
   }
   return null;

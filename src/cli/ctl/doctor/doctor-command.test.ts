@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { GrpcCode, type StatusResponse } from "../../../api/index.ts";
 import { type FakeCall, FakeMember } from "../../../client/testing/fake-member.ts";
+import { runControl } from "../run-control.ts";
 import { runOurs } from "../testing/reference-program.ts";
 import { reportOf } from "./cluster-facts.ts";
 import { MetricsPage } from "./metrics-page.ts";
@@ -51,6 +52,44 @@ test.each([
   await fake.stop();
   expect(stdout).toStartWith(`BROKEN  The login failed: ${message}.\n        Name a user`);
   expect(code).toBe(1);
+});
+
+/** Runs the doctor against a fake member with one HTTP page. */
+async function doctorWithPage(path, page, onRequest, flags = []) {
+  const fake = await FakeMember.start(onRequest);
+  const pages = spyOn(globalThis, "fetch").mockImplementation(async (url) =>
+    url.endsWith(path) ? new Response(page) : new Response("", { status: 404 }),
+  );
+  try {
+    let text = "";
+    const output = { write: (data) => (text += data) };
+    const args = ["doctor", "--dial-timeout=100ms", "--endpoints", fake.endpoint, ...flags];
+    await runControl(args, {}, { stdin: new Blob([]).stream(), stdout: output, stderr: output });
+    return text;
+  } finally {
+    pages.mockRestore();
+    await fake.stop();
+  }
+}
+
+test.each([
+  ["/status", '{"hasLeader":false,"voters":3,"connectedVoters":1}', "lost quorum"],
+  ["/metrics", "etcd_server_has_leader 0", "has no leader"],
+])("a login that fails without a quorum is explained by %s", async (path, page, expected) => {
+  const timeOut = (_name, _request, call) => call.finish(GrpcCode.DeadlineExceeded, "timed out");
+  const text = await doctorWithPage(path, page, timeOut, ["--user=root:1"]);
+  expect(text).toContain(expected);
+  expect(text).not.toContain("login failed");
+});
+
+test("a member that is connected to its peers but does not respond is not running", async () => {
+  const page = JSON.stringify({ members: [{ id: "1", isReachable: true }] });
+  const text = await doctorWithPage("/cluster", page, (name, _request, call) => {
+    if (name === "Status") return call.finish(GrpcCode.Internal, "no response");
+    const clientURLs = [`http://${call.headers[":authority"]}`];
+    call.answer({ members: [{ ID: 1n, name: "m1", clientURLs }] });
+  });
+  expect(text).toContain("m1 does not answer");
 });
 
 test("a login that fails because of corruption advises a restore", async () => {

@@ -17,6 +17,7 @@ import { plainLine } from "../../output/plain-line.ts";
 import type { ControlContext } from "../context.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
 import { clusterFacts } from "./cluster-facts.ts";
+import { quorumFinding } from "./lost-quorum.ts";
 
 /** Exit code for risks without present faults, for scripts. */
 const EXIT_RISKS = 2;
@@ -66,7 +67,11 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
       return [asksLearner(session.endpoints)];
     if (error.code === GrpcCode.DataLoss) return [isCorrupt(errorText(error))];
     const isLoginFailure = !isLoggedIn && session.reached.size > 0;
-    if (isLoginFailure || !isLostAnswer(error)) return [loginFails(errorText(error))];
+    if (isLoginFailure || !isLostAnswer(error)) {
+      const [login, quorum] = [loginFails(errorText(error)), await quorumFinding(session)];
+      if (quorum === null) return [login];
+      return isLostAnswer(error) ? [quorum] : [quorum, login];
+    }
     return [
       nobodyAnswers(
         session.endpoints,

@@ -1,0 +1,32 @@
+/** Recognizes a lost quorum without a login, which itself needs a quorum. */
+import type { MemberStatus } from "../../../api/answers/index.ts";
+import { lostQuorumFinding, type NamedFinding, noLeaderFinding } from "../../../doctor/index.ts";
+import { memberPage } from "../member-page.ts";
+import type { Session } from "../session.ts";
+import { MetricsPage } from "./metrics-page.ts";
+
+type View = Pick<MemberStatus, "hasLeader"> & Partial<MemberStatus>;
+
+/** Returns null if an endpoint knows a leader and may have a quorum, or if none reports its state. */
+export async function quorumFinding(session: Session): Promise<NamedFinding | null> {
+  const views = await Promise.all(session.endpoints.map((endpoint) => viewOf(session, endpoint)));
+  const findings = views.filter((view) => view !== null).map(findingOf);
+  return findings.includes(null) ? null : (findings[0] ?? null);
+}
+
+function findingOf({ hasLeader, voters, connectedVoters = 0 }: View): NamedFinding | null {
+  if (voters !== undefined && 2 * connectedVoters <= voters) {
+    return { check: "quorum", ...lostQuorumFinding(connectedVoters, voters) };
+  }
+  return hasLeader ? null : { check: "quorum", ...noLeaderFinding("The member that answered") };
+}
+
+async function viewOf(session: Session, endpoint: string): Promise<View | null> {
+  const { status, text } = await memberPage(session, endpoint, "/status");
+  if (status === 200 && text.includes('"connectedVoters"')) return JSON.parse(text) as MemberStatus;
+  if (status === 0) return null;
+  // etcd and older releases have no /status.
+  const metrics = new MetricsPage((await memberPage(session, endpoint, "/metrics")).text);
+  const hasLeader = metrics.value("etcd_server_has_leader");
+  return hasLeader === null ? null : { hasLeader: hasLeader === 1 };
+}
