@@ -163,21 +163,39 @@ describeInBrowser("the console's editor", (browser) => {
     });
   });
 
-  test("a draft is hidden from other users, and logging out discards it after a confirmation", async () => {
+  test("a new key keeps its time to live if it overwrites another", async () => {
+    await writeKeys(member.url, [["notes/taken", "old"]]);
+    await using tab = await openTab(browser(), member.url);
+    const { page, press } = tab;
+    await tab.open("/keys?prefix=notes/&new");
+    await page.locator("input[name=name]:focus").fill("notes/taken");
+    await page.getByLabel("Time to live").fill("1h");
+    await page.getByLabel("Value").fill("mine");
+    await press("Save");
+    await tab.see("makes it expire after 1h");
+    await press("Overwrite with mine");
+    await page.waitForURL("**/keys?key=notes/taken");
+    expect(await read("notes/taken")).toMatchObject({ value: "mine", lease: expect.any(String) });
+  });
+
+  test("a draft is discarded if another user logs in, or after a confirmed logout", async () => {
     await limitAccess(member.url);
     await using tab = await openTab(browser(), member.url);
     const { page, press, see } = tab;
     await tab.open("/keys?key=config/shop/banner&edit");
     await tab.logIn("ann", "word");
     await page.locator("textarea:focus").fill("written by ann");
-    await page.evaluate(() => sessionStorage.removeItem("cairn-session"));
-    await page.reload();
-    await see("Your unsaved drafts are kept");
-    await tab.logIn("root", "secret");
-    expect(await page.locator("textarea:focus").inputValue()).toBe("Free shipping until Sunday");
-    await press("Log out");
-    await tab.logIn("ann", "word");
-    expect(await page.locator("textarea:focus").inputValue()).toBe("written by ann");
+    const logInAgain = async (user: string, password: string) => {
+      await page.evaluate(() => sessionStorage.removeItem("cairn-session"));
+      await page.reload();
+      await see("Your unsaved drafts are kept");
+      await tab.logIn(user, password);
+      return page.locator("textarea:focus").inputValue();
+    };
+    expect(await logInAgain("ann", "word")).toBe("written by ann");
+    expect(await logInAgain("root", "secret")).toBe("Free shipping until Sunday");
+    expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain("by ann");
+    await page.locator("textarea:focus").fill("written by root");
     await press("Log out");
     await tab.checkView("log-out");
     await press("Discard and log out");

@@ -183,11 +183,13 @@ describeInBrowser("the console's operations on many keys", (browser) => {
     );
     await press("Import 2 keys");
     await see("database space exceeded");
+    await see("Failed: 0 of 2 keys imported.");
+    expect(await page.getByText("may have been applied").count()).toBe(0);
     await press("Close");
     expect(await page.getByLabel("Export file").inputValue()).toEndWith(name);
     await press("Preview");
     await press("Import 2 keys");
-    await see("2 keys imported");
+    await see("2 keys imported in 1 transaction.");
     expect(await valuesOf("pictures/")).toEqual(await valuesOf("images/"));
   });
 

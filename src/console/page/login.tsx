@@ -23,7 +23,9 @@ export function Login() {
     <form ref={form} class="login" onSubmit={submit}>
       <h1>Log in</h1>
       <p>Authentication is enabled. The console shows what your roles permit.</p>
-      {hasDrafts() && <p class="caution">Your unsaved drafts are kept until you log in again.</p>}
+      {hasDrafts() && (
+        <p class="caution">Your unsaved drafts are kept, unless another user logs in here.</p>
+      )}
       <label>
         User
         <input name="name" autocomplete="username" required autofocus />

@@ -1,6 +1,6 @@
 /** Answers of the API for people. */
 import {
-  type EtcdError,
+  EtcdError,
   errCompacted,
   errRequestTooLarge,
   GrpcCode,
@@ -73,4 +73,20 @@ export function numbersOf({ lease, ...numbers }: KeyValue) {
     version: numbers.version,
     ...(lease === 0n ? {} : { lease: lease.toString(16) }),
   };
+}
+
+/** Codes of errors after which a write is known not to have been applied. */
+const REJECTION_CODES: readonly number[] = [
+  GrpcCode.InvalidArgument,
+  GrpcCode.NotFound,
+  GrpcCode.PermissionDenied,
+  GrpcCode.ResourceExhausted,
+  GrpcCode.Unauthenticated,
+];
+
+/** Returns whether a write that failed with this error was certainly not applied. */
+export function isRejection(error: unknown): boolean {
+  return (
+    error instanceof Refusal || (error instanceof EtcdError && REJECTION_CODES.includes(error.code))
+  );
 }

@@ -2,26 +2,12 @@
  * Writes a key with a time to live. A repeated write renews the key's lease, so a heartbeat does not leave a lease
  * behind for each beat. Revoking the previous lease instead could delete a key that somebody has just attached to it.
  */
-import {
-  EtcdError,
-  errLeaseExist,
-  errLeaseNotFound,
-  errPermissionDenied,
-  GrpcCode,
-} from "../../api/index.ts";
+import { errLeaseExist, errLeaseNotFound, errPermissionDenied } from "../../api/index.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { renewLease } from "../../client/index.ts";
-import { Refusal } from "./answers.ts";
+import { isRejection } from "./answers.ts";
 import { changeIf } from "./conditions.ts";
 import type { Call } from "./operation.ts";
-
-/** Codes of errors after which a write is known not to have been applied. */
-const REJECTION_CODES: readonly number[] = [
-  GrpcCode.InvalidArgument,
-  GrpcCode.PermissionDenied,
-  GrpcCode.ResourceExhausted,
-  GrpcCode.Unauthenticated,
-];
 
 interface Lease {
   readonly ID: bigint;
@@ -56,10 +42,7 @@ export async function putExpiring(
     return { revision: await write(lease.ID), lease };
   } catch (error) {
     // After a timeout the key may have the lease. A lease that is not revoked expires by itself.
-    const isRejected =
-      error instanceof Refusal ||
-      (error instanceof EtcdError && REJECTION_CODES.includes(error.code));
-    if (isRejected) await client.lease.leaseRevoke({ ID: lease.ID }).catch(() => {});
+    if (isRejection(error)) await client.lease.leaseRevoke({ ID: lease.ID }).catch(() => {});
     throw error;
   }
 }

@@ -29,7 +29,8 @@ import { EncodedCalls } from "./member-calls.ts";
 import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
-import { checked, checkHeaders, namedIn } from "./request-parts.ts";
+import { checked, checkHeaders, checkUnusedBody, namedIn } from "./request-parts.ts";
+import { ResentWrites } from "./resent-writes.ts";
 import { transferOperations } from "./transfers.ts";
 import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
@@ -99,6 +100,7 @@ export function restPart(options: RestOptions): Part {
 class Rest {
   readonly #options: RestOptions;
   readonly #users: Users;
+  readonly #resentWrites = new ResentWrites();
   /** Ends when the last work that runs alone has ended. */
   #lastAlone: Promise<unknown> = Promise.resolve();
 
@@ -135,13 +137,19 @@ class Rest {
     const memory = new ResponseMemory(info.answers, signal);
     const held = new HeldBytes(info.requests);
     const call = { request, signal, name, query, member, policy, memory, run, runAlone };
-    let body: Uint8Array | null = operation.body === undefined ? EMPTY_BYTES : null;
+    const hasBody =
+      operation.body !== undefined ||
+      (method !== "GET" && Number(request.headers.get("content-length")) > 0);
+    let body: Uint8Array | null = hasBody ? null : EMPTY_BYTES;
     try {
       const response = await this.#users.serve(request, info, async (client, context) => {
         body ??= await this.#bodyOf(request, context, held, run);
+        if (hasBody && operation.body === undefined) checkUnusedBody(operation, body);
         const encoded = new EncodedCalls(this.#options, context, memory, signal);
         const caller = topCaller(context, info);
-        return operation.run({ ...call, body, client, encoded, caller } as never);
+        const parts = { ...call, body, client, encoded, caller } as never;
+        if (!isFromConsole || method === "GET") return operation.run(parts);
+        return this.#resentWrites.run(request, () => operation.run(parts));
       });
       // Nobody reads the body.
       if (request.method === "HEAD") isOver.abort();

@@ -176,28 +176,28 @@ function acceptsJson(headers: Headers): boolean {
   return ranges.some((each) => each.includes("application/json") && !/;\s*q=0\.?0*\s*$/.test(each));
 }
 
-/** Rejects parameters and headers that the chosen kind of read would ignore. */
+/** Rejects parameters and headers without which the chosen kind of read would have a wrong result. */
 function checkReadOptions(query: Readonly<Record<string, unknown>>, headers: Headers): void {
   const has = (name: string): boolean => query[name] !== undefined;
   const kinds = ["list", "tree", "history"].filter(has);
-  if (kinds.length > 1) throw new Refusal(400, `${kinds.join(" and ")} exclude each other`);
+  if (has("history") && kinds.length > 1) {
+    throw new Refusal(400, `${kinds.join(" and ")} exclude each other`);
+  }
   if (kinds.length > 0 && headers.has("if-match")) {
     throw new Refusal(400, "If-Match is only supported for single keys");
   }
-  const isMany = has("list") || has("tree");
-  const ofList = ["contains", "search", "exact"].find(has);
+  const ofList = (has("tree") ? ["contains", "search", "exact"] : ["search", "exact"]).find(has);
   if (ofList !== undefined && !has("list")) throw new Refusal(400, `${ofList} needs list`);
-  if (has("ignore-case") && !has("contains") && !has("search")) {
+  if (has("ignore-case") && !(has("list") && (has("contains") || has("search")))) {
     throw new Refusal(400, "ignore-case needs contains or search");
   }
-  if (has("separator") && !has("tree")) throw new Refusal(400, "separator needs tree");
+  if (has("separator") && (!has("tree") || has("list")))
+    throw new Refusal(400, "separator needs tree");
   const partial = ["keys", "limit", "after"].find(has);
   if (query.list === "export" && partial !== undefined) {
     throw new Refusal(400, `list=export and ${partial} exclude each other`);
   }
-  if (has("keys") && !isMany) throw new Refusal(400, "keys needs list");
-  if (has("after") && !isMany) throw new Refusal(400, "after needs list or tree");
-  if (has("decode") && isMany) throw new Refusal(400, "decode is only for single keys");
+  if (has("after") && has("history")) throw new Refusal(400, "after needs list or tree");
 }
 
 /** Deletes the keys of a prefix unless one of them was created after the revision. */

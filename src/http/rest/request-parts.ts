@@ -10,8 +10,11 @@ import type { Operation } from "./operation.ts";
 /** Maximum number of parameters of a request. No operation has half as many. */
 const PARAMETERS_MAX = 64;
 
-/** Maximum size of a body that an operation without one ignores. Some clients always send `{}` or `null`. */
-const PLACEHOLDER_BYTES_MAX = 4;
+/** Number of bytes of an unused body that are searched for parameters. */
+const UNUSED_BODY_BYTES = 4096;
+/** Values of Content-Encoding that leave the bytes as they are. Some clients name a character set there. */
+const NO_ENCODING =
+  /^(?:identity|none|binary|[78]bit|utf-?\d+(?:[bl]e)?|(?:us-)?ascii|latin-?1|iso-?8859-\d+|(?:windows-|cp)\d+)?$/i;
 /** An escape in a JSON string. The group matches a surrogate without its partner. */
 const ESCAPE = /\\(?:ud[89ab]..\\ud[c-f]|(ud[89a-f])|.)/gi;
 
@@ -69,20 +72,26 @@ export function checkHeaders(operation: Operation, headers: Headers): void {
       throw new Refusal(400, `${name} is only supported for single keys`);
     }
   }
-  if (operation.body === undefined) {
-    const hasBody = Number(headers.get("content-length")) > PLACEHOLDER_BYTES_MAX;
-    if (!hasBody || operation.method === "GET") return;
-    throw new Refusal(400, "this request takes no body: put its parameters into the URL");
-  }
+  if (operation.body === undefined) return;
   if (headers.has("content-range")) {
     throw new Refusal(400, "Content-Range is not supported: send the whole body");
   }
-  if (!/^(?:identity)?$/i.test(headers.get("content-encoding") ?? "")) {
+  if (!NO_ENCODING.test(headers.get("content-encoding") ?? "")) {
     const message = "Content-Encoding is not supported: without it, the body is taken as it is";
     throw new Refusal(415, message, { "Accept-Encoding": "identity" });
   }
   if (/^multipart\/form-data\b/i.test(headers.get("content-type") ?? "")) {
     throw new Refusal(415, "forms are not supported: send the content as the body (curl -T FILE)");
+  }
+}
+
+/** An operation that takes no body ignores one, unless it names a parameter, which would have no effect there. */
+export function checkUnusedBody({ query }: Operation, body: Uint8Array): void {
+  const words = latin1Text(body.subarray(0, UNUSED_BODY_BYTES))
+    .toLowerCase()
+    .split(/[^\w-]+/);
+  if (words.some((word) => Object.hasOwn(query.shape, word))) {
+    throw new Refusal(400, "this request takes no body: put its parameters into the URL");
   }
 }
 

@@ -408,9 +408,36 @@ test("a write whose headers or parameters would be ignored is rejected", async (
     expect(await text(line, headers, txn)).toStartWith(`${status} `);
   }
   expect(await text("GET /kv/a")).toBe("200 old");
-  for (const query of ["tree&contains=x", "list&history", "list&decode", "after=a"]) {
+  for (const query of ["tree&contains=x", "list&history", "history&after=a"]) {
     expect(await text(`GET /kv/a?${query}`)).toStartWith("400 ");
   }
+});
+
+test("parts of a request that cannot change its result are ignored", async () => {
+  const { text } = setup();
+  expect(await text("PUT /kv/a", { "content-encoding": "UTF-8" }, "v")).toStartWith("200 ");
+  for (const query of ["keys", "after=a", "contains=a"]) {
+    expect(await text(`GET /kv/a?${query}`)).toBe("200 v");
+  }
+  for (const query of ["list&decode", "list&tree"]) {
+    expect(await text(`GET /kv/?${query}`)).toBe("200 a\n");
+  }
+  for (const [i, body] of ["null\n", "{ }\r\n", "worker 7"].entries()) {
+    const headers = { "content-length": String(body.length) };
+    expect(await text(`POST /locks/${i}`, headers, body)).toStartWith("200 ");
+  }
+});
+
+test("a write that a browser resends for the console runs only once", async () => {
+  const { ask, text } = setup(undefined, undefined, false);
+  const from = (id) => ({ "x-requested-with": "console", "x-console-write": id.repeat(32) });
+  const create = () => text("PUT /kv/a", { ...from("1"), "if-none-match": "*" }, "v");
+  const remove = () => text("DELETE /kv/a", { ...from("2"), "if-match": "2" });
+  const responses = [await create(), await remove()];
+  expect(responses).toEqual(['200 {"revision":2}\n', '200 {"deleted":1,"revision":3}\n']);
+  expect([await create(), await remove()]).toEqual(responses);
+  expect((await ask("PUT /kv/a", from("1"), "v")).headers.get("content-length")).toBe("15");
+  expect(await text("GET /kv/a")).toStartWith("404 ");
 });
 
 test("a transaction is read as UTF-8, with or without a byte order mark", async () => {
@@ -543,7 +570,6 @@ test("no condition, character or parameter of a request is dropped silently", as
   const refusing = { accept: "application/json;q=0, text/plain" };
   expect(await text("GET /kv/a", refusing)).toBe("200 😀\\ud83d");
   expect(await text("GET /kv/a", { accept: "Application/JSON;q=0.5" })).toContain('"revision"');
-  expect(await text("GET /kv/a?history&keys")).toStartWith("400 ");
   expect(await text("GET /leases", { "if-match": "1" })).toStartWith("400 ");
   const post = (line, body) => text(line, { "content-length": `${body.length}` }, body);
   expect(await post("POST /locks/a", "ttl=5s")).toStartWith("400 ");

@@ -8,6 +8,8 @@ interface ConflictProps {
   readonly base: Base | null;
   /** Current state of the key; null if it was deleted. */
   readonly theirs: Entry | null;
+  /** Time to live that overwriting gives the key, or "". */
+  readonly ttl: string;
   readonly isBusy: boolean;
   readonly onOverwrite: () => void;
   /** Null if the editor cannot show their value. */
@@ -15,7 +17,7 @@ interface ConflictProps {
 }
 
 /** Shows the change that made a save fail, and the ways to resolve the conflict. */
-export function Conflict({ base, theirs, isBusy, onOverwrite, onUseTheirs }: ConflictProps) {
+export function Conflict({ base, theirs, ttl, isBusy, onOverwrite, onUseTheirs }: ConflictProps) {
   const section = useRef<HTMLElement>(null);
   useEffect(() => {
     section.current!.scrollIntoView({ block: "nearest" });
@@ -29,6 +31,7 @@ export function Conflict({ base, theirs, isBusy, onOverwrite, onUseTheirs }: Con
         and you can continue to edit it.
       </p>
       {change}
+      {theirs !== null && <LeaseNote base={base} theirs={theirs} ttl={ttl} />}
       <div class="actions">
         {onUseTheirs !== null && (
           <button type="button" disabled={isBusy} onClick={onUseTheirs}>
@@ -55,7 +58,6 @@ function TheirChange({ base, theirs }: Pick<ConflictProps, "base" | "theirs">) {
       <p class="note">The key had a lease. If you create it again, it will not expire.</p>
     );
   }
-  const lease = theirs.lease === undefined ? "no lease" : `lease ${theirs.lease}`;
   return (
     <>
       <h2>{base === null ? "Existing value" : "Their change"}</h2>
@@ -64,9 +66,21 @@ function TheirChange({ base, theirs }: Pick<ConflictProps, "base" | "theirs">) {
       ) : (
         <p class="note">The value is binary.</p>
       )}
-      {theirs.lease !== base?.lease && (
-        <p class="note">The key now has {lease}. Overwriting the value does not change that.</p>
-      )}
     </>
+  );
+}
+
+function LeaseNote({
+  base,
+  theirs,
+  ttl,
+}: Pick<ConflictProps, "base" | "ttl"> & { readonly theirs: Entry }) {
+  if (ttl === "" && theirs.lease === base?.lease) return null;
+  const lease = theirs.lease === undefined ? "no lease" : `lease ${theirs.lease}`;
+  const effect = ttl === "" ? "does not change that" : `makes it expire after ${ttl}`;
+  return (
+    <p class="note">
+      The key now has {lease}. Overwriting the value {effect}.
+    </p>
   );
 }

@@ -6,7 +6,7 @@ import { keyAddress } from "../parts/key-link.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
 import { type Base, type Draft, discardDraft, findDraft, keepDraft } from "../state/drafts.ts";
-import { type KeyName, nameOfText } from "../state/key-name.ts";
+import { type KeyName, nameOfInput } from "../state/key-name.ts";
 import { type Entry, readEntry } from "../state/keys.ts";
 import { Problem } from "../state/requests.ts";
 import { type Seen, writeKey } from "../state/writes.ts";
@@ -49,7 +49,7 @@ type Obstacle =
 async function save(key: KeyName, draft: Draft, seen: Seen | null): Promise<Obstacle | null> {
   const value = withLineEndsOf(draft.base?.value ?? "", draft.text)!;
   try {
-    await writeKey(key, value, seen, { ttl: seen === null ? draft.ttl.trim() : "" });
+    await writeKey(key, value, seen, { ttl: draft.ttl.trim() });
     return null;
   } catch (error) {
     if (!(error instanceof Problem) || error.status !== PRECONDITION_FAILED) throw error;
@@ -104,7 +104,7 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
   };
 
   const { isBusy, problem, run } = useAction(async (seen: Seen | null, isJsonChecked: boolean) => {
-    const key = name ?? nameOfText(draft.name);
+    const key = name ?? nameOfInput(draft.name);
     if (key === "") throw new Error("A key needs a name.");
     const wasJson = base !== null && looksLikeJson(base.value) && jsonError(base.value) === null;
     const error = wasJson && isJsonChecked ? jsonError(draft.text) : null;
@@ -190,6 +190,7 @@ export function EditorForm({ name, initial, back }: EditorFormProps) {
         <Conflict
           base={base}
           theirs={obstacle.theirs}
+          ttl={draft.ttl.trim()}
           isBusy={isBusy}
           onOverwrite={() => run(obstacle.theirs, true)}
           onUseTheirs={theirs === null ? null : takeTheirs}

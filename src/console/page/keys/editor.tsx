@@ -2,7 +2,7 @@
 import { keyAddress, prefixAddress } from "../parts/key-link.tsx";
 import { Shown } from "../parts/states.tsx";
 import { findDraft } from "../state/drafts.ts";
-import { type KeyName, textOfName } from "../state/key-name.ts";
+import { inputOfName, type KeyName, textOfName } from "../state/key-name.ts";
 import { readEntry } from "../state/keys.ts";
 import { useData } from "../state/use-data.ts";
 import { baseOf, draftOf, EditorForm } from "./editor-form.tsx";
@@ -30,6 +30,6 @@ export function Editor({ name }: { readonly name: KeyName }) {
 
 export function NewKey({ prefix }: { readonly prefix: KeyName }) {
   const id = prefixAddress(prefix, { new: "" });
-  const initial = findDraft(id) ?? draftOf(id, textOfName(prefix), null);
+  const initial = findDraft(id) ?? draftOf(id, inputOfName(prefix), null);
   return <EditorForm name={null} initial={initial} back={prefixAddress(prefix)} />;
 }

@@ -4,7 +4,7 @@
  */
 import { looksSensitive } from "../text/sensitive.ts";
 import { ROOT } from "./address.ts";
-import { session, useSession } from "./session.ts";
+import { onSessionChange, session, useSession } from "./session.ts";
 import { createStore } from "./store.ts";
 import type { Seen } from "./writes.ts";
 
@@ -37,6 +37,15 @@ export interface KeptDraft extends Draft {
 const STORAGE_PREFIX = `cairn-draft ${ROOT} `;
 
 const store = createStore<readonly KeptDraft[]>(storedDrafts());
+
+// Drafts contain stored values, which the next user of the tab may not be allowed to read.
+onSessionChange(() => {
+  if (session().user === null) return;
+  for (const draft of store.get()) {
+    if (!isOwn(draft)) remove(draft);
+    else if (draft.user === null) keepDraft(draft);
+  }
+});
 
 function storedDrafts(): KeptDraft[] {
   try {
@@ -79,7 +88,10 @@ export function keepDraft(draft: Draft): void {
 
 export function discardDraft(id: string): void {
   const draft = findDraft(id);
-  if (draft === undefined) return;
+  if (draft !== undefined) remove(draft);
+}
+
+function remove(draft: KeptDraft): void {
   if (draft.survivesReload) sessionStorage.removeItem(storageKey(draft));
   store.set(store.get().filter((other) => other !== draft));
 }

@@ -3,7 +3,9 @@ import {
   bytesOfJson,
   bytesOfName,
   childOf,
+  inputOfName,
   nameOfBytes,
+  nameOfInput,
   nameOfText,
   parentOf,
   textOfName,
@@ -24,6 +26,13 @@ test("any bytes come back from a name, and none is lost in an address", () => {
 test("a name is shown as text, and bytes that are none by their digits", () => {
   expect(textOfName("%C3%BC%20b")).toBe("ü b");
   expect(textOfName("a%FF")).toBe("a\\xff");
+});
+
+test("any name survives an input field", () => {
+  const names = ["b%FF", "a%0Ab%0D%C2%85", "%5Cxff", "a%5Cb%25FF", "%C3%BC"];
+  const inputs = ["b\\xff", "a\\x0ab\\x0d\\xc2\\x85", "\\x5cxff", "a\\b%FF", "ü"];
+  expect(names.map(inputOfName)).toEqual(inputs);
+  expect(inputs.map(nameOfInput)).toEqual(names);
 });
 
 test("a slash in front belongs to the first part", () => {

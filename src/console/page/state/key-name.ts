@@ -55,7 +55,26 @@ export function exactText(bytes: Uint8Array): string | null {
 /** Returns the readable form, in which bytes that are no text are written as \xff. */
 export function textOfName(name: KeyName): string {
   const text = exactText(bytesOfName(name));
-  return text ?? name.replace(/%([0-9A-F]{2})/g, (_, digits) => `\\x${digits.toLowerCase()}`);
+  return text ?? hexEscaped(name);
+}
+
+function hexEscaped(name: KeyName): string {
+  return name.replace(/%([0-9A-F]{2})/g, (_, digits) => `\\x${digits.toLowerCase()}`);
+}
+
+/** Returns the text for an input field, with \xff for each byte that the field would not preserve. */
+export function inputOfName(name: KeyName): string {
+  const bytes = bytesOfName(name);
+  const escaped = (character: string): string => hexEscaped(nameOfText(character));
+  const text = exactText(bytes)?.replace(/\p{Cc}|\\(?=x[0-9a-fA-F]{2})/gu, escaped);
+  return text ?? hexEscaped(nameOfBytes(bytes));
+}
+
+/** Reads the text of an input field, in which \xff stands for a byte. */
+export function nameOfInput(text: string): KeyName {
+  return nameOfBytes(
+    bytesOfName(text.replaceAll("%", "%25").replace(/\\x([0-9a-fA-F]{2})/g, "%$1")),
+  );
 }
 
 /** Returns the prefix above a key or prefix, or "" at the top. A leading separator belongs to the first part. */

@@ -1,5 +1,6 @@
 /** Changes keys, each only if it is still in the state that the user has seen. */
 import type { JsonBytes } from "../../../api/answers/index.ts";
+import { writeIdHeader } from "../../../transfer/index.ts";
 import { bytesOfJson, type KeyName } from "./key-name.ts";
 import { getJson, Problem, sendWithTimeout } from "./requests.ts";
 import { createStore } from "./store.ts";
@@ -26,10 +27,16 @@ export function refreshKeys(): void {
   tellWrites();
 }
 
-async function change(path: string, options: RequestInit): Promise<Response> {
+async function change(
+  path: string,
+  options: RequestInit & { readonly headers: Record<string, string> },
+): Promise<Response> {
   writes++;
   try {
-    return await sendWithTimeout(path, options);
+    return await sendWithTimeout(path, {
+      ...options,
+      headers: { ...options.headers, ...writeIdHeader() },
+    });
   } catch (error) {
     const { isPassing, message } = error as Problem;
     if (!isPassing || REJECTED.test(message)) throw error;
@@ -56,7 +63,8 @@ export function mayWrite(): boolean {
 }
 
 /**
- * Writes a value. `seen` is null for a key that must not exist; only such a key gets a new lease.
+ * Writes a value. `seen` is null for a key that must not exist. An existing key keeps its lease, unless
+ * a time to live is given.
  */
 export async function writeKey(
   name: KeyName,
@@ -67,24 +75,31 @@ export async function writeKey(
   const headers: Record<string, string> =
     seen === null ? { "If-None-Match": "*" } : { "If-Match": String(seen.revision) };
   const lease = seen === null ? newLease : seen.lease;
-  const expiry = ttl ? `?ttl=${encodeURIComponent(ttl)}` : "";
-  const query = lease === undefined ? expiry : `?lease=${lease}`;
+  const leaseQuery = lease === undefined ? "" : `?lease=${lease}`;
+  const query = ttl ? `?ttl=${encodeURIComponent(ttl)}` : leaseQuery;
   await change(`/kv/${name}${query}`, { method: "PUT", headers, body: value });
 }
 
 /** Deletes a key. Returns the last revision in which it existed. */
 export function deleteKey(name: KeyName, { revision }: Seen): Promise<number> {
-  return deleted(`/kv/${name}`, { "If-Match": String(revision) });
+  return deleted(`/kv/${name}`, { "If-Match": String(revision) }, revision);
 }
 
 /** Deletes the keys below a prefix, unless one was created after the revision that the user has seen. */
 export function deletePrefix(prefix: KeyName, revision: number): Promise<number> {
-  return deleted(`/kv/${prefix}?prefix&seen=${revision}`, {});
+  return deleted(`/kv/${prefix}?prefix&seen=${revision}`, {}, revision);
 }
 
-async function deleted(path: string, headers: Record<string, string>): Promise<number> {
-  const { revision } = await (await change(path, { method: "DELETE", headers })).json();
-  return revision - 1;
+async function deleted(
+  path: string,
+  headers: Record<string, string>,
+  seen: number,
+): Promise<number> {
+  const { revision, deleted: count } = await (
+    await change(path, { method: "DELETE", headers })
+  ).json();
+  // If the keys were gone already, the previous revision may not have them either.
+  return count === 0 ? seen : revision - 1;
 }
 
 interface Before extends Seen {

@@ -34,10 +34,10 @@ function Running({ job: { title, verb, done, total } }: { readonly job: Job }) {
   );
 }
 
-function summaryOf({ state, verb, done, total, transactions }: Job): string {
+function summaryOf({ state, verb, done, total, transactions, isInDoubt }: Job): string {
   const part = `${countText(done)} of ${countOf(total, "key")} ${verb}`;
   if (state === "stopped") return `Stopped: ${part}.`;
-  if (state === "failed") return `Interrupted: at least ${part}.`;
+  if (state === "failed") return isInDoubt ? `Interrupted: at least ${part}.` : `Failed: ${part}.`;
   const count = done === total ? `${countOf(done, "key")} ${verb}` : part;
   return `${count} in ${countOf(transactions, "transaction")}.`;
 }
@@ -50,7 +50,7 @@ function Report({ job }: { readonly job: Job }) {
         <strong>{summaryOf(job)}</strong>
       </p>
       {error !== undefined && <ProblemNote text={error} />}
-      {state === "failed" && (
+      {state === "failed" && job.isInDoubt && (
         <p>The last transaction may have been applied without being confirmed.</p>
       )}
       {state !== "complete" && done < total && <p>{advice}</p>}

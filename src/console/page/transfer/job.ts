@@ -5,6 +5,7 @@
 import type { Store } from "../../../transfer/index.ts";
 import { goTo, ROOT } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
+import { onSessionChange, session } from "../state/session.ts";
 import { createStore } from "../state/store.ts";
 import { refreshKeys } from "../state/writes.ts";
 import { memberStore } from "./member-store.ts";
@@ -23,6 +24,8 @@ export interface Progress {
   readonly done: number;
   readonly transactions: number;
   readonly skipped: readonly KeyGroup[];
+  /** Whether one more transaction may have been applied without being confirmed. */
+  readonly isInDoubt: boolean;
   readonly note?: string | undefined;
 }
 
@@ -38,7 +41,7 @@ export interface JobDescription {
 }
 
 export interface Job extends JobDescription, Progress {
-  /** After `failed`, a transaction may have been applied that was not confirmed. */
+  readonly user: string | null;
   readonly state: "running" | "complete" | "stopped" | "failed";
   readonly error?: string;
 }
@@ -54,11 +57,17 @@ const STORAGE_KEY = `cairn-job ${ROOT}`;
 const current = createStore<Job | null>(interruptedJob());
 let stop = new AbortController();
 
+// A report names keys, which the next user of the tab may not be allowed to see.
+onSessionChange(() => {
+  const { user } = session();
+  if (user !== null && current.get()?.user !== user && !isJobRunning()) dismissJob();
+});
+
 function interruptedJob(): Job | null {
   try {
     const job: Job | null = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
     if (job?.state !== "running") return job;
-    return { ...job, state: "failed", error: "The page was reloaded or closed." };
+    return { ...job, state: "failed", isInDoubt: true, error: "The page was reloaded or closed." };
   } catch {
     return null;
   }
@@ -80,7 +89,8 @@ export async function runJob(description: JobDescription, work: Work): Promise<b
   stop = new AbortController();
   const { signal } = stop;
   const change = (fields: Partial<Job>): void => update({ ...current.get()!, ...fields });
-  update({ ...description, state: "running", done: 0, transactions: 0, skipped: [] });
+  const progress = { done: 0, transactions: 0, skipped: [], isInDoubt: false };
+  update({ ...description, ...progress, state: "running", user: session().user });
   try {
     await work(memberStore(signal), signal, change);
     change({ state: "complete" });

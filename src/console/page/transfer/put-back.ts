@@ -31,7 +31,12 @@ export function putKeysBack(
       if (++group.count <= EXAMPLES_MAX) group.examples.push({ to: nameOfBytes(key) });
     });
     const reportProgress = (): void =>
-      report({ done, transactions: writer.transactions, skipped: [changed, expired] });
+      report({
+        done,
+        transactions: writer.transactions,
+        isInDoubt: writer.isInDoubt,
+        skipped: [changed, expired],
+      });
     try {
       const selection = { key: bytesOfName(prefix), isPrefix: true };
       for await (const { records } of scan(store, selection, { revision })) {

@@ -76,6 +76,7 @@ export function runTransfer(plan: Plan): Promise<boolean> {
         report({
           done: affectedCount(plan, result),
           transactions: result.transactions,
+          isInDoubt: result.isInDoubt,
           skipped: groupsOf(plan, result, ["existing", "gone", "changed"]),
           note: result.isSnapshot
             ? undefined

@@ -12,7 +12,7 @@ import { useAction } from "../parts/action.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { NameText } from "../parts/key-link.tsx";
 import { OutageNote, ProblemNote } from "../parts/states.tsx";
-import { nameOfBytes, textOfName } from "../state/key-name.ts";
+import { bytesOfName, inputOfName, nameOfBytes, nameOfInput } from "../state/key-name.ts";
 import { countOf, countText } from "../text/format.ts";
 import { useJob } from "./job.ts";
 import { KeyGroups } from "./key-groups.tsx";
@@ -38,7 +38,7 @@ interface Options {
 export function TransferDialog({ kind, from, onClose }: TransferDialogProps) {
   const source = nameOfBytes(from.key);
   const [options, setOptions] = useState<Options>({
-    to: kind === "import" ? "" : textOfName(source),
+    to: kind === "import" ? "" : inputOfName(source),
     file: undefined,
     overwrite: false,
     dropLeases: false,
@@ -157,7 +157,7 @@ function showFile(input: HTMLInputElement | null, file: File | undefined): void 
 
 function transferOf(kind: Transfer["kind"], from: Selection, options: Options): Transfer {
   const { file, allowsBareLines, overwrite, dropLeases } = options;
-  const to = new TextEncoder().encode(options.to);
+  const to = bytesOfName(nameOfInput(options.to));
   if (kind !== "import") return { kind, from, to, overwrite, dropLeases };
   if (file === undefined) throw new Error("Choose a file to import.");
   const open = () => chunksOf(file);

@@ -23,7 +23,11 @@ type Ask = (
   body?: string | Uint8Array,
 ) => Promise<Response>;
 
-export function setup(world: MemberWorld = new MemberWorld().start(), messageBytesMax = 1000) {
+export function setup(
+  world: MemberWorld = new MemberWorld().start(),
+  messageBytesMax = 1000,
+  isConsoleReadOnly = true,
+) {
   const answers = new ByteBudget();
   const part = restPart({
     services: world.member.api,
@@ -32,7 +36,7 @@ export function setup(world: MemberWorld = new MemberWorld().start(), messageByt
     policy: world.member.edge.policy,
     messageBytesMax: () => messageBytesMax,
     ownNames: ["store.example", "*"],
-    isConsoleReadOnly: true,
+    isConsoleReadOnly,
     member: {
       isSettled: () => world.member.state.store.isSettled(),
       whenSettled: (callback) => world.member.state.store.whenSettled(callback),
