@@ -36,6 +36,17 @@ function sharedClient(format: Format): BunPlugin {
   };
 }
 
+/** Marks the constants for etcd's errors as free of side effects, so that the bundler drops the unused ones. */
+const PURE_ERRORS: BunPlugin = {
+  name: "pure errors",
+  setup({ onLoad }) {
+    onLoad({ filter: /[\\/]api[\\/]errors\.ts$/ }, async ({ path }) => {
+      const text = await Bun.file(path).text();
+      return { contents: text.replaceAll("new EtcdError(", "/* @__PURE__ */ $&"), loader: "ts" };
+    });
+  },
+};
+
 const source = join(import.meta.dir, "..", "..", "src");
 
 /** Writes all libraries and their types. */
@@ -74,6 +85,7 @@ export async function writeFetchLibrary(directory: string): Promise<void> {
     naming: "client-fetch.js",
     // With the target "browser", an import of a module of Node would be replaced by a polyfill without notice.
     target: "node",
+    plugins: [PURE_ERRORS],
   });
 }
 

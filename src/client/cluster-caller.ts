@@ -4,6 +4,9 @@
  * A write whose outcome is unknown is never repeated, because clients that did so lost updates.
  * Retried are a read after Unavailable, any call as long as no byte of it was sent, and a call that
  * the member refused because of its token or because users changed meanwhile.
+ *
+ * A simple token names a log index, and a member holds a call until it has applied that index. A
+ * restored cluster may never reach it, so a token that gets no response is replaced as well.
  */
 import {
   EtcdError,
@@ -16,7 +19,7 @@ import {
   GrpcCode,
   type RpcRow,
 } from "../api/index.ts";
-import { type Clock, pause } from "../io/index.ts";
+import { type Clock, pause, type Timer } from "../io/index.ts";
 import {
   type Caller,
   isTokenError,
@@ -26,6 +29,7 @@ import {
 } from "./caller.ts";
 import { mayRepeat } from "./may-repeat.ts";
 import type { CallOptions, ClientOptions } from "./options.ts";
+import { abortWith } from "./public/abort-with.ts";
 
 const LOG_INS_MAX = 10;
 /** Attempts at each endpoint. */
@@ -34,6 +38,14 @@ const ROUNDS_MAX = 100;
 export const REFUSALS: readonly string[] = [errNoLeader.message, errNotSupportedForLearner.message];
 const ROUND_PAUSE_MS = 25;
 const ROUND_PAUSE_MAX_MS = 500;
+const SIMPLE_TOKEN = /^\w+\.\d+$/;
+/** Time without a response after which a step that has no deadline suspects its token. */
+const SILENCE_MS = 3000;
+/** Minimum time from a login that silence has caused to the next one, if it failed and if it succeeded. */
+const FAILED_LOG_IN_INTERVAL_MS = 5000;
+const LOG_IN_INTERVAL_MS = 30_000;
+/** Maximum time for which other calls wait for such a login. */
+const TOKEN_WAIT_MS = 2000;
 
 /** Logs in and gives the token; null while authentication is off. */
 export type LogIn = () => Promise<string | null>;
@@ -53,8 +65,12 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   #logIn: LogIn | null = null;
   /** Log-in under way, for all calls that need it. */
   #newToken: Promise<string | null> | null = null;
+  readonly #replacesSilentToken: boolean;
+  #nextSilenceLogInMs = Number.NEGATIVE_INFINITY;
+  #tokenWaitEndMs: number | null = null;
 
-  constructor(options: Pick<ClientOptions, "clock" | "token">) {
+  constructor(options: Pick<ClientOptions, "clock" | "token" | "replacesSilentToken">) {
+    this.#replacesSilentToken = options.replacesSilentToken === true;
     this.clock = options.clock;
     this.#token = options.token ?? null;
   }
@@ -64,10 +80,10 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     request: unknown,
     options?: CallOptions,
   ): Promise<Response>;
-  abstract stream(
+  protected abstract openStream(
     path: string,
     listener: StreamListener,
-    options?: CallOptions,
+    options: CallOptions,
   ): Promise<OpenStream>;
   abstract close(): void;
   protected abstract get endpointCount(): number;
@@ -95,6 +111,33 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     this.#token = token;
   }
 
+  async stream(
+    path: string,
+    listener: StreamListener,
+    options: CallOptions = {},
+  ): Promise<OpenStream> {
+    if (!this.#needsGuard(options)) return this.openStream(path, listener, options);
+    let stream: OpenStream | undefined;
+    const stop = this.#guard(() => stream?.cancel());
+    const guarded: StreamListener = {
+      onMessage(message) {
+        stop();
+        listener.onMessage(message);
+      },
+      onClose(error) {
+        stop();
+        listener.onClose(error);
+      },
+    };
+    try {
+      stream = await this.openStream(path, guarded, options);
+      return stream;
+    } catch (error) {
+      stop();
+      throw error;
+    }
+  }
+
   /** Calls a method that need not be one of etcd's. */
   async callMethod<Response>(
     method: Method,
@@ -107,8 +150,11 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     let refusals = 0;
     let mayHaveHappened = false;
     for (let attempt = 0; ; attempt++) {
+      while (this.#awaitsNewToken(options) && !this.#over(deadline)) await this.#pause();
       const token = this.#token;
-      const outcome = await this.attempt(method, message, options, deadline, attempt);
+      const outcome = await (this.#needsGuard(options)
+        ? this.#guardedAttempt(method, message, options, deadline, attempt)
+        : this.attempt(method, message, options, deadline, attempt));
       if (!(outcome instanceof EtcdError)) return this.decode<Response>(method, outcome);
       if (refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
         // Users who change all the time, or a member that is behind, may refuse the new token, too.
@@ -124,11 +170,91 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       const round = (attempt + 1) / Math.max(1, this.endpointCount);
       if (!repeat || round >= ROUNDS_MAX || this.#over(deadline)) {
         const error = this.finalError(outcome, deadline);
+        const isLate =
+          this.clock.monotonicMs() >= deadline.atMs ||
+          error.code === GrpcCode.DeadlineExceeded ||
+          deadline.signal?.reason?.name === "TimeoutError";
+        if (isLate && options.token === undefined) void this.#replaceSilentToken(token);
         if (mayHaveHappened) throw error;
         throw new UnsentError(error.code, error.message, error.retryMs, outcome.message);
       }
       if (Number.isInteger(round)) await this.#pause(round);
     }
+  }
+
+  /** Whether this is a step of a watch, lease or lock, which has no deadline and is retried by its owner. */
+  #needsGuard({ timeoutMs, isRetried }: CallOptions): boolean {
+    return timeoutMs === undefined && isRetried === true && this.#hasReplaceableToken();
+  }
+
+  /** Whether a call should wait for the token that replaces a silent one. Without a leader, that login fails. */
+  #awaitsNewToken({ awaitsLeader }: CallOptions): boolean {
+    const endMs = this.#tokenWaitEndMs;
+    return endMs !== null && awaitsLeader === true && this.clock.monotonicMs() < endMs;
+  }
+
+  #hasReplaceableToken(): boolean {
+    return (
+      this.#replacesSilentToken && this.#logIn !== null && SIMPLE_TOKEN.test(this.#token ?? "")
+    );
+  }
+
+  /** Like `attempt`, but ends with Unavailable if the token is replaced while there is no response. */
+  async #guardedAttempt(
+    method: Method,
+    message: Sent,
+    options: CallOptions,
+    { atMs, signal }: Deadline,
+    attempt: number,
+  ): Promise<Received | EtcdError> {
+    const end = new AbortController();
+    const forget = signal && abortWith(end, signal);
+    const stop = this.#guard(() => end.abort());
+    try {
+      const deadline = { atMs, signal: end.signal };
+      const outcome = await this.attempt(method, message, options, deadline, attempt);
+      if (!(outcome instanceof EtcdError) || !end.signal.aborted || signal?.aborted) return outcome;
+      return new EtcdError(GrpcCode.Unavailable, "the member did not respond");
+    } finally {
+      stop();
+      forget?.();
+    }
+  }
+
+  /** Tries to replace the current token, and then calls `cancel`, unless the returned function is called in time. */
+  #guard(cancel: () => void): () => void {
+    const token = this.#token;
+    let timer: Timer | null;
+    const wait = (): void => {
+      timer = this.clock.setTimer(SILENCE_MS, async () => {
+        await this.#replaceSilentToken(token);
+        if (timer === null) return;
+        if (this.#token === token) wait();
+        else cancel();
+      });
+      timer.unref?.();
+    };
+    wait();
+    return () => {
+      timer?.cancel();
+      timer = null;
+    };
+  }
+
+  /** Logs in again at a limited rate. The old token stays in use until then, because it may well be valid. */
+  async #replaceSilentToken(token: string | null): Promise<void> {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs < this.#nextSilenceLogInMs || token !== this.#token) return;
+    if (!this.#hasReplaceableToken()) return;
+    this.#nextSilenceLogInMs = nowMs + FAILED_LOG_IN_INTERVAL_MS;
+    this.#tokenWaitEndMs = nowMs + TOKEN_WAIT_MS;
+    try {
+      await this.#renewToken(token);
+      this.#nextSilenceLogInMs = nowMs + LOG_IN_INTERVAL_MS;
+    } catch {
+      // The calls report the outage themselves.
+    }
+    this.#tokenWaitEndMs = null;
   }
 
   /** Returns how often a call may be refused because of its user, before that is its outcome. */

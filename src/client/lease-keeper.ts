@@ -155,7 +155,8 @@ class Keeper {
   }
 
   get #options(): CallOptions {
-    return { isBackground: this.#isBackground, signal: this.#over.signal, awaitsLeader: true };
+    const { signal } = this.#over;
+    return { isBackground: this.#isBackground, signal, awaitsLeader: true, isRetried: true };
   }
 
   get #isEnded(): boolean {

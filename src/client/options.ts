@@ -39,6 +39,8 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 export interface ClientOptions {
   readonly clock: Clock;
+  /** Logs in again if calls with a simple token get no response, as happens after a restore. */
+  readonly replacesSilentToken?: boolean;
   readonly endpoints: readonly string[];
   /** If set, endpoints without a scheme use TLS, too. */
   readonly tls?: TlsOptions;
@@ -93,6 +95,8 @@ export interface CallOptions {
   readonly requireLeader?: boolean;
   /** Ask only members that know a leader, and wait until one does. */
   readonly awaitsLeader?: boolean;
+  /** The owner retries this step, so it may be canceled if its token gets no response. @internal */
+  readonly isRetried?: boolean | undefined;
   readonly signal?: AbortSignal;
   /** Sent instead of the client's own; one that is refused is an error then. */
   readonly token?: string;

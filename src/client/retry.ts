@@ -78,6 +78,7 @@ export async function retry<Result>(
     ...options,
     timeoutMs: options.timeoutMs === undefined ? undefined : leftMs(),
     awaitsLeader: true,
+    isRetried: true,
   });
   const backoff = newBackoff();
   for (;;) {

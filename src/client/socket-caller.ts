@@ -64,10 +64,10 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   }
 
   /** Opens a streaming call; rejects when no connection was to be had. */
-  async stream(
+  protected async openStream(
     path: string,
     listener: StreamListener,
-    options: CallOptions = {},
+    options: CallOptions,
   ): Promise<OpenStream> {
     const method = methodOf(path);
     const deadline = this.deadlineOf(options);

@@ -126,7 +126,7 @@ export const authDivergences: readonly Divergence[] = [
     section: "details",
     topic: "Simple tokens that name a later index of the log",
     etcd: "The call waits without a limit",
-    cairn: "After 7 seconds the token is invalid",
+    cairn: "The token is rejected once the member has caught up, or after 7 seconds",
   },
   {
     id: "ranges-without-keys",

@@ -413,3 +413,55 @@ test("connect takes a binding, and rejects what fetch cannot do", async () => {
   expect(() => connect("unix://socket", { fetch })).toThrow("use an http or https URL");
   expect(() => connect("a", { fetch: "yes" })).toThrow("fetch must be a function");
 });
+
+/** Returns a client whose first token gets no response any more, as from an etcd that was restored. */
+async function clientWithOldToken(isDown = () => false) {
+  let logIns = 0;
+  let isRestored = false;
+  const respond = (request) => {
+    const token = new Headers(request.headers).get("authorization");
+    if (isDown() || (isRestored && token === "letters.1")) return silence(request);
+    if (request.route === "auth/authenticate")
+      return Response.json({ header, token: `letters.${++logIns}` });
+    if (token === null) return etcdError(400, 3, "etcdserver: user name is empty");
+    if (request.route === "watch") return openStream(request, line({ created: true }), event(6));
+  };
+  const client = clientOf(["a", "b"], respond, { user: "ann", replacesSilentToken: true });
+  await client.settle(client.kv.get("k"));
+  isRestored = true;
+  return client;
+}
+
+test("a token is replaced after a call with it has timed out", async () => {
+  const { kv, settle, hostsOf } = await clientWithOldToken();
+  expect(await settle(kv.get("k"))).toMatchObject({ code: "TIMEOUT" });
+  expect(await settle(kv.get("k"))).toBeNull();
+  expect(hostsOf("auth/authenticate")).toHaveLength(2);
+});
+
+test.each([{ after: 5 }, { snapshot: true }])(
+  "a watch replaces a token that gets no response (%j)",
+  async (options) => {
+    const { kv, settle } = await clientWithOldToken();
+    expect((await settle(kv.watch("k", options).next())).value.entry.revision).toBe(6);
+  },
+);
+
+test("calls that time out in an outage cause few logins", async () => {
+  let isDown = false;
+  const { kv, settle, hostsOf } = await clientWithOldToken(() => isDown);
+  isDown = true;
+  for (let i = 0; i < 40; i++) await settle(kv.get("k", { timeout: 100 }));
+  expect(hostsOf("auth/authenticate").length).toBeLessThanOrEqual(3);
+});
+
+test("a watch that is called during an outage waits, and warns about its late start", async () => {
+  const warn = spyOn(console, "warn").mockImplementation(() => {});
+  const { kv, settle, clock } = clientOf(["a"], (request) => {
+    if (clock.monotonicMs() < endMs) return refusal();
+    if (request.route === "watch") return openStream(request, line({ created: true }), event(6));
+  });
+  const endMs = clock.monotonicMs() + 5000;
+  expect((await settle(kv.watch("k").next())).value.entry.revision).toBe(6);
+  expect(warn.mock.calls.join()).toContain("reached the cluster late");
+});

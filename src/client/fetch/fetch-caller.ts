@@ -34,7 +34,9 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     const { clock, endpoints, tls } = options;
     const gateway = new Gateway(clock, fetch);
     const all = endpoints.map((name) => new Member(name, urlOf(name, tls !== undefined)));
-    const members = new Members(all, gateway, options, () => this.token);
+    // A login may need a probe, which must not hang on the token that is being replaced.
+    const probeToken = () => (clock.monotonicMs() < this.#logInEndMs ? null : this.token);
+    const members = new Members(all, gateway, options, probeToken);
     this.#transport = { clock, gateway, members, calls: new OpenCalls(clock) };
     if (options.user === undefined) return;
     const anonymous = {
@@ -48,10 +50,10 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     return this.callMethod(rpcOf(path), request, options);
   }
 
-  async stream(
+  protected async openStream(
     path: string,
     listener: StreamListener,
-    options: CallOptions = {},
+    options: CallOptions,
   ): Promise<OpenStream> {
     const rpc = rpcOf(path);
     const requestOf = (body: string) => this.#requestOf(rpc, body, options, true);

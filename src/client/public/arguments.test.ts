@@ -45,6 +45,11 @@ test.each([
   () => kv.put("a", { json: [new Date(Number.NaN)] }),
   () => kv.put("a", { json: { error: new Error("lost") } }),
   () => kv.transaction(async (t) => t.put("a", "b", { ttl: "2s" })),
+  () => kv.put("a", { json: { names: new Map([["a", 1]]).keys() } }),
+  () => kv.put("a", { json: [(function* () {})()] }),
+  () => kv.put("a", { json: { orders: kv.list("o/") } }),
+  () => kv.put("a", { json: { body: new ReadableStream() } }),
+  () => kv.put("a", { json: { late: Promise.resolve(1) } }),
   () => kv.getMany("ab"),
   () => kv.getMany(null),
   () => kv.getMany(utf8("ab")),
@@ -180,4 +185,17 @@ test("a user and password in the URL are used", async () => {
   await client.get("a");
   guarded.stop();
   expect(login).toEqual({ name: "ann", password: "a@b" });
+});
+
+test.each([
+  () => kv.put("a", "b", { fence: always }),
+  () => kv.put("a", "b", always),
+  () => kv.delete("a", { lock: {} }),
+  () => kv.deleteAll("a", { fencingToken: 7 }),
+  () => kv.transaction(async (t) => t.put("a", "b"), { fence: always }),
+])("a fence as an option is rejected with the right way (%#)", async (call) => {
+  const error = await call().catch((thrown) => thrown);
+  expect(error).toBeInstanceOf(TypeError);
+  expect(error.message).toContain("kv.if(lock.fence");
+  expect(seen).toEqual([]);
 });

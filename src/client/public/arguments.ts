@@ -107,10 +107,16 @@ const SIGNIFICANT = new RegExp(
   ].join("|")})$`,
 );
 
+/** Options with which a caller expects a lock or another condition to protect a write. */
+const FENCING = /^(?:fenc.*|lock|term|guard|conditions?|compare)$/;
+
 function unknownOption(call: string, name: string, value: unknown, known: readonly string[]): void {
   const plain = normalized(name);
   const meant = known.find((each) => isMisspelling(plain, normalized(each)));
   const problem = `${call} has no option "${name}"`;
+  if (value !== false && FENCING.test(plain)) {
+    throw new TypeError(`${problem}; to fence a write, use kv.if(lock.fence, (t) => t.put(...))`);
+  }
   if (meant !== undefined) throw new TypeError(`${problem}; did you mean "${meant}"?`);
   if (value !== false && SIGNIFICANT.test(plain)) {
     throw new TypeError(`${problem}; its options are ${known.join(", ")}`);

@@ -273,3 +273,17 @@ test("each connection asks for the current certificates, and a failure is retrie
   await client(`http://${await member(serveLock)}`, { tls }).put("k", "v");
   expect(calls).toBe(3);
 });
+
+test.each([{}, { snapshot: true }])("return() ends a watch that waits (%j)", async (options) => {
+  let watch;
+  const endpoint = await member((name, _request, call) => {
+    if (name === "Range") return call.answer({ header });
+    watch = call;
+    call.send({ header, created: true });
+  });
+  const changes = client(endpoint).watch("k", options);
+  const pending = changes.next();
+  await until(() => watch !== undefined);
+  expect([(await changes.return()).done, (await pending).done]).toEqual([true, true]);
+  await until(() => watch.gone);
+});

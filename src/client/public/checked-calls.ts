@@ -18,7 +18,7 @@ import { binaryOf, encodeText } from "./values.ts";
 type Message = Record<string, unknown>;
 type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unknown>;
 
-const RULES: Rules<CallOptions> = {
+const RULES: Rules<Omit<CallOptions, "isRetried">> = {
   timeoutMs: (value, name) =>
     typeof value === "number" && !Number.isNaN(value) ? value : nonNegative(value, name),
   requireLeader: boolean,

@@ -118,6 +118,7 @@ export function connectWith(newClient: NewClient, urls: unknown, options?: Conne
   const settings = {
     endpoints,
     user,
+    replacesSilentToken: true,
     password: typeof password === "string" ? password : undefined,
     currentPassword:
       typeof password === "function" ? () => string(password(), "password") : undefined,

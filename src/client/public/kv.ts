@@ -225,7 +225,8 @@ export class Kv {
   watch(prefix: Key, options: ReadyWatchOptions): AsyncGenerator<Change | Ready, void, void>;
   /**
    * Follows all changes of keys that begin with `prefix`. The watch survives lost connections
-   * without a gap or a repetition. Leaving the loop ends it.
+   * without a gap or a repetition. Leaving the loop ends it. Without `after` or `snapshot`, it
+   * starts when it first reaches a member, which during an outage is later than this call.
    *
    * @example
    * for await (const change of kv.watch("config", { exact: true, snapshot: true })) {
@@ -313,6 +314,7 @@ export class Kv {
 
   /**
    * Runs `work` and writes what it has noted, unless somebody changed a key that it read; then it runs again.
+   * It cannot be fenced by a lock; use `kv.if` with `lock.fence` for that.
    *
    * @example
    * const sold = await kv.transaction(async (t) => {

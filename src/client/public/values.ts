@@ -107,9 +107,17 @@ function rejectLoss(this: Record<string, unknown>, name: string, value: unknown)
 function lossOf(original: unknown, value: unknown): string | null {
   if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
   if (value === null) return tagOf(original) === "Date" ? "an invalid Date" : null;
+  if (typeof value !== "object" || Array.isArray(value)) return null;
   const tag = tagOf(value);
-  const isEmptied = WRITTEN_EMPTY.test(tag) && Object.keys(value as object).length === 0;
-  return isEmptied || LOST_IN_JSON.test(tag) ? `a value of type ${tag}` : null;
+  const isEmpty = Object.keys(value).length === 0;
+  if (LOST_IN_JSON.test(tag) || (isEmpty && WRITTEN_EMPTY.test(tag)))
+    return `a value of type ${tag}`;
+  const { then, next } = value as Record<string, unknown>;
+  if (typeof then === "function") return "a promise; await it first";
+  const isIterator =
+    Symbol.asyncIterator in value ||
+    (Symbol.iterator in value && (isEmpty || typeof next === "function"));
+  return isIterator ? "an iterator; collect its items in an array first" : null;
 }
 
 export function keyBytesOf(key: Key): Uint8Array {

@@ -25,7 +25,11 @@ import type { Scope } from "./scope.ts";
  * for await (const change of kv.watch("config", { after: entry.revision })) reload(change);
  */
 export interface WatchOptions {
-  /** Begin with the first change after this revision. Default: the revision when `watch` is called. */
+  /**
+   * Begin with the first change after this revision. Default: the revision at which the watch first reaches a member.
+   * If the cluster is unreachable, the watch waits and does not deliver the changes made in the meantime; it prints a
+   * warning if that took more than 2 seconds. Use `after` or `snapshot` if no change may be missed.
+   */
   readonly after?: number | undefined;
   /**
    * Begins with the existing keys, as puts. If history is compacted while the watch has no
@@ -85,6 +89,9 @@ export interface Change {
   readonly before: Entry | null;
 }
 
+/** Time that a watch may take to find its first revision without a warning. */
+const START_MS_MAX = 2000;
+
 /** The cluster no longer has the history that the watch has delivered. */
 class RestoredError extends CompactedError {}
 
@@ -106,20 +113,32 @@ export function changesOf(
   if (snapshot && after !== undefined) {
     throw new TypeError('a watch starts either with a "snapshot" or "after" a revision, not both');
   }
+  const { clock } = scope.etcd;
+  const calledAtMs = clock.monotonicMs();
+  const onStart = (): void => {
+    if (clock.monotonicMs() - calledAtMs <= START_MS_MAX) return;
+    warnOnce(
+      "a watch reached the cluster late and does not deliver the changes made until then; " +
+        'use "after" or "snapshot" if no change may be missed',
+    );
+  };
+  const end = new AbortController();
   let isStarted = false;
+  let isReturned = false;
   // A generator does nothing until its loop starts. If that is not at once, the current revision is noted for it.
   const start = Promise.resolve()
     .then(async () => {
       if (isStarted || snapshot || after !== undefined) return after;
       const limits = { ...scope.optionsOf({ signal: options.signal }), isBackground: true };
-      return (await currentHeader(scope, range, limits))?.revision;
+      const header = await currentHeader(scope, range, limits);
+      onStart();
+      return header?.revision;
     })
     .catch(() => undefined); // The watch itself retries or reports the failure.
 
   // The watch ends with its signal, and with the client.
   async function* changes(): AsyncGenerator<Change | Ready, void, void> {
     isStarted = true;
-    const end = new AbortController();
     const { signal } = end;
     const resource = { release: async () => end.abort() };
     scope.hold(resource);
@@ -128,16 +147,24 @@ export function changesOf(
       if (snapshot) yield* fromSnapshot(scope, range, { ...options, signal });
       else {
         const seen = { clusterId: 0n, revision: 0 };
-        yield* follow(scope, range, seen, { ...options, signal, after: await start });
+        yield* follow(scope, range, seen, { ...options, signal, after: await start }, onStart);
       }
     } catch (error) {
-      throw publicError(error, false, signal);
+      if (!isReturned) throw publicError(error, false, signal);
     } finally {
       forget?.();
       scope.drop(resource);
     }
   }
-  return changes();
+  // A generator queues `return` behind a pending `next`, which would wait for the next change.
+  const generator = changes();
+  const finish = generator.return.bind(generator);
+  generator.return = (value) => {
+    isReturned = true;
+    end.abort();
+    return finish(value);
+  };
+  return generator;
 }
 
 /** Returns the header of a linearizable read, which has the cluster's latest revision. */
@@ -154,9 +181,10 @@ async function* follow(
   range: KeyRange,
   seen: Seen,
   { after, snapshot, signal, withBefore = false }: WatchOptions,
+  onStart?: () => void,
 ): AsyncGenerator<Change, void, void> {
   let next = after === undefined ? 0 : after + 1;
-  const options = { signal, awaitsLeader: true };
+  const options = { signal, awaitsLeader: true, isRetried: true };
   const backoff = newBackoff();
   for (;;) {
     const create = { ...range, start_revision: next, prev_kv: withBefore, progress_notify: true };
@@ -168,6 +196,7 @@ async function* follow(
         } else if (response.created && next - 1 > (response.header?.revision ?? next)) {
           checkStart(next - 1, await currentHeader(scope, range, options));
         }
+        if (next === 0) onStart?.();
         backoff.reset();
         seen.clusterId ||= response.header?.cluster_id ?? 0n;
         seen.revision = Math.max(seen.revision, response.header?.revision ?? 0);

@@ -22,6 +22,8 @@ import type { TokenProvider } from "./token-provider.ts";
 export interface AccessParts {
   readonly auth: AuthStore;
   readonly tokens: TokenProvider;
+  /** Calls `done` with null once this member has applied all that is committed now, or with an error. */
+  readonly catchUp: (done: (error: EtcdError | null) => void) => void;
   /**
    * Identifies clients without a token by the common name of their certificate
    * (--client-cert-auth).
@@ -50,9 +52,23 @@ export class Access {
     return token === null || this.#parts.tokens.shared?.isDecided(token) !== false;
   }
 
-  /** Calls `go` once the token's log entry is applied, or after a timeout. */
+  /**
+   * Calls `go` once the token's log entry is applied, or after a timeout. A token is issued only after its entry is
+   * committed, so the wait also ends when this member has caught up. The token is then forged, or from before
+   * a restore.
+   */
   whenDecided({ token }: CallContext, go: () => void): void {
-    this.#parts.tokens.shared!.whenDecided(token!, go);
+    // Clearing this also frees the request, which the slower of the two waits would otherwise keep in memory.
+    let pending: (() => void) | null = go;
+    const decide = (): void => {
+      const run = pending;
+      pending = null;
+      run?.();
+    };
+    this.#parts.tokens.shared!.whenDecided(token!, decide);
+    this.#parts.catchUp((error) => {
+      if (error === null) decide();
+    });
   }
 
   /** Returns the caller's identity, or an error for a token that is no longer valid. */

@@ -130,6 +130,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const access = new Access({
     auth,
     tokens,
+    catchUp: (done): void => reads.wait(done),
     trustsCertificateNames: options.auth.trustsCertificateNames,
   });
 
