@@ -11,6 +11,13 @@ export const clusterDivergences: readonly Divergence[] = [
     cairn: "The check `disk` fails after an election timeout",
   },
   {
+    id: "large-grant",
+    section: "running",
+    topic: "A grant that makes a role or user larger than 1/64 of the memory limit",
+    etcd: "Is accepted",
+    cairn: "Is [rejected](operating.md#limits)",
+  },
+  {
     id: "health-memory",
     section: "running",
     topic: "`/health` at the memory limit",

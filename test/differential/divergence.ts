@@ -8,6 +8,7 @@ import { orderOf } from "./http-client.ts";
 import { limitDivergences } from "./limit-divergences.ts";
 import { newerDivergences } from "./newer-divergences.ts";
 import { isObject, type Json, type JsonObject, jsonLineOf, okIn, without } from "./plain.ts";
+import { settingDivergences } from "./setting-divergences.ts";
 import { tlsDivergences } from "./tls-divergences.ts";
 import type { Step } from "./trace.ts";
 import { wireDivergences } from "./wire-divergences.ts";
@@ -19,6 +20,7 @@ export const SECTIONS = {
   keys: ["Keys and watches", "etcd 3.5", "cairn"],
   users: ["Users and tokens", "etcd 3.5", "cairn"],
   tls: ["Certificates", "etcd 3.5", "cairn"],
+  settings: ["Settings", "etcd 3.7", "cairn"],
   tools: ["Command-line tools", "etcd 3.5", "cairn"],
   limits: ["Limits", "etcd 3.5", "cairn"],
   newer: ["Changed by newer versions of etcd, too", "etcd 3.5", "etcd 3.7 and cairn"],
@@ -190,6 +192,7 @@ export const divergences: readonly Divergence[] = [
   ...clusterDivergences,
   ...authDivergences,
   ...tlsDivergences,
+  ...settingDivergences,
   ...limitDivergences,
   ...fileDivergences,
   ...newerDivergences,

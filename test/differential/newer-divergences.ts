@@ -33,9 +33,26 @@ export const newerDivergences: readonly Divergence[] = [
     section: "latest",
     topic:
       "Removed flags, such as `--experimental-compaction-batch-limit`, `--enable-v2`, " +
-      "`--v2-deprecation=not-yet`, `--discovery-fallback=proxy`",
+      "`--v2-deprecation=not-yet`, `--discovery-fallback=proxy`; an empty `--auto-compaction-mode`",
     etcd: "The member does not start",
     cairn: "Accepted, under their new names or without effect. The log says so",
+  },
+  {
+    id: "cors-origin-forms",
+    section: "latest",
+    topic:
+      "`--cors` with an origin without a port, such as `https://app.example.com`, or with `*` among other " +
+      "origins",
+    etcd: "The member does not start",
+    cairn:
+      "Accepted. An origin with its default port also matches, although browsers leave that port out",
+  },
+  {
+    id: "cors-websocket",
+    section: "latest",
+    topic: "A WebSocket from an origin that `--cors` excludes",
+    etcd: "Accepted, so the page can read keys",
+    cairn: "The handshake gets status 403, unless the origin is the member's own host",
   },
   {
     id: "directories-of-3.5",

@@ -9,8 +9,10 @@ export const tlsDivergences: readonly Divergence[] = [
     topic: "Certificates whose key usage lacks `digitalSignature`",
     etcd: "Accepted",
     cairn:
-      "Refused, and members do not start with them. `cairn cert fix` issues them again " +
-      "([certificates.md](certificates.md)). A server's RSA certificate works for clients that accept it",
+      "Refused by the TLS library, and members do not start with them. OpenSSL templates with " +
+      "`keyUsage=keyEncipherment,dataEncipherment` produce such certificates. `cairn cert fix` issues them " +
+      "again ([certificates.md](certificates.md)). A server's RSA certificate works for clients that accept" +
+      " it",
   },
   {
     id: "tls-clients-at-peers",

@@ -1,0 +1,55 @@
+// Differences in how flags and the configuration file are read.
+
+import type { Divergence } from "./divergence.ts";
+
+export const settingDivergences: readonly Divergence[] = [
+  {
+    id: "empty-listen-urls",
+    section: "settings",
+    topic: "`--listen-client-urls=` or `--listen-peer-urls=` with an empty value",
+    etcd: "Listens on the default URL",
+    cairn: "Has no such listener",
+  },
+  {
+    id: "advertised-host",
+    section: "settings",
+    topic: "Advertised URLs without a valid host",
+    etcd: "The member does not start",
+    cairn: "It starts with a warning",
+  },
+  {
+    id: "list-items",
+    section: "settings",
+    topic: 'Spaces and empty items in the lists of flags, such as `--peer-cert-allowed-cn="a, b"`',
+    etcd: "Are part of the items",
+    cairn: "Are removed. An empty list of allowed names restricts nothing, and the log says so",
+  },
+  {
+    id: "socket-escapes",
+    section: "settings",
+    topic: "`%20` and other escapes in the path of a Unix socket",
+    etcd: "Are decoded",
+    cairn: "Are part of the file name",
+  },
+  {
+    id: "keepalive-min-time-zero",
+    section: "settings",
+    topic: "`--grpc-keepalive-min-time=0`",
+    etcd: "Clients may ping every 5 minutes",
+    cairn: "Clients with open calls may ping at any rate",
+  },
+  {
+    id: "keepalive-zero",
+    section: "settings",
+    topic: "`--grpc-keepalive-interval=0` or `--grpc-keepalive-timeout=0`",
+    etcd: "Pings idle clients after 2 hours",
+    cairn: "Sends no pings",
+  },
+  {
+    id: "proxy-variables",
+    section: "settings",
+    topic: "`HTTPS_PROXY` and `HTTP_PROXY`",
+    etcd: "Also apply to peers, discovery and `grpc-proxy`",
+    cairn: "Apply only to [`cairn ctl`](operating.md#connect-through-a-proxy) and the archive",
+  },
+];
