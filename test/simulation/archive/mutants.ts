@@ -42,9 +42,9 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
     "an empty member continues the latest timeline, even that of a copy",
     "synced",
     edit(
-      "current-timeline.ts",
-      "if (own.length === timelines.length && own.length < 2) return own[0] ?? null;",
-      "if (own.length > 0 || timelines.length === 0) return own.at(-1) ?? null;",
+      "choose-timeline.ts",
+      "const current = switches[0]?.timeline || undefined;",
+      "if (own.length > 0) return own.at(-1)!; const current = undefined;",
     ),
   ],
   [

@@ -205,6 +205,7 @@ export class Operator {
     const fleet = this.#fleet;
     const random = this.#random;
     const old = this.#pick();
+    const hasSoleOwner = old.isServing && fleet.running.length === 1;
     const started: Instance[] = [];
     if (this.#profile.latencyMs >= FLOOD_LATENCY_MS_MIN && random.chance(0.3)) {
       const untilMs = this.#stage.nowMs + TAKEOVER_MS_MAX + 1000;
@@ -227,6 +228,9 @@ export class Operator {
     }
     await this.#stage.within(TAKEOVER_MS_MAX + 1, Promise.all(started.map(({ ready }) => ready)));
     await this.#wait(0, 5000);
+    if (action === "deploy" && hasSoleOwner && started.length === 1 && started[0]!.isReplaced) {
+      this.#stage.report("takeover-lost", `${started[0]!.name} was replaced by its predecessor`);
+    }
     const kept = fleet.serving.at(-1);
     const others = fleet.running.filter((each) => each !== kept);
     if (random.chance(0.5)) await Promise.all(others.map((each) => this.#stop([each])));
