@@ -149,8 +149,7 @@ export class SelfRepair {
   async #restartForSnapshot(running: RunningMember): Promise<RunningMember> {
     const { host, history, options, restart } = this.#parts;
     options.logger.warn("not enough memory for a second state; restarting to load the snapshot");
-    // A checkpoint of the outdated index would only delay the restart.
-    running.member.edge.endCheckpoints();
+    running.member.dropCheckpoint();
     history.lock.hold();
     await running.retire();
     if (!running.isStopRequested) return restart(hostAfter(running, host), history);

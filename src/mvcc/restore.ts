@@ -122,6 +122,11 @@ export class StoreLoader {
     return index.prune(id, wasDeleted ? Math.max(compactRevision, finished + 1) : compactRevision);
   }
 
+  /** Frees the keys of a load that is given up. */
+  discard(): void {
+    this.#index.clear();
+  }
+
   /** Returns the loaded state, for a database that holds the same rows. */
   core(database: Database): StoreCore {
     assert(this.#isDone, "all rows are read");

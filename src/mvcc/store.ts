@@ -48,6 +48,8 @@ export interface StoreOptions extends RestoreOptions {
   onChanges: (batch: ChangeBatch) => void;
   /** Called for each key with a lease while the store is opened. */
   onLease?: (key: Uint8Array, leaseId: bigint) => void;
+  /** Called between the steps in which rows are read while the store is opened. */
+  onLoadStep?: () => void;
   /** Store over the same rows that is not used any more. Its index is taken over, and nothing is read. */
   earlier?: Store;
 }
@@ -86,7 +88,10 @@ export class Store implements PinnableChangeSource {
       return;
     }
     const loader = new StoreLoader(options);
-    while (!loader.step()) budget.renew();
+    while (!loader.step()) {
+      options.onLoadStep?.();
+      budget.renew();
+    }
     this.#core = loader.core(database);
     this.#begin(loader);
     this.openedWith = loader.checkpointExtent;

@@ -62,3 +62,18 @@ test("a member in memory that was full takes as much again after a delete and a 
   expect(fill()).toBeGreaterThan(first * 0.7);
   world.stop();
 });
+
+test("a start that reads many rows collects its garbage", () => {
+  let collections = 0;
+  const memory = { residentBytes: () => LIMIT_BYTES / 2, collect: () => collections++ };
+  const world = new MemberWorld({ memoryLimitBytes: LIMIT_BYTES, memory }).start();
+  for (let i = 0; i < 4; i++) {
+    world.put(`k/${i}`, "v".repeat(MIB / 2));
+    world.run();
+  }
+  world.stop();
+  collections = 0;
+  world.start();
+  expect(collections).toBeGreaterThan(0);
+  world.stop();
+});

@@ -64,7 +64,7 @@ export interface MemberEdge {
   isSettled(): boolean;
   /** Returns true if the error is corruption of the database that the member has taken care of. */
   containCorruption(error: unknown): boolean;
-  /** Ends the checkpoints of the key index, for a successor that does not need them. */
+  /** Ends the checkpoints of the key index, for a successor that takes the index from memory. */
   endCheckpoints(): void;
 }
 

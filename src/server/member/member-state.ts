@@ -14,6 +14,7 @@ import {
 import { openTokens } from "../access/open-tokens.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
 import { logAlarmChange } from "../maintenance/log-alarm-change.ts";
+import { startCollector } from "../memory/memory-guard.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { RaftNode } from "../replication/raft-node.ts";
 import { newSecondMarks } from "../requests/second-marks.ts";
@@ -87,6 +88,7 @@ function loadState(
       ...(checkpoint === undefined ? {} : { checkpoint }),
       onCheckpointIgnored: (reason) => logger.warn("ignored the index checkpoint", { reason }),
       hashSeed,
+      onLoadStep: startCollector(options.memory, options.memoryLimitBytes),
       onChanges: (batch) => hub?.notify(batch),
     },
     earlier,

@@ -3,7 +3,7 @@
  * of the server uses only `edge`.
  */
 import type { Services } from "../../api/index.ts";
-import type { Timer } from "../../io/index.ts";
+import { attempt, type Timer } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
 import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
 import { setClusterVersion } from "../membership/cluster-version.ts";
@@ -19,7 +19,7 @@ import { StartProblem } from "../start/start-problem.ts";
 import { buildMember, type MemberParts } from "./build-member.ts";
 import type { MemberEdge } from "./member-edge.ts";
 import { electionTimeoutTicks, type MemberOptions } from "./member-options.ts";
-import type { MemberState } from "./member-state.ts";
+import { checkpointPath, type MemberState } from "./member-state.ts";
 import { StateFeed } from "./state-feed.ts";
 
 /** Election timeouts after which a corrupt leader tries the same successor again. */
@@ -300,6 +300,15 @@ export class Member {
   discardState(): void {
     this.state.store.discard();
     this.state.lessor.discard();
+  }
+
+  /**
+   * Ends the checkpoints of an outdated index and removes their file. The next start then reads the
+   * rows in steps, which takes less memory than a checkpoint with many deltas.
+   */
+  dropCheckpoint(): void {
+    this.parts.checkpointer.end();
+    attempt(() => this.options.disk.remove(checkpointPath(this.state.storage)));
   }
 
   #watchLeadership(): void {

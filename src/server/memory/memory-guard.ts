@@ -124,6 +124,23 @@ export interface MemoryGuardParts {
 /** The part of a call that the guard needs: the client's address. */
 type Asking = { readonly context: Pick<CallContext, "peerAddress"> };
 
+/**
+ * Returns a function for the steps of a start, which runs before there is a guard. It collects garbage
+ * once half of the limit is used, because the runtime's own collector falls behind on a busy machine.
+ */
+export function startCollector(memory: ProcessMemory, limitBytes: number): () => void {
+  let lookedUnits = budget.total;
+  let collectAtBytes = limitBytes / 2;
+  return () => {
+    const garbageBytes = (budget.total - lookedUnits) * GARBAGE_BYTES_PER_UNIT;
+    if (garbageBytes < limitBytes * LOOK_GROWTH_PART) return;
+    lookedUnits = budget.total;
+    if (memory.residentBytes() < collectAtBytes) return;
+    memory.collect();
+    collectAtBytes = memory.residentBytes() + limitBytes * SLICE_GARBAGE_PART;
+  };
+}
+
 export class MemoryGuard {
   refusedCount = 0;
   readonly #parts: MemoryGuardParts;

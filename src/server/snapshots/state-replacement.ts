@@ -99,6 +99,7 @@ export class StateReplacement {
   /** File of the next database, until that is open. */
   #opening: DiskFile | null = null;
   #next: Database | null = null;
+  #loading: Loading | null = null;
   #startMs = 0;
   #stopped = false;
 
@@ -122,6 +123,8 @@ export class StateReplacement {
     this.#installations.length = 0;
     this.#opening?.close();
     this.#opening = null;
+    this.#loading?.rows.discard();
+    this.#loading = null;
     this.#next?.close();
     this.#next = null;
   }
@@ -171,6 +174,7 @@ export class StateReplacement {
     this.#opening = null;
     logger.info("applySnapshot: opened snapshot backend", { path: databasePath });
     const loading = new Loading(this.#parts, this.#next);
+    this.#loading = loading;
     while (!loading.step()) yield;
     return loading;
   }
@@ -187,6 +191,7 @@ export class StateReplacement {
   /** Replaces all parts of the state within one turn, so that no request sees a mixture. */
   #swap({ rows, leases }: Loading): void {
     const { database, store, lessor, membership, alarms, auth, hub } = this.#parts;
+    this.#loading = null;
     database.replaceBy(this.#next!);
     this.#next = null;
     // Derived facts are computed again, as at a start (etcd#14571).
