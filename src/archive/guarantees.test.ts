@@ -342,6 +342,17 @@ test("a promotion that fails at its last step says so, and a restore does not ch
   expect(await chooseTimelines(log.files, { kind: "newest" })).toEqual([timeline]);
 });
 
+test("release 0.2.0 cannot read the end of a timeline that an earlier one has replaced", async () => {
+  const { member, timeline } = await startAlone();
+  const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });
+  const lastVersionOf = async (name: string) =>
+    fixture.store.objects.get((await log.files.listing(name)).logs.at(-1)!.name)![8];
+  await promoteTimeline(log.files, OPERATOR, copy);
+  expect(await lastVersionOf(timeline)).toBe(1);
+  await promoteTimeline(log.files, OPERATOR, timeline);
+  expect(await lastVersionOf(copy)).toBe(3);
+});
+
 test("a corrupt record of the current timeline is reported, and a promotion replaces it", async () => {
   const { timeline } = await startAlone();
   fixture.store.objects.set("current/0000000000000001", new Uint8Array(60));

@@ -171,7 +171,8 @@ class Replay {
 
   /** Returns true when the moment is reached. */
   add({ entries, marks, takeover, isComplete, state, wallMs = 0 }: ReadLogObject): boolean {
-    this.#isComplete = isComplete || state !== WriterState.running;
+    // The command that ends a timeline acknowledges no writes.
+    if (!takeover?.successor) this.#isComplete = isComplete || state !== WriterState.running;
     // A takeover that skips no revisions records no step of the clock, so its time may have gone back.
     if (takeover !== null)
       return this.#takeOver({ ...takeover, wallMs: Math.max(takeover.wallMs, wallMs) });

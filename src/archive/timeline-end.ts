@@ -2,7 +2,7 @@
 import { paced } from "../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
 import { ArchiveProblem, isDamage, MissingObject } from "./archive-problem.ts";
-import { ObjectKind, sealObject } from "./envelope.ts";
+import { FormatVersion, ObjectKind, sealObject } from "./envelope.ts";
 import { encodeLogObject, type LogObject, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
 import { type LogFile, logName } from "./names.ts";
@@ -99,7 +99,10 @@ export async function appendObject(
   const number = previous + 1;
   const object = { ...next, number, previousDigest };
   const content = await paced(archive.tools, encodeLogObject(object));
-  const { bytes, digest } = await sealObject(archive.tools, ObjectKind.log, content);
+  // Release 0.2.0 continues the latest timeline, so it must refuse one that an earlier one has replaced.
+  const successor = next.takeover?.successor || timeline;
+  const version = successor < timeline ? FormatVersion.copy : FormatVersion.plain;
+  const { bytes, digest } = await sealObject(archive.tools, ObjectKind.log, content, version);
   const name = logName(timeline, number);
   if (!(await archive.store.create(name, bytes))) return null;
   const file = { name, first: number, last: number, bytes: bytes.length, modifiedMs: 0 };

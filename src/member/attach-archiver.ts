@@ -111,9 +111,9 @@ function stepDown(options: AttachOptions, error: TakenOver): void {
     return;
   }
   const stored = readEpoch(disk, memberDirectory);
-  // After a promotion the archive itself keeps the member from starting, until that is undone.
-  if (stored !== null && !error.mayRestart && !error.isPromotion) {
-    writeEpoch(disk, memberDirectory, { ...stored, takenOver: error.message });
-  }
+  // After a rollback or a promotion the archive decides at the next start, which must wait for it.
+  const isFinal = !error.mayRestart && !error.isPromotion;
+  const change = isFinal ? { takenOver: error.message } : { needsArchive: true };
+  if (stored !== null) writeEpoch(disk, memberDirectory, { ...stored, ...change });
   exit(error);
 }

@@ -65,7 +65,8 @@ export async function restoreMember(
 ): Promise<RestoredMember> {
   if (options.walDirectory !== `${options.dataDirectory}/member/wal`) {
     throw new StartProblem(
-      "a member with --wal-dir cannot take over from an archive: use cairn util restore",
+      "a member with --wal-dir cannot take its data from an archive: move its data directory and " +
+        "its log aside, and start it without --wal-dir",
     );
   }
   for (let timeline = first, count = 0; count < SUCCESSORS_MAX; count++) {

@@ -147,14 +147,15 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     );
   }
   if (successorOf(end) !== "" || isTakenOver(own, end)) {
-    logger.warn(
-      "another instance took this cluster over; writes that this member had not archived are discarded",
-      { "old-database": `${options.dataDirectory}/${REPLACED}/snap/db` },
-    );
+    logger.warn("another instance took this cluster over");
     // The successor may have been replaced and pruned since.
     const clusterId = clusterOf(own.timeline);
     const current = successorOf(end) === "" ? null : await timelineToContinue(archive, clusterId);
-    return restore(start, current ?? own.timeline);
+    const restored = await restore(start, current ?? own.timeline);
+    logger.warn("writes that this member had not archived, if any, are discarded", {
+      "old-database": `${options.dataDirectory}/${REPLACED}/snap/db`,
+    });
+    return restored;
   }
   if (!hasEntry(options, appliedIndex, end.last.index) || hasDiverged(start, end)) {
     logger.warn("the disk lacks writes that the archive has");

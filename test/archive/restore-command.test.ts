@@ -1,6 +1,14 @@
 // The flags of `restore` and `rehearse`, and what the commands leave behind when they do not finish.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  chownSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { runArchive } from "../../src/cli/archive/index.ts";
 import { runUtility } from "../../src/cli/util/index.ts";
@@ -119,6 +127,17 @@ test("rehearse restores a time, and rejects flags that select two states", async
   expect(late).toEqual({ code: 1, text: "Error: revision 11 is later than the restored state\n" });
   expect(readdirSync(place)).toEqual([]);
 });
+
+test.skipIf(process.getuid?.() !== 0)(
+  "root does not add files to another user's archive",
+  async () => {
+    const copy = `${newDirectory()}/archive`;
+    cpSync(archive.slice("file://".length), copy, { recursive: true });
+    chownSync(`${copy}/timelines`, 1234, 1234);
+    const { code, text } = await run("archive", "rollback", `file://${copy}`, "--revision=3");
+    expect([code, text]).toEqual([1, expect.stringContaining("sudo -u '#1234'")]);
+  },
+);
 
 test("prune accepts a retention that reaches back before 1970", async () => {
   const pruned = await run("archive", "prune", archive, "--keep=99999d");

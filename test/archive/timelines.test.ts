@@ -134,6 +134,25 @@ longTest(
   },
 );
 
+longTest("a member that has noticed a rollback does not start without the archive", async () => {
+  const place = newDirectory();
+  const flags = [...CLUSTER, `--archive=file://${place}/a`, `--data-dir=${place}/data`];
+  const first = await startMember(...flags);
+  const good = await first.put("good");
+  await first.put("bad");
+  await first.stop();
+  const second = await startMember(...flags);
+  expect((await run("archive", "rollback", `file://${place}/a`, `--revision=${good}`)).code).toBe(
+    0,
+  );
+  await second.put("late").catch(() => {});
+  await second.member.ended;
+  renameSync(`${place}/a`, `${place}/away`);
+  writeFileSync(`${place}/a`, "");
+  const { code, stderr } = await run("server", ...(await memberFlags()), ...flags);
+  expect([code, stderr]).toEqual([1, expect.stringContaining("--archive")]);
+});
+
 longTest(
   "a rollback holds after pruning, and if the first object of its timeline is lost",
   async () => {

@@ -1,14 +1,17 @@
 /** Commands of `cairn archive`. */
+import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import {
   ArchiveProblem,
   describeInterruptedSwitch,
+  findEnd,
   type Instance,
   listTimelines,
   promoteTimeline,
   pruneTimeline,
   pruneTimelines,
   readCurrent,
+  successorOf,
   surveyTimeline,
   type TimelineSurvey,
   verifyTimeline,
@@ -23,6 +26,7 @@ import { warnOfUnusedEndpoint } from "./access-flags.ts";
 import type { ArchiveContext } from "./context.ts";
 import { openArchiveOf } from "./open-archive-of.ts";
 
+const FILE_SCHEME = "file://";
 /** S3's list price of a gigabyte a month, in dollars. */
 const GIGABYTE_PRICE = 0.023;
 
@@ -152,10 +156,17 @@ export function pruneArchive(context: ArchiveContext, flags: FlagSet): Promise<v
 
 export function promoteArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
   const timeline = flags.text("timeline");
-  return withArchive(context, flags, async ({ files }) => {
-    const previous = await promoteTimeline(files, commandInstance(files), timeline);
+  return withArchive(context, flags, async ({ files }, timelines) => {
+    const instance = commandInstance(files);
+    const end = timelines.includes(timeline) ? await findEnd(files, timeline) : null;
+    const previous = await promoteTimeline(files, instance, timeline);
     const replaced = previous === null || previous === timeline ? "" : `, instead of ${previous}`;
     context.io.stdout.write(`${timeline} is the current timeline${replaced}\n`);
+    if (end === null || successorOf(end) === "") return;
+    context.io.stdout.write(
+      "Its revision was raised, which a single member adopts at its next start. Restore a cluster of " +
+        "several members from it: on their old disks they would repeat revisions.\n",
+    );
   });
 }
 
@@ -167,6 +178,20 @@ export function rollBackArchive(context: ArchiveContext, flags: FlagSet): Promis
   });
 }
 
+/** Files in a directory are readable only for their owner, so those of root would lock the members out. */
+function refuseRoot({ store }: OpenedArchive["files"]): void {
+  if (!store.url.startsWith(FILE_SCHEME) || process.getuid?.() !== 0) return;
+  const timelines = `${store.url.slice(FILE_SCHEME.length)}/timelines`;
+  const owner = statSync(timelines, { throwIfNoEntry: false })?.uid ?? 0;
+  if (owner === 0) return;
+  throw new ArchiveProblem(
+    `the members could not read files that root adds to ${store.url}: run this command as the ` +
+      `owner of the archive, for example with sudo -u '#${owner}'`,
+  );
+}
+
+/** Returns the identity under which a command changes the current timeline. Throws ArchiveProblem. */
 function commandInstance(files: OpenedArchive["files"]): Instance {
+  refuseRoot(files);
   return { id: files.randomId(), host: hostname(), isSynced: false };
 }

@@ -34,6 +34,6 @@ export async function runRollback(
   io.stdout.write(
     `${timeline} is the current timeline, with the state of ${time} (revision ${mark.revision})\n` +
       "A running member exits when it notices, and has that state after its next start.\n" +
-      `The later writes remain in ${previous} until the retention removes it.\n`,
+      `Later writes that were archived remain in ${previous} until the retention removes it.\n`,
   );
 }
