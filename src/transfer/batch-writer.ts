@@ -40,6 +40,8 @@ export class BatchWriter<Item extends Write> {
   #pending: Item[] = [];
   /** A revision from before the next transaction, or 0 if none is known yet. */
   #before = 0;
+  /** Whether the history has shown that the current transaction was not applied. */
+  #isRuledOut = false;
 
   /** `report` is called exactly once for each write, unless an error ends the work. */
   constructor(store: Store, report: (write: Item, outcome: WriteOutcome) => void) {
@@ -98,7 +100,7 @@ export class BatchWriter<Item extends Write> {
         for (const write of batch) this.#report(write, "written");
         return [];
       }
-      const left = await this.#withoutConflicts(batch, this.isInDoubt);
+      const left = await this.#withoutConflicts(batch, this.isInDoubt && !this.#isRuledOut);
       this.isInDoubt = false;
       if (left.length < batch.length) return left;
     }
@@ -127,15 +129,18 @@ export class BatchWriter<Item extends Write> {
   /** Returns a function that looks up the revision at which the batch was applied, if it was. */
   async #finderOf(
     batch: readonly Item[],
-    { puts }: Transaction,
+    transaction: Transaction,
   ): Promise<() => Promise<number | null>> {
+    const { puts } = transaction;
+    this.#isRuledOut = false;
     const store = this.#store;
     if (puts.length === 0 || (store.sleep === undefined && !store.mayResend))
       return async () => null;
     this.#before ||= (await peek(store, { key: puts[0]!.key, isPrefix: false })).revision;
-    const applied = new AppliedRevision(store, puts, this.#before);
+    const applied = new AppliedRevision(store, transaction, this.#before);
     return async () => {
       const revision = await applied.find();
+      this.#isRuledOut = revision === null;
       if (revision !== "unknown") return revision;
       // The guard of a new key holds again once the key is deleted. All other guards fail for good.
       if (batch.every(({ expected, source }) => expected !== 0 || source)) return null;
@@ -160,7 +165,8 @@ export class BatchWriter<Item extends Write> {
       else if (
         mayBeApplied &&
         isSameRecord(write, destination) &&
-        (write.source === undefined || !isSourceIntact)
+        // A source that was only modified has not been moved.
+        (source === undefined || source.created > write.source!.revision)
       ) {
         wasApplied = true;
         this.revision = Math.max(this.revision, destination!.revision);

@@ -134,6 +134,27 @@ test.each([
   expect([countsOf(result), result.revision, store.revision]).toEqual([{ created: 2 }, 3, 4]);
 });
 
+test.each([[{}], [{ "a/1": "new" }]])(
+  "a move does not take somebody's copy for its lost transaction (then %j)",
+  async (rewritten) => {
+    const store = new MemoryStore().put({ "a/1": "x", "a/2": "y" });
+    store.around = (apply) => {
+      if (store.commitCount > 1) return apply();
+      store.put({ "b/1": "x", "b/2": "y" }).put(rewritten);
+      throw new Error("lost");
+    };
+    const result = await run(store, transfer("move", "a/", "b/"));
+    expect([countsOf(result), result.transactions]).toEqual([{ changed: 2 }, 0]);
+  },
+);
+
+test("a key that is written again after it was moved is counted once", async () => {
+  const store = new MemoryStore().put({ "a/1": "x", "a/2": "y" });
+  loseFirstResponse(store, () => store.put({ "a/1": "new" }));
+  expect(countsOf(await run(store, transfer("move", "a/", "b/")))).toEqual({ created: 2 });
+  expect(store.dump()).toEqual({ "a/1": "new", "b/1": "x", "b/2": "y" });
+});
+
 test("a transfer stops if the history cannot show whether a transaction was applied", async () => {
   const store = new MemoryStore().put({ "a/1": "x" });
   loseFirstResponse(store, () => (store.compacted = remove(store, "b/1")));

@@ -1,6 +1,7 @@
 /** Plans and applies a copy, a move or an import. Both passes stream, so memory does not grow with the keys. */
 import { BatchWriter, leaseChecker, type Write } from "./batch-writer.ts";
 import { compare, join, quote, startsWith } from "./bytes.ts";
+import { CountedSources } from "./counted-sources.ts";
 import { type ImportFile, readExport } from "./export-file.ts";
 import { Limits, peek, readKeys, scan } from "./reads.ts";
 import {
@@ -138,10 +139,15 @@ export async function applyTransfer(
     isSnapshot: true,
     isInDoubt: false,
   };
+  const counted = new CountedSources();
+  const count = (step: Step, outcome: Outcome): void => {
+    record(result, step, outcome);
+    if (step.source !== undefined && outcome !== "gone") counted.add(step.from);
+  };
   const writer = new BatchWriter<Step>(store, (step, outcome) => {
-    if (outcome === "written") record(result, step, step.outcome);
-    else if (outcome === "gone") record(result, step, "gone");
-    else if (outcome === "destinationChanged") record(result, step, "changed");
+    if (outcome === "written") count(step, step.outcome);
+    else if (outcome === "gone") count(step, "gone");
+    else if (outcome === "destinationChanged") count(step, "changed");
   });
   const reportProgress = (): void => {
     result.transactions = writer.transactions;
@@ -161,7 +167,7 @@ export async function applyTransfer(
       for (const step of steps) {
         const { outcome, source } = step;
         if (isWritten(outcome) || (outcome === "identical" && source)) writes.push(step);
-        else if ((source?.revision ?? 0) <= revision) record(result, step, outcome);
+        else if ((source?.revision ?? 0) <= revision) count(step, outcome);
       }
       await writer.add(writes, signal);
       signal?.throwIfAborted();
@@ -169,7 +175,8 @@ export async function applyTransfer(
     }
     await writer.flush(signal);
     signal?.throwIfAborted();
-    if (transfer.kind === "move") await recordChangedSources(store, transfer, revision, result);
+    if (transfer.kind === "move")
+      await recordChangedSources(store, transfer, revision, counted, result);
   } finally {
     reportProgress();
   }
@@ -188,11 +195,12 @@ async function recordChangedSources(
   store: Store,
   transfer: KeyTransfer,
   revision: number,
+  counted: CountedSources,
   report: Report,
 ): Promise<void> {
   for await (const { records } of scan(store, transfer.from, { revision: "latest" })) {
     for (const source of records) {
-      if (source.revision <= revision) continue;
+      if (source.revision <= revision || counted.has(source.key)) continue;
       record(report, itemOf(transfer, transfer.from, source, source.revision), "changed");
     }
   }
