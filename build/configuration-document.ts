@@ -21,7 +21,8 @@ function namesOf(support: FlagRow["support"]): string {
 const OPENING = `# Settings of a member
 
 The flag \`--data-dir=/var/lib/etcd\`, the variable \`ETCD_DATA_DIR=/var/lib/etcd\` and the line \`data-dir: /var/lib/etcd\` in the
-file of \`--config-file\` set the same. Use a flag or its variable, not both. With a file, all flags and variables are ignored.
+file of \`--config-file\` set the same, but TLS, socket and discovery settings have other keys in a file (see below).
+Use a flag or its variable, not both. With a file, all flags and variables are ignored.
 Several values have commas between them. If a flag is repeated, the last value counts, except that \`--feature-gates\` accumulates.
 
 \`\`\`yaml
@@ -45,6 +46,8 @@ In a file, as in etcd:
 - \`allowed-cn\` and \`allowed-hostname\` work in both sections. Each item of these lists is one name, which can contain commas.
 - Revocation lists are set by \`CRLFile\` in the sections \`ClientTLSInfo\` and \`PeerTLSInfo\`. \`AllowedCN\` and \`AllowedHostname\` are rejected
   there; use \`allowed-cn\` and \`allowed-hostname\`.
+- The name of a TLS flag, such as \`trusted-ca-file\`, \`client-cert-auth\`, \`client-crl-file\` or \`peer-cert-allowed-cn\`, has **no effect** as a
+  top-level key, so it keeps nobody out. etcd ignores it silently; cairn logs a warning with the right section and key.
 - An empty list of URLs, hosts or log outputs means the default. To turn off a listener, use the flag with an empty value.
 - Keys that etcd 3.7 does not read from a file (\`experimental-*\`, \`raft-*\` and those of the v2 API) are used if their value is valid, and
   ignored with a warning otherwise.

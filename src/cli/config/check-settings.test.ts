@@ -26,7 +26,7 @@ test("says what a start would do", async () => {
 
 test.each([
   ["hearbeat-interval: 1", "unknown key hearbeat-interval is ignored: did you mean heartbeat-"],
-  ["cert-file: a", "unknown key cert-file is ignored: it belongs into client-transport-security"],
+  ["cert-file: a", "unknown key cert-file is ignored: set cert-file in the section client-"],
   ["discovery-config: { client: { end: a } }", "unknown key discovery-config.client.end is"],
   ["heartbeat-interval: 10000", "--election-timeout[1000ms] should be at least as 5 times"],
   ["name: x\ninitial-cluster: y=http://a:1", `couldn't find local name "x" in the initial`],
@@ -50,4 +50,23 @@ test("a service for discovery stands in a section of the file", async () => {
   const { report, problems } = await checkSettings([file], {});
   expect(problems).toEqual([]);
   expect(report).toContain("finds the members of a new cluster at http://a:1, by t");
+});
+
+test.each([
+  ["client-crl-file: a", "CRLFile in the section ClientTLSInfo"],
+  ["peer-crl-file: a", "CRLFile in the section PeerTLSInfo"],
+  ["client-cert-allowed-cn: a", "allowed-cn in the section client-"],
+  ["client-cert-allowed-hostname: a", "allowed-hostname in the section client-"],
+  ["peer-cert-allowed-cn: a", "allowed-cn in the section peer-"],
+  ["peer-cert-allowed-hostname: a", "allowed-hostname in the section peer-"],
+  ["trusted-ca-file: a", "trusted-ca-file in the section client-"],
+  ["peer-trusted-ca-file: a", "trusted-ca-file in the section peer-"],
+  ["client-cert-auth: true", "client-cert-auth in the section client-"],
+  ["peer-client-cert-auth: true", "client-cert-auth in the section peer-"],
+  ["peer-transport-security: { crl-file: a }", "CRLFile in the section PeerTLSInfo"],
+  ["client-transport-security: { cert-allowed-cn: a }", "allowed-cn in the section client-"],
+  ["ClientTLSInfo: { TrustedCAFile: a }", "trusted-ca-file in the section client-"],
+])("names the right place for %j", async (text, place) => {
+  const { problems } = await checkSettings([fileOf(text)], {});
+  expect(problems[0]).toContain(`is ignored: set ${place}`);
 });

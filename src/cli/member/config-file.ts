@@ -200,9 +200,7 @@ function readKey(
 ): ConfigProblem | null {
   const flag = flagOf(name);
   if (flag === undefined || NO_KEYS.has(flag.name)) {
-    const section = [...SECTIONS].find(([, { keys }]) => keys.has(key));
-    const hint = section === undefined ? {} : { hint: `it belongs into ${section[0]}` };
-    warnOf(given, UNKNOWN_KEY, { key, line: String(line), ...hint });
+    warnOf(given, UNKNOWN_KEY, { key, line: String(line), ...placeHint(key, "") });
     return null;
   }
   const holder = isTextList(flag) ? "configJSON" : "Config";
@@ -211,6 +209,30 @@ function readKey(
   const fields = { key, line: String(line), error: problem.message };
   warnOf(given, "invalid value in the configuration file is ignored", fields);
   return null;
+}
+
+/** Keys that are matched in lower case, with the spelling that the manual uses. */
+const GO_NAMES: Readonly<Record<string, string>> = {
+  clienttlsinfo: "ClientTLSInfo",
+  peertlsinfo: "PeerTLSInfo",
+  crlfile: "CRLFile",
+};
+
+/** Says where a misplaced key belongs. `within` is its section, or "" at the top level. */
+function placeHint(key: string, within: string): { readonly hint?: string } {
+  const plain = (name: string): string => name.toLowerCase().replaceAll("-", "");
+  const places = [...SECTIONS].flatMap(([section, { keys }]) =>
+    [...keys].map(([inner, flag]) => ({ section, inner, flag })),
+  );
+  const flags = within.startsWith("peer")
+    ? [`peer-${key}`, key.replace(/^client/i, "peer")]
+    : [key, `client-${key}`];
+  const place =
+    flags.flatMap((name) => places.filter(({ flag }) => plain(flag) === plain(name)))[0] ??
+    (within === "" ? places.find(({ inner }) => inner === key) : undefined);
+  if (place === undefined) return {};
+  const [section, inner] = [place.section, place.inner].map((name) => GO_NAMES[name] ?? name);
+  return { hint: `set ${inner} in the section ${section} instead` };
 }
 
 /** Returns true for keys that etcd 3.7 does not read from a file, so that no value of them stops it. */
@@ -242,7 +264,8 @@ function readSection(
       );
     }
     if (name === undefined) {
-      warnOf(given, UNKNOWN_KEY, { key: `${key}.${inner}`, line: String(line) });
+      const hint = placeHint(inner, key);
+      warnOf(given, UNKNOWN_KEY, { key: `${key}.${inner}`, line: String(line), ...hint });
       continue;
     }
     const flag = FLAGS.get(name)!;
