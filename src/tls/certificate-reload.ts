@@ -5,6 +5,7 @@
  * ones stay in use.
  */
 import { statSync } from "node:fs";
+import type { TLSSocket } from "node:tls";
 import { type Clock, every, type Logger, type Timer } from "../io/index.ts";
 import { clientOptionsOf, type DialingTls } from "./client-material.ts";
 import { endsOf } from "./key-pair.ts";
@@ -15,6 +16,7 @@ import {
   type TlsContextOptions,
   type TlsMaterial,
 } from "./tls-options.ts";
+import { TrustedConnections } from "./trusted-connections.ts";
 
 const CHECK_INTERVAL_MS = 1000;
 
@@ -36,6 +38,8 @@ type Apply = (material: TlsMaterial) => void;
 
 export class CertificateReload implements DialingTls {
   readonly files: TlsFiles;
+  /** Incoming and outgoing connections that depend on the trusted CA file. */
+  readonly trusted: TrustedConnections;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #users = new Set<Apply>();
@@ -53,6 +57,8 @@ export class CertificateReload implements DialingTls {
     this.#logger = logger;
     this.#stamp = stampOf(files);
     this.#material = readTlsMaterial(files);
+    this.trusted = new TrustedConnections(clock);
+    this.trusted.update(this.#material);
     this.#warn();
   }
 
@@ -87,6 +93,15 @@ export class CertificateReload implements DialingTls {
     return clientOptionsOf(this.#material, this.files);
   }
 
+  watchOutgoing(socket: TLSSocket): void {
+    this.trusted.add(socket, () => {
+      this.#logger.warn("closed an outgoing connection whose CA is no longer trusted", {
+        "remote-addr": `${socket.remoteAddress}:${socket.remotePort}`,
+      });
+      socket.destroy();
+    });
+  }
+
   /** Checks the files now. */
   check(): void {
     this.#warnOfExpiry();
@@ -100,8 +115,10 @@ export class CertificateReload implements DialingTls {
         "cert-file": this.files.certFile,
         error: error instanceof Error ? error.message : String(error),
       });
+      this.trusted.update(null);
       return;
     }
+    this.trusted.update(this.#material);
     for (const apply of this.#users) apply(this.#material);
     this.#logger.info("reloaded TLS certificates", { "cert-file": this.files.certFile });
     this.#warn();

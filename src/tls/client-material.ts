@@ -1,4 +1,5 @@
 /** Reads what a member presents and trusts when it connects to another member. */
+import type { TLSSocket } from "node:tls";
 import type { TlsFiles } from "./tls-files.ts";
 import {
   readTlsFiles,
@@ -15,6 +16,8 @@ export interface DialingTls {
    * TlsConfigError.
    */
   clientOptions(): TlsContextOptions;
+  /** Closes an established connection if its CA is later removed from the trusted CA file. */
+  watchOutgoing?(socket: TLSSocket): void;
 }
 
 /** Reads the files for each connection. */

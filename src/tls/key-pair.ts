@@ -139,9 +139,14 @@ function attempt<Value>(parse: () => Value): Value | null {
 
 /** Returns when the certificates of a checked file expire. */
 export function endsOf(certificates: Buffer): number[] {
-  return pemBlocks(certificates.toString("latin1"))
+  return certificatesOf(certificates).map(({ validTo }) => new Date(validTo).getTime());
+}
+
+/** Parses the certificates of a file that has been checked. */
+export function certificatesOf(file: Buffer): X509Certificate[] {
+  return pemBlocks(file.toString("latin1"))
     .filter(isCertificate)
-    .map((block) => new Date(parseCertificate(block)!.validTo).getTime());
+    .map((block) => parseCertificate(block)!);
 }
 
 /** Returns etcd's error for an unusable file of trusted certificates, or null. */

@@ -1,6 +1,6 @@
 /**
- * Checks the certificates of open connections again, and ends those whose certificate was revoked
- * or has expired. etcd checks only at the handshake, and a connection may last for months.
+ * Checks the certificates of open connections again, and ends those whose certificate was revoked,
+ * has expired or has lost its CA. etcd checks only at the handshake, and a connection may last for months.
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
@@ -12,7 +12,7 @@ import { verifyFailure } from "./handshake-error.ts";
 import type { TlsMaterial } from "./tls-options.ts";
 import { certificateProblem, verifiedChain } from "./verified-chain.ts";
 
-export type LostStanding = "certificate_revoked" | "certificate_expired";
+export type LostStanding = "certificate_revoked" | "certificate_expired" | "certificate_untrusted";
 
 /** Facts about a chain of certificates. */
 interface Standing {
@@ -60,15 +60,19 @@ export class OpenCertificates {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
     this.#judge = judge;
-    if (intervalMs > 0) this.#timer = every(clock, intervalMs, () => this.check());
+    if (intervalMs === 0) return;
+    this.#timer = every(clock, intervalMs, () => {
+      this.check();
+      void certificates.trusted.check();
+    });
   }
 
   /**
    * Returns etcd's error if the connection may not be used. The TLS library does not check whether
-   * a certificate has expired when a session is resumed.
+   * a certificate has expired or lost its CA when a session is resumed.
    */
   admit(socket: TLSSocket): string | null {
-    const { files, material } = this.#certificates;
+    const { files, material, trusted } = this.#certificates;
     // Allowed names do not count if no certificate is required, as in etcd.
     if (!material.context.requestCert) return null;
     if (this.#judgedBy !== material) this.#judged.clear();
@@ -82,6 +86,9 @@ export class OpenCertificates {
       const problem = certificateProblem(socket, files, material.revocations, chain);
       if (problem !== null) return problem;
       if (chain.length === 0) return null;
+      if (socket.isSessionReused() && !trusted.isTrusted(socket)) {
+        return verifyFailure("certificate signed by unknown authority");
+      }
       standing = standingOf(chain);
       if (standing.endMs < nowMs) {
         return verifyFailure("certificate has expired or is not yet valid");
@@ -91,6 +98,7 @@ export class OpenCertificates {
     }
     if (this.#intervalMs === 0) return null;
     this.#open.set(socket, { standing, isTold: false });
+    trusted.add(socket, () => this.#judge.end(socket, "certificate_untrusted"));
     socket.on("close", () => this.#open.delete(socket));
     return null;
   }

@@ -9,6 +9,7 @@ import { until } from "../../test/until.ts";
 import { EndedConnections } from "../http/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type LogFields, silentLogger } from "../io/index.ts";
+import { dialWith } from "../peer/connection/dial.ts";
 import { CertificateReload } from "./index.ts";
 import { RANGE, useTlsServers } from "./testing/tls-servers.ts";
 
@@ -19,6 +20,12 @@ const DAY_MS = 24 * 3600 * 1000;
 /** A clock whose day can be changed. */
 class Calendar extends BunClock {
   aheadMs = 0;
+
+  skippedMs = 0;
+
+  override monotonicMs(): number {
+    return super.monotonicMs() + this.skippedMs;
+  }
 
   override wallMs(): number {
     return super.wallMs() + this.aheadMs;
@@ -96,6 +103,65 @@ test("two authorities are trusted while one takes the place of the other", async
   await become("refused", servers.client);
   expect(await servers.call(port, carol)).toBe("served");
 });
+
+test("a CA that is removed ends its open connections, and no others", async () => {
+  const next = await makeAuthority("next");
+  const below = await next.delegate("below");
+  const leaf = await below.issue("carol");
+  const trustedCaFile = directory.write("open.pem", `${servers.authority.cert}\n${next.cert}\n`);
+  const [clock, ended] = [new Calendar(), new EndedConnections()];
+  const files = { ...servers.files, trustedCaFile };
+  const { port } = await servers.start(files, { clock, ended, certificateCheckMs: 20 });
+  const alice = await connect(port);
+  const carol = await connect(port, { ...leaf, cert: `${leaf.cert}\n${below.cert}` });
+  directory.write("open.pem", next.cert);
+  await until(() => {
+    clock.skippedMs += 500;
+    return alice.isClosed;
+  });
+  expect([carol.isClosed, ended.counts.with("certificate_untrusted").value]).toEqual([false, 1]);
+});
+
+test("an outgoing connection ends only when its CA is missing from a settled file", async () => {
+  const other = await makeAuthority("other");
+  const below = await servers.authority.delegate("below");
+  const leaf = await below.issue("server");
+  const chained = servers.write("chained", { ...leaf, cert: `${leaf.cert}\n${below.cert}` });
+  const { port } = await servers.start(chained);
+  const both = `${other.cert}\n${servers.authority.cert}\n`;
+  const files = { ...servers.files, trustedCaFile: directory.write("dial.pem", both) };
+  const clock = new Calendar();
+  const certificates = new CertificateReload(files, clock, silentLogger);
+  const socket = await new Promise((resolve) =>
+    dialWith(certificates)(`https://localhost:${port}`, WAIT_MS, resolve),
+  );
+  cleanups.push(() => socket.destroy());
+  const isClosedBy = async (content, laterMs = 3000) => {
+    directory.write("dial.pem", content);
+    certificates.check();
+    clock.skippedMs += laterMs;
+    await certificates.trusted.check();
+    return socket.destroyed;
+  };
+  expect(await isClosedBy(other.cert, 0)).toBe(false);
+  expect(await isClosedBy(both.slice(0, -100))).toBe(false);
+  expect(await isClosedBy("")).toBe(false);
+  expect(await isClosedBy(servers.authority.cert)).toBe(false);
+  expect(await isClosedBy(`${below.cert}\n\n`)).toBe(false);
+  // This CA has the same name, but another key.
+  expect(await isClosedBy((await makeAuthority()).cert)).toBe(true);
+});
+
+test.each(["client", "peer"])(
+  "a %s revocation list without a CA causes a warning",
+  async (side) => {
+    const crlFile = directory.write("idle.crl", await servers.authority.revoke(["77"]));
+    const files = { ...servers.files, side, crlFile };
+    expect(new CertificateReload(files, new BunClock(), silentLogger).material.warnings).toEqual([
+      expect.stringContaining(`--${side}-crl-file has no effect without`),
+    ]);
+  },
+);
 
 test("files that several listeners use are read, and complained of, once", async () => {
   const suites = ["TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_RSA_WITH_RC4_128_SHA"];

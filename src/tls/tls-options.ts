@@ -38,6 +38,8 @@ export interface TlsMaterial {
   readonly context: TlsContextOptions;
   /** Certificate and key for outgoing connections. */
   readonly identity: KeyPair;
+  /** Content of the trusted CA file, or null. */
+  readonly trustedCa: Buffer | null;
   /** Time when each of the files expires. */
   readonly expiries: ReadonlyMap<Expiring, number>;
   /** Revocation list, which is checked after each handshake, or null. */
@@ -96,6 +98,7 @@ export function readTlsFiles(files: TlsFiles): TlsMaterial {
   }
   return {
     identity,
+    trustedCa,
     expiries,
     context: {
       cert,
@@ -113,9 +116,18 @@ export function readTlsFiles(files: TlsFiles): TlsMaterial {
     warnings: [
       ...(warning === null ? [] : [warning]),
       ...(requestCert || files.side === "peer" ? [] : uncheckedNamesWarnings(files)),
+      ...(requestCert || revocations === null ? [] : [uncheckedListWarning(files)]),
       ...list.dropped.map((name) => `--cipher-suites: ${name} is not supported and left out`),
     ],
   };
+}
+
+function uncheckedListWarning({ side = "client" }: TlsFiles): string {
+  const prefix = side === "peer" ? "--peer-" : "--";
+  return (
+    `--${side}-crl-file has no effect without ${prefix}trusted-ca-file or ` +
+    `${prefix}client-cert-auth: ${side}s are not asked for a certificate`
+  );
 }
 
 function uncheckedNamesWarnings({ allowedCommonNames, allowedHostnames }: TlsFiles): string[] {

@@ -27,14 +27,15 @@ const CHAIN_MAX = 100;
  * Returns the other side's certificate and the intermediate ones, or nothing if none was verified.
  */
 export function verifiedChain(socket: TLSSocket): X509Certificate[] {
-  const leaf = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-  if (leaf === undefined) return [];
-  const chain = [leaf];
-  for (let next = issuerOf(leaf); next !== undefined && chain.length < CHAIN_MAX; ) {
-    const above = issuerOf(next);
-    if (above !== undefined) chain.push(next);
-    next = above;
-  }
+  const chain = wholeChain(socket);
+  return chain.length > 1 ? chain.slice(0, -1) : chain;
+}
+
+/** Like `verifiedChain`, but includes the certificate at the top. */
+export function wholeChain(socket: TLSSocket): X509Certificate[] {
+  const chain: X509Certificate[] = [];
+  let next = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  for (; next !== undefined && chain.length <= CHAIN_MAX; next = issuerOf(next)) chain.push(next);
   return chain;
 }
 

@@ -25,7 +25,8 @@ export const tlsDivergences: readonly Divergence[] = [
   {
     id: "tls-open-connections",
     section: "tls",
-    topic: "Open connections whose certificate is revoked, or a client's that expires",
+    topic:
+      "Open connections whose certificate is revoked or loses its CA, or a client's that expires",
     etcd: "Stay open",
     cairn: "Are closed within a minute, unless `--certificate-check-interval=0`",
   },

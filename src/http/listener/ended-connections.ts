@@ -12,6 +12,7 @@ const TEXTS = {
   unread_answers: "closed a connection that does not read its answers",
   certificate_revoked: "closed a connection whose certificate was revoked",
   certificate_expired: "closed a connection whose certificate has expired",
+  certificate_untrusted: "closed a connection whose CA is no longer trusted",
   too_many_connections: "turned a connection away, too many are open",
 } as const;
 

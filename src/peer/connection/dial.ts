@@ -126,8 +126,10 @@ function secureSocket(
   });
   socket.on("secureConnect", () => {
     const problem = tls === undefined ? null : certificateProblem(socket, tls.files, null);
-    if (problem === null) settle(socket);
-    else {
+    if (problem === null) {
+      tls?.watchOutgoing?.(socket);
+      settle(socket);
+    } else {
       settle(new DialFailure(problem, true));
       socket.destroy();
     }
