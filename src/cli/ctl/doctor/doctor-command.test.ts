@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { GrpcCode, type StatusResponse } from "../../../api/index.ts";
+import { errNotSupportedForLearner, GrpcCode, type StatusResponse } from "../../../api/index.ts";
 import { type FakeCall, FakeMember } from "../../../client/testing/fake-member.ts";
 import { runControl } from "../run-control.ts";
 import { runOurs } from "../testing/reference-program.ts";
@@ -122,4 +122,28 @@ test("doctor names what it could not check instead of reporting that all is well
     /^NOTE +The alarms could not be read.\nNOTE +The metrics of .*\nNo problems/,
   );
   expect(code).toBe(0);
+});
+
+const asLearner = (_name, _request, call) =>
+  call.finish(errNotSupportedForLearner.code, errNotSupportedForLearner.message);
+
+test("the doctor asks a voter that a learner names", async () => {
+  const asked = [];
+  const voter = await FakeMember.start((name, _request, call) => {
+    asked.push(name);
+    const clientURLs = [`http://${call.headers[":authority"]}`];
+    call.answer({ leader: 1n, members: [{ ID: 1n, name: "m1", clientURLs }] });
+  });
+  const page = JSON.stringify({ members: [{ endpoint: voter.endpoint, isReachable: true }] });
+  const text = await doctorWithPage("/cluster", page, asLearner).finally(() => voter.stop());
+  expect(asked).toContain("MemberList");
+  expect(text).not.toMatch(/BROKEN|learner/);
+});
+
+test.each([
+  [3, "RISK    The cluster was not checked"],
+  [1, "BROKEN  As seen from here, the cluster has lost quorum"],
+])("a learner that reaches %i of 3 voters and names none", async (connectedVoters, expected) => {
+  const page = JSON.stringify({ hasLeader: true, voters: 3, connectedVoters });
+  expect(await doctorWithPage("/status", page, asLearner)).toStartWith(expected);
 });

@@ -3,6 +3,7 @@
  * them.
  */
 
+import type { ClusterOverview } from "../../../api/answers/index.ts";
 import { EtcdError, errNotSupportedForLearner, GrpcCode } from "../../../api/index.ts";
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import {
@@ -15,6 +16,8 @@ import {
 import { badArguments, type Command, ExitCode, ExitError, stringFlag } from "../../args/index.ts";
 import { plainLine } from "../../output/plain-line.ts";
 import type { ControlContext } from "../context.ts";
+import { onlyWith } from "../endpoint-commands.ts";
+import { memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
 import { clusterFacts } from "./cluster-facts.ts";
 import { quorumFinding } from "./lost-quorum.ts";
@@ -63,8 +66,9 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
     return findingsOf(CLUSTER_CHECKS, await clusterFacts(session, unchecked));
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    if (error.message === errNotSupportedForLearner.message)
-      return [asksLearner(session.endpoints)];
+    if (error.message === errNotSupportedForLearner.message) {
+      return await findingsThroughLearner(session, unchecked);
+    }
     if (error.code === GrpcCode.DataLoss) return [isCorrupt(errorText(error))];
     const isLoginFailure = !isLoggedIn && session.reached.size > 0;
     if (isLoginFailure || !isLostAnswer(error)) {
@@ -81,11 +85,44 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
   }
 }
 
+/** A learner rejects the doctor's requests, so they go to a voter that it names, if one answers. */
+async function findingsThroughLearner(
+  session: Session,
+  unchecked: string[],
+): Promise<NamedFinding[]> {
+  for (const endpoint of await voterEndpoints(session)) {
+    const notes: string[] = [];
+    try {
+      const facts = await onlyWith(session, endpoint, (client) =>
+        clusterFacts({ ...session, client, endpoints: [endpoint] }, notes),
+      );
+      unchecked.push(...notes);
+      return findingsOf(CLUSTER_CHECKS, facts);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+    }
+  }
+  const quorum = await quorumFinding(session);
+  return [...(quorum === null ? [] : [quorum]), asksLearner(session.endpoints)];
+}
+
+async function voterEndpoints(session: Session): Promise<string[]> {
+  for (const endpoint of session.endpoints) {
+    const { status, text } = await memberPage(session, endpoint, "/cluster");
+    if (status !== 200) continue;
+    const { members } = JSON.parse(text) as ClusterOverview;
+    return members
+      .filter((member) => !member.isLearner && member.isReachable && member.endpoint !== "")
+      .map((member) => member.endpoint);
+  }
+  return [];
+}
+
 function asksLearner(endpoints: readonly string[]): NamedFinding {
   return {
     check: "members",
-    severity: "fault",
-    what: `Only a voter tells how the cluster is, and ${endpoints.join(", ")} is a learner.`,
+    severity: "risk",
+    what: `The cluster was not checked, because ${endpoints.join(", ")} is a learner and no voter could be asked.`,
     remedy:
       "Name a voter's client URL in --endpoints. A `cairn follow` is asked by: cairn ctl migrate status --data-dir=DIR",
   };
