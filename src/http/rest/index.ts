@@ -100,13 +100,14 @@ export function restPart(options: RestOptions): Part {
 class Rest {
   readonly #options: RestOptions;
   readonly #users: Users;
-  readonly #resentWrites = new ResentWrites();
+  readonly #resentWrites: ResentWrites;
   /** Ends when the last work that runs alone has ended. */
   #lastAlone: Promise<unknown> = Promise.resolve();
 
   constructor(options: RestOptions) {
     this.#options = options;
     this.#users = new Users(options);
+    this.#resentWrites = new ResentWrites(options);
   }
 
   async run(
@@ -149,7 +150,8 @@ class Rest {
         const caller = topCaller(context, info);
         const parts = { ...call, body, client, encoded, caller } as never;
         if (!isFromConsole || method === "GET") return operation.run(parts);
-        return this.#resentWrites.run(request, () => operation.run(parts));
+        const write = { request, target: info.target, body, context };
+        return this.#resentWrites.run(write, () => operation.run(parts));
       });
       // Nobody reads the body.
       if (request.method === "HEAD") isOver.abort();

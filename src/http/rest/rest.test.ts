@@ -436,8 +436,41 @@ test("a write that a browser resends for the console runs only once", async () =
   const responses = [await create(), await remove()];
   expect(responses).toEqual(['200 {"revision":2}\n', '200 {"deleted":1,"revision":3}\n']);
   expect([await create(), await remove()]).toEqual(responses);
-  expect((await ask("PUT /kv/a", from("1"), "v")).headers.get("content-length")).toBe("15");
+  const again = await ask("PUT /kv/a", { ...from("1"), "if-none-match": "*" }, "v");
+  expect(again.headers.get("content-length")).toBe("15");
   expect(await text("GET /kv/a")).toStartWith("404 ");
+});
+
+const CONSOLE_WRITE = { "x-requested-with": "console", "x-console-write": "1".repeat(32) };
+
+test("a response is replayed only for the same request of a caller who is still accepted", async () => {
+  const world = secured();
+  const { text } = setup(world, undefined, false);
+  const as = (user) => ({ ...CONSOLE_WRITE, authorization: `Basic ${btoa(user)}` });
+  const [root, ann] = [as("root:secret"), as("ann:word")];
+  const txn = '{"then":[{"put":"secret","value":"x"},{"get":"secret"}]}';
+  const original = await text("POST /txn", root, txn);
+  expect(await text("POST /txn", root, txn)).toBe(original);
+  expect(await text("POST /txn", ann, txn)).toStartWith("403 ");
+  expect(await text("POST /txn", CONSOLE_WRITE, txn)).toStartWith("401 ");
+  for (const [name, value] of ["b1", "b2", "c2"]) {
+    await text(`PUT /kv/a/${name}`, ann, value);
+    expect(await text(`GET /kv/a/${name}`, ann)).toBe(`200 ${value}`);
+  }
+  const token = world.login("root", "secret");
+  world.call((call) => world.auth.roleAdd({ name: "other" }, call), { token });
+  expect(await text("PUT /kv/a/c", ann, "2")).toStartWith("503 ");
+  world.call((call) => world.auth.userDelete({ name: "ann" }, call), { token });
+  expect(await text("PUT /kv/a/c", ann, "2")).toStartWith("401 ");
+});
+
+test("a console write with a large response succeeds, and its duplicate does not run", async () => {
+  const { text, world } = setup(undefined, undefined, false);
+  world.put("big", "x".repeat(5000));
+  const txn = '{"then":[{"put":"n","value":"1"},{"get":"big"}]}';
+  expect(await text("POST /txn", CONSOLE_WRITE, txn)).toMatch(/^200 .*x{5000}/);
+  expect(await text("POST /txn", CONSOLE_WRITE, txn)).toStartWith("503 ");
+  expect(await text("GET /kv/n?list=json")).toContain('"version":1');
 });
 
 test("a transaction is read as UTF-8, with or without a byte order mark", async () => {

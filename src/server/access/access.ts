@@ -45,6 +45,11 @@ export class Access {
     return this.#parts.auth.isEnabled();
   }
 
+  /** Returns the revision of the auth store, or -1 while authentication is off. */
+  authState(): number {
+    return this.isOn() ? this.#parts.auth.revision() : -1;
+  }
+
   /**
    * Returns false while an unapplied log entry may still bring the caller's token to this member.
    */

@@ -48,7 +48,7 @@ export interface MemberEdge {
   /** Checks that edges apply while they decode a large request. */
   readonly policy: RequestPolicy;
   /** Tells who makes a call, and what they may do. */
-  readonly access: Pick<Access, "isOn" | "userName" | "readableWithin" | "refuse">;
+  readonly access: Pick<Access, "isOn" | "authState" | "userName" | "readableWithin" | "refuse">;
   readonly readTop: MemberUsage["read"];
   readonly load: () => LoadReport;
   /** Answers questions of this name from other members. */

@@ -43,6 +43,7 @@ export function setup(
       bytesOfRange: (...asked) => world.member.state.store.survey().estimateBytes(...asked),
       prepareCounts: (...asked) => world.member.state.store.survey().prepareCounts(...asked),
       findKeys: (...asked) => world.member.state.store.survey().find(...asked),
+      authState: () => world.member.edge.access.authState(),
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => world.member.state.lessor.keysOf(id),
