@@ -10,6 +10,7 @@ import {
   readSwitches,
 } from "./current-timeline.ts";
 import type { Moment } from "./find-moment.ts";
+import { hasWritesAfter } from "./later-writes.ts";
 import { clusterOf } from "./names.ts";
 import { surveyTimeline, type TimelineSurvey } from "./survey.ts";
 
@@ -58,23 +59,29 @@ async function orderTimelines(
   const first = surveys.find(({ timeline }) => timeline === chosen[0]);
   if (first === undefined || moment.kind === "revision" || moment.kind === "entry") return chosen;
   const { oldest, newest } = first.moments!;
-  const contradicts = ({ timeline, origin, moments }: TimelineSurvey): boolean => {
+  const contradicts = async ({ timeline, origin, moments }: TimelineSurvey): Promise<boolean> => {
     // No member has written the timeline of a rollback that was interrupted.
     if (origin === "rollback") return false;
     if (history.length === 0) {
       return moments!.newest.wallMs > oldest.wallMs || moments!.newest.revision > newest.revision;
     }
     // A restored cluster that nobody promoted may be the one that the clients use.
-    const isLater = moments!.newest.wallMs > Math.max(newest.wallMs, switches[0]!.wallMs);
+    const endMs = moments!.newest.wallMs;
     // If it continues the same log, the cluster also ran in the time between the two.
     const isSameLog =
       clusterOf(timeline) === clusterOf(first.timeline) && moments!.oldest.index > newest.index;
     const fromMs = isSameLog ? newest.wallMs + TIME_PRECISION_MS : Number.POSITIVE_INFINITY;
     const hasMoment =
       moment.kind === "newest" || moment.wallMs >= Math.min(fromMs, moments!.oldest.wallMs);
-    return isLater && hasMoment && !history.includes(timeline);
+    if (!hasMoment || history.includes(timeline) || endMs <= switches[0]!.wallMs) return false;
+    return (
+      endMs > newest.wallMs || (await hasWritesAfter(archive, first.timeline, endMs)) === false
+    );
   };
-  const rivals = surveys.filter((survey) => survey !== first && contradicts(survey));
+  const rivals: TimelineSurvey[] = [];
+  for (const survey of surveys) {
+    if (survey !== first && (await contradicts(survey))) rivals.push(survey);
+  }
   if (rivals.length === 0) return chosen;
   const described = [first, ...rivals].map(({ timeline, moments }) => {
     const mark = timeline === history[0] ? "current, " : "";

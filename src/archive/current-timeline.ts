@@ -101,10 +101,13 @@ export async function promoteTimeline(
   }
   await archive.prepare();
   const current = await readCurrent(archive);
+  const { moments, missing } = await surveyTimeline(archive, timeline);
+  if (missing !== null && current?.timeline !== timeline) {
+    throw new ArchiveProblem(`timeline ${timeline} cannot be restored: ${missing}`);
+  }
   const end = await endOfTimeline(archive, timeline);
   if (successorOf(end) !== "") {
     // Clients have seen the revisions of the timelines that replaced this one.
-    const { moments } = await surveyTimeline(archive, timeline);
     const revisionBump =
       (await safeRevision(archive, current?.timeline || timeline)) -
       (moments?.newest.revision ?? 0);

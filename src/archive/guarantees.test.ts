@@ -342,6 +342,13 @@ test("a promotion that fails at its last step says so, and a restore does not ch
   expect(await chooseTimelines(log.files, { kind: "newest" })).toEqual([timeline]);
 });
 
+test("a timeline whose latest state cannot be restored is not promoted", async () => {
+  const { member } = await startAlone();
+  const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });
+  for (const { name } of (await log.files.listing(copy)).parts) fixture.store.objects.delete(name);
+  await expect(promoteTimeline(log.files, OPERATOR, copy)).rejects.toThrow("cannot be restored");
+});
+
 test("release 0.2.0 cannot read the end of a timeline that an earlier one has replaced", async () => {
   const { member, timeline } = await startAlone();
   const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });

@@ -6,6 +6,7 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { readTimeFilter } from "./clock-steps.ts";
 import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
+import { hasWritesAfter } from "./later-writes.ts";
 import type { Base } from "./manifests.ts";
 import { clusterOf, type Listing, type LogFile, takeoverName, timelineObject } from "./names.ts";
 import { hasAllParts } from "./restorability.ts";
@@ -70,8 +71,8 @@ export class Pruner {
       if (!isReplaced && !isAncestor && !isCopy) continue;
       const end = await this.#endOf(timeline);
       // A copy with later writes may be what the clients really use, after a restore.
-      const limitMs = Math.max(switches[0]?.wallMs ?? 0, isCopy ? await this.#latestMs(own) : 0);
-      if (isCopy && !isAncestor && end.wallMs > limitMs) continue;
+      const isUnsettled = isCopy && !isAncestor && end.wallMs > switches[0]!.wallMs;
+      if (isUnsettled && (await hasWritesAfter(archive, own, end.wallMs)) !== true) continue;
       // Its last state is the answer for all times until it was replaced.
       const endedMs = Math.max(end.wallMs, at > 0 ? switches[at - 1]!.wallMs : 0);
       const isOver = await this.#isOld(endedMs, end.modifiedMs);

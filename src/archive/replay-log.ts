@@ -188,7 +188,11 @@ class Replay {
         continue;
       }
       this.#applyTo(mark.index);
-      if (this.isDone) return true;
+      if (this.isDone) {
+        // The last applied entry has the time of this mark, even if the mark covers later ones.
+        if (this.state.database.appliedIndex() > this.mark.index) this.mark = mark;
+        return true;
+      }
       if (mark.index > this.mark.index || mark.wallMs > this.mark.wallMs) this.mark = mark;
     }
     // Only a moment in time needs the marks.

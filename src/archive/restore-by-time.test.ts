@@ -122,6 +122,11 @@ test("a disk that is too small fails a restore before it takes the cluster over"
   expect(takeOver).not.toHaveBeenCalled();
 });
 
+test("a restore of an entry has the time of that entry, not of the one before", async () => {
+  const { wallMs, index } = log.moments[2]!;
+  expect((await fixture.restore({ kind: "entry", index })).wallMs).toBeGreaterThanOrEqual(wallMs);
+});
+
 test("a promoted copy does not answer for the time before its promotion", async () => {
   const production = member.epoch!.timeline;
   const options = { isLeading: true, isAloneInCluster: true, clusterId: 6n };

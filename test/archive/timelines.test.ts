@@ -134,6 +134,35 @@ longTest(
   },
 );
 
+longTest(
+  "a stop of the old member does not hide or expire a copy that was not promoted",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${place}/a`;
+    const old = await startMember(...CLUSTER, `--archive=${archive}`, "--archive-sync");
+    await old.put("old");
+    await run("util", "restore", `--from=${archive}`, `--data-dir=${place}/copy`, ...CLUSTER);
+    const copy = await startMember(
+      ...CLUSTER,
+      `--archive=${archive}`,
+      "--archive-sync",
+      `--data-dir=${place}/copy`,
+    );
+    await copy.put("new");
+    await copy.stop();
+    await old.stop();
+    const { stderr } = await run(
+      "util",
+      "restore",
+      `--from=${archive}`,
+      `--to-snapshot=${place}/s.db`,
+    );
+    expect(stderr).toContain("which timeline");
+    await run("archive", "prune", archive, "--keep=1ms");
+    expect(readdirSync(`${place}/a/timelines`)).toHaveLength(2);
+  },
+);
+
 longTest("a member that has noticed a rollback does not start without the archive", async () => {
   const place = newDirectory();
   const flags = [...CLUSTER, `--archive=file://${place}/a`, `--data-dir=${place}/data`];

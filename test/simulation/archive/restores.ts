@@ -118,6 +118,10 @@ function commandInstance(files: ArchiveFiles) {
   return { id: files.randomId(), host: "operator", isSynced: false };
 }
 
+function clockErrorsOf({ clockErrors, endMs }: Instance): ClockError[] {
+  return clockErrors.map((error) => ({ ...error, toMs: Math.min(error.toMs, endMs) }));
+}
+
 export class RestoreChecks {
   /** Earliest time that the archive is meant to hold. */
   coveredFromMs = Number.POSITIVE_INFINITY;
@@ -206,13 +210,12 @@ export class RestoreChecks {
   /**
    * Whether the archive could know at `madeMs` when a write was made, or else that it does not know.
    * A wrong clock can be noticed only if its timestamps contradict the right one of another write.
+   * One that was ahead also hides the writes after it, until the true time has reached its timestamps.
    */
   #hasKnownTime(write: Write, madeMs: number, instances: readonly Instance[]): boolean {
     const errorsOf = ({ instance, beginMs, ackMs }: Write): ClockError[] =>
       (this.#profile.mode === "cluster" || ackMs > madeMs ? instances : [instance])
-        .flatMap(({ clockErrors, endMs }) =>
-          clockErrors.map((error) => ({ ...error, toMs: Math.min(error.toMs, endMs) })),
-        )
+        .flatMap(clockErrorsOf)
         .filter(({ fromMs, toMs }) => fromMs <= ackMs + PRECISION_MS && beginMs <= toMs);
     const witnesses = [...this.#ledger.writes.values()].filter(
       (other) =>
@@ -224,9 +227,12 @@ export class RestoreChecks {
       offsetMs > 0
         ? other.beginMs > toMs && other.ackMs + 2 * PRECISION_MS < fromMs + offsetMs
         : other.ackMs < fromMs && other.beginMs - 2 * PRECISION_MS > toMs + offsetMs;
-    return errorsOf(write).every((error) =>
-      witnesses.some((other) => isContradicted(error, other) && errorsOf(other).length === 0),
-    );
+    const earlier = instances
+      .flatMap(clockErrorsOf)
+      .filter(({ toMs, offsetMs }) => toMs < write.beginMs && write.beginMs <= toMs + offsetMs);
+    const isHidden = (error: ClockError): boolean =>
+      !witnesses.some((other) => isContradicted(error, other) && errorsOf(other).length === 0);
+    return ![...errorsOf(write), ...earlier].some(isHidden);
   }
 
   async #checkFailure(atMs: number, moment: Moment, problem: ArchiveProblem): Promise<void> {
@@ -237,6 +243,9 @@ export class RestoreChecks {
     const { retentionMs } = production;
     const isExpired = retentionMs > 0 && atMs < stage.nowMs - retentionMs;
     if (isExpired || atMs < this.coveredFromMs) return;
+    // A wrong clock may leave only a base whose log was lost when the archive was emptied.
+    const mayBeLost = actions.includes("empty") && faults.includes("clock");
+    if (mayBeLost && problem.message.includes("are missing")) return;
     if (!(problem instanceof MissingMoment)) {
       stage.report("restore-failed", what);
       return;
