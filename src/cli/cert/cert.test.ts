@@ -3,7 +3,7 @@
 
 import { afterAll, expect, test } from "bun:test";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { CertificateDirectory, makeAuthority } from "../../../test/certificates.ts";
 import { runCommand } from "../args/index.ts";
@@ -93,6 +93,20 @@ test("renew keeps the key and the names, and the old certificate", async () => {
     Math.floor((nowMs + 365 * DAY_MS) / 1000) * 1000,
   );
   expect(read(`server-m1.crt.${old.serialNumber.toLowerCase()}`).raw).toEqual(old.raw);
+});
+
+test("renew keeps the chain and the private key in a file, and its permissions", async () => {
+  const [leaf, ca, key] = ["peer-m1.crt", "ca.crt", "peer-m1.key"].map((name) =>
+    readFileSync(pathOf(name), "utf8"),
+  );
+  const path = files.write("combined.pem", leaf + ca + key);
+  chmodSync(path, 0o600);
+  expect((await run(`renew ${path}`)).code).toBe(0);
+  const text = readFileSync(path, "utf8");
+  expect([text.startsWith(leaf), text.endsWith(ca + key)]).toEqual([false, true]);
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+  const kept = `${path}.${read("peer-m1.crt").serialNumber.toLowerCase()}`;
+  expect(readFileSync(kept, "utf8")).toBe(leaf + ca + key);
 });
 
 test("a renewed authority still vouches for what it signed, and is valid for long", async () => {

@@ -96,7 +96,11 @@ export function writePair(path: string, certificate: X509Certificate, key: KeyOb
 }
 
 export function writeCertificate(path: string, certificate: X509Certificate): void {
-  withFile("open", path, () => writeNewFile(path, certificate.toString(), PUBLIC_MODE));
+  writePem(path, certificate.toString(), PUBLIC_MODE);
+}
+
+export function writePem(path: string, text: string, mode: number): void {
+  withFile("open", path, () => writeNewFile(path, text, mode));
   // This also makes the name of a key beside it durable, and on macOS the data of both files.
   withFile("sync", dirname(path), () => platformFiles.syncDirectory(dirname(path)));
 }

@@ -3,14 +3,33 @@
  * purposes and with the key usages that TLS needs. The key file stays in use.
  */
 import type { X509Certificate } from "node:crypto";
-import { existsSync, renameSync, rmSync } from "node:fs";
+import {
+  constants,
+  copyFileSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { dirname } from "node:path";
 import { platformFiles } from "../../io/bun/index.ts";
 import { type Issuer, issueCertificate, renewalOf } from "../../tls/index.ts";
 import { badArguments, type Command, type FlagSet, stringFlag } from "../args/index.ts";
-import { fail, readAuthority, readCertificates, writeCertificate } from "./certificate-files.ts";
+import {
+  fail,
+  readAuthority,
+  readCertificates,
+  writeCertificate,
+  writePem,
+} from "./certificate-files.ts";
 import type { CertificateContext } from "./context.ts";
 import { DAYS_FLAG, validityOf } from "./validity.ts";
+
+const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\r?\n?/;
+const PERMISSION_BITS = 0o777;
+/** DER encoding of the extension's identifier, 2.5.29.30. */
+const NAME_CONSTRAINTS = Buffer.from([0x06, 0x03, 0x55, 0x1d, 0x1e]);
 
 export const renewCommand: Command<CertificateContext> = {
   name: "renew",
@@ -43,16 +62,23 @@ function fileToRenew(path: string): FileToRenew {
   // The others would be gone, and with them the trust in what they signed.
   if (old!.ca && more.length > 0)
     fail(`${path} has several authorities: renew each in its own file`);
+  if (old!.raw.includes(NAME_CONSTRAINTS)) {
+    fail(`${path} has name constraints, which a renewal would drop: use the tool that issued it`);
+  }
   const kept = `${path}.${old!.serialNumber.toLowerCase()}`;
   if (existsSync(kept)) fail(`${kept} exists and stays as it is`);
   return { path, old: old!, kept };
 }
 
-function renew({ path, old, kept }: FileToRenew, renewed: X509Certificate): void {
+/** Replaces the first certificate only, because the file may also hold a chain or a private key. */
+function renew({ path, kept }: FileToRenew, renewed: X509Certificate): void {
   const fresh = `${path}.new`;
-  writeCertificate(fresh, renewed);
+  const text = readFileSync(path, "utf8");
+  const mode = statSync(path).mode & PERMISSION_BITS;
+  const pem = renewed.toString();
+  writePem(fresh, CERTIFICATE_BLOCK.test(text) ? text.replace(CERTIFICATE_BLOCK, pem) : pem, mode);
   try {
-    writeCertificate(kept, old);
+    copyFileSync(path, kept, constants.COPYFILE_EXCL);
     renameSync(fresh, path);
     platformFiles.syncDirectory(dirname(path));
   } finally {
