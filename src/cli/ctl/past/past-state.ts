@@ -79,7 +79,7 @@ export class PastState {
       try {
         const answer = await read({ ...request, revision: this.revision });
         // All later parts come from the same revision.
-        this.revision ||= answer.header!.revision;
+        this.revision ||= answer.header?.revision ?? 0;
         return answer;
       } catch (error) {
         if ((error as Error).message !== errCompacted.message) throw error;
