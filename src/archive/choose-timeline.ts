@@ -74,9 +74,7 @@ async function orderTimelines(
     const hasMoment =
       moment.kind === "newest" || moment.wallMs >= Math.min(fromMs, moments!.oldest.wallMs);
     if (!hasMoment || history.includes(timeline) || endMs <= switches[0]!.wallMs) return false;
-    return (
-      endMs > newest.wallMs || (await hasWritesAfter(archive, first.timeline, endMs)) === false
-    );
+    return endMs > newest.wallMs || !(await hasWritesAfter(archive, first.timeline, endMs));
   };
   const rivals: TimelineSurvey[] = [];
   for (const survey of surveys) {

@@ -9,14 +9,14 @@ import { damageOf } from "./find-moment.ts";
 const KEY_WRITES: readonly number[] = [CommandKind.put, CommandKind.deleteRange, CommandKind.txn];
 
 /**
- * Returns whether a client wrote keys after `timeMs`, or null if the log does not reach back that far.
+ * Returns whether a client wrote keys after `timeMs`; true if the log does not reach back that far.
  * Starts, stops, elections and expiring leases do not count, because an abandoned cluster has them, too.
  */
 export async function hasWritesAfter(
   archive: ArchiveFiles,
   timeline: string,
   timeMs: number,
-): Promise<boolean | null> {
+): Promise<boolean> {
   const { logs, merged } = await archive.listing(timeline, "log", "merged");
   const files = [...merged, ...logs].sort((one, other) => {
     return other.last - one.last || one.first - other.first;
@@ -25,14 +25,14 @@ export async function hasWritesAfter(
   for (const file of files) {
     if (file.first >= oldest) continue;
     const objects = file.last + 1 < oldest ? null : await archive.log(file).catch(damageOf);
-    if (objects === null || objects instanceof ArchiveProblem) return null;
+    if (objects === null || objects instanceof ArchiveProblem) return true;
     for (const { entries, marks, wallMs = marks.at(-1)?.wallMs } of objects.toReversed()) {
       if (wallMs !== undefined && wallMs <= timeMs) return false;
       if (entries.some(isKeyWrite)) return true;
     }
     oldest = file.first;
   }
-  return oldest === 1 ? false : null;
+  return oldest > 1;
 }
 
 function isKeyWrite({ kind, data }: Entry): boolean {

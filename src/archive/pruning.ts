@@ -6,7 +6,6 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { readTimeFilter } from "./clock-steps.ts";
 import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
-import { hasWritesAfter } from "./later-writes.ts";
 import type { Base } from "./manifests.ts";
 import { clusterOf, type Listing, type LogFile, takeoverName, timelineObject } from "./names.ts";
 import { hasAllParts } from "./restorability.ts";
@@ -52,7 +51,7 @@ export class Pruner {
 
   /**
    * Removes what is old in the timelines that `own` replaced. If `own` is the current timeline, these
-   * are all earlier current ones, and copies of the same cluster that ended before its latest write.
+   * are all earlier current ones, and copies of the same cluster that ended before it was promoted.
    */
   async pruneOthers(own: string): Promise<number> {
     const archive = this.#archive;
@@ -70,9 +69,8 @@ export class Pruner {
       const isCopy = isCurrent && at < 0 && clusterOf(timeline) === clusterOf(own);
       if (!isReplaced && !isAncestor && !isCopy) continue;
       const end = await this.#endOf(timeline);
-      // A copy with later writes may be what the clients really use, after a restore.
-      const isUnsettled = isCopy && !isAncestor && end.wallMs > switches[0]!.wallMs;
-      if (isUnsettled && (await hasWritesAfter(archive, own, end.wallMs)) !== true) continue;
+      // A copy that has run since the latest promotion may be what the clients really use, after a restore.
+      if (isCopy && !isAncestor && end.wallMs > switches[0]!.wallMs) continue;
       // Its last state is the answer for all times until it was replaced.
       const endedMs = Math.max(end.wallMs, at > 0 ? switches[at - 1]!.wallMs : 0);
       const isOver = await this.#isOld(endedMs, end.modifiedMs);
