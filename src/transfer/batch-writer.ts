@@ -142,7 +142,7 @@ export class BatchWriter<Item extends Write> {
       const revision = await applied.find();
       this.#isRuledOut = revision === null;
       if (revision !== "unknown") return revision;
-      // The guard of a new key holds again once the key is deleted. All other guards fail for good.
+      // The guard of a new key holds again once the key is deleted. All other guards fail permanently.
       if (batch.every(({ expected, source }) => expected !== 0 || source)) return null;
       throw new TransferError(
         `the outcome of the transaction that begins with ${quote(puts[0]!.key)} is unknown, ` +

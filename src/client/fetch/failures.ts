@@ -36,7 +36,7 @@ export function memberError(json: unknown): EtcdError | null {
   return new EtcdError(code === GrpcCode.Canceled ? GrpcCode.Unavailable : code, message);
 }
 
-/** Statuses with which a request is rejected for good. Other client errors count as invalid arguments. */
+/** Statuses with which a request is rejected permanently. Other client errors count as invalid arguments. */
 const CODE_OF_STATUS: Readonly<Record<number, number>> = {
   401: GrpcCode.Unauthenticated,
   403: GrpcCode.PermissionDenied,
