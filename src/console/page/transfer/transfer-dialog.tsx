@@ -147,7 +147,7 @@ export function TransferDialog({ kind, from, onClose }: TransferDialogProps) {
   );
 }
 
-/** Puts the chosen file back into a field that was rendered anew. */
+/** Restores the selected file after the input has been rendered again. */
 function showFile(input: HTMLInputElement | null, file: File | undefined): void {
   if (input === null || file === undefined || input.files!.length > 0) return;
   const list = new DataTransfer();
