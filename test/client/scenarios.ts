@@ -325,6 +325,12 @@ const scenarios: Readonly<Record<string, (kv: Kv) => Promise<void>>> = {
     await kv.etcd.compact({ revision: latest.revision });
     assert.deepEqual([await next(), await next()], ["put c", "delete a"]);
     await changes.return();
+    // A member that has not applied the compaction yet still serves the history. A linearizable read waits for it.
+    for (const url of urls) {
+      const member = connect(url);
+      await member.get("a");
+      await member.close();
+    }
     const error = await failure(kv.watch("", { after: revision - 1 }).next());
     assert(error instanceof CompactedError);
     assert.equal(error.oldestRevision, latest.revision);
