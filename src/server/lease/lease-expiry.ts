@@ -45,6 +45,8 @@ export interface LeaseExpiryParts {
   readonly clock: Clock;
   readonly background: Pick<Background, "run">;
   readonly appliedIndex: () => number;
+  /** See `PendingLeases`. */
+  readonly grantLimit?: () => number;
   readonly isAuthOn: () => boolean;
   /**
    * Extra time that a new leader gives every lease, because clients could not renew them during the
@@ -75,7 +77,7 @@ export class LeaseExpiry {
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
-    this.pending = new PendingLeases(parts.node, parts.appliedIndex);
+    this.pending = new PendingLeases(parts.node, parts.appliedIndex, parts.grantLimit);
     this.#leaseClock = new ResponsiveClock(parts.clock, () => this.#blocksLogins());
     parts.node.onLeadership((news) => this.#onLeadership(news));
   }

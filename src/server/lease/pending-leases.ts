@@ -48,13 +48,20 @@ const NO_CHANGES: PendingChanges = {
 export class PendingLeases {
   readonly #node: NodeView;
   readonly #appliedIndex: () => number;
+  readonly #grantLimit: () => number;
   /** The lease with the oldest last command comes first. */
   readonly #commands = new Map<bigint, Commands>();
   /** A leader's log only grows, so what was read is valid until the term ends. */
   #term = 0;
   #readIndex = 0;
 
-  constructor(node: NodeView, appliedIndex: () => number) {
+  /** `grantLimit` returns the last index that may be acknowledged, which can be below the commit index. */
+  constructor(
+    node: NodeView,
+    appliedIndex: () => number,
+    grantLimit: () => number = () => Infinity,
+  ) {
+    this.#grantLimit = grantLimit;
     this.#node = node;
     this.#appliedIndex = appliedIndex;
   }
@@ -89,7 +96,7 @@ export class PendingLeases {
     const appliedIndex = this.#appliedIndex();
     const commit = this.#node.commit();
     const { revokeIndexes, expiryIndex, grantIndexes, checkpointIndex } = commands;
-    const isGranted = this.#firstUnapplied(grantIndexes) <= commit;
+    const isGranted = this.#firstUnapplied(grantIndexes) <= Math.min(commit, this.#grantLimit());
     return {
       isRevoked: expiryIndex > appliedIndex || this.#firstUnapplied(revokeIndexes) <= commit,
       grantSeconds: isGranted ? commands.grantSeconds : null,

@@ -53,6 +53,19 @@ test("a new leader judges renewals by the commands that it has not applied yet",
   expect(answers().at(-1)).toBe("7: 0");
 });
 
+test("a lease whose grant waits for the archive is not renewed", () => {
+  const { clock, one } = behind();
+  one.grantLimit = 1;
+  one.commit(CommandKind.leaseGrant, encodeLeaseGrantRequest, { ID: 9n, TTL: 60 });
+  const { requests, answers } = one.openStream();
+  requests.send(9n);
+  clock.advance(100);
+  one.grantLimit = 2;
+  requests.send(9n);
+  clock.advance(100);
+  expect(answers()).toEqual(["9: 0", "9: 60"]);
+});
+
 test("a lease is extended while the checkpoint that limits its renewal cannot be undone", () => {
   const { clock, one, grant } = behind();
   grant(8n, 3000);

@@ -110,6 +110,8 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     node,
     background,
     isAuthOn: () => core.access.isOn(),
+    // A single member with --archive-sync may lose the entries that its archive does not have yet.
+    grantLimit: () => (core.state.membership.count() < 2 ? core.fence.applyLimit() : Infinity),
     checkpoints: options.leaseCheckpoints,
     appliedIndex,
     electionTimeoutMs,

@@ -92,6 +92,7 @@ export class OneMember {
   confirmsAtOnce = false;
   isAuthOn = false;
   applied = 0;
+  grantLimit = Infinity;
   readonly #commands = new Map<number, Uint8Array>();
 
   constructor(id: bigint, members: Members) {
@@ -107,6 +108,7 @@ export class OneMember {
       memory: { refuseAnswer: () => null },
       proposer: this.proposer.asProposer,
       appliedIndex: () => this.applied,
+      grantLimit: () => this.grantLimit,
       electionTimeoutMs: 1000,
       access: OPEN_ACCESS,
     };
