@@ -36,3 +36,13 @@ export function isDamage(error: unknown): error is ArchiveProblem {
   const isOther = error instanceof MissingKey || error instanceof MissingMoment;
   return error instanceof ArchiveProblem && !isOther;
 }
+
+/** Returns null if the work needs a key that was not given, as the timeline of a copy with its own keys does. */
+export async function unlessKeyIsMissing<Result>(work: Promise<Result>): Promise<Result | null> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof MissingKey) return null;
+    throw error;
+  }
+}

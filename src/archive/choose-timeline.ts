@@ -1,7 +1,8 @@
 /** Chooses the timeline for a restore or a member without data, and fails rather than guess. */
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem } from "./archive-problem.ts";
+import { ArchiveProblem, unlessKeyIsMissing } from "./archive-problem.ts";
 import { TIME_PRECISION_MS } from "./clock-steps.ts";
+import { examineCopy } from "./copies.ts";
 import {
   type CurrentTimeline,
   describeInterruptedSwitch,
@@ -9,19 +10,22 @@ import {
   listTimelines,
   readSwitches,
 } from "./current-timeline.ts";
-import type { Moment } from "./find-moment.ts";
-import { hasWritesAfter } from "./later-writes.ts";
+import { type Moment, timelineOf } from "./find-moment.ts";
 import { clusterOf } from "./names.ts";
 import { surveyTimeline, type TimelineSurvey } from "./survey.ts";
 
 /** Returns timelines in the order in which a restore searches them. Throws ArchiveProblem. */
-export async function chooseTimelines(archive: ArchiveFiles, moment: Moment): Promise<string[]> {
+export async function chooseTimelines(
+  archive: ArchiveFiles,
+  moment: Moment,
+  warn: (message: string) => void = () => {},
+): Promise<string[]> {
   const switches = await readSwitches(archive);
   const names = await listTimelines(archive, switches[0]);
   const current = switches[0]?.timeline;
   const isChoice = moment.kind === "newest" && names.length > 1 && current;
   const interrupted = isChoice ? await describeInterruptedSwitch(archive, current) : null;
-  if (interrupted === null) return orderTimelines(archive, names, switches, moment);
+  if (interrupted === null) return orderTimelines(archive, names, switches, moment, warn);
   throw new ArchiveProblem(`it is not clear which timeline is meant: ${interrupted}`);
 }
 
@@ -30,6 +34,7 @@ async function orderTimelines(
   names: readonly string[],
   allSwitches: readonly CurrentTimeline[],
   moment: Moment,
+  warn: (message: string) => void,
 ): Promise<string[]> {
   if (names.length < 2) return [...names];
   const switches = allSwitches.filter(({ timeline }) => names.includes(timeline));
@@ -38,7 +43,13 @@ async function orderTimelines(
   );
   const history = [...new Set(ancestries.flat())].filter((name) => names.includes(name));
   if (history.length === names.length && moment.kind !== "time") return history;
-  const all = await Promise.all(names.map((name) => surveyTimeline(archive, name)));
+  const surveyed = await Promise.all(
+    names.map((name) => {
+      const survey = surveyTimeline(archive, name);
+      return history.length === 0 || history.includes(name) ? survey : unlessKeyIsMissing(survey);
+    }),
+  );
+  const all = surveyed.filter((survey) => survey !== null);
   const surveys = all.filter(({ moments }) => moments !== null);
   let searched = history;
   if (moment.kind === "time" && switches.length > 1) {
@@ -58,36 +69,77 @@ async function orderTimelines(
     history.length > 0 ? searched : surveys.toSorted(byRecency).map(({ timeline }) => timeline);
   const first = surveys.find(({ timeline }) => timeline === chosen[0]);
   if (first === undefined || moment.kind === "revision" || moment.kind === "entry") return chosen;
-  const { oldest, newest } = first.moments!;
-  const contradicts = async ({ timeline, origin, moments }: TimelineSurvey): Promise<boolean> => {
-    // No member has written the timeline of a rollback that was interrupted.
-    if (origin === "rollback") return false;
-    if (history.length === 0) {
-      return moments!.newest.wallMs > oldest.wallMs || moments!.newest.revision > newest.revision;
+  if (history.length === 0) {
+    rejectOverlap(first, surveys);
+    return chosen;
+  }
+  const rivals: string[] = [];
+  for (const [at, name] of names.entries()) {
+    const survey = surveyed[at] ?? null;
+    if (name === first.timeline || history.includes(name)) continue;
+    if (survey !== null && !mayContradict(survey, first, history, switches[0]!, moment)) continue;
+    const { change, isSuperseded } = await examineCopy(archive, name, ancestries[0]!);
+    if (change === null) continue;
+    const time = new Date(change.wallMs).toISOString();
+    const rival = `${name} (${survey === null ? "encrypted with another key, written" : "last changed"} ${time})`;
+    if (!isSuperseded) rivals.push(rival);
+    else {
+      warn(
+        `timeline ${rival} was never promoted, and its changes are not part of ${first.timeline}, which ` +
+          "clients have written to since",
+      );
     }
-    // A restored cluster that nobody promoted may be the one that the clients use.
-    const endMs = moments!.newest.wallMs;
-    // If it continues the same log, the cluster also ran in the time between the two.
-    const isSameLog =
-      clusterOf(timeline) === clusterOf(first.timeline) && moments!.oldest.index > newest.index;
-    const fromMs = isSameLog ? newest.wallMs + TIME_PRECISION_MS : Number.POSITIVE_INFINITY;
-    const hasMoment =
-      moment.kind === "newest" || moment.wallMs >= Math.min(fromMs, moments!.oldest.wallMs);
-    if (!hasMoment || history.includes(timeline) || endMs <= switches[0]!.wallMs) return false;
-    return endMs > newest.wallMs || !(await hasWritesAfter(archive, first.timeline, endMs));
-  };
-  const rivals: TimelineSurvey[] = [];
-  for (const survey of surveys) {
-    if (survey !== first && (await contradicts(survey))) rivals.push(survey);
   }
   if (rivals.length === 0) return chosen;
-  const described = [first, ...rivals].map(({ timeline, moments }) => {
-    const mark = timeline === history[0] ? "current, " : "";
-    const time = new Date(moments!.newest.wallMs).toISOString();
-    return `${timeline} (${mark}last written ${time}, revision ${moments!.newest.revision})`;
+  const mark = first.timeline === history[0] ? "current, " : "";
+  throw ambiguity([
+    `${first.timeline} (${mark}revision ${first.moments!.newest.revision})`,
+    ...rivals,
+  ]);
+}
+
+/** Returns whether a timeline that was never current may have had another state than `chosen` at the moment. */
+function mayContradict(
+  { timeline, origin, parent, moments }: TimelineSurvey,
+  chosen: TimelineSurvey,
+  history: readonly string[],
+  latest: CurrentTimeline,
+  moment: Moment,
+): boolean {
+  // No member has written the timeline of a rollback that was interrupted.
+  if (moments === null || origin === "rollback") return false;
+  // A member marks its own timeline as current after an upgrade from release 0.2.0, and after a gap.
+  const isReplaceable = origin === "unknown" || (origin === "gap" && history.includes(parent));
+  if (isReplaceable && moments.newest.wallMs <= latest.wallMs) return false;
+  if (moment.kind !== "time") return true;
+  // If it continues the same log, the cluster also ran in the time between the two.
+  const { newest } = chosen.moments!;
+  const isSameLog =
+    clusterOf(timeline) === clusterOf(chosen.timeline) && moments.oldest.index > newest.index;
+  const fromMs = isSameLog ? newest.wallMs + TIME_PRECISION_MS : Number.POSITIVE_INFINITY;
+  return moment.wallMs >= Math.min(fromMs, moments.oldest.wallMs);
+}
+
+/** Without a current timeline, the latest one counts only if all others had ended when it began. */
+function rejectOverlap(latest: TimelineSurvey, surveys: readonly TimelineSurvey[]): void {
+  const { oldest, newest } = latest.moments!;
+  const rivals = surveys.filter(({ timeline, origin, moments }) => {
+    const isLater =
+      moments!.newest.wallMs > oldest.wallMs || moments!.newest.revision > newest.revision;
+    return timeline !== latest.timeline && origin !== "rollback" && isLater;
   });
-  throw new ArchiveProblem(
-    `it is not clear which timeline is meant: ${described.join(", ")}. Choose one with ` +
+  if (rivals.length === 0) return;
+  throw ambiguity(
+    [latest, ...rivals].map(({ timeline, moments }) => {
+      const time = new Date(moments!.newest.wallMs).toISOString();
+      return `${timeline} (last written ${time}, revision ${moments!.newest.revision})`;
+    }),
+  );
+}
+
+function ambiguity(candidates: readonly string[]): ArchiveProblem {
+  return new ArchiveProblem(
+    `it is not clear which timeline is meant: ${candidates.join(", ")}. Choose one with ` +
       '"cairn archive promote URL --timeline NAME", or for one restore with --timeline',
   );
 }
@@ -131,6 +183,7 @@ function byRecency(one: TimelineSurvey, other: TimelineSurvey): number {
 export async function timelineToContinue(
   archive: ArchiveFiles,
   clusterId: bigint,
+  warn: (message: string) => void = () => {},
 ): Promise<string | null> {
   const { url } = archive.store;
   const switches = await readSwitches(archive);
@@ -140,7 +193,8 @@ export async function timelineToContinue(
   const current = switches[0]?.timeline || undefined;
   if (current !== undefined && clusterOf(current) === clusterId) {
     // This member may be the one of a restored cluster that has the same id and was never promoted.
-    await orderTimelines(archive, own, switches, { kind: "newest" });
+    const readable = await withKnownKeys(archive, own, current);
+    await orderTimelines(archive, readable, switches, { kind: "newest" }, warn);
     return current;
   }
   if (own.length === timelines.length && own.length === 1) return own[0]!;
@@ -158,4 +212,17 @@ export async function timelineToContinue(
       "cluster, start with the --name, --initial-advertise-peer-urls and --initial-cluster-token that it had, or " +
       `restore it: cairn util restore. For a new cluster, choose another place, such as ${url}/new`,
   );
+}
+
+/** A member has not written a timeline whose key it lacks. */
+async function withKnownKeys(
+  archive: ArchiveFiles,
+  timelines: readonly string[],
+  current: string,
+): Promise<string[]> {
+  const known = timelines.map(async (name) => {
+    if (name === current) return name;
+    return unlessKeyIsMissing(timelineOf(archive, name).then(() => name));
+  });
+  return (await Promise.all(known)).filter((name) => name !== null);
 }

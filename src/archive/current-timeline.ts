@@ -2,19 +2,14 @@
  * Reads and changes which timeline is the current one: the one that a member without data continues,
  * and that a restore uses by default. It is never simply the latest one, which may be a test copy's.
  */
-import { ObjectStoreError, pause } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
-import { beginEpoch, type Instance, LEASE_MARGIN, unseenRevisions } from "./begin-epoch.ts";
+import { beginEpoch, type Instance } from "./begin-epoch.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
-import { damageOf, hasDatabase, timelineOf } from "./find-moment.ts";
+import { damageOf, timelineOf } from "./find-moment.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "./manifests.ts";
 import { CURRENT, clusterOf, currentName } from "./names.ts";
-import { newestRevision, surveyArchive, surveyTimeline } from "./survey.ts";
-import { endOfTimeline, findEnd, type Position } from "./timeline-end.ts";
-
-/** Revisions that a running member may give out until it is fenced off. */
-const MARGIN_REVISIONS = 1_000_000_000;
+import { findEnd, type Position } from "./timeline-end.ts";
 
 export interface CurrentTimeline extends TimelineSwitch {
   readonly number: number;
@@ -85,57 +80,6 @@ export async function retireTimeline(
   await beginEpoch(archive, instance, end, { keepsRevision: true, successor, isPromotion, check });
 }
 
-/** Makes a timeline the current one at an operator's request. Returns the previous one, if any. */
-export async function promoteTimeline(
-  archive: ArchiveFiles,
-  instance: Instance,
-  timeline: string,
-  isPromotion: boolean = true,
-): Promise<string | null> {
-  const timelines = await archive.timelines();
-  if (!timelines.includes(timeline)) {
-    throw new ArchiveProblem(`there is no timeline ${timeline}; there are ${timelines.join(", ")}`);
-  }
-  if (!(await hasDatabase(archive, timeline))) {
-    throw new ArchiveProblem(`timeline ${timeline} cannot be restored yet: it has no base`);
-  }
-  await archive.prepare();
-  const current = await readCurrent(archive);
-  const { moments, missing } = await surveyTimeline(archive, timeline);
-  if (missing !== null && current?.timeline !== timeline) {
-    throw new ArchiveProblem(`timeline ${timeline} cannot be restored: ${missing}`);
-  }
-  const end = await endOfTimeline(archive, timeline);
-  if (successorOf(end) !== "") {
-    // Clients have seen the revisions of the timelines that replaced this one.
-    const revisionBump =
-      (await safeRevision(archive, current?.timeline || timeline)) -
-      (moments?.newest.revision ?? 0);
-    await beginEpoch(archive, instance, end, {
-      keepsRevision: true,
-      revisionBump,
-      check: () => {},
-    });
-  }
-  const previous = current?.timeline || null;
-  try {
-    if (previous !== null && previous !== timeline) {
-      await retireTimeline(archive, instance, previous, { successor: timeline, isPromotion });
-      // The old owner may still serve reads. After a rollback, the next instance waits for it instead.
-      const leaseMs = isPromotion ? ((await findEnd(archive, previous))?.leaseMs ?? 0) : 0;
-      if (leaseMs > 0) await pause(archive.clock, leaseMs * LEASE_MARGIN);
-    }
-    if (await markCurrent(archive, current, timeline)) return previous;
-  } catch (error) {
-    if (!(error instanceof ObjectStoreError) || previous === null || previous === timeline)
-      throw error;
-    throw new ArchiveProblem(
-      `${error.message}. The change may have taken effect in part. ${howToSettle(archive, previous, timeline)}`,
-    );
-  }
-  throw new ArchiveProblem("somebody else changed the current timeline at the same time");
-}
-
 /** Returns what to do if a change of the current timeline was interrupted, or null if none was. */
 export async function describeInterruptedSwitch(
   archive: ArchiveFiles,
@@ -148,18 +92,11 @@ export async function describeInterruptedSwitch(
   return `the change from timeline ${current} to ${successor} was interrupted. ${advice}`;
 }
 
-function howToSettle({ store }: ArchiveFiles, previous: string, next: string): string {
+export function howToSettle({ store }: ArchiveFiles, previous: string, next: string): string {
   return (
     `A member that starts now may continue ${next}. To complete the change, run "cairn archive promote ` +
     `${store.url} --timeline ${next}"; to cancel it, promote ${previous}`
   );
-}
-
-/** Returns a revision above all that clients may have seen, although a member still writes `timeline`. */
-export async function safeRevision(archive: ArchiveFiles, timeline: string): Promise<number> {
-  const end = await findEnd(archive, timeline);
-  const unseen = end === null ? 0 : unseenRevisions(end, archive.clock.wallMs());
-  return newestRevision(await surveyArchive(archive)) + unseen + MARGIN_REVISIONS;
 }
 
 /** Returns the names of all timelines, including the current one if its first object is missing. */

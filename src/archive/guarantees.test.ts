@@ -4,8 +4,9 @@ import { ObjectStoreError } from "../io/index.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { beginEpoch } from "./begin-epoch.ts";
 import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
-import { promoteTimeline, readCurrent } from "./current-timeline.ts";
+import { readCurrent } from "./current-timeline.ts";
 import { logAfter } from "./log-files.ts";
+import { promoteTimeline } from "./promote.ts";
 import { Pruner } from "./pruning.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
@@ -280,10 +281,7 @@ test("a copy neither becomes current nor prunes production, until it is promoted
   Object.assign(copy, { isLeading: true, isAloneInCluster: true, appliedIndex: 1 });
   await log.advance(700_000);
   expect([member.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([true, false]);
-  await expect(timelineToContinue(log.files, member.clusterId)).rejects.toThrow(
-    `${timeline} (current`,
-  );
-  await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("not clear which timeline");
+  expect(await timelineToContinue(log.files, member.clusterId)).toBe(timeline);
   // Release 0.2.0 would take the copy over, so it must not be able to read its base.
   const { bases } = await log.files.listing(copy.epoch!.timeline, "base");
   expect(fixture.store.objects.get(bases[0]!.name)![8]).toBe(3);

@@ -14,7 +14,6 @@ export {
   lineageOf,
   listTimelines,
   markCurrent,
-  promoteTimeline,
   readCurrent,
   successorOf,
 } from "./current-timeline.ts";
@@ -25,6 +24,7 @@ export { type Mark, WriterState } from "./log-object.ts";
 export type { DatabaseImage, LogSource, StateHash } from "./log-source.ts";
 export { clusterOf, timelinesOf } from "./names.ts";
 export { PlaceCheck } from "./place-check.ts";
+export { promoteTimeline } from "./promote.ts";
 export { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
 export {
   indexPathOf,

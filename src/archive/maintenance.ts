@@ -307,6 +307,7 @@ export class Maintenance {
       start,
       replay: null,
       isComplete: false,
+      hasChanges: true,
       creator: `${instance.id}-${archive.randomId()}`,
     };
     if (!(await archive.createTimeline(timeline, { ...begun, ...rest }))) return;

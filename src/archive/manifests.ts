@@ -37,6 +37,8 @@ export interface Timeline {
   readonly creator: string;
   /** Epoch of the parent at the time of a gap. */
   readonly parentEpoch: number;
+  /** False if clients had changed nothing since the cluster was restored, or since it last archived. */
+  readonly hasChanges?: boolean;
 }
 
 /** Record that a timeline became the current one. */
@@ -116,7 +118,8 @@ export function encodeTimeline(timeline: Timeline): Uint8Array {
   const first = [start.index, start.term, start.digest];
   const settings = replay && rowOfSettings(replay);
   const identity = [timeline.origin, timeline.id, timeline.creator, timeline.parentEpoch];
-  return encodeCbor([clusterId, wallMs, parent, first, settings, isComplete, ...identity]);
+  const row = [clusterId, wallMs, parent, first, settings, isComplete, ...identity];
+  return encodeCbor([...row, timeline.hasChanges ?? true]);
 }
 
 export function decodeTimeline(name: string, content: Uint8Array): Timeline {
@@ -138,7 +141,7 @@ export function decodeTimeline(name: string, content: Uint8Array): Timeline {
       number?,
     ];
     const begun = { clusterId, wallMs, parent, start: { index, term, digest }, replay, isComplete };
-    return { ...begun, origin, id, creator, parentEpoch };
+    return { ...begun, origin, id, creator, parentEpoch, hasChanges: row[10] !== false };
   });
 }
 

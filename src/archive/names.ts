@@ -13,6 +13,7 @@
  *   TIMELINE/base/ENTRY          database after an entry: its parts; written after them
  *   TIMELINE/part/ENTRY/SHA256   piece of the database file
  *   TIMELINE/proof/TIME          whether a restore gave the right state
+ *   TIMELINE/verdict/NUMBER-WORD a copy's log up to this object does not contradict the current timeline
  */
 import { budget, type Steps } from "../base/budget.ts";
 import { bytesToHex } from "../base/bytes.ts";
@@ -98,6 +99,17 @@ export function proofsOf(timeline: string): string {
 
 export function proofName(timeline: string, wallMs: number): string {
   return `${proofsOf(timeline)}${digits(wallMs)}`;
+}
+
+/** `settled`: no changes, or an operator chose another timeline. `superseded`: the current one has later writes. */
+export type Verdict = "settled" | "superseded";
+
+export function verdictsOf(timeline: string): string {
+  return `${timeline}/verdict/`;
+}
+
+export function verdictName(timeline: string, number: number, verdict: Verdict): string {
+  return `${verdictsOf(timeline)}${digits(number)}-${verdict}`;
 }
 
 /** Object with one or more numbers of a log. */

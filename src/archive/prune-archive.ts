@@ -1,10 +1,11 @@
 /** Prunes a whole archive at an operator's request. */
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem } from "./archive-problem.ts";
+import { ArchiveProblem, unlessKeyIsMissing } from "./archive-problem.ts";
 import type { Instance } from "./begin-epoch.ts";
-import { promoteTimeline, readCurrent, readSwitches } from "./current-timeline.ts";
+import { readCurrent, readSwitches } from "./current-timeline.ts";
 import { WriterState } from "./log-object.ts";
 import { clusterOf } from "./names.ts";
+import { promoteTimeline } from "./promote.ts";
 import { Pruner, removeTimeline } from "./pruning.ts";
 import { surveyArchive, surveyTimeline } from "./survey.ts";
 import { findEnd } from "./timeline-end.ts";
@@ -30,7 +31,11 @@ export async function pruneTimelines(
   }
   const current = await readCurrent(archive);
   if (current?.timeline) count += await pruner.pruneOthers(current.timeline);
-  for (const timeline of await archive.timelines()) count += await pruner.trim(timeline);
+  for (const timeline of await archive.timelines()) {
+    const trimming = pruner.trim(timeline);
+    const isCopy = !!current?.timeline && timeline !== current.timeline;
+    count += (await (isCopy ? unlessKeyIsMissing(trimming) : trimming)) ?? 0;
+  }
   return { count, promoted };
 }
 

@@ -3,7 +3,9 @@
  * wrote its timestamp compared with the caller's, and the store's own.
  */
 import type { ArchiveFiles } from "./archive-files.ts";
+import { unlessKeyIsMissing } from "./archive-problem.ts";
 import { readTimeFilter } from "./clock-steps.ts";
+import { examineCopy, recordVerdicts } from "./copies.ts";
 import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
@@ -20,6 +22,7 @@ export class Pruner {
   readonly #cutoffMs: number;
   readonly #retentionMs: number;
   #storeNowMs: number | null = null;
+  #hasRecorded = false;
   /** Time by which the store's clock is ahead of the caller's; 0 if it was not read. */
   skewMs = 0;
 
@@ -45,6 +48,7 @@ export class Pruner {
     }
     if (oldest === null) return 0;
     const old = outdated(listing, bases, oldest);
+    if (old.logs.length > 0) await this.#recordVerdicts();
     for (const name of old.bases) await archive.store.remove(name);
     return old.bases.length + (await removeLogs(archive, listing, old.logs));
   }
@@ -68,15 +72,30 @@ export class Pruner {
       const isAncestor = at !== 0 && ancestry.includes(timeline);
       const isCopy = isCurrent && at < 0 && clusterOf(timeline) === clusterOf(own);
       if (!isReplaced && !isAncestor && !isCopy) continue;
-      const end = await this.#endOf(timeline);
+      const end = await unlessKeyIsMissing(this.#endOf(timeline));
+      if (end === null) continue;
       // A copy that has run since the latest promotion may be what the clients really use, after a restore.
-      if (isCopy && !isAncestor && end.wallMs > switches[0]!.wallMs) continue;
+      if (isCopy && !isAncestor && (await this.#mayBeUsed(timeline, end.wallMs, switches[0]!)))
+        continue;
       // Its last state is the answer for all times until it was replaced.
       const endedMs = Math.max(end.wallMs, at > 0 ? switches[at - 1]!.wallMs : 0);
       const isOver = await this.#isOld(endedMs, end.modifiedMs);
+      if (isOver) await this.#recordVerdicts();
       count += isOver ? await removeTimeline(archive, timeline) : await this.trim(timeline);
     }
     return count;
+  }
+
+  async #mayBeUsed(copy: string, endMs: number, latest: CurrentTimeline): Promise<boolean> {
+    if (endMs > latest.wallMs) return true;
+    // The latest change of the current timeline may have been a member's own, after a gap.
+    const isRestored = (await timelineOf(this.#archive, copy))?.origin === "copy";
+    return isRestored && (await examineCopy(this.#archive, copy, [])).change !== null;
+  }
+
+  async #recordVerdicts(): Promise<void> {
+    if (!this.#hasRecorded) await recordVerdicts(this.#archive);
+    this.#hasRecorded = true;
   }
 
   /** Returns whether the last write to a timeline is older than the retention. */

@@ -4,7 +4,7 @@ import { DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { MissingMoment } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
-import { promoteTimeline } from "./current-timeline.ts";
+import { promoteTimeline } from "./promote.ts";
 import { restoreDatabase } from "./restore-database.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { type ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";

@@ -62,7 +62,7 @@ export interface Restored {
   readonly timeline: string;
   readonly mark: Mark;
   readonly replay: ReplaySettings;
-  /** Explains why a restore by time may lack writes that were acknowledged before; null if it cannot. */
+  /** Explains why the state may lack writes that were acknowledged before; null if it cannot. */
   readonly caveat: string | null;
   /** State in memory, for a member that starts from the file at once. */
   readonly state: ReplicatedState;
@@ -79,7 +79,12 @@ export async function restoreDatabase(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { disk, path, moment, onProgress, takeOver, pageCacheBytes } = options;
-  const { timeline, base, log, begun, isTrusted } = await fetchBase(archive, options);
+  const caveats: string[] = [];
+  const timelines =
+    options.timeline === ""
+      ? await chooseTimelines(archive, moment, (message) => caveats.push(message))
+      : [options.timeline].flat();
+  const { timeline, base, log, begun, isTrusted } = await fetchBase(archive, timelines, options);
   const indexPath = indexPathOf(path);
   const hasIndex = disk.exists(indexPath);
   const checkpoint = hasIndex ? CheckpointFile.open(disk, indexPath) : undefined;
@@ -127,12 +132,17 @@ export async function restoreDatabase(
       `the archive does not hold revision ${moment.revision}: it ends with ${mark.revision}`,
     );
   }
-  return { timeline, mark, replay: base.replay, caveat, state };
+  if (caveat !== null) caveats.push(caveat);
+  return { timeline, mark, replay: base.replay, caveat: caveats.join("; ") || null, state };
 }
 
 /** Fetches the newest base before the moment. If it is damaged, an older one with a longer log does as well. */
-async function fetchBase(archive: ArchiveFiles, options: RestoreOptions): Promise<FoundMoment> {
-  const { disk, path, moment, timeline, onDamage = () => {} } = options;
+async function fetchBase(
+  archive: ArchiveFiles,
+  timelines: readonly string[],
+  options: RestoreOptions,
+): Promise<FoundMoment> {
+  const { disk, path, moment, onDamage = () => {} } = options;
   const fetchTo = async (filePath: string, found: FoundMoment, stored: StoredFile) => {
     const file = disk.open(filePath, { create: true });
     try {
@@ -143,7 +153,6 @@ async function fetchBase(archive: ArchiveFiles, options: RestoreOptions): Promis
   };
   const indexPath = indexPathOf(path);
   let damage: ArchiveProblem | null = null;
-  const timelines = timeline === "" ? await chooseTimelines(archive, moment) : [timeline].flat();
   for await (const found of findMoment(archive, moment, timelines)) {
     const { base } = found;
     if (found.damage !== null && damage === null) onDamage(found.damage);

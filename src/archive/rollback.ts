@@ -6,10 +6,11 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
 import type { Instance } from "./begin-epoch.ts";
-import { markCurrent, promoteTimeline, readCurrent, safeRevision } from "./current-timeline.ts";
+import { markCurrent, readCurrent } from "./current-timeline.ts";
 import { type Mark, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
 import { clusterOf, nextTimeline, timelinesOf } from "./names.ts";
+import { promoteTimeline, safeRevision } from "./promote.ts";
 import { removeTimeline } from "./pruning.ts";
 import {
   indexPathOf,

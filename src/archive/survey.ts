@@ -1,6 +1,6 @@
 /** Describes an archive for people: which moments it holds, and how large it is. */
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem } from "./archive-problem.ts";
+import { ArchiveProblem, unlessKeyIsMissing } from "./archive-problem.ts";
 import { beginningOf, damageOf, newestMark, timelineOf, wholeBase } from "./find-moment.ts";
 import type { Mark } from "./log-object.ts";
 import type { TimelineOrigin } from "./manifests.ts";
@@ -26,13 +26,14 @@ export interface TimelineSurvey {
   readonly proofs: Proofs;
 }
 
-/** Describes all timelines, or those of one cluster. */
+/** Describes all timelines or the named ones, except those that are encrypted with keys that were not given. */
 export async function surveyArchive(
   archive: ArchiveFiles,
-  prefix?: string,
+  names?: readonly string[],
 ): Promise<TimelineSurvey[]> {
-  const timelines = await archive.timelines(prefix);
-  return Promise.all(timelines.map((each) => surveyTimeline(archive, each)));
+  const timelines = names ?? (await archive.timelines());
+  const surveys = timelines.map((each) => unlessKeyIsMissing(surveyTimeline(archive, each)));
+  return (await Promise.all(surveys)).filter((survey) => survey !== null);
 }
 
 /** Returns the highest revision that clients may have seen. */

@@ -6,8 +6,9 @@
 import { equalBytes } from "../base/bytes.ts";
 import type { Entry } from "../raft/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
+import { ArchiveProblem, MissingKey, unlessKeyIsMissing } from "./archive-problem.ts";
 import { type Acquired, beginEpoch, type Instance } from "./begin-epoch.ts";
+import { hasChanges } from "./client-changes.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
 import { gapAncestry, readCurrent, successorOf } from "./current-timeline.ts";
 import { type DigestTools, digestOf } from "./envelope.ts";
@@ -366,6 +367,7 @@ export class TimelineWriter {
     const { clusterId } = source;
     const [entry] = (await source.read(source.committed() - 1, 1)) ?? [];
     if (entry === undefined) return false;
+    const isChanged = reason !== "copy" || (await this.#hasUnarchivedChanges(entry.index));
     const timelines = await archive.timelines();
     // The name of a timeline that was removed is not used again.
     const used = [...timelines, ...(this.#own === null ? [] : [this.#own.timeline])];
@@ -385,6 +387,7 @@ export class TimelineWriter {
       id: archive.randomId(),
       creator: instance.id,
       parentEpoch: previous?.epoch ?? 0,
+      hasChanges: isChanged,
     };
     if (!(await archive.createTimeline(timeline, begun))) return false;
     this.position = startOfTimeline(timeline, begun);
@@ -392,6 +395,17 @@ export class TimelineWriter {
     this.#save(this.position, begun);
     onAcquired({ end: this.position, exclusiveMs: Number.NEGATIVE_INFINITY }, begun);
     return true;
+  }
+
+  /** Returns whether clients may have changed something up to an entry that this member's timeline lacks. */
+  async #hasUnarchivedChanges(last: number): Promise<boolean> {
+    const { archive, source } = this.#deps;
+    const own = this.#own;
+    const end = own && (await unlessKeyIsMissing(findEnd(archive, own.timeline).catch(damageOf)));
+    const archived = end === null || end instanceof ArchiveProblem ? null : end.last;
+    const [entry] = archived?.index ? ((await source.read(archived.index - 1, 1)) ?? []) : [];
+    const isSameLog = entry !== undefined && isSameEntry(archive.tools, entry, archived!);
+    return hasChanges(source, isSameLog ? entry.index : 0, last);
   }
 
   #save({ timeline, epoch }: Position, begun: Timeline | null, pendingToken?: string): void {

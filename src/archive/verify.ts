@@ -5,9 +5,10 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
 import { decodeSwitchObject } from "./current-timeline.ts";
 import { ObjectKind, openObjects } from "./envelope.ts";
-import { hasDatabase } from "./find-moment.ts";
-import { logAfter, readLog } from "./log-files.ts";
-import { CURRENT, clusterOf, type Listing, partName, timelinesOf } from "./names.ts";
+import { type FoundMoment, findMoment, hasDatabase } from "./find-moment.ts";
+import { type LogFiles, logAfter, readLog } from "./log-files.ts";
+import type { Base } from "./manifests.ts";
+import { CURRENT, clusterOf, partName, timelinesOf } from "./names.ts";
 import { readProofs } from "./proof.ts";
 
 const READS_AT_ONCE = 8;
@@ -19,6 +20,20 @@ export async function verifyTimeline(
   onBytes: (bytes: number) => void,
 ): Promise<string[]> {
   return new Verification(archive, timeline, onBytes).run();
+}
+
+/** Reads the objects that the latest state of a timeline needs. Returns what is wrong with them, or null. */
+export async function findCorruption(
+  archive: ArchiveFiles,
+  timeline: string,
+): Promise<string | null> {
+  let first: string | null = null;
+  for await (const found of findMoment(archive, { kind: "newest" }, [timeline])) {
+    const [problem] = await new Verification(archive, timeline, () => {}).runFrom(found);
+    if (problem === undefined) return null;
+    first ??= problem;
+  }
+  return first;
 }
 
 class Verification {
@@ -44,11 +59,14 @@ class Verification {
     if (current !== undefined) await this.#collect(() => decodeSwitchObject(archive, current.name));
     await this.#collect(() => archive.timeline(timeline));
     await this.#collect(() => readProofs(archive, timeline));
-    for (const { index } of listing.bases) await this.#collect(() => this.#verifyBase(index));
+    for (const { index } of listing.bases) {
+      await this.#collect(async () => this.#verifyBase(await archive.base(timeline, index)));
+    }
     await this.#collect(async () => {
       const [oldest] = listing.bases;
       const base = oldest && (await archive.base(timeline, oldest.index));
-      await this.#verifyLog(listing, base?.logNumber ?? 0);
+      const before = base?.logNumber ?? 0;
+      await this.#verifyLog(logAfter(listing, before), before);
     });
     await this.#collect(async () => {
       // A timeline may be abandoned for the next one before its first base is complete.
@@ -62,6 +80,13 @@ class Verification {
     return [...this.#problems];
   }
 
+  /** Checks one base and the log after it. */
+  async runFrom({ base, log }: FoundMoment): Promise<string[]> {
+    await this.#verifyBase(base);
+    await this.#collect(() => this.#verifyLog(log, base.logNumber));
+    return [...this.#problems];
+  }
+
   async #collect(check: () => Promise<unknown>): Promise<void> {
     try {
       await check();
@@ -72,8 +97,8 @@ class Verification {
     }
   }
 
-  async #verifyBase(index: number): Promise<void> {
-    const base = await this.#archive.base(this.#timeline, index);
+  async #verifyBase(base: Base): Promise<void> {
+    const { index } = base.mark;
     const digests = [...base.digests, ...base.index.digests];
     for (let at = 0; at < digests.length; at += READS_AT_ONCE) {
       const checks = digests.slice(at, at + READS_AT_ONCE).map((digest) => {
@@ -87,8 +112,7 @@ class Verification {
   }
 
   /** Each object after `before` must name the one before it, and continue its entries. */
-  async #verifyLog(listing: Listing, before: number): Promise<void> {
-    const log = logAfter(listing, before);
+  async #verifyLog(log: LogFiles, before: number): Promise<void> {
     let previousIndex: number | null = null;
     for await (const object of readLog(this.#archive, this.#timeline, log, before)) {
       const { number, entries, last } = object;

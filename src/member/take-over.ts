@@ -150,7 +150,10 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     logger.warn("another instance took this cluster over");
     // The successor may have been replaced and pruned since.
     const clusterId = clusterOf(own.timeline);
-    const current = successorOf(end) === "" ? null : await timelineToContinue(archive, clusterId);
+    const current =
+      successorOf(end) === ""
+        ? null
+        : await timelineToContinue(archive, clusterId, (text) => logger.warn(text));
     const restored = await restore(start, current ?? own.timeline);
     logger.warn("writes that this member had not archived, if any, are discarded", {
       "old-database": `${options.dataDirectory}/${REPLACED}/snap/db`,
@@ -187,7 +190,9 @@ async function startWithoutLog(start: Start): Promise<ArchivedStart> {
   }
   await archive.prepare();
   for (;;) {
-    const timeline = await timelineToContinue(archive, clusterId);
+    const timeline = await timelineToContinue(archive, clusterId, (text) =>
+      options.logger.warn(text),
+    );
     if (timeline !== null) {
       // This instance ended before it served anybody, and nobody else did.
       const end = own?.timeline === timeline ? await findEnd(archive, timeline) : null;

@@ -12,6 +12,7 @@ import {
   pruneTimelines,
   readCurrent,
   successorOf,
+  surveyArchive,
   surveyTimeline,
   type TimelineSurvey,
   verifyTimeline,
@@ -54,11 +55,17 @@ async function withArchive(
 export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
   const { io } = context;
   return withArchive(context, flags, async ({ files }, timelines) => {
-    const surveys = await Promise.all(timelines.map((each) => surveyTimeline(files, each)));
+    const surveys = await surveyArchive(files, timelines);
+    // This throws the error that names the missing key.
+    if (surveys.length === 0) await surveyTimeline(files, timelines[0]!);
     const header = ["timeline", "from", "to", "revisions", "bases", "objects", "size"];
     io.stdout.write(tableText(header, surveys.map(rowOf)));
     const current = await readCurrent(files);
-    if (surveys.length > 1) io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
+    for (const name of timelines) {
+      if (surveys.some(({ timeline }) => timeline === name)) continue;
+      io.stdout.write(`${name} is encrypted with a key that was not given\n`);
+    }
+    if (timelines.length > 1) io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
     const interrupted =
       current?.timeline && (await describeInterruptedSwitch(files, current.timeline));
     if (interrupted) io.stdout.write(`${interrupted}\n`);

@@ -137,7 +137,7 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
   [
     "a promotion does not wait out the old owner's lease",
     "synced",
-    edit("current-timeline.ts", "if (leaseMs > 0) await", "if (false) await"),
+    edit("promote.ts", "if (leaseMs > 0) await", "if (false) await"),
   ],
   [
     "a stopping follower does not check that the timeline has a base",

@@ -1,0 +1,167 @@
+// A restored cluster that nobody promoted: when it keeps the current timeline from being chosen, and when not.
+import { beforeEach, expect, test } from "bun:test";
+import {
+  encodeLeaseGrantRequest,
+  encodeLeaseRevokeRequest,
+  encodePutRequest,
+  ProtoWriter,
+} from "../api/index.ts";
+import { EMPTY_BYTES, utf8 } from "../base/bytes.ts";
+import { ENTRY_COMMAND } from "../raft/index.ts";
+import { CommandKind, encodeCommand } from "../state-machine/index.ts";
+import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
+import { recordVerdicts } from "./copies.ts";
+import { promoteTimeline } from "./promote.ts";
+import { ArchiveFixture } from "./testing/archive-fixture.ts";
+import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
+
+const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
+
+function command(kind, encode, request, requestId = 1) {
+  const writer = new ProtoWriter();
+  encode(writer, request);
+  return encodeCommand(kind, 1, requestId, "", 0, writer.finish());
+}
+
+const put = (lease = 0n) =>
+  command(CommandKind.put, encodePutRequest, { key: utf8("k"), value: utf8("v"), lease });
+const rejectedPut = () => put(99n);
+const grant = () => command(CommandKind.leaseGrant, encodeLeaseGrantRequest, { ID: 1n, TTL: 60 });
+const revoke = (requestId) =>
+  command(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: 1n }, requestId);
+const expiry = () => revoke(0);
+
+let fixture: ArchiveFixture;
+let production: Cluster;
+
+class Cluster {
+  readonly log = new ArchivedLog(fixture.store, fixture.clock);
+  member: ArchivingMember;
+
+  constructor(readonly term: number) {}
+
+  static async start(term: number, ...earlier: Uint8Array[]) {
+    const cluster = new Cluster(term);
+    cluster.member = new ArchivingMember(cluster.log);
+    Object.assign(cluster.member, { isLeading: true, isAloneInCluster: true });
+    await cluster.apply(EMPTY_BYTES, ...earlier);
+    return cluster;
+  }
+
+  get timeline() {
+    return this.member.epoch!.timeline;
+  }
+
+  async apply(...commands: Uint8Array[]) {
+    const { log, term } = this;
+    for (const data of commands) {
+      log.apply({ index: log.entries.length + 1, term, kind: ENTRY_COMMAND, data });
+    }
+    this.member.appliedIndex = log.entries.length;
+    await log.advance(3000);
+  }
+}
+
+/** Returns what a restore and a member without data do, which must be the same. */
+async function outcome() {
+  const { files } = fixture.log;
+  const run = (choose) => {
+    let result = "chosen";
+    return choose(() => {
+      result = "warned";
+    }).then(
+      () => result,
+      ({ message }) => (message.includes("not clear which timeline") ? "refused" : message),
+    );
+  };
+  const restore = await run((warn) => chooseTimelines(files, { kind: "newest" }, warn));
+  expect(await run((warn) => timelineToContinue(files, 5n, warn))).toBe(restore);
+  return restore;
+}
+
+async function removeLog({ timeline }: Cluster) {
+  const { logs } = await fixture.log.files.listing(timeline);
+  for (const { name } of logs.slice(0, -1)) fixture.store.objects.delete(name);
+}
+
+beforeEach(async () => {
+  fixture = new ArchiveFixture();
+  production = await Cluster.start(1);
+  await production.apply(grant(), put(1n));
+});
+
+test("a copy that clients have not changed is ignored", async () => {
+  const copy = await Cluster.start(7);
+  await copy.apply(EMPTY_BYTES, expiry());
+  expect(await outcome()).toBe("chosen");
+  await copy.apply(EMPTY_BYTES);
+  await recordVerdicts(fixture.log.files);
+  await removeLog(copy);
+  expect(await outcome()).toBe("chosen");
+});
+
+test.each([
+  ["a put", put],
+  ["a revocation", () => revoke(1)],
+])("%s on a copy counts, also from before its timeline began", async (_, change) => {
+  const copy = await Cluster.start(7);
+  await copy.apply(change());
+  expect(await outcome()).toBe("refused");
+  await promoteTimeline(fixture.log.files, OPERATOR, production.timeline);
+  expect(await outcome()).toBe("chosen");
+  await Cluster.start(8, change());
+  expect(await outcome()).toBe("refused");
+});
+
+test("a promotion settles the changes so far, and no later ones", async () => {
+  const copy = await Cluster.start(7, put());
+  await promoteTimeline(fixture.log.files, OPERATOR, production.timeline);
+  await copy.apply(EMPTY_BYTES);
+  expect(await outcome()).toBe("chosen");
+  await copy.apply(put());
+  expect(await outcome()).toBe("refused");
+});
+
+test("only a write that takes effect on the current timeline supersedes a copy", async () => {
+  const copy = await Cluster.start(7, put());
+  await production.apply(EMPTY_BYTES, rejectedPut());
+  await production.apply(expiry(), rejectedPut());
+  expect(await outcome()).toBe("refused");
+  await production.apply(put());
+  expect(await outcome()).toBe("warned");
+  await copy.apply(put());
+  expect(await outcome()).toBe("refused");
+});
+
+test("a clock that is ahead does not supersede a copy", async () => {
+  const { wallMs } = fixture.clock;
+  fixture.clock.wallMs = () => wallMs.call(fixture.clock) + 60_000;
+  await production.apply(put());
+  fixture.clock.wallMs = wallMs;
+  await Cluster.start(7, put());
+  expect(await outcome()).toBe("refused");
+});
+
+test.each([
+  ["refused", rejectedPut],
+  ["warned", put],
+])("pruning the current timeline leaves a copy %s", async (expected, write) => {
+  await Cluster.start(7, put());
+  await production.apply(write());
+  await production.apply(EMPTY_BYTES);
+  await recordVerdicts(fixture.log.files);
+  await removeLog(production);
+  expect(await outcome()).toBe(expected);
+});
+
+test.each(["parts", "logs"])("a timeline with corrupt %s is not promoted", async (kind) => {
+  const copy = await Cluster.start(7);
+  for (let i = 0; i < 3; i++) await copy.apply(put());
+  const { parts, logs, merged } = await fixture.log.files.listing(copy.timeline);
+  for (const { name } of kind === "parts" ? parts : [logs[1], ...merged]) {
+    const bytes = fixture.store.objects.get(name)!;
+    bytes[Math.floor(bytes.length / 2)] ^= 1;
+  }
+  const promotion = promoteTimeline(fixture.log.files, OPERATOR, copy.timeline);
+  await expect(promotion).rejects.toThrow("cannot be restored");
+});

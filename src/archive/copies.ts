@@ -1,0 +1,90 @@
+/**
+ * Judges the timelines that were never current. Such a copy may be a test, or a restored cluster that serves the
+ * clients although nobody promoted it. The current timeline must not be chosen silently over the latter.
+ */
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import type { ArchiveFiles } from "./archive-files.ts";
+import { unlessKeyIsMissing } from "./archive-problem.ts";
+import { findLastChange, type LastChange, provesWriteAfter } from "./client-changes.ts";
+import { gapAncestry, readSwitches } from "./current-timeline.ts";
+import { timelineOf } from "./find-moment.ts";
+import { type Listing, timelineObject, type Verdict, verdictName, verdictsOf } from "./names.ts";
+import { newestFile } from "./retention.ts";
+
+export interface CopyState {
+  /** Last change that no operator has settled; null if there is none. */
+  readonly change: LastChange | null;
+  /** Whether clients have written to the current timeline since that change. */
+  readonly isSuperseded: boolean;
+  /** Number of the last log object that was examined. */
+  readonly number: number;
+  /** Whether the archive already has this verdict. */
+  readonly isRecorded: boolean;
+}
+
+/** `lineage` is the current timeline and those that it continues after gaps. */
+export async function examineCopy(
+  archive: ArchiveFiles,
+  copy: string,
+  lineage: readonly string[],
+): Promise<CopyState> {
+  const listing = await archive.listing(copy, "log", "merged");
+  const number = lastNumberOf(listing);
+  const verdicts = await archive.store.list(verdictsOf(copy));
+  const recordedUpTo = (verdict: Verdict): number => {
+    const latest = verdicts.findLast(({ name }) => name.endsWith(verdict));
+    return latest === undefined
+      ? -1
+      : Number.parseInt(latest.name.slice(verdictsOf(copy).length), 10);
+  };
+  const settled = recordedUpTo("settled");
+  const change =
+    (await findLastChange(archive, listing, Math.max(settled, 0))) ??
+    (settled < 0 ? await findEarlyChange(archive, copy) : null);
+  if (change === null)
+    return { change, isSuperseded: false, number, isRecorded: settled >= number };
+  const superseded = recordedUpTo("superseded");
+  let isSuperseded = superseded >= change.number;
+  for (const timeline of lineage) {
+    if (isSuperseded) break;
+    const log = await archive.listing(timeline, "log", "merged");
+    isSuperseded = await provesWriteAfter(archive, log, change);
+  }
+  return { change, isSuperseded, number, isRecorded: superseded >= number };
+}
+
+/** Returns the changes that only the first base of a timeline has, or null if there are none. */
+async function findEarlyChange(archive: ArchiveFiles, copy: string): Promise<LastChange | null> {
+  const begun = await unlessKeyIsMissing(timelineOf(archive, copy));
+  if (begun?.hasChanges === false) return null;
+  const [{ modifiedMs: storedMs = 0 } = {}] = await archive.store.list(timelineObject(copy));
+  return { number: 0, wallMs: begun?.wallMs ?? storedMs, storedMs };
+}
+
+/** Records that an operator has chosen `current` over all that the other timelines have so far. */
+export async function settleCopies(archive: ArchiveFiles, current: string): Promise<void> {
+  for (const copy of await archive.timelines()) {
+    if (copy === current) continue;
+    const number = lastNumberOf(await archive.listing(copy, "log", "merged"));
+    await archive.store.create(verdictName(copy, number, "settled"), EMPTY_BYTES);
+  }
+}
+
+/** Records which copies are harmless, before pruning removes the log objects that prove it. */
+export async function recordVerdicts(archive: ArchiveFiles): Promise<void> {
+  const timelines = await archive.timelines();
+  const switches = timelines.length > 1 ? await readSwitches(archive) : [];
+  if (!switches[0]?.timeline) return;
+  const lineage = (await unlessKeyIsMissing(gapAncestry(archive, switches[0].timeline))) ?? [];
+  for (const copy of timelines) {
+    if (lineage.includes(copy) || switches.some(({ timeline }) => timeline === copy)) continue;
+    const { change, isSuperseded, number, isRecorded } = await examineCopy(archive, copy, lineage);
+    if (isRecorded || (change !== null && !isSuperseded)) continue;
+    const verdict = change === null ? "settled" : "superseded";
+    await archive.store.create(verdictName(copy, number, verdict), EMPTY_BYTES);
+  }
+}
+
+function lastNumberOf(listing: Listing): number {
+  return newestFile(listing)?.last ?? 0;
+}
