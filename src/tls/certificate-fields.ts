@@ -37,9 +37,12 @@ export function serialOf(certificate: X509Certificate): string {
 
 /** Returns the encoded name of the owner. */
 export function subjectOf(certificate: X509Certificate): Buffer {
-  const { raw } = certificate;
-  const [, , , validity, subject] = fieldsOf(raw);
-  return raw.subarray(validity!.end, subject!.end);
+  return encodedFieldsOf(certificate).fields[4]!;
+}
+
+/** Returns the encoded name of the issuer. */
+export function issuerNameOf(certificate: X509Certificate): Buffer {
+  return encodedFieldsOf(certificate).fields[2]!;
 }
 
 /** Returns the last common name of the owner, like Go's library, or "". */
@@ -88,6 +91,15 @@ export function maySignHandshakes(certificate: X509Certificate): boolean {
   const bits = derValueAt(usage.value, 0);
   // The first byte is the number of unused bits in the last one.
   return bits.end - bits.begin > 1 && (usage.value[bits.begin + 1]! & DIGITAL_SIGNATURE) !== 0;
+}
+
+/** Returns the encoded fields in the order of `fieldsOf`, and the version, which is empty in version 1. */
+export function encodedFieldsOf({ raw }: X509Certificate): { version: Buffer; fields: Buffer[] } {
+  const body = derValueAt(raw, derValueAt(raw, 0).begin);
+  const fields = derChildren(raw, body).map(({ end }, i, all) =>
+    raw.subarray(all[i - 1]?.end ?? body.begin, end),
+  );
+  return { version: fields[0]![0] === VERSION ? fields.shift()! : Buffer.alloc(0), fields };
 }
 
 /**

@@ -17,15 +17,15 @@ export {
   nameOf,
   newKey,
   publicKeyOf,
-  renewalOf,
   useOf,
 } from "./issue-certificate.ts";
 export { memberCertificateProblem } from "./member-certificate.ts";
 export { writeNewFile } from "./new-file.ts";
 export { type LostStanding, OpenCertificates } from "./open-certificates.ts";
+export { reissueCertificate } from "./reissue-certificate.ts";
 export { selfSignedFiles } from "./self-signed.ts";
 export type { TlsFiles } from "./tls-files.ts";
 export { TlsConfigError } from "./tls-files.ts";
 export type { TlsContextOptions, TlsMaterial } from "./tls-options.ts";
 export { readTlsMaterial } from "./tls-options.ts";
-export { certificateProblem, signatureProblem, verifiedChain } from "./verified-chain.ts";
+export { signatureProblem, verifiedChain } from "./verified-chain.ts";

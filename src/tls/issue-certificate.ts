@@ -20,10 +20,10 @@ import { der, derBitString, derInteger, derObjectId, derSequence, derTime } from
 export type CertificateUse = "authority" | "server" | "client" | "both";
 
 export interface CertificateRequest {
-  /** Encoded name of the owner, from `nameOf` or an older certificate. */
+  /** Encoded name of the owner, from `nameOf`. */
   readonly subject: Buffer;
   readonly use: CertificateUse;
-  /** Encoded extension with names and addresses, from `hostsExtension` or an older certificate. */
+  /** Encoded extension with names and addresses, from `hostsExtension`. */
   readonly hosts: Buffer | null;
   readonly publicKey: KeyObject;
   readonly beginMs: number;
@@ -54,10 +54,21 @@ const SERVER_PURPOSE = "1.3.6.1.5.5.7.3.1";
 const CLIENT_PURPOSE = "1.3.6.1.5.5.7.3.2";
 const SERIAL_BYTES = 16;
 
-/** Ids of signature algorithms with SHA-256, by the type of the key. */
-const SIGNATURES: Readonly<Record<string, Buffer>> = {
-  ec: derSequence(derObjectId("2a8648ce3d040302")),
-  rsa: derSequence(derObjectId("2a864886f70d01010b"), Buffer.from("0500", "hex")),
+interface SignatureAlgorithm {
+  /** Encoded identifier. */
+  readonly der: Buffer;
+  /** Null for Ed25519, which hashes by itself. */
+  readonly hash: string | null;
+}
+
+/** Signature algorithms by the type of the key. */
+const SIGNATURES: Readonly<Record<string, SignatureAlgorithm>> = {
+  ec: { der: derSequence(derObjectId("2a8648ce3d040302")), hash: "sha256" },
+  rsa: {
+    der: derSequence(derObjectId("2a864886f70d01010b"), Buffer.from("0500", "hex")),
+    hash: "sha256",
+  },
+  ed25519: { der: derSequence(derObjectId("2b6570")), hash: null },
 };
 
 export function newKey(): KeyObject {
@@ -96,29 +107,44 @@ export function hostsExtension(hosts: readonly string[]): Buffer | null {
   return extension(EXTENSION.subjectNames, derSequence(...names));
 }
 
-/** Signs a certificate. */
-export function issueCertificate(request: CertificateRequest, issuer: Issuer): X509Certificate {
-  const signature = SIGNATURES[issuer.key.asymmetricKeyType ?? ""];
-  if (signature === undefined) {
-    throw new Error(`an authority with a key of ${issuer.key.asymmetricKeyType} cannot sign here`);
-  }
+export function defaultAlgorithm({ asymmetricKeyType }: KeyObject): SignatureAlgorithm {
+  const algorithm = SIGNATURES[asymmetricKeyType ?? ""];
+  if (algorithm !== undefined) return algorithm;
+  throw new Error(`an authority with a key of ${asymmetricKeyType} cannot sign here`);
+}
+
+/** Returns an encoded random serial number. */
+export function newSerial(): Buffer {
   const serial = randomBytes(SERIAL_BYTES);
   // A serial number must not be negative and have no leading zeros.
   serial[0] = (serial[0]! & 0x3f) | 0x40;
+  return derInteger(serial);
+}
+
+export function signCertificate(
+  body: Buffer,
+  algorithm: SignatureAlgorithm,
+  key: KeyObject,
+): X509Certificate {
+  const signature = derBitString(sign(algorithm.hash, body, key));
+  return new X509Certificate(derSequence(body, algorithm.der, signature));
+}
+
+/** Signs a certificate. */
+export function issueCertificate(request: CertificateRequest, issuer: Issuer): X509Certificate {
+  const algorithm = defaultAlgorithm(issuer.key);
   const publicKey = request.publicKey.export({ type: "spki", format: "der" });
   const body = derSequence(
     VERSION_3,
-    derInteger(serial),
-    signature,
+    newSerial(),
+    algorithm.der,
     issuer.certificate === null ? request.subject : subjectOf(issuer.certificate),
     derSequence(derTime(request.beginMs), derTime(request.endMs)),
     request.subject,
     publicKey,
-    der(EXTENSIONS, derSequence(...extensionsFor(request, issuer))),
+    extensionsField(extensionsFor(request, issuer)),
   );
-  return new X509Certificate(
-    derSequence(body, signature, derBitString(sign("sha256", body, issuer.key))),
-  );
+  return signCertificate(body, algorithm, issuer.key);
 }
 
 /** Returns the use of an older certificate. If it names no purpose, it serves for both. */
@@ -130,41 +156,39 @@ export function useOf(certificate: X509Certificate): CertificateUse {
   return isServer ? "server" : "client";
 }
 
-/** Returns a request with the key, the names and the purposes of an older certificate. */
-export function renewalOf(
-  certificate: X509Certificate,
-  beginMs: number,
-  endMs: number,
-): CertificateRequest {
-  const hosts = extensionsOf(certificate).find(({ id }) => id === EXTENSION.subjectNames);
-  return {
-    subject: subjectOf(certificate),
-    use: useOf(certificate),
-    hosts: hosts?.der ?? null,
-    publicKey: certificate.publicKey,
-    beginMs,
-    endMs,
-  };
-}
-
 function extensionsFor({ use, hosts, publicKey }: CertificateRequest, issuer: Issuer): Buffer[] {
   const isAuthority = use === "authority";
   const purposes = [
     ...(use === "server" || use === "both" ? [SERVER_AUTH] : []),
     ...(use === "client" || use === "both" ? [CLIENT_AUTH] : []),
   ];
-  // These bits are keyCertSign and cRLSign for an authority, and digitalSignature for others.
-  const usage = isAuthority ? derBitString(Buffer.of(0x06), 1) : derBitString(Buffer.of(0x80), 7);
+  // These bits are keyCertSign and cRLSign.
+  const usage = isAuthority
+    ? extension(EXTENSION.keyUsage, derBitString(Buffer.of(0x06), 1), true)
+    : signingUsageExtension();
   return [
     extension(EXTENSION.basicConstraints, derSequence(...(isAuthority ? [TRUE] : [])), true),
-    extension(EXTENSION.keyUsage, usage, true),
+    usage,
     ...(purposes.length === 0
       ? []
       : [extension(EXTENSION.extendedKeyUsage, derSequence(...purposes.map(derObjectId)))]),
     extension(EXTENSION.subjectKeyId, der(OCTET_STRING, keyIdOf(publicKey))),
-    extension(EXTENSION.authorityKeyId, derSequence(der(KEY_ID, issuerKeyId(issuer)))),
+    authorityKeyIdExtension(issuer),
     ...(hosts === null ? [] : [hosts]),
   ];
+}
+
+/** Encodes the key usage digitalSignature. */
+export function signingUsageExtension(): Buffer {
+  return extension(EXTENSION.keyUsage, derBitString(Buffer.of(0x80), 7), true);
+}
+
+export function authorityKeyIdExtension(issuer: Issuer): Buffer {
+  return extension(EXTENSION.authorityKeyId, derSequence(der(KEY_ID, issuerKeyId(issuer))));
+}
+
+export function extensionsField(extensions: readonly Buffer[]): Buffer {
+  return der(EXTENSIONS, derSequence(...extensions));
 }
 
 function extension(id: string, value: Buffer, isCritical = false): Buffer {

@@ -2,8 +2,17 @@
 // programs that accept its certificates.
 
 import { afterAll, expect, test } from "bun:test";
+import { spawnSync } from "node:child_process";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { chmodSync, existsSync, readFileSync, statSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+} from "node:fs";
 import { join } from "node:path";
 import { CertificateDirectory, makeAuthority } from "../../../test/certificates.ts";
 import { runCommand } from "../args/index.ts";
@@ -72,7 +81,9 @@ test("fix gives a certificate the usage that it lacks", async () => {
   const refused = await run(`verify --ca ${ca} ${path}`);
   expect(refused.code).toBe(1);
   expect(refused.stdout).toContain("its key usage lacks digitalSignature");
-  expect((await run(`fix ${path} --out ${join(files.path, "new.crt")}`)).code).toBe(0);
+  const fix = `fix ${path} --out ${join(files.path, "new.crt")}`;
+  expect((await run(fix)).stderr).toContain("was issued by CN=old authority, not by");
+  expect((await run(`${fix} --ca ${pathOf("ca.crt")}`)).stderr).toContain("is now issued by");
   const fixed = new X509Certificate(readFileSync(join(files.path, "new.crt")));
   expect(fixed.checkPrivateKey(createPrivateKey(leaf.key))).toBe(true);
   expect(fixed.subjectAltName).toBe(new X509Certificate(leaf.cert).subjectAltName);
@@ -127,6 +138,132 @@ test("renew takes several files, and changes none when one cannot be renewed", a
   expect((await run(`verify ${pathOf("ca.crt")} ${pathOf("server-m1.crt")}`)).code).toBe(0);
   expect(read("server-m1.crt").raw).not.toEqual(old.raw);
 });
+
+test("renew follows a link, keeps every backup, and leaves nothing behind if it cannot write", async () => {
+  await run("init", "links");
+  for (const name of ["a", "b"]) await run(`issue client ${name}`, "links");
+  const [a, b, link] = ["client-a.crt", "client-b.crt", "link"].map((name) =>
+    join(files.path, "links", name),
+  );
+  const serial = () => new X509Certificate(readFileSync(a)).serialNumber.toLowerCase();
+  const first = serial();
+  symlinkSync(a, link);
+  files.write("links/client-b.crt.new", "");
+  const before = [readdirSync(join(files.path, "links")), readFileSync(a)];
+  expect((await run(`renew ${a} ${b}`, "links")).code).toBe(1);
+  expect([readdirSync(join(files.path, "links")), readFileSync(a)]).toEqual(before);
+  await run(`renew ${link} ${a}`, "links");
+  expect([serial(), lstatSync(link).isSymbolicLink()]).toEqual([first, true]);
+  await run(`renew --new-serial ${a}`, "links");
+  expect([serial() === first, existsSync(`${a}.${first}.2`)]).toEqual([false, true]);
+});
+
+test("an expired authority is renewed together with its certificates, in any order", async () => {
+  await run("init --days 1", "expired");
+  await run("issue client a", "expired");
+  nowMs += 2 * DAY_MS;
+  const both = ["client-a.crt", "ca.crt"]
+    .map((name) => join(files.path, "expired", name))
+    .join(" ");
+  expect((await run(`renew ${both}`, "expired")).code).toBe(0);
+  expect((await run(`verify ${both}`, "expired")).code).toBe(0);
+});
+
+const opensslTest = test.skipIf(Bun.which("openssl") === null);
+const CA = "basicConstraints=critical,CA:TRUE,pathlen:1\nkeyUsage=keyCertSign\n";
+const BY_SERIAL = "authorityKeyIdentifier=keyid,issuer:always\n";
+
+function openssl(line, input?) {
+  const { status, stdout, stderr } = spawnSync("openssl", line.split(" "), {
+    cwd: files.path,
+    input,
+    encoding: "utf8",
+  });
+  expect(status, stderr).toBe(0);
+  return stdout;
+}
+
+/** Issues a certificate with openssl. Returns its path, and the flags with which it signs others. */
+function foreign(
+  name,
+  issuer,
+  extensions,
+  { key = "ec -pkeyopt ec_paramgen_curve:P-256", hash = " -sha384" } = {},
+) {
+  files.write("extensions", extensions);
+  const request = openssl(`req -new -nodes -newkey ${key} -keyout ${name}.key -subj /CN=${name}`);
+  const signer =
+    issuer === null ? `-signkey ${name}.key` : `-CA ${issuer}.crt -CAkey ${issuer}.key`;
+  openssl(
+    `x509 -req ${signer} -set_serial 7 -days 9000 -extfile extensions -out ${name}.crt${hash}`,
+    request,
+  );
+  const path = join(files.path, `${name}.crt`);
+  return { path, signs: `--ca ${path} --ca-key ${join(files.path, `${name}.key`)}` };
+}
+
+const textOf = (path) => openssl(`x509 -in ${path} -noout -text -certopt no_validity,no_sigdump`);
+
+opensslTest.each([
+  ["ECDSA", {}],
+  ["RSA", { key: "rsa:2048", hash: " -sha512" }],
+  ["Ed25519", { key: "ed25519", hash: "" }],
+])("a renewal changes only the validity of a foreign chain with %s", async (_name, options) => {
+  const constraints = "nameConstraints=critical,permitted;DNS:ours.test\n";
+  const root = foreign("root", null, `${CA}${constraints}1.2.3.4=ASN1:NULL\n`, options);
+  const below = foreign("below", "root", CA + BY_SERIAL, { hash: options.hash });
+  const leaf = foreign("leaf", "below", `${BY_SERIAL}extendedKeyUsage=clientAuth,codeSigning\n`);
+  for (const [{ path }, { signs }] of [
+    [root, root],
+    [below, root],
+    [leaf, below],
+  ]) {
+    const [text, old] = [textOf(path), new X509Certificate(readFileSync(path))];
+    expect(await run(`renew ${signs} ${path}`)).toMatchObject({ code: 0, stderr: "" });
+    const renewed = new X509Certificate(readFileSync(path));
+    expect([textOf(path), renewed.validFrom === old.validFrom]).toEqual([text, false]);
+    expect(new Date(renewed.validTo) - new Date(old.validTo)).toBeGreaterThan(-DAY_MS);
+  }
+  openssl("verify -no_check_time -check_ss_sig -CAfile root.crt -untrusted below.crt leaf.crt");
+  await run(`renew --new-serial ${root.signs} ${root.path}`);
+  expect((await run(`verify ${root.signs} ${below.path}`)).stdout).toContain("refers to another");
+});
+
+opensslTest("a renewal that would change the issuer or the algorithm fails", async () => {
+  const root = foreign("root", null, CA);
+  const below = foreign("below", "root", CA);
+  const weak = foreign("weak", "root", "keyUsage=keyAgreement\n", { hash: " -sha1" });
+  for (const [line, { path }, error] of [
+    [`renew ${below.signs}`, below, "was issued by CN=root and cannot sign itself"],
+    ["renew", below, "was issued by CN=root, not by"],
+    [`renew ${below.signs}`, root, "is a root authority"],
+    [`renew ${root.signs}`, weak, "a signature algorithm that a renewal cannot keep"],
+  ]) {
+    const before = readFileSync(path);
+    expect(await run(`${line} ${path}`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(error),
+    });
+    expect(readFileSync(path)).toEqual(before);
+  }
+  await run(`fix ${root.signs} ${weak.path}`);
+  expect(textOf("weak.fixed.crt")).toMatch(/ecdsa-with-SHA256.*Digital Signature, Key Agreement/s);
+});
+
+opensslTest(
+  "a certificate that moves to another authority gets the chain of that one",
+  async () => {
+    foreign("root", null, CA);
+    const [from, to] = [foreign("from", "root", CA), foreign("to", "root", CA)];
+    const leaf = foreign("leaf", "from", BY_SERIAL);
+    files.write("leaf.crt", `${readFileSync(leaf.path)}${readFileSync(from.path)}`);
+    expect((await run(`renew ${to.signs} ${leaf.path}`)).stderr).toContain(
+      "another authority, CN=to",
+    );
+    expect(readFileSync(leaf.path, "utf8").match(/BEGIN/g)).toHaveLength(2);
+    openssl("verify -no_check_time -CAfile root.crt -untrusted leaf.crt leaf.crt");
+  },
+);
 
 test.each([
   ["issue client a/b", "has a slash"],

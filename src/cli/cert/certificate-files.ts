@@ -20,7 +20,7 @@ export function fail(message: string): never {
 }
 
 /** Runs a file operation and turns its error into a readable message. */
-function withFile<Value>(operation: string, path: string, act: () => Value): Value {
+export function withFile<Value>(operation: string, path: string, act: () => Value): Value {
   try {
     return act();
   } catch (error) {
@@ -29,7 +29,7 @@ function withFile<Value>(operation: string, path: string, act: () => Value): Val
   }
 }
 
-function readPem(path: string): string {
+export function readPem(path: string): string {
   return withFile("open", path, () => tidyPem(readFileSync(path)).toString("latin1"));
 }
 
@@ -92,15 +92,19 @@ export function writePair(path: string, certificate: X509Certificate, key: KeyOb
   const directory = dirname(path);
   withFile("mkdir", directory, () => mkdirSync(directory, { recursive: true, mode: FOLDER_MODE }));
   withFile("open", keyPath, () => writeNewFile(keyPath, keyText(key)));
-  writeCertificate(path, certificate);
+  writeCertificates(path, [certificate]);
 }
 
-export function writeCertificate(path: string, certificate: X509Certificate): void {
-  writePem(path, certificate.toString(), PUBLIC_MODE);
-}
-
-export function writePem(path: string, text: string, mode: number): void {
-  withFile("open", path, () => writeNewFile(path, text, mode));
+export function writeCertificates(path: string, certificates: readonly X509Certificate[]): void {
+  withFile("open", path, () => writeNewFile(path, certificates.join(""), PUBLIC_MODE));
   // This also makes the name of a key beside it durable, and on macOS the data of both files.
   withFile("sync", dirname(path), () => platformFiles.syncDirectory(dirname(path)));
+}
+
+export function oneLine(name: string): string {
+  return name.replaceAll("\n", ", ");
+}
+
+export function isIssuer(authority: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.issuer === authority.subject && certificate.verify(authority.publicKey);
 }

@@ -1,90 +1,63 @@
 /**
- * `cert renew` and `cert fix`: issue a new certificate for an existing key, with the same names and
- * purposes and with the key usages that TLS needs. The key file stays in use.
+ * `cert renew` and `cert fix` sign an existing certificate again. A renewal changes only the validity and what the
+ * flags ask for, or it fails before any file has changed.
  */
 import type { X509Certificate } from "node:crypto";
+import { type Issuer, reissueCertificate } from "../../tls/index.ts";
+import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import {
-  constants,
-  copyFileSync,
-  existsSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from "node:fs";
-import { dirname } from "node:path";
-import { platformFiles } from "../../io/bun/index.ts";
-import { type Issuer, issueCertificate, renewalOf } from "../../tls/index.ts";
-import { badArguments, type Command, type FlagSet, stringFlag } from "../args/index.ts";
-import {
+  authorityPaths,
   fail,
+  isIssuer,
+  oneLine,
   readAuthority,
   readCertificates,
-  writeCertificate,
-  writePem,
+  writeCertificates,
 } from "./certificate-files.ts";
 import type { CertificateContext } from "./context.ts";
+import { distinctFiles, replaceCertificates } from "./replace-certificates.ts";
 import { DAYS_FLAG, validityOf } from "./validity.ts";
 
-const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----\r?\n?/;
-const PERMISSION_BITS = 0o777;
-/** DER encoding of the extension's identifier, 2.5.29.30. */
-const NAME_CONSTRAINTS = Buffer.from([0x06, 0x03, 0x55, 0x1d, 0x1e]);
+type Authority = Issuer & { readonly certificate: X509Certificate };
 
 export const renewCommand: Command<CertificateContext> = {
   name: "renew",
   usage: "FILE.crt...",
   short: "Renews certificates for the same keys and keeps the old files",
   long:
-    "Replaces certificates by new ones for the same keys. Running members use the new ones within a\n" +
-    "second. The old files are kept next to them, with their serial numbers in the names.",
-  flags: [DAYS_FLAG],
+    "Extends the validity of certificates and changes nothing else. Running members use the new ones\n" +
+    "within a second. The old files are kept next to them, with their serial numbers in the names.\n\n" +
+    "A certificate moves to another authority only if --ca names that authority.",
+  flags: [
+    DAYS_FLAG,
+    boolFlag(
+      "new-serial",
+      "assign new serial numbers, so that the old certificates can be revoked",
+    ),
+  ],
   async run(context, flags) {
     if (flags.words.length === 0) badArguments("cert renew takes the files of certificates");
-    // A mistake in one file is found before another one is changed.
-    const files = [...new Set(flags.words)].map(fileToRenew);
-    for (const file of files) {
-      renew(file, reissue(context, flags, file.old));
-      context.io.stdout.write(`${file.path}\n`);
+    const files = distinctFiles(flags.words).map((path) => ({ path, old: readCertificates(path) }));
+    for (const { path, old } of files) {
+      if (old[0]!.ca && old.length > 1) {
+        fail(`${path} has several authorities: renew each in its own file`);
+      }
+    }
+    let authority = readAuthority(flags);
+    // The authority comes first, because its validity limits that of the others.
+    const own = files.filter(({ old }) => old[0]!.raw.equals(authority.certificate.raw));
+    const replacements = [...new Set([...own, ...files])].map((file) => {
+      const renewed = reissue(context, flags, file.path, file.old, authority, false);
+      if (own.includes(file)) authority = { ...authority, certificate: renewed[0]! };
+      return { ...file, renewed };
+    });
+    replaceCertificates(replacements);
+    for (const { path } of files) context.io.stdout.write(`${path}\n`);
+    for (const { path, old, renewed } of replacements) {
+      noteNewIssuer(context, path, old[0]!, renewed[0]!, authority);
     }
   },
 };
-
-interface FileToRenew {
-  readonly path: string;
-  readonly old: X509Certificate;
-  /** Path at which the old certificate is kept. */
-  readonly kept: string;
-}
-
-function fileToRenew(path: string): FileToRenew {
-  const [old, ...more] = readCertificates(path);
-  // The others would be gone, and with them the trust in what they signed.
-  if (old!.ca && more.length > 0)
-    fail(`${path} has several authorities: renew each in its own file`);
-  if (old!.raw.includes(NAME_CONSTRAINTS)) {
-    fail(`${path} has name constraints, which a renewal would drop: use the tool that issued it`);
-  }
-  const kept = `${path}.${old!.serialNumber.toLowerCase()}`;
-  if (existsSync(kept)) fail(`${kept} exists and stays as it is`);
-  return { path, old: old!, kept };
-}
-
-/** Replaces the first certificate only, because the file may also hold a chain or a private key. */
-function renew({ path, kept }: FileToRenew, renewed: X509Certificate): void {
-  const fresh = `${path}.new`;
-  const text = readFileSync(path, "utf8");
-  const mode = statSync(path).mode & PERMISSION_BITS;
-  const pem = renewed.toString();
-  writePem(fresh, CERTIFICATE_BLOCK.test(text) ? text.replace(CERTIFICATE_BLOCK, pem) : pem, mode);
-  try {
-    copyFileSync(path, kept, constants.COPYFILE_EXCL);
-    renameSync(fresh, path);
-    platformFiles.syncDirectory(dirname(path));
-  } finally {
-    rmSync(fresh, { force: true });
-  }
-}
 
 export const fixCommand: Command<CertificateContext> = {
   name: "fix",
@@ -92,14 +65,17 @@ export const fixCommand: Command<CertificateContext> = {
   short: "Reissues a certificate that etcd accepts and cairn refuses",
   long:
     "Reissues a certificate for the same key and names, with the key usage digitalSignature. TLS 1.3\n" +
-    "requires this usage, but etcd also accepts certificates without it. The old file is not changed.",
+    "requires this usage, but etcd also accepts certificates without it. A SHA-1 or RSA-PSS signature\n" +
+    "is replaced, and all other extensions are kept. The old file is not changed.",
   flags: [DAYS_FLAG, stringFlag("out", "path of the new file (default: FILE.fixed.crt)")],
   async run(context, flags) {
     const path = onlyFile(flags);
-    const fixed = reissue(context, flags, readCertificates(path)[0]!);
+    const [old, authority] = [readCertificates(path), readAuthority(flags)];
+    const fixed = reissue(context, flags, path, old, authority, true);
     const out = flags.text("out") || `${path.replace(/\.(crt|pem|cert)$/, "")}.fixed.crt`;
-    writeCertificate(out, fixed);
+    writeCertificates(out, fixed);
     context.io.stdout.write(`${out}\n`);
+    noteNewIssuer(context, out, old[0]!, fixed[0]!, authority);
   },
 };
 
@@ -109,15 +85,65 @@ function onlyFile(flags: FlagSet): string {
   return path;
 }
 
+/** Returns the new certificate, followed by its chain. */
 function reissue(
   context: CertificateContext,
   flags: FlagSet,
+  path: string,
+  certificates: readonly X509Certificate[],
+  authority: Authority,
+  repairs: boolean,
+): X509Certificate[] {
+  const [old, chain] = [certificates[0]!, certificates.slice(1)];
+  const hasNewIssuer = !isIssuer(authority.certificate, old);
+  if (hasNewIssuer) checkNewIssuer(flags, path, old, authority);
+  const isRoot = !hasNewIssuer && old.checkPrivateKey(authority.key);
+  // Certificates can refer to their authority by its serial number.
+  const hasNewSerial = hasNewIssuer || (repairs ? !old.ca : flags.flag("new-serial"));
+  const validity = validityOf(context, flags, isRoot ? null : authority.certificate, old);
+  const renewed =
+    reissueCertificate(old, authority, { ...validity, hasNewSerial, hasNewIssuer, repairs }) ??
+    fail(
+      `${path} has a signature algorithm that a renewal cannot keep (${old.signatureAlgorithm}): ` +
+        "use the tool that issued it, or `cairn cert fix` to sign it with SHA-256",
+    );
+  if (!hasNewIssuer) return [renewed, ...chain];
+  const isIntermediate = !isIssuer(authority.certificate, authority.certificate);
+  return [renewed, ...(isIntermediate ? readCertificates(authorityPaths(flags).certificate) : [])];
+}
+
+/** Fails unless the user has asked to move the certificate to this authority, and that is possible. */
+function checkNewIssuer(
+  flags: FlagSet,
+  path: string,
   old: X509Certificate,
-): X509Certificate {
-  const authority = readAuthority(flags);
-  // A self-signed authority signs its own renewal.
-  const isOwn = old.subject === old.issuer && old.checkPrivateKey(authority.key);
-  const issuer: Issuer = isOwn ? { certificate: null, key: authority.key } : authority;
-  const { beginMs, endMs } = validityOf(context, flags, issuer.certificate);
-  return issueCertificate(renewalOf(old, beginMs, endMs), issuer);
+  authority: Authority,
+): void {
+  const signer = authorityPaths(flags).certificate;
+  const advice = "name the authority that issued it with --ca and --ca-key";
+  if (old.checkPrivateKey(authority.key)) {
+    fail(`${path} was issued by ${oneLine(old.issuer)} and cannot sign itself: ${advice}`);
+  }
+  if (old.ca && isIssuer(old, old)) {
+    fail(`${path} is a root authority: name its own certificate and key with --ca and --ca-key`);
+  }
+  if (!flags.changed("ca")) {
+    fail(
+      `${path} was issued by ${oneLine(old.issuer)}, not by ${signer}: ${advice}, ` +
+        `or pass --ca ${signer} to move it to that one`,
+    );
+  }
+}
+
+function noteNewIssuer(
+  { io }: CertificateContext,
+  path: string,
+  old: X509Certificate,
+  { issuer }: X509Certificate,
+  authority: Authority,
+): void {
+  if (isIssuer(authority.certificate, old)) return;
+  io.stderr.write(
+    `${path} is now issued by another authority, ${oneLine(issuer)}, which members and clients must trust\n`,
+  );
 }

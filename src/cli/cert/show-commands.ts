@@ -6,7 +6,14 @@ import type { X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
 import { maySignHandshakes, signatureProblem, useOf } from "../../tls/index.ts";
 import { badArguments, type Command, ExitCode, ExitError } from "../args/index.ts";
-import { authorityPaths, keyPathOf, readCertificates, readKey } from "./certificate-files.ts";
+import {
+  authorityPaths,
+  isIssuer,
+  keyPathOf,
+  oneLine,
+  readCertificates,
+  readKey,
+} from "./certificate-files.ts";
 import type { CertificateContext } from "./context.ts";
 import { DAY_MS } from "./validity.ts";
 
@@ -45,10 +52,6 @@ function describe(certificate: X509Certificate, nowMs: number): string {
   return rows.map(([name, text]) => `  ${`${name}:`.padEnd(8)}${text}\n`).join("");
 }
 
-function oneLine(name: string): string {
-  return name.replaceAll("\n", ", ");
-}
-
 export const verifyCommand: Command<CertificateContext> = {
   name: "verify",
   usage: "FILE...",
@@ -79,7 +82,12 @@ function problemOf(
     chain.push(above);
     at = above;
   }
-  for (const each of [...chain, ...authorities.filter((ca) => isIssuer(ca, chain.at(-1)!))]) {
+  const top = chain.at(-1)!;
+  const anchors = authorities.filter((ca) => isIssuer(ca, top));
+  if (!anchors.some((ca) => ca.raw.equals(top.raw) || top.checkIssued(ca))) {
+    return "it refers to another certificate of the authority, or the authority may not sign certificates";
+  }
+  for (const each of [...chain, ...anchors]) {
     const name = each === leaf ? "it" : oneLine(each.subject);
     if (new Date(each.validTo).getTime() < nowMs) return `${name} expired on ${each.validTo}`;
     if (new Date(each.validFrom).getTime() > nowMs)
@@ -93,8 +101,4 @@ function problemOf(
     return `${keyPath} is not its key`;
   }
   return signatureProblem(chain);
-}
-
-function isIssuer(authority: X509Certificate, certificate: X509Certificate): boolean {
-  return certificate.issuer === authority.subject && certificate.verify(authority.publicKey);
 }

@@ -17,18 +17,21 @@ export const DAYS_FLAG: FlagSpec = int64Flag(
 
 /**
  * Period of a new certificate, which never outlasts its authority. `authority` is null when the
- * certificate signs itself.
+ * certificate signs itself. Without --days, it does not end before the `old` one that it replaces.
  */
 export function validityOf(
   { clock }: CertificateContext,
   flags: FlagSet,
   authority: X509Certificate | null,
+  old?: X509Certificate,
 ): { beginMs: number; endMs: number } {
-  const usualDays = authority === null ? AUTHORITY_DAYS : DAYS;
+  const usualDays = authority === null || old?.ca ? AUTHORITY_DAYS : DAYS;
   const days = flags.changed("days") ? flags.number("days") : usualDays;
   if (days < 1) badArguments(`--days=${days} must be at least 1`);
   const nowMs = clock.wallMs();
   const lastMs = authority === null ? Infinity : new Date(authority.validTo).getTime();
   if (lastMs <= nowMs) fail("the authority has expired: `cairn cert renew` it first");
-  return { beginMs: nowMs - EARLY_MS, endMs: Math.min(nowMs + days * DAY_MS, lastMs) };
+  const keptMs = old === undefined || flags.changed("days") ? 0 : new Date(old.validTo).getTime();
+  const endMs = Math.min(Math.max(nowMs + days * DAY_MS, keptMs), lastMs);
+  return { beginMs: nowMs - EARLY_MS, endMs };
 }
