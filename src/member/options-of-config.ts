@@ -166,6 +166,7 @@ export function tlsFilesOf(config: Config, side: "client" | "peer"): TlsFiles | 
     trustedCaFile: config[peer ? "peer-trusted-ca-file" : "trusted-ca-file"],
     clientCertAuth: config[peer ? "peer-client-cert-auth" : "client-cert-auth"],
     crlFile: config[peer ? "peer-crl-file" : "client-crl-file"],
+    keepsOpenConnections: config["certificate-check-interval"] === 0,
     cipherSuites: config["cipher-suites"],
     allowedCommonNames: config[peer ? "peer-cert-allowed-cn" : "client-cert-allowed-cn"],
     allowedHostnames: config[peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname"],

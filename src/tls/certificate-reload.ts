@@ -7,7 +7,7 @@
 import { statSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { type Clock, every, type Logger, type Timer } from "../io/index.ts";
-import { clientOptionsOf, type DialingTls } from "./client-material.ts";
+import { clientOptionsOf, type DialingTls, outgoingProblem } from "./client-material.ts";
 import { endsOf } from "./key-pair.ts";
 import { type TlsFiles, tlsFileNames } from "./tls-files.ts";
 import {
@@ -17,6 +17,7 @@ import {
   type TlsMaterial,
 } from "./tls-options.ts";
 import { TrustedConnections } from "./trusted-connections.ts";
+import { serverRevocationProblem, verifiedChain } from "./verified-chain.ts";
 
 const CHECK_INTERVAL_MS = 1000;
 
@@ -79,7 +80,10 @@ export class CertificateReload implements DialingTls {
    */
   use(apply: Apply): () => void {
     this.#users.add(apply);
-    this.#timer ??= every(this.#clock, CHECK_INTERVAL_MS, () => this.check());
+    this.#timer ??= every(this.#clock, CHECK_INTERVAL_MS, () => {
+      this.check();
+      void this.trusted.check();
+    });
     return () => {
       this.#users.delete(apply);
       if (this.#users.size > 0) return;
@@ -93,13 +97,24 @@ export class CertificateReload implements DialingTls {
     return clientOptionsOf(this.#material, this.files);
   }
 
-  watchOutgoing(socket: TLSSocket): void {
-    this.trusted.add(socket, () => {
-      this.#logger.warn("closed an outgoing connection whose CA is no longer trusted", {
-        "remote-addr": `${socket.remoteAddress}:${socket.remotePort}`,
-      });
+  /** Also closes an admitted connection later, if its certificate is revoked or loses its CA. */
+  admitOutgoing(socket: TLSSocket): string | null {
+    const problem = outgoingProblem(socket, this.files, this.#material);
+    if (problem !== null || this.files.keepsOpenConnections) return problem;
+    const close = (message: string): void => {
+      this.#logger.warn(message, { "remote-addr": `${socket.remoteAddress}:${socket.remotePort}` });
       socket.destroy();
+    };
+    this.trusted.add(socket, () =>
+      close("closed an outgoing connection whose CA is no longer trusted"),
+    );
+    const chain = verifiedChain(socket);
+    const release = this.use((material) => {
+      if (serverRevocationProblem(chain, this.files, material) === null) return;
+      close("closed an outgoing connection whose certificate was revoked");
     });
+    socket.on("close", release);
+    return null;
   }
 
   /** Checks the files now. */

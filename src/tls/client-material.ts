@@ -7,6 +7,7 @@ import {
   type TlsContextOptions,
   type TlsMaterial,
 } from "./tls-options.ts";
+import { certificateProblem, serverRevocationProblem, verifiedChain } from "./verified-chain.ts";
 
 /** Certificates for outgoing connections. */
 export interface DialingTls {
@@ -16,13 +17,36 @@ export interface DialingTls {
    * TlsConfigError.
    */
   clientOptions(): TlsContextOptions;
-  /** Closes an established connection if its CA is later removed from the trusted CA file. */
-  watchOutgoing?(socket: TLSSocket): void;
+  /**
+   * Checks the other side's certificate after the handshake. Returns an error if the connection may
+   * not be used, or null.
+   */
+  admitOutgoing(socket: TLSSocket): string | null;
 }
 
 /** Reads the files for each connection. */
 export function dialingTls(files: TlsFiles): DialingTls {
-  return { files, clientOptions: () => clientOptionsOf(readTlsFiles(files), files) };
+  let material: TlsMaterial;
+  return {
+    files,
+    clientOptions() {
+      material = readTlsFiles(files);
+      return clientOptionsOf(material, files);
+    },
+    admitOutgoing: (socket) => outgoingProblem(socket, files, material),
+  };
+}
+
+export function outgoingProblem(
+  socket: TLSSocket,
+  files: TlsFiles,
+  material: TlsMaterial,
+): string | null {
+  const chain = verifiedChain(socket);
+  return (
+    certificateProblem(socket, files, null, chain) ??
+    serverRevocationProblem(chain, files, material)
+  );
 }
 
 /**

@@ -61,10 +61,7 @@ export class OpenCertificates {
     this.#intervalMs = intervalMs;
     this.#judge = judge;
     if (intervalMs === 0) return;
-    this.#timer = every(clock, intervalMs, () => {
-      this.check();
-      void certificates.trusted.check();
-    });
+    this.#timer = every(clock, intervalMs, () => this.check());
   }
 
   /**

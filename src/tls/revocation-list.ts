@@ -4,12 +4,14 @@
  * overdue. The TLS library's own check would refuse all clients in both cases.
  */
 import type { X509Certificate } from "node:crypto";
-import { serialOf } from "./certificate-fields.ts";
+import { issuerNameOf, serialOf } from "./certificate-fields.ts";
 import { DerError, type DerValue, derChildren, derIntegerHex, derValueAt } from "./der.ts";
 
 export interface RevocationList {
   /** Serial numbers in lower-case hex. */
   readonly serials: ReadonlySet<string>;
+  /** The same serial numbers, by the encoded name of their issuer in hex. */
+  readonly serialsByIssuer: ReadonlyMap<string, ReadonlySet<string>>;
   /** Earliest time of a next update; Infinity if there is none. */
   readonly nextUpdateMs: number;
 }
@@ -35,17 +37,21 @@ export function parseRevocationList(bytes: Buffer): RevocationList {
   const blocks = [...text.matchAll(PEM_LIST)];
   const lists =
     blocks.length === 0 ? [bytes] : blocks.map(([, text]) => Buffer.from(text!, "base64"));
-  const serials = new Set<string>();
-  const nextUpdates = lists.map((list) => readList(list, serials));
-  return { serials, nextUpdateMs: Math.min(...nextUpdates) };
+  const serialsByIssuer = new Map<string, Set<string>>();
+  const nextUpdates = lists.map((list) => readList(list, serialsByIssuer));
+  const serials = new Set([...serialsByIssuer.values()].flatMap((each) => [...each]));
+  return { serials, serialsByIssuer, nextUpdateMs: Math.min(...nextUpdates) };
 }
 
 /** Adds the serial numbers of one list. Returns the time of its next update. */
-function readList(list: Buffer, serials: Set<string>): number {
+function readList(list: Buffer, serialsByIssuer: Map<string, Set<string>>): number {
   const fields = derChildren(list, derValueAt(list, derValueAt(list, 0).begin));
   // The version is optional. The algorithm and the issuer follow.
   const thisUpdate = fields[0]?.tag === INTEGER ? 3 : 2;
   if (!isTime(fields[thisUpdate])) throw new DerError("this is no revocation list");
+  const issuer = list.toString("hex", fields[thisUpdate - 2]!.end, fields[thisUpdate - 1]!.end);
+  const serials = serialsByIssuer.get(issuer) ?? new Set();
+  serialsByIssuer.set(issuer, serials);
   const nextUpdate = fields[thisUpdate + 1];
   const entries = fields[thisUpdate + (isTime(nextUpdate) ? 2 : 1)];
   if (entries?.tag === SEQUENCE) {
@@ -72,14 +78,21 @@ function timeOf(bytes: Buffer, { tag, begin, end }: DerValue): number {
   return Date.UTC(year!, month! - 1, day, hour, minute, second);
 }
 
-/** Returns etcd's error if one of these certificates is revoked, or null. */
+/**
+ * Returns etcd's error if one of these certificates is revoked, or null. With `matchesIssuer`, an
+ * entry only applies to certificates of the CA that issued its list.
+ */
 export function revocationProblem(
   chain: readonly X509Certificate[],
-  { serials }: RevocationList,
+  { serials, serialsByIssuer }: RevocationList,
+  matchesIssuer = false,
 ): string | null {
   for (const certificate of chain) {
     const serial = serialOf(certificate);
-    if (serials.has(serial)) return `transport: certificate serial ${serial} revoked`;
+    const revoked = matchesIssuer
+      ? serialsByIssuer.get(issuerNameOf(certificate).toString("hex"))
+      : serials;
+    if (revoked?.has(serial)) return `transport: certificate serial ${serial} revoked`;
   }
   return null;
 }

@@ -1,6 +1,7 @@
 // Certificates that change, are revoked or expire while connections are open.
 
 import { expect, test } from "bun:test";
+import { X509Certificate } from "node:crypto";
 import * as http2 from "node:http2";
 import { makeAuthority } from "../../test/certificates.ts";
 import { envelope, rangeMessage, rawCall } from "../../test/grpc-fixture.ts";
@@ -10,7 +11,8 @@ import { EndedConnections } from "../http/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type LogFields, silentLogger } from "../io/index.ts";
 import { dialWith } from "../peer/connection/dial.ts";
-import { CertificateReload } from "./index.ts";
+import { fetchPeerPage } from "../peer/index.ts";
+import { CertificateReload, dialingTls } from "./index.ts";
 import { RANGE, useTlsServers } from "./testing/tls-servers.ts";
 
 const servers = useTlsServers();
@@ -132,10 +134,7 @@ test("an outgoing connection ends only when its CA is missing from a settled fil
   const files = { ...servers.files, trustedCaFile: directory.write("dial.pem", both) };
   const clock = new Calendar();
   const certificates = new CertificateReload(files, clock, silentLogger);
-  const socket = await new Promise((resolve) =>
-    dialWith(certificates)(`https://localhost:${port}`, WAIT_MS, resolve),
-  );
-  cleanups.push(() => socket.destroy());
+  const socket = await dial(certificates, port);
   const isClosedBy = async (content, laterMs = 3000) => {
     directory.write("dial.pem", content);
     certificates.check();
@@ -150,6 +149,61 @@ test("an outgoing connection ends only when its CA is missing from a settled fil
   expect(await isClosedBy(`${below.cert}\n\n`)).toBe(false);
   // This CA has the same name, but another key.
   expect(await isClosedBy((await makeAuthority()).cert)).toBe(true);
+});
+
+/** Dials a server, and returns the socket or the failure. */
+async function dial(certificates, port) {
+  const outcome = await new Promise((resolve) =>
+    dialWith(certificates)(`https://localhost:${port}`, WAIT_MS, resolve),
+  );
+  cleanups.push(() => outcome.destroy?.());
+  return outcome;
+}
+
+test.each(["leaf", "intermediate"])(
+  "a revoked %s certificate closes outgoing connections and prevents new ones",
+  async (kind) => {
+    const below = await servers.authority.delegate("below");
+    const leaf = await below.issue("server");
+    const chained = servers.write("revoked", { ...leaf, cert: `${leaf.cert}\n${below.cert}` });
+    const [{ port }, other] = [await servers.start(chained), await servers.start(servers.files)];
+    const crlFile = directory.write("dial.crl", await below.revoke(["77"]));
+    const files = { ...servers.files, trustedCaFile: servers.ca, crlFile };
+    const [strict, lenient] = [false, true].map(
+      (keepsOpenConnections) =>
+        new CertificateReload({ ...files, keepsOpenConnections }, new BunClock(), silentLogger),
+    );
+    const sockets = [
+      await dial(strict, port),
+      await dial(strict, other.port),
+      await dial(lenient, port),
+    ];
+    const { serialNumber } = kind === "leaf" ? leaf : new X509Certificate(below.cert);
+    const issuer = kind === "leaf" ? below : servers.authority;
+    directory.write("dial.crl", await issuer.revoke(["77", serialNumber]));
+    strict.check();
+    lenient.check();
+    expect(sockets.map(({ destroyed }) => destroyed)).toEqual([true, false, false]);
+    const error = `transport: certificate serial ${serialNumber.toLowerCase()} revoked`;
+    expect([(await dial(strict, port)).reason, (await dial(lenient, port)).reason]).toEqual([
+      error,
+      error,
+    ]);
+    expect(await fetchPeerPage(`https://localhost:${port}`, "/members", files, WAIT_MS)).toEqual({
+      error,
+    });
+  },
+);
+
+test("the list of another CA does not revoke a certificate that only serves, as in etcd", async () => {
+  const leaf = await servers.authority.issue("server", { purposes: ["serverAuth"] });
+  const { port } = await servers.start(servers.write("serving", leaf));
+  const dialWithListOf = async (issuer) => {
+    const crlFile = directory.write("serving.crl", await issuer.revoke([leaf.serialNumber]));
+    return dial(dialingTls({ ...servers.files, trustedCaFile: servers.ca, crlFile }), port);
+  };
+  expect((await dialWithListOf(await makeAuthority("other"))).destroyed).toBe(false);
+  expect((await dialWithListOf(servers.authority)).reason).toEndWith("revoked");
 });
 
 test.each(["client", "peer"])(

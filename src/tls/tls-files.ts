@@ -38,6 +38,8 @@ export interface TlsFiles {
   readonly serverName?: string;
   /** Accepts any certificate on outgoing connections, because self-signed ones prove nothing. */
   readonly skipVerify?: boolean;
+  /** Leaves outgoing connections open if their certificate is revoked or loses its CA, as etcd does. */
+  readonly keepsOpenConnections?: boolean;
 }
 
 /** The flags cannot be used. The message is for the operator. */

@@ -6,8 +6,10 @@ import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { nameProblem } from "./allowed-names.ts";
 import { verifyFailure } from "./handshake-error.ts";
+import { useOf } from "./issue-certificate.ts";
 import { type RevocationList, revocationProblem } from "./revocation-list.ts";
 import type { TlsFiles } from "./tls-files.ts";
+import type { TlsMaterial } from "./tls-options.ts";
 
 /** Returns etcd's error, or null if this connection may be used. */
 export function certificateProblem(
@@ -18,6 +20,23 @@ export function certificateProblem(
 ): string | null {
   const revoked = revocations === null ? null : revocationProblem(chain, revocations);
   return signatureProblem(chain) ?? revoked ?? nameProblem(socket, files);
+}
+
+/**
+ * Returns an error if the certificate of a dialed member is revoked, or null.
+ *
+ * etcd checks only the certificate that a member dials with, and only by its serial number. A member
+ * that serves with a separate certificate may have that from another CA, whose serial numbers overlap
+ * with the list. Such a cluster works with etcd, so the issuer must then match as well.
+ */
+export function serverRevocationProblem(
+  chain: readonly X509Certificate[],
+  files: TlsFiles,
+  { revocations, context }: TlsMaterial,
+): string | null {
+  if (revocations === null || !context.requestCert || chain.length === 0) return null;
+  const isSeparate = Boolean(files.clientCertFile) || useOf(chain[0]!) === "server";
+  return revocationProblem(chain, revocations, isSeparate);
 }
 
 /** Greatest length of a chain, above that of the TLS library. */

@@ -31,6 +31,14 @@ export const tlsDivergences: readonly Divergence[] = [
     cairn: "Are closed within a minute, unless `--certificate-check-interval=0`",
   },
   {
+    id: "tls-revoked-server",
+    section: "tls",
+    topic: "Connections to a member whose certificate is in `--peer-crl-file`",
+    etcd: "Are opened, because only incoming connections are checked",
+    cairn:
+      "Are rejected, so that it receives no data. If members dial with a separate certificate, an entry applies only to certificates of the list's issuer",
+  },
+  {
     id: "tls-files",
     section: "tls",
     topic: "Certificate files that are broken or missing while a member runs",

@@ -6,12 +6,7 @@
 import { connect as connectPlain, isIP, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { dialErrorText, hostLookups } from "../../dns/index.ts";
-import {
-  certificateProblem,
-  type DialingTls,
-  handshakeErrorText,
-  TlsConfigError,
-} from "../../tls/index.ts";
+import { type DialingTls, handshakeErrorText, TlsConfigError } from "../../tls/index.ts";
 import { type Dial, DialFailure, type Dialing, type PeerSocket } from "./peer-socket.ts";
 import { type PeerTarget, parsePeerUrl } from "./peer-url.ts";
 
@@ -125,9 +120,8 @@ function secureSocket(
     ALPNProtocols: ["http/1.1"],
   });
   socket.on("secureConnect", () => {
-    const problem = tls === undefined ? null : certificateProblem(socket, tls.files, null);
+    const problem = tls?.admitOutgoing(socket) ?? null;
     if (problem === null) {
-      tls?.watchOutgoing?.(socket);
       settle(socket);
     } else {
       settle(new DialFailure(problem, true));
