@@ -79,6 +79,16 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
   [
     ["nothing", {}, []],
     [
+      "a member receives messages but cannot send any",
+      report({ isCutOff: true }),
+      [["leader", /m3 cannot serve writes/, /reject a certificate/]],
+    ],
+    [
+      "a revocation list is overdue",
+      report({ expiries: [{ side: "peer", of: "revocation_list", time: 1 }] }),
+      [["certificates", /revocation list/, /^(?!.*cert renew).*new list for --peer-crl-file/]],
+    ],
+    [
       "a member is down",
       third(down),
       [

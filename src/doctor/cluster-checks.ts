@@ -1,5 +1,5 @@
 /** The checks, each with advice on how to solve the problem. */
-import { AlarmType } from "../api/index.ts";
+import { AlarmType, type Expiry } from "../api/index.ts";
 import { byteSizeText } from "../base/byte-size.ts";
 import { hexId } from "../base/hex-id.ts";
 import { shellWord } from "../base/shell-word.ts";
@@ -180,10 +180,21 @@ const size: ClusterCheck = {
   },
 };
 
-const leader = each("leader", "Does every member know a leader?", ({ leader: known }, name) => {
-  if (known !== 0n) return null;
-  const what = `${name} knows no leader, so it serves no writes.`;
-  return { severity: "fault", what, remedy: CHECK_PEER_URLS };
+const CHECK_PEER_CONNECTIONS =
+  `${CHECK_PEER_URLS}. If they reject a certificate, ` +
+  'their logs say "rejected connection on peer endpoint" or "failed to reach peer".';
+
+const leader = each("leader", "Does every member reach a leader?", (report, name, facts) => {
+  const remedy = CHECK_PEER_CONNECTIONS;
+  if (report.leader === 0n) {
+    return { severity: "fault", what: `${name} knows no leader, so it serves no writes.`, remedy };
+  }
+  // A leader that is down and a lost quorum have findings of their own.
+  const isExplained =
+    facts.downIds?.includes(report.leader) || runningVoterCount(facts) < quorumSize(facts);
+  if (!report.isCutOff || isExplained) return null;
+  const what = `${name} cannot serve writes or linearizable reads, although it knows a leader.`;
+  return { severity: "fault", what, remedy };
 });
 
 const lag = each("lag", "Is every member up to date?", ({ appliedIndex }, name, facts) => {
@@ -367,6 +378,22 @@ const archive = each("archive", "Could the archive restore the newest state?", (
   return { severity: "risk", what, remedy: "Try one: cairn archive rehearse URL" };
 });
 
+function expiryFinding(expiry: Expiry, name: string, nowMs: number): Finding {
+  const isOver = expiry.time * 1000 < nowMs;
+  const verb = isOver ? "expired" : "expires";
+  const what = `The ${expiryName(expiry)} of ${name} ${verb} at ${expiryDate(expiry)}.`;
+  if (expiry.of === "revocation_list") {
+    const remedy = `Its entries remain in effect. Have the CA issue a new list for --${expiry.side}-crl-file.`;
+    return { severity: "risk", what, remedy };
+  }
+  const remedy =
+    expiry.of === "authorities"
+      ? "Run: cairn cert renew CA-FILE, and copy the file to all members and clients."
+      : "Run: cairn cert renew FILE. If an intermediate CA in the file expires first, renew that one.";
+  const reload = "Members take the new file without a restart.";
+  return { severity: isOver ? "fault" : "risk", what, remedy: `${remedy} ${reload}` };
+}
+
 const certificates: ClusterCheck = {
   name: "certificates",
   question: "Are all certificates good for another month?",
@@ -374,15 +401,7 @@ const certificates: ClusterCheck = {
     reporting(facts).flatMap((member) =>
       member.report.expiries
         .filter(({ time }) => time - facts.nowMs / 1000 < EXPIRY_DAYS * DAY_SECONDS)
-        .map((expiry) => {
-          const isOver = expiry.time * 1000 < facts.nowMs;
-          const verb = isOver ? "expired" : "expires";
-          return {
-            severity: isOver ? "fault" : "risk",
-            what: `The ${expiryName(expiry)} of ${nameOf(member)} ${verb} at ${expiryDate(expiry)}.`,
-            remedy: "Run: cairn cert renew FILE. Members take the new file without a restart.",
-          };
-        }),
+        .map((expiry) => expiryFinding(expiry, nameOf(member), facts.nowMs)),
     ),
 };
 

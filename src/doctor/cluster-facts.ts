@@ -31,6 +31,8 @@ export interface MemberReport {
   readonly version: string;
   /** 0n while it knows none. */
   readonly leader: bigint;
+  /** Whether it knows a leader but cannot use it, for example because only its outgoing connections fail. */
+  readonly isCutOff: boolean;
   readonly appliedIndex: number;
   readonly inUseBytes: number;
   /** Space quota; 0 for none. */

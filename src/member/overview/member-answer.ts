@@ -34,6 +34,7 @@ const FORM = z.object({
       z.string().check(z.regex(/^[0-9a-f]{1,16}$/)),
       z.transform((id) => BigInt(`0x${id}`)),
     ),
+    isCutOff: z._default(z.boolean(), false),
     appliedIndex: z.number(),
     inUseBytes: z.number(),
     quotaBytes: z.number(),

@@ -31,6 +31,9 @@ export function ownAnswer(
   const trips = peerSamples(transport).map(({ roundTripSeconds: { bounds, counts } }) =>
     quantileOf(bounds, counts, 0.5),
   );
+  const { node } = member.state;
+  const leader = node.leader();
+  const isFollower = leader !== 0n && leader !== node.memberId;
   const wallMs = clock.wallMs();
   return {
     wallMs,
@@ -40,7 +43,8 @@ export function ownAnswer(
     load: member.load(),
     report: {
       version: CAIRN_VERSION,
-      leader: member.state.node.leader(),
+      leader,
+      isCutOff: isFollower && Number.isNaN(transport.activeSinceMs(leader)),
       appliedIndex: sample.proposalsAppliedIndex,
       inUseBytes: sample.databaseBytesInUse,
       quotaBytes: Number.isFinite(sample.quotaBytes) ? sample.quotaBytes : 0,

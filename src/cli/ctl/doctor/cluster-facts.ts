@@ -13,7 +13,7 @@ import {
 } from "../../../doctor/index.ts";
 import { onlyWith } from "../endpoint-commands.ts";
 import { type MemberPage, memberPage } from "../member-page.ts";
-import { errorText, type Session } from "../session.ts";
+import { errorText, isLostAnswer, type Session } from "../session.ts";
 import { MetricsPage } from "./metrics-page.ts";
 
 const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
@@ -88,8 +88,8 @@ async function answersOf(
 ): Promise<Pick<MemberFacts, "problem" | "report"> & { readonly isOfEtcd?: boolean }> {
   if (endpoint === undefined) return { problem: "it never started", report: null };
   try {
-    const status = await onlyWith(session, endpoint, (client) =>
-      client.maintenance.status({}, session.bounded),
+    const { status, isCutOff } = await onlyWith(session, endpoint, (client) =>
+      statusOf({ ...session, client }),
     );
     const vars = await memberPage(session, endpoint, "/debug/vars");
     const page = await memberPage(session, endpoint, "/metrics");
@@ -102,10 +102,23 @@ async function answersOf(
     const metrics = new MetricsPage(page.text);
     const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
     const report = reportOf(status, metrics, settingsOf(vars));
-    return { problem: null, report: { ...report, clockAheadMs }, isOfEtcd };
+    return { problem: null, report: { ...report, clockAheadMs, isCutOff }, isOfEtcd };
   } catch (error) {
     return { problem: session.failures.get(endpoint) ?? errorText(error), report: null };
   }
+}
+
+/** A member that only receives messages reports a leader, so a request has to show that it also reaches one. */
+async function statusOf({
+  client,
+  bounded,
+}: Session): Promise<{ status: StatusResponse; isCutOff: boolean }> {
+  const status = await client.maintenance.status({}, bounded);
+  if (status.leader === 0n || status.isLearner) return { status, isCutOff: false };
+  const isCutOff = await client.cluster
+    .memberList({ linearizable: true }, bounded)
+    .then(() => false, isLostAnswer);
+  return { status, isCutOff };
 }
 
 /** Members of etcd tell less than those of cairn. What a member does not tell is taken for good. */
@@ -113,7 +126,7 @@ export function reportOf(
   status: StatusResponse,
   metrics: MetricsPage,
   settings: Readonly<Record<string, unknown>>,
-): Omit<MemberReport, "clockAheadMs"> {
+): Omit<MemberReport, "clockAheadMs" | "isCutOff"> {
   const number = (name: string, other = 0) => metrics.value(name) ?? other;
   const limits = metrics.byLabel("cairn_prefix_quota_limit_bytes");
   const used = metrics.byLabel("cairn_prefix_quota_used_bytes");

@@ -92,6 +92,17 @@ test("a member that is connected to its peers but does not respond is not runnin
   expect(text).toContain("m1 does not answer");
 });
 
+test("a member that knows a leader but cannot reach it is a fault", async () => {
+  const text = await doctorWithPage("/none", "", (name, request, call) => {
+    if (name === "MemberList" && request.linearizable) {
+      return call.finish(GrpcCode.DeadlineExceeded, "timed out");
+    }
+    const clientURLs = [`http://${call.headers[":authority"]}`];
+    call.answer({ members: [{ ID: 1n, name: "m1", clientURLs }], leader: 2n });
+  });
+  expect(text).toStartWith("BROKEN  m1 cannot serve writes");
+});
+
 test("a login that fails because of corruption advises a restore", async () => {
   const fake = await FakeMember.start((_name: string, _request: unknown, call: FakeCall) =>
     call.finish(GrpcCode.DataLoss, "etcdserver: corrupt database file"),
