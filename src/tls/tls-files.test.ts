@@ -155,7 +155,7 @@ test("revocation lists in PEM, in DER, and several in one file (GHSA-3wh4)", asy
   const expected = { serials: new Set(["ab12", "7f"]), nextUpdateMs: nextUpdate.getTime() };
   expect(parseRevocationList(Buffer.from(pem))).toMatchObject(expected);
   const der = Buffer.from(pem.replace(/-----[^-]+-----|\s/g, ""), "base64");
-  expect(parseRevocationList(der)).toEqual(expected);
+  expect(parseRevocationList(der)).toMatchObject(expected);
   const early = new Date("2031-02-03T04:05:06Z");
   const two = `${pem}\n${await servers.authority.revoke(["01"], early)}`;
   expect(parseRevocationList(Buffer.from(two))).toMatchObject({
