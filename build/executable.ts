@@ -11,6 +11,17 @@ const dist = join(root, "dist");
 /** Folder for the source maps of the last compilation. The executable contains them, too. */
 export const mapDirectory = join(dist, "maps");
 
+/**
+ * Constants of every bundle that runs a member. Bun would replace `__dirname` and `__filename` in CommonJS packages
+ * with paths of the machine that builds, and builds in different folders would differ. The packages only use them to
+ * start worker threads from their own files, which a bundle does not have.
+ */
+export const BUNDLE_CONSTANTS: Record<string, string> = {
+  "process.env.NODE_ENV": '"production"',
+  __dirname: '"/$bunfs/root"',
+  __filename: '"/$bunfs/root/main.js"',
+};
+
 /** Compiles for a platform, or for that of this machine, and returns the path of the file. */
 export function compileExecutable(target: Target | null): string {
   const outfile = join(dist, target === null ? "cairn" : target.file);
@@ -28,8 +39,10 @@ export function compileExecutable(target: Target | null): string {
     "--trim",
     "--no-compile-autoload-dotenv",
     "--no-compile-autoload-bunfig",
-    "--define",
-    "process.env.NODE_ENV='\"production\"'",
+    ...Object.entries(BUNDLE_CONSTANTS).flatMap(([name, value]) => [
+      "--define",
+      `${name}=${value}`,
+    ]),
     // Like etcd's programs, connections without a CA file trust the authorities of the system.
     "--compile-exec-argv=--disallow-code-generation-from-strings=strict --use-system-ca",
     `--outfile=${outfile}`,

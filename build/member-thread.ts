@@ -3,6 +3,7 @@
  * only the version of Bun that wrote it reads it. With any other one, the executable beside it starts sooner.
  */
 import { join } from "node:path";
+import { BUNDLE_CONSTANTS } from "./executable.ts";
 
 const entry = join(import.meta.dir, "..", "src", "cli", "member", "run-thread.ts");
 
@@ -14,6 +15,7 @@ export async function writeMemberThread(directory: string): Promise<void> {
     target: "bun",
     format: "cjs", // the only one with bytecode outside of an executable
     bytecode: true,
-    define: { "process.env.NODE_ENV": '"production"' },
+    // In CommonJS, `import.meta.url` would become a path of the machine that builds, too.
+    define: { ...BUNDLE_CONSTANTS, "import.meta.url": '"file:///$bunfs/root/main.js"' },
   });
 }

@@ -9,16 +9,16 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { bundledPackages, notices } from "../bundled.ts";
+import { bundledPackages } from "../bundled.ts";
 import { compileExecutable } from "../executable.ts";
 import { writeMemberThread } from "../member-thread.ts";
+import { NOTICES, notices } from "../notices.ts";
 import { isOwn, TARGETS, type Target } from "../targets.ts";
 import { lib, writeLib } from "./libraries.ts";
 import { type Manifest, mainManifest, platformManifest, toJson } from "./manifests.ts";
 
 const root = join(import.meta.dir, "..", "..");
 const manifestPath = join(root, "package.json");
-const NOTICES = "THIRD-PARTY-NOTICES.txt";
 const { npm_config_os, npm_config_cpu, npm_config_pack_destination } = process.env;
 
 function isWanted({ os, cpu }: Target): boolean {

@@ -1,11 +1,12 @@
 /**
- * `npm run release`: what users of etcd download, in dist/release. An archive for each platform, which npm installs,
- * too, with packages for Debian and Fedora, an installer for all of them, a container image, a bill of materials, and
- * the sums of all files.
+ * `npm run release` writes what users of etcd download to dist/release: an archive for each platform, which npm can
+ * also install, archives with etcd's name and layout, packages for Debian and Fedora, an installer, container images,
+ * a bill of materials, and the checksums of all files.
  *
- *   --local    only for the platform of this machine
+ *   --local      only for the platform of this machine, with the C library that is installed on it
+ *   --libc DIR   takes the images' C library from the libc6 packages in DIR instead of downloading them with apt
  *
- * Equal source makes equal files: times are those of the last commit.
+ * The same commit and C library give the same files in any folder. All timestamps are that of the commit.
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -14,76 +15,119 @@ import {
   copyFileSync,
   cpSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { billOfMaterials, bundledPackages, notices } from "../bundled.ts";
+import { ETCD_VERSION } from "../../src/base/version.ts";
+import { bundledPackages } from "../bundled.ts";
 import { compileExecutable } from "../executable.ts";
+import { NOTICES, notices } from "../notices.ts";
 import { writeLib } from "../package/libraries.ts";
 import { archiveManifest, type Manifest, toJson } from "../package/manifests.ts";
 import { isOwn, TARGETS, type Target } from "../targets.ts";
-import { writeImage } from "./oci-image.ts";
+import { billOfMaterials } from "./bill-of-materials.ts";
+import {
+  type Architecture,
+  downloadCLibraries,
+  installedCLibrary,
+  packagedCLibrary,
+} from "./c-library.ts";
+import { buildImage, type Image, writeImageArchive } from "./oci-image.ts";
+import { OTHER_NAMES, placePrograms } from "./programs.ts";
 import { writeSystemPackages } from "./system-packages.ts";
-import { packTar } from "./tar.ts";
+import { inTemporaryDirectory, normalizeModes, packTar } from "./tar.ts";
 
 const root = join(import.meta.dir, "..", "..");
 const dist = join(root, "dist");
 const release = join(dist, "release");
-const LINKS = ["etcdctl", "etcdutl", "cairn"];
 const manifest: Manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const { version } = manifest;
 const git = (...args: string[]) => execFileSync("git", args, { cwd: root, encoding: "utf8" });
 const time = Number(git("log", "-1", "--format=%ct"));
-const architecture = process.arch === "arm64" ? "arm64" : "amd64";
+const { values: flags } = parseArgs({
+  options: { local: { type: "boolean" }, libc: { type: "string" } },
+});
 
 /** A folder that holds the executable as `etcd`, its other names as links to it, and the npm package around them. */
-function fillFolder(folder: string, executable: string, texts: Record<string, string>): void {
+function fillFolder(folder: string, executable: string): void {
   mkdirSync(folder);
   const isWindows = executable.endsWith(".exe");
   const program = join(folder, isWindows ? "etcd.exe" : "etcd");
   copyFileSync(executable, program);
   chmodSync(program, 0o755);
-  if (!isWindows) for (const link of LINKS) symlinkSync("etcd", join(folder, link));
-  for (const [file, text] of Object.entries(texts)) writeFileSync(join(folder, file), text);
-  for (const each of ["LICENSE", "deploy", "docs", "lib"]) {
+  if (!isWindows) for (const link of OTHER_NAMES) symlinkSync("etcd", join(folder, link));
+  // In the archive this page lies beside the folders that it links to.
+  const readme = readFileSync(join(import.meta.dir, "archive-readme.md"), "utf8");
+  writeFiles(folder, {
+    ...legalTexts,
+    "package.json": toJson(archiveManifest(manifest)),
+    "README.md": readme.replaceAll("../../", ""),
+  });
+  for (const each of ["deploy", "docs", "lib"]) {
     cpSync(join(root, each), join(folder, each), { recursive: true });
   }
 }
 
-/** Writes the archive for a platform, and for Linux the packages of its systems. */
-function writeFor(target: Target, executable: string, texts: Record<string, string>): void {
-  const work = mkdtempSync(join(tmpdir(), "cairn-release-"));
-  try {
-    const name = target.file.replace("cairn", `cairn-v${version}`).replace(".exe", "");
-    const folder = join(work, name);
-    fillFolder(folder, executable, texts);
-    const tar = join(work, "archive.tar");
-    packTar({ directory: work, path: name, outfile: tar, time });
-    writeFileSync(join(release, `${name}.tar.gz`), gzipSync(readFileSync(tar), { level: 9 }));
-    if (target.os === "linux") {
-      const options = { release: folder, version, cpu: target.cpu, time, work };
-      writeSystemPackages({ ...options, outDirectory: release });
-    }
-  } finally {
-    rmSync(work, { recursive: true, force: true });
-  }
+function writeFiles(folder: string, texts: Record<string, string>): void {
+  for (const [file, text] of Object.entries(texts)) writeFileSync(join(folder, file), text);
 }
 
-function writeOwnImage(executable: string): void {
-  const directory = mkdtempSync(join(tmpdir(), "cairn-image-"));
-  const outfile = join(release, `cairn-v${version}-image-linux-${architecture}.tar`);
-  try {
-    writeImage({ executable, links: LINKS, version, architecture, time, directory, outfile });
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+/** Packs a folder into the release under the folder's name. */
+function writeArchive(folder: string): void {
+  const tar = `${folder}.tar`;
+  normalizeModes(folder);
+  packTar({ directory: dirname(folder), path: basename(folder), outfile: tar, time });
+  writeFileSync(join(release, `${basename(tar)}.gz`), gzipSync(readFileSync(tar), { level: 9 }));
+}
+
+/** Writes the files for a platform. Returns its image, if it has one. */
+function writeFor(target: Target, executable: string, work: string): Image | null {
+  const folder = join(work, target.file.replace("cairn", `cairn-v${version}`).replace(".exe", ""));
+  fillFolder(folder, executable);
+  writeArchive(folder);
+  if (target.os !== "linux") return null;
+  const { cpu } = target;
+  writeSystemPackages({ release: folder, version, cpu, time, work, outDirectory: release });
+  const architecture = cpu === "x64" ? "amd64" : cpu;
+  // kubespray and similar tools derive the names of the file and of its folder from etcd's version.
+  const asEtcd = join(work, `etcd-v${ETCD_VERSION}-linux-${architecture}`);
+  placePrograms(executable, asEtcd);
+  writeFiles(asEtcd, legalTexts);
+  writeArchive(asEtcd);
+  if (libcPackages === null && !isOwn(target)) {
+    console.error(`release: no image for ${architecture}, because apt-get is missing; use --libc`);
+    return null;
   }
+  return writeImage(executable, architecture, work);
+}
+
+function writeImage(executable: string, architecture: Architecture, work: string): Image {
+  const cLibrary =
+    libcPackages === null
+      ? installedCLibrary(executable, architecture)
+      : packagedCLibrary(libcPackages, architecture, join(work, "libc"));
+  const bill = billOfMaterials(version, packages, cLibrary.origin);
+  const documents = { ...legalTexts, "cairn.cdx.json": bill };
+  const image = buildImage({ executable, cLibrary, documents, version, architecture, time });
+  const outfile = join(release, `cairn-v${version}-image-linux-${architecture}.tar`);
+  writeImageArchive([image], { version, time, outfile });
+  return image;
+}
+
+/** Returns the directory with the packages of the C library, or null if the installed library is used. */
+function findLibcPackages(): string | null {
+  if (flags.libc !== undefined) return flags.libc;
+  if (flags.local || Bun.which("apt-get") === null) return null;
+  const directory = join(dist, "libc");
+  rmSync(directory, { recursive: true, force: true });
+  downloadCLibraries(directory);
+  return directory;
 }
 
 function writeSums(): void {
@@ -96,26 +140,29 @@ function writeSums(): void {
   writeFileSync(join(release, "SHA256SUMS"), lines.join(""));
 }
 
-const isLocal = process.argv.includes("--local");
+// The system packages record the modes of the files and directories that are created for them.
+process.umask(0o022);
 rmSync(release, { recursive: true, force: true });
 mkdirSync(release, { recursive: true });
+const libcPackages = findLibcPackages();
 await writeLib();
 const own = compileExecutable(null);
 const packages = bundledPackages();
-const texts = {
-  "package.json": toJson(archiveManifest(manifest)),
-  "THIRD-PARTY-NOTICES.txt": notices(packages),
-  // In the archive this page lies beside the folders that it links to.
-  "README.md": readFileSync(join(import.meta.dir, "archive-readme.md"), "utf8").replaceAll(
-    "../../",
-    "",
-  ),
+const legalTexts = {
+  LICENSE: readFileSync(join(root, "LICENSE"), "utf8"),
+  [NOTICES]: notices(packages),
 };
-for (const target of TARGETS) {
-  if (isOwn(target)) writeFor(target, own, texts);
-  else if (!isLocal) writeFor(target, compileExecutable(target), texts);
+const images = TARGETS.filter((target) => isOwn(target) || !flags.local).flatMap((target) => {
+  const executable = isOwn(target) ? own : compileExecutable(target);
+  return inTemporaryDirectory((work) => writeFor(target, executable, work)) ?? [];
+});
+if (images.length > 1) {
+  writeImageArchive(images, {
+    version,
+    time,
+    outfile: join(release, `cairn-v${version}-image.tar`),
+  });
 }
-if (process.platform === "linux") writeOwnImage(own);
 writeFileSync(join(release, `cairn-v${version}.cdx.json`), billOfMaterials(version, packages));
 copyFileSync(join(import.meta.dir, "install.sh"), join(release, "install.sh"));
 writeSums();

@@ -1,46 +1,89 @@
-// The image is an archive that every engine loads: Docker before version 25 looks for manifest.json, the others for index.json.
-
-import { afterAll, expect, test } from "bun:test";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { afterAll, describe, expect, test } from "bun:test";
+import { lstatSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { writeImage } from "./oci-image.ts";
+import { ETCD_VERSION } from "../../src/base/version.ts";
+import { buildImage, writeImageArchive } from "./oci-image.ts";
 
 const work = mkdtempSync(join(tmpdir(), "cairn-image-test-"));
 afterAll(() => rmSync(work, { recursive: true, force: true }));
 
-interface Descriptor {
-  readonly digest: string;
-  readonly size: number;
+const TAGS = ["v1.2.3", `v${ETCD_VERSION}`, `v${ETCD_VERSION}-cairn.1.2.3`];
+const RECORD = "Package: libc6\n";
+const pathOf = ({ digest }) => `blobs/${digest.replace(":", "/")}`;
+
+function imageFor(architecture) {
+  const origin = { name: "libc6", record: RECORD };
+  const cLibrary = { files: new Map([["/lib/libc.so.6", import.meta.path]]), origin };
+  const documents = { "NOTICES.txt": "notices" };
+  const executable = import.meta.path;
+  return buildImage({ executable, cLibrary, documents, version: "1.2.3", architecture, time: 1 });
 }
 
-test.skipIf(process.platform !== "linux")("both lists of the image name the files in it", () => {
-  const directory = join(work, "build");
-  const files = join(work, "files");
-  mkdirSync(directory);
-  mkdirSync(files);
-  const outfile = join(work, "image.tar");
-  writeImage({
-    executable: "/bin/ls",
-    links: ["etcdctl"],
-    version: "1.2.3",
-    architecture: "amd64",
-    time: 1,
-    directory,
-    outfile,
-  });
-  expect(Bun.spawnSync(["tar", "-xf", outfile, "-C", files]).exitCode).toBe(0);
-  const read = (path: string) => JSON.parse(readFileSync(join(files, path), "utf8"));
-  const pathOf = ({ digest }: Descriptor) => `blobs/${digest.replace(":", "/")}`;
+function unpack(archive) {
+  const directory = mkdtempSync(join(work, "files-"));
+  expect(Bun.spawnSync(["tar", "-xpf", archive, "-C", directory]).exitCode).toBe(0);
+  return directory;
+}
 
-  const manifest = read(pathOf(read("index.json").manifests[0]));
-  const [image] = read("manifest.json");
-  expect(image.RepoTags).toEqual(["cairn:v1.2.3"]);
-  expect(image.Config).toBe(pathOf(manifest.config));
-  expect(image.Layers).toEqual(manifest.layers.map(pathOf));
-  for (const each of [manifest.config, ...manifest.layers] as Descriptor[]) {
-    expect(statSync(join(files, pathOf(each))).size).toBe(each.size);
-  }
-  // kubeadm's manifest names no user, and its files belong to root.
-  expect(read(image.Config).config.User).toBeUndefined();
+function archiveOf(architectures) {
+  const outfile = join(work, "image.tar");
+  writeImageArchive(architectures.map(imageFor), { version: "1.2.3", time: 1, outfile });
+  const directory = unpack(outfile);
+  const read = (path) => JSON.parse(readFileSync(join(directory, path), "utf8"));
+  const { manifests } = read("index.json");
+  const tags = manifests.map((each) => each.annotations["org.opencontainers.image.ref.name"]);
+  expect(tags).toEqual(TAGS);
+  expect(new Set(manifests.map(pathOf)).size).toBe(1);
+  return { directory, read, top: read(pathOf(manifests[0])) };
+}
+
+describe.skipIf(process.platform !== "linux")("the image archive", () => {
+  // Docker before version 25 reads manifest.json, and the other engines read index.json.
+  test("has two lists that name the same files", () => {
+    const { directory, read, top } = archiveOf(["amd64"]);
+    const [image] = read("manifest.json");
+    expect(image.RepoTags).toEqual(TAGS.map((tag) => `cairn:${tag}`));
+    expect(image.Config).toBe(pathOf(top.config));
+    expect(image.Layers).toEqual(top.layers.map(pathOf));
+    for (const each of [top.config, ...top.layers]) {
+      expect(statSync(join(directory, pathOf(each))).size).toBe(each.size);
+    }
+    // kubeadm's manifest names no user, and its files belong to root.
+    expect(read(image.Config).config.User).toBeUndefined();
+  });
+
+  test("has one index for several architectures", () => {
+    const { read, top } = archiveOf(["amd64", "arm64"]);
+    expect(top.mediaType).toBe("application/vnd.oci.image.index.v1+json");
+    const architectures = top.manifests.map((each) => [
+      each.platform.architecture,
+      read(pathOf(read(pathOf(each)).config)).architecture,
+    ]);
+    expect(architectures).toEqual([
+      ["amd64", "amd64"],
+      ["arm64", "arm64"],
+    ]);
+  });
+
+  test("contains the notices, the package record, and programs that can be copied out", () => {
+    const { directory, top } = archiveOf(["amd64"]);
+    const root = unpack(join(directory, pathOf(top.layers[0])));
+    expect(readFileSync(join(root, "usr/share/doc/cairn/NOTICES.txt"), "utf8")).toBe("notices");
+    expect(readFileSync(join(root, "var/lib/dpkg/status.d/libc6"), "utf8")).toBe(RECORD);
+    for (const name of ["etcd", "etcdctl", "etcdutl", "cairn"]) {
+      expect(lstatSync(join(root, "usr/local/bin", name)).mode).toBe(0o100755);
+    }
+    expect(statSync(join(root, "var/lib/etcd")).mode & 0o7777).toBe(0o1777);
+  });
+
+  test("does not depend on the umask", () => {
+    const before = imageFor("amd64").manifest.descriptor;
+    const umask = process.umask(0o077);
+    try {
+      expect(imageFor("amd64").manifest.descriptor).toEqual(before);
+    } finally {
+      process.umask(umask);
+    }
+  });
 });

@@ -1,93 +1,125 @@
 /**
- * A container image without a container engine: one layer with the executable and the C library that it needs,
- * written as an OCI archive. `docker load`, `podman load` and `ctr images import` take it.
- *
- * The C library is that of the machine which makes the release, so the image is for that machine's architecture.
+ * Builds container images without a container engine: one layer with the executable and the C library that it needs,
+ * written as an OCI archive. `docker load`, `podman load`, `skopeo copy` and `ctr images import` accept it.
  */
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   chmodSync,
   copyFileSync,
-  existsSync,
   mkdirSync,
   readFileSync,
   realpathSync,
-  rmSync,
-  statSync,
-  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { START_ENVIRONMENT } from "../../src/base/start-environment.ts";
-import { packTar } from "./tar.ts";
+import { ETCD_VERSION } from "../../src/base/version.ts";
+import type { Architecture, CLibrary } from "./c-library.ts";
+import { placePrograms } from "./programs.ts";
+import { inTemporaryDirectory, normalizeModes, packTar } from "./tar.ts";
 
 /** The user that images without a shell use by custom, for `--user` and `runAsUser`. */
 const NONROOT = 65532;
 /** Any user may make a data directory there, as in /tmp; the directory itself is then its owner's alone. */
 const DATA_PARENT_MODE = 0o1777;
-const LIBC_COPYRIGHT = "/usr/share/doc/libc6/copyright";
 const MEDIA = "application/vnd.oci.image";
 
 export interface ImageOptions {
   readonly executable: string;
-  readonly links: readonly string[];
+  readonly cLibrary: CLibrary;
+  /** Contents of /usr/share/doc/cairn, by file name. */
+  readonly documents: Readonly<Record<string, string>>;
   readonly version: string;
-  /** As OCI calls it: amd64 or arm64. */
-  readonly architecture: string;
+  readonly architecture: Architecture;
   /** Seconds since 1970, the same for each file. */
   readonly time: number;
-  /** An empty directory to work in. */
-  readonly directory: string;
-  readonly outfile: string;
 }
 
 interface Blob {
-  readonly digest: string;
+  readonly descriptor: {
+    readonly mediaType: string;
+    readonly digest: string;
+    readonly size: number;
+  };
+  readonly bytes: Uint8Array;
 }
 
-export function writeImage(options: ImageOptions): void {
-  const layer = layerOf(options);
-  const layout = join(options.directory, "layout");
-  const blobs = join(layout, "blobs", "sha256");
-  mkdirSync(blobs, { recursive: true });
-  const put = (mediaType: string, bytes: Uint8Array) => {
-    const digest = sha256(bytes);
-    writeFileSync(join(blobs, digest), bytes);
-    return { mediaType, digest: `sha256:${digest}`, size: bytes.length };
-  };
-  const putJson = (mediaType: string, value: object) =>
-    put(mediaType, Buffer.from(JSON.stringify(value)));
+/** The image for one architecture. */
+export interface Image {
+  readonly architecture: Architecture;
+  readonly manifest: Blob;
+  readonly config: Blob;
+  readonly layer: Blob;
+}
 
-  const layerBlob = put(`${MEDIA}.layer.v1.tar+gzip`, gzipSync(layer, { level: 9 }));
-  const config = putJson(`${MEDIA}.config.v1+json`, configOf(options, sha256(layer)));
-  const manifest = putJson(`${MEDIA}.manifest.v1+json`, {
+/**
+ * Returns the tags of a release. kubeadm and the operators parse the tag as etcd's version, so two tags carry that:
+ * one that moves with each release of cairn, and one that never moves.
+ */
+export function imageTags(version: string): string[] {
+  return [`v${version}`, `v${ETCD_VERSION}`, `v${ETCD_VERSION}-cairn.${version}`];
+}
+
+export function buildImage(options: ImageOptions): Image {
+  const files = layerOf(options);
+  const layer = blobOf(`${MEDIA}.layer.v1.tar+gzip`, gzipSync(files, { level: 9 }));
+  const config = jsonBlob(`${MEDIA}.config.v1+json`, configOf(options, digestOf(files)));
+  const mediaType = `${MEDIA}.manifest.v1+json`;
+  const manifest = jsonBlob(mediaType, {
     schemaVersion: 2,
-    mediaType: `${MEDIA}.manifest.v1+json`,
-    config,
-    layers: [layerBlob],
+    mediaType,
+    config: config.descriptor,
+    layers: [layer.descriptor],
   });
-  const annotations = {
-    "org.opencontainers.image.ref.name": `v${options.version}`,
-    "io.containerd.image.name": `docker.io/library/cairn:v${options.version}`,
-  };
-  const index = { schemaVersion: 2, manifests: [{ ...manifest, annotations }] };
-  writeFileSync(join(layout, "index.json"), JSON.stringify(index));
-  writeFileSync(join(layout, "oci-layout"), JSON.stringify({ imageLayoutVersion: "1.0.0" }));
-  writeFileSync(
-    join(layout, "manifest.json"),
-    JSON.stringify([dockerManifest(options, config, layerBlob)]),
-  );
-  packTar({ directory: layout, outfile: options.outfile, time: options.time });
+  return { architecture: options.architecture, manifest, config, layer };
 }
 
-/** Older versions of Docker read this in place of the index. */
-function dockerManifest(options: ImageOptions, config: Blob, layer: Blob): object {
-  const pathOf = ({ digest }: Blob) => `blobs/${digest.replace(":", "/")}`;
+/** Writes an archive in which every tag names the image, or an index of the images if there are several. */
+export function writeImageArchive(
+  images: readonly Image[],
+  { version, time, outfile }: { version: string; time: number; outfile: string },
+): void {
+  const isSingle = images.length === 1;
+  const top = isSingle ? images[0]!.manifest : indexOf(images);
+  const tags = imageTags(version);
+  const manifests = tags.map((tag) => ({
+    ...top.descriptor,
+    annotations: {
+      "org.opencontainers.image.ref.name": tag,
+      "io.containerd.image.name": `docker.io/library/cairn:${tag}`,
+    },
+  }));
+  inTemporaryDirectory((layout) => {
+    for (const blob of [
+      top,
+      ...images.flatMap((each) => [each.manifest, each.config, each.layer]),
+    ]) {
+      write(layout, pathOf(blob), blob.bytes);
+    }
+    write(layout, "index.json", JSON.stringify({ schemaVersion: 2, manifests }));
+    write(layout, "oci-layout", JSON.stringify({ imageLayoutVersion: "1.0.0" }));
+    if (isSingle)
+      write(layout, "manifest.json", JSON.stringify([dockerManifest(images[0]!, tags)]));
+    normalizeModes(layout);
+    packTar({ directory: layout, outfile, time });
+  });
+}
+
+function indexOf(images: readonly Image[]): Blob {
+  const mediaType = `${MEDIA}.index.v1+json`;
+  const manifests = images.map(({ manifest, architecture }) => ({
+    ...manifest.descriptor,
+    platform: { architecture, os: "linux" },
+  }));
+  return jsonBlob(mediaType, { schemaVersion: 2, mediaType, manifests });
+}
+
+/** Older versions of Docker read this in place of the index. It cannot describe several architectures. */
+function dockerManifest({ config, layer }: Image, tags: readonly string[]): object {
   return {
     Config: pathOf(config),
-    RepoTags: [`cairn:v${options.version}`],
+    RepoTags: tags.map((tag) => `cairn:${tag}`),
     Layers: [pathOf(layer)],
   };
 }
@@ -111,47 +143,56 @@ function configOf(options: ImageOptions, layerDigest: string): object {
         "org.opencontainers.image.licenses": "Apache-2.0",
       },
     },
-    rootfs: { type: "layers", diff_ids: [`sha256:${layerDigest}`] },
+    rootfs: { type: "layers", diff_ids: [layerDigest] },
     history: [{ created: new Date(options.time * 1000).toISOString(), comment: "npm run release" }],
   };
 }
 
-/** The layer as a tar: the executable, its names, the C library, a user, and the directory for data. */
-function layerOf(options: ImageOptions): Uint8Array {
-  const outfile = join(options.directory, "layer.tar");
-  const root = join(options.directory, "root");
-  const programs = join(root, "usr", "local", "bin");
-  mkdirSync(programs, { recursive: true });
-  copyFileSync(options.executable, join(programs, "etcd"));
-  chmodSync(join(programs, "etcd"), 0o755);
-  for (const name of options.links) symlinkSync("etcd", join(programs, name));
-  for (const library of librariesOf(options.executable)) place(root, library);
-  if (existsSync(LIBC_COPYRIGHT)) place(root, LIBC_COPYRIGHT);
-  mkdirSync(join(root, "etc"));
-  const user = `nonroot:x:${NONROOT}:${NONROOT}:nonroot:/var/lib/etcd:/sbin/nologin`;
-  writeFileSync(join(root, "etc", "passwd"), `root:x:0:0:root:/:/sbin/nologin\n${user}\n`);
-  writeFileSync(join(root, "etc", "group"), `root:x:0:\nnonroot:x:${NONROOT}:\n`);
-  const data = join(root, "var", "lib", "etcd");
-  mkdirSync(data, { recursive: true });
-  chmodSync(data, DATA_PARENT_MODE);
-  packTar({ directory: root, outfile, time: options.time });
-  rmSync(root, { recursive: true });
-  return readFileSync(outfile);
+/** Returns the layer as a tar: the programs, the C library, notices, a user, and the directory for data. */
+function layerOf({ executable, cLibrary, documents, time }: ImageOptions): Uint8Array {
+  return inTemporaryDirectory((work) => {
+    const root = join(work, "root");
+    placePrograms(executable, join(root, "usr/local/bin"));
+    for (const [path, source] of cLibrary.files) {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      copyFileSync(realpathSync(source), join(root, path));
+    }
+    const { origin } = cLibrary;
+    // Scanners look here in images that have no package manager.
+    if (origin !== null) write(root, `var/lib/dpkg/status.d/${origin.name}`, origin.record);
+    for (const [name, text] of Object.entries(documents)) {
+      write(root, `usr/share/doc/cairn/${name}`, text);
+    }
+    const user = `nonroot:x:${NONROOT}:${NONROOT}:nonroot:/var/lib/etcd:/sbin/nologin`;
+    write(root, "etc/passwd", `root:x:0:0:root:/:/sbin/nologin\n${user}\n`);
+    write(root, "etc/group", `root:x:0:\nnonroot:x:${NONROOT}:\n`);
+    const data = join(root, "var/lib/etcd");
+    mkdirSync(data, { recursive: true });
+    normalizeModes(root);
+    chmodSync(data, DATA_PARENT_MODE);
+    const outfile = join(work, "layer.tar");
+    packTar({ directory: root, outfile, time });
+    return readFileSync(outfile);
+  });
 }
 
-/** The files that the dynamic linker loads for the executable, the linker included. */
-function librariesOf(executable: string): string[] {
-  const lines = execFileSync("ldd", [executable], { encoding: "utf8" }).split("\n");
-  return lines.flatMap((line) => line.match(/(\/\S+) \(0x/)?.[1] ?? []);
+function write(root: string, path: string, contents: string | Uint8Array): void {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), contents);
 }
 
-function place(root: string, path: string): void {
-  const target = join(root, path);
-  mkdirSync(dirname(target), { recursive: true });
-  copyFileSync(realpathSync(path), target);
-  chmodSync(target, statSync(path).mode & 0o777);
+function blobOf(mediaType: string, bytes: Uint8Array): Blob {
+  return { descriptor: { mediaType, digest: digestOf(bytes), size: bytes.length }, bytes };
 }
 
-function sha256(bytes: Uint8Array): string {
-  return createHash("sha256").update(bytes).digest("hex");
+function jsonBlob(mediaType: string, value: object): Blob {
+  return blobOf(mediaType, Buffer.from(JSON.stringify(value)));
+}
+
+function pathOf({ descriptor }: Blob): string {
+  return `blobs/${descriptor.digest.replace(":", "/")}`;
+}
+
+function digestOf(bytes: Uint8Array): string {
+  return `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
 }

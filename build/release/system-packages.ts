@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { OTHER_NAMES } from "./programs.ts";
 
 const SUMMARY = "Distributed key-value store with etcd's API";
 const CONF = "/etc/etcd/etcd.conf";
@@ -54,10 +55,9 @@ function layOut(release: string, root: string): void {
     cpSync(join(release, from), join(root, to), { recursive: true });
   };
   place("etcd", "usr/bin/etcd");
-  for (const name of ["etcdctl", "etcdutl", "cairn"])
-    symlinkSync("etcd", join(root, "usr/bin", name));
+  for (const name of OTHER_NAMES) symlinkSync("etcd", join(root, "usr/bin", name));
   mkdirSync(dirname(join(root, CONF)), { recursive: true });
-  copyFileSync(join(own, "etcd.conf"), join(root, CONF));
+  writeFileSync(join(root, CONF), readFileSync(join(own, "etcd.conf")));
   place("deploy/systemd/etcd.logrotate", "etc/logrotate.d/etcd");
   place("deploy/systemd/etcd.service", "usr/lib/systemd/system/etcd.service");
   const unit = join(root, "usr/lib/systemd/system/etcd.service");
@@ -146,6 +146,7 @@ ${script("before-remove.sh")}
     `--define=_rpmdir ${outDirectory}`,
     "--define=_build_name_fmt %%{NAME}-%%{VERSION}.%%{ARCH}.rpm",
     "--define=clamp_mtime_to_source_date_epoch 1",
+    "--define=use_source_date_epoch_as_buildtime 1",
     "--define=_buildhost localhost",
     spec,
   ]);

@@ -17,7 +17,7 @@ export function unpackedRelease(given: string | undefined): string {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const names = readdirSync(made);
-  const archive = names.find((name) => name.endsWith(".tar.gz"))!;
+  const archive = names.find((name) => /^cairn-.*\.tar\.gz$/.test(name))!;
   // Beside the folder, as a user has downloaded them.
   for (const name of names.filter((each) => /-image-|\.(deb|rpm)$/.test(each))) {
     cpSync(join(made, name), join(base, name));
