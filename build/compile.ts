@@ -1,13 +1,16 @@
 /** `npm run build`: dist/cairn and what belongs beside it; with --all also the executables for the other platforms. */
-import { mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { bundledPackages } from "./bundled.ts";
 import { compileExecutable } from "./executable.ts";
 import { writeMemberThread } from "./member-thread.ts";
+import { NOTICES, notices } from "./notices.ts";
 import { TARGETS } from "./targets.ts";
 
 const dist = join(import.meta.dir, "..", "dist");
 mkdirSync(dist, { recursive: true });
 compileExecutable(null);
+writeFileSync(join(dist, NOTICES), notices(bundledPackages()));
 await writeMemberThread(dist);
 for (const name of ["etcd", "etcdctl", "etcdutl"]) {
   rmSync(join(dist, name), { force: true });

@@ -18,8 +18,8 @@ export const mapDirectory = join(dist, "maps");
  */
 export const BUNDLE_CONSTANTS: Record<string, string> = {
   "process.env.NODE_ENV": '"production"',
-  __dirname: '"/$bunfs/root"',
-  __filename: '"/$bunfs/root/main.js"',
+  __dirname: '"/$bunfs"',
+  __filename: '"/$bunfs/main.js"',
 };
 
 /** Compiles for a platform, or for that of this machine, and returns the path of the file. */

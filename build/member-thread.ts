@@ -16,6 +16,6 @@ export async function writeMemberThread(directory: string): Promise<void> {
     format: "cjs", // the only one with bytecode outside of an executable
     bytecode: true,
     // In CommonJS, `import.meta.url` would become a path of the machine that builds, too.
-    define: { ...BUNDLE_CONSTANTS, "import.meta.url": '"file:///$bunfs/root/main.js"' },
+    define: { ...BUNDLE_CONSTANTS, "import.meta.url": '"file:///$bunfs/main.js"' },
   });
 }

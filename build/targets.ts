@@ -16,6 +16,9 @@ export const TARGETS: readonly Target[] = [
   { name: "bun-windows-x64", file: "cairn-windows-amd64.exe", os: "win32", cpu: "x64" },
 ];
 
+/** The names of the executable in a release, besides `etcd`. */
+export const OTHER_NAMES = ["etcdctl", "etcdutl", "cairn"];
+
 /** Whether this is the platform of this machine, for which `dist/cairn` is compiled anyway. */
 export function isOwn({ os, cpu }: Target): boolean {
   return os === process.platform && cpu === process.arch;

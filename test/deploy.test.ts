@@ -10,7 +10,7 @@ import { runs } from "../src/io/testing/test-seed.ts";
 import { makeConfig } from "../src/member/settings/config.ts";
 import { ConfigProblem } from "../src/member/settings/config-problem.ts";
 import { newDirectory, removeServerDirectories, start } from "./e2e/server-process.ts";
-import { complaints, testWithProgram } from "./other-program.ts";
+import { complaints, describeWithProgram, testWithProgram } from "./other-program.ts";
 import { freePort } from "./reference-etcd.ts";
 
 const root = join(import.meta.dir, "..");
@@ -137,6 +137,19 @@ testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scr
   const engines = [...new Bun.Glob("test/engines/**/*.sh").scanSync(root)];
   const scripts = ["deploy/systemd/install.sh", ".ci/run", ".ci/checkers", ...engines];
   expect(complaints(["shellcheck", ...scripts], root)).toBe("");
+});
+
+describeWithProgram("actionlint", "conda-forge", "the forge workflows", () => {
+  test("pass actionlint", () => {
+    const workflows = [
+      ...new Bun.Glob("*.yml").scanSync({
+        cwd: join(root, ".github", "workflows"),
+        absolute: true,
+      }),
+    ];
+    expect(workflows).not.toBeEmpty();
+    expect(complaints(["actionlint", ...workflows], root)).toBe("");
+  });
 });
 
 testWithProgram("systemd-analyze", "systemd", "systemd knows every line of the units", () => {

@@ -30,7 +30,7 @@ import { compileExecutable } from "../executable.ts";
 import { NOTICES, notices } from "../notices.ts";
 import { writeLib } from "../package/libraries.ts";
 import { archiveManifest, type Manifest, toJson } from "../package/manifests.ts";
-import { isOwn, TARGETS, type Target } from "../targets.ts";
+import { isOwn, OTHER_NAMES, TARGETS, type Target } from "../targets.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
 import {
   type Architecture,
@@ -39,7 +39,6 @@ import {
   packagedCLibrary,
 } from "./c-library.ts";
 import { buildImage, type Image, writeImageArchive } from "./oci-image.ts";
-import { OTHER_NAMES, placePrograms } from "./programs.ts";
 import { writeSystemPackages } from "./system-packages.ts";
 import { inTemporaryDirectory, normalizeModes, packTar } from "./tar.ts";
 
@@ -97,7 +96,9 @@ function writeFor(target: Target, executable: string, work: string): Image | nul
   const architecture = cpu === "x64" ? "amd64" : cpu;
   // kubespray and similar tools derive the names of the file and of its folder from etcd's version.
   const asEtcd = join(work, `etcd-v${ETCD_VERSION}-linux-${architecture}`);
-  placePrograms(executable, asEtcd);
+  mkdirSync(asEtcd);
+  // These are copies, because scripts extract single programs, which fails for a link.
+  for (const name of ["etcd", "etcdctl", "etcdutl"]) copyFileSync(executable, join(asEtcd, name));
   writeFiles(asEtcd, legalTexts);
   writeArchive(asEtcd);
   if (libcPackages === null && !isOwn(target)) {

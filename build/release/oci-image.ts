@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import {
   chmodSync,
   copyFileSync,
+  linkSync,
   mkdirSync,
   readFileSync,
   realpathSync,
@@ -15,8 +16,8 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { START_ENVIRONMENT } from "../../src/base/start-environment.ts";
 import { ETCD_VERSION } from "../../src/base/version.ts";
+import { OTHER_NAMES } from "../targets.ts";
 import type { Architecture, CLibrary } from "./c-library.ts";
-import { placePrograms } from "./programs.ts";
 import { inTemporaryDirectory, normalizeModes, packTar } from "./tar.ts";
 
 /** The user that images without a shell use by custom, for `--user` and `runAsUser`. */
@@ -152,7 +153,12 @@ function configOf(options: ImageOptions, layerDigest: string): object {
 function layerOf({ executable, cLibrary, documents, time }: ImageOptions): Uint8Array {
   return inTemporaryDirectory((work) => {
     const root = join(work, "root");
-    placePrograms(executable, join(root, "usr/local/bin"));
+    const programs = join(root, "usr/local/bin");
+    mkdirSync(programs, { recursive: true });
+    copyFileSync(executable, join(programs, "etcd"));
+    chmodSync(join(programs, "etcd"), 0o755);
+    // Deployers copy single programs out of the image, and a copied symbolic link would point nowhere.
+    for (const name of OTHER_NAMES) linkSync(join(programs, "etcd"), join(programs, name));
     for (const [path, source] of cLibrary.files) {
       mkdirSync(dirname(join(root, path)), { recursive: true });
       copyFileSync(realpathSync(source), join(root, path));

@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { OTHER_NAMES } from "./programs.ts";
+import { OTHER_NAMES } from "../targets.ts";
 
 const SUMMARY = "Distributed key-value store with etcd's API";
 const CONF = "/etc/etcd/etcd.conf";

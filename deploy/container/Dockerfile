@@ -4,8 +4,9 @@
 #   docker build --file deploy/container/Dockerfile --tag cairn .
 FROM debian:12-slim AS files
 COPY dist/cairn /files/usr/local/bin/etcd
+COPY LICENSE dist/THIRD-PARTY-NOTICES.txt /files/usr/share/doc/cairn/
 # Like etcd's image this one runs as root; with --user any other user may make a data directory, too.
-RUN cd /files/usr/local/bin && ln -s etcd etcdctl && ln -s etcd etcdutl && ln -s etcd cairn \
+RUN cd /files/usr/local/bin && ln etcd etcdctl && ln etcd etcdutl && ln etcd cairn \
   && install -d -m 1777 /files/var/lib/etcd
 
 FROM gcr.io/distroless/base-nossl-debian12

@@ -1,0 +1,46 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of a run to repeat. A new one is drawn by default.
+        required: false
+
+permissions:
+  contents: read
+
+jobs:
+  random:
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - npm test
+          - npm run sim -- --seeds 5000 --seed "$CAIRN_SEED"
+          - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
+          - npm run fuzz -- --seconds 1800
+          - npm run kill-loop -- --rounds 200 --seed "$CAIRN_SEED"
+          - npx bun test/e2e/cluster-faults.ts --minutes 30 --seed "$CAIRN_SEED"
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: node:22-bookworm
+      options: --init --privileged
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Choose the seed
+        env:
+          SEED: ${{ inputs.seed }}
+        run: echo "CAIRN_SEED=${SEED:-$((RANDOM * 32768 + RANDOM))}" | tee -a "$GITHUB_ENV" "$GITHUB_STEP_SUMMARY"
+      - run: node build/setup.mjs && npm run fetch-reference && npm run build
+      - run: ${{ matrix.command }}

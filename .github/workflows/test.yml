@@ -1,0 +1,77 @@
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  linux:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    # .ci/run installs the reference etcd and the checkers from Debian, as root.
+    container:
+      image: node:22-bookworm
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade tests build earlier releases.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+
+  compile:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: npm run build:all
+      - uses: actions/upload-artifact@v4
+        with:
+          name: executables
+          path: dist/cairn-*
+          retention-days: 1
+
+  # Releases are cross-compiled on Linux, so these jobs test executables that were built the same way.
+  platform:
+    needs: compile
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: ubuntu-24.04-arm, executable: cairn-linux-arm64 }
+          - { runner: macos-15, executable: cairn-darwin-arm64 }
+          - { runner: windows-2025, executable: cairn-windows-amd64.exe }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    defaults:
+      run:
+        shell: bash
+    env:
+      CAIRN_PLATFORM_COMMAND: ${{ github.workspace }}/dist/${{ matrix.executable }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - uses: actions/download-artifact@v5
+        with:
+          name: executables
+          path: dist
+      - run: chmod +x dist/cairn-*
+      - run: npm ci --ignore-scripts && (cd node_modules/bun && node install.js)
+      - run: node_modules/bun/bin/bun.exe test --timeout 600000 ./test/e2e/platform.test.ts

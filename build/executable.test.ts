@@ -1,0 +1,20 @@
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { cairnBinary } from "../test/cairn-command.ts";
+import { repositoryDirectory } from "../test/reference.ts";
+
+const dist = join(repositoryDirectory, "dist");
+
+// Otherwise builds in different folders are not identical.
+test.skipIf(cairnBinary() !== join(dist, "cairn"))(
+  "a build contains no path of the checkout",
+  () => {
+    for (const file of ["cairn", `member-thread-${Bun.version}.js`]) {
+      const contents = readFileSync(join(dist, file));
+      for (const folder of ["node_modules", "src"]) {
+        expect([file, contents.includes(join(repositoryDirectory, folder))]).toEqual([file, false]);
+      }
+    }
+  },
+);
