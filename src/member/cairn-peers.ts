@@ -10,6 +10,7 @@ import { logShare, StartProblem } from "../server/index.ts";
 import type { CertificateReload } from "../tls/index.ts";
 import { meetingOf, meetOthers, removeBeginning } from "./cluster/first-meeting.ts";
 import { runningCluster } from "./cluster/prepare-cluster.ts";
+import { checkEtcdPeers } from "./cluster/running-etcd.ts";
 import { FOLLOWS_ETCD, hasMark, removeMark } from "./follow-mark.ts";
 import { liftFence } from "./lift-fence.ts";
 import { memoryLimitOf } from "./memory-limit.ts";
@@ -34,6 +35,7 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
     remoteCluster,
     transport,
     settings: {},
+    beforeTakeover: (cluster) => checkEtcdPeers(cluster, config, log.named("peer")),
     opened: (member) =>
       transport.identify(member.memberId, member.clusterId, () =>
         member.state.membership.neededRelease.get(),

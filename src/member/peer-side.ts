@@ -5,7 +5,7 @@
 import type { FetchHandler, ListenerOptions } from "../http/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { PeerTransport } from "../peer/index.ts";
-import type { MemberEdge, MemberOptions, RemoteCluster } from "../server/index.ts";
+import type { EtcdCluster, MemberEdge, MemberOptions, RemoteCluster } from "../server/index.ts";
 import type { CertificateReload } from "../tls/index.ts";
 import type { Config } from "./settings/flag-table.ts";
 
@@ -15,6 +15,8 @@ export interface PeerSide {
   readonly transport: PeerTransport;
   /** Options that override the configuration. */
   readonly settings: Partial<MemberOptions>;
+  /** Called before a data directory of etcd is converted. Throws StartProblem to prevent that. */
+  readonly beforeTakeover?: (cluster: EtcdCluster) => Promise<void>;
   /**
    * Called when the member's files are open and its id is known, before anything runs. `retire`
    * ends the member but not the process, which the next member can use.

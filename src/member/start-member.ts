@@ -102,7 +102,7 @@ export async function startWithPeers(
   log.info("starting an etcd server", startFields(config, options));
   warnOfPlatform(process.platform, log);
   waitForDatabase(options, paths.databasePath);
-  await takeOverEtcd(options);
+  await takeOverEtcd(options, peers.beforeTakeover);
   const restart = restarter(given, findPeers, options.memory);
   // A member in memory would lose its log with the restart.
   const canRepair = peers.identify !== undefined && !config["in-memory"];

@@ -26,5 +26,5 @@ export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.t
 export { waitForDatabase } from "./start/open-database.ts";
 export { recordRestoredRevision } from "./start/restored-revision.ts";
 export { DamagedFiles, RemovedMember, StartProblem } from "./start/start-problem.ts";
-export { takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
+export { type EtcdCluster, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
 export { refuseUnfinishedRepair, UNFINISHED_REPAIR_FILE } from "./start/unfinished-repair.ts";

@@ -180,7 +180,7 @@ function fetchVersions(
   );
 }
 
-async function fetchVersion(
+export async function fetchVersion(
   fetch: RemoteQuestion["fetch"],
   urls: readonly string[],
 ): Promise<PeerVersion | null> {

@@ -15,7 +15,7 @@
  */
 import { parentDirectory } from "../../base/directory-path.ts";
 import { memberPaths } from "../../base/member-paths.ts";
-import type { AgreedMembers } from "../../cluster/index.ts";
+import type { AgreedMembers, Member } from "../../cluster/index.ts";
 import { ASIDE_ENDING, EtcdLog, EtcdProblem, isEtcdLog } from "../../etcd/index.ts";
 import type { Clock, Disk, DiskError, Logger } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
@@ -39,6 +39,17 @@ export interface TakeoverOptions {
   readonly walSegmentBytes?: number;
 }
 
+/** The cluster that an etcd's data directory belongs to. */
+export interface EtcdCluster {
+  readonly clusterId: bigint;
+  /** ID of the member that owns the directory. */
+  readonly memberId: bigint;
+  readonly members: readonly Member[];
+}
+
+/** Called before anything is changed. Throws StartProblem to prevent the conversion. */
+type CheckCluster = (cluster: EtcdCluster) => Promise<void>;
+
 export interface TakeoverPlaces {
   /** Path of cairn's log until it gets its final name. */
   readonly staging: string;
@@ -59,7 +70,10 @@ export function takeoverPlaces(dataDirectory: string, walDirectory: string): Tak
 }
 
 /** Converts the data of an etcd, if there is any. Throws StartProblem, DiskError. */
-export async function takeOverEtcd(options: TakeoverOptions): Promise<void> {
+export async function takeOverEtcd(
+  options: TakeoverOptions,
+  checkCluster?: CheckCluster,
+): Promise<void> {
   const { disk, dataDirectory, walDirectory } = options;
   const places = takeoverPlaces(dataDirectory, walDirectory);
   const databasePath = `${places.snapshotDirectory}/db`;
@@ -70,7 +84,7 @@ export async function takeOverEtcd(options: TakeoverOptions): Promise<void> {
   const lock = openLocked(options, databasePath);
   try {
     await finishExchange(options, places);
-    if (isEtcds()) await takeOver(options, places);
+    if (isEtcds()) await takeOver(options, places, checkCluster);
   } catch (error) {
     if (!(error instanceof EtcdProblem)) throw error;
     throw new StartProblem(`cannot take over the data of etcd: ${error.message}`);
@@ -105,7 +119,11 @@ async function finishExchange(
   disk.syncDirectory(parentDirectory(walDirectory));
 }
 
-async function takeOver(options: TakeoverOptions, places: TakeoverPlaces): Promise<void> {
+async function takeOver(
+  options: TakeoverOptions,
+  places: TakeoverPlaces,
+  checkCluster: CheckCluster | undefined,
+): Promise<void> {
   const { disk, logger, walDirectory } = options;
   const { aside, staging, snapshotDirectory } = places;
   if (disk.exists(aside)) {
@@ -116,8 +134,16 @@ async function takeOver(options: TakeoverOptions, places: TakeoverPlaces): Promi
   const log = new EtcdLog(disk, walDirectory);
   const state = readState(disk, log, snapshotDirectory);
   checkTakeover(disk, log, state, snapshotDirectory);
-  const { removedIds } = membersOf(disk, log, state, snapshotDirectory, options.learnersMax);
-  if (removedIds.includes(log.metadata.memberId)) throw new RemovedMember(log.metadata.memberId);
+  const { members, removedIds } = membersOf(
+    disk,
+    log,
+    state,
+    snapshotDirectory,
+    options.learnersMax,
+  );
+  const { clusterId, memberId } = log.metadata;
+  if (removedIds.includes(memberId)) throw new RemovedMember(memberId);
+  await checkCluster?.({ clusterId, memberId, members });
   logger.info("taking over the data of etcd", {
     "wal-dir": walDirectory,
     "applied-index": state.index,

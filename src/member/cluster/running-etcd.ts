@@ -1,0 +1,96 @@
+/**
+ * Keeps a member from converting etcd's data directory while the other members still run etcd.
+ * cairn and etcd cannot be in one cluster, so a rolling image change would stall at the converted
+ * member, and etcd could not start from its directory when the change is rolled back.
+ */
+import type { Member } from "../../cluster/index.ts";
+import { BunClock } from "../../io/bun/index.ts";
+import { type Logger, pause } from "../../io/index.ts";
+import { fetchPeerPage } from "../../peer/index.ts";
+import { type EtcdCluster, type EtcdMember, StartProblem } from "../../server/index.ts";
+import { tlsFilesOf } from "../options-of-config.ts";
+import type { Config } from "../settings/flag-table.ts";
+import { fetchVersion, type RemoteQuestion, readCluster } from "./remote-cluster.ts";
+
+const REQUEST_TIMEOUT_MS = 1000;
+const RETRY_MS = 1000;
+/**
+ * Maximum number of attempts while a quorum may be running unnoticed. etcd rejects a new pod until
+ * DNS returns its address, and Kubernetes caches DNS responses for 30 seconds.
+ */
+const ATTEMPTS_MAX = 30;
+
+export interface PeerProbe {
+  readonly fetch: RemoteQuestion["fetch"];
+  readonly pause: (ms: number) => Promise<void>;
+  readonly logger: Logger;
+}
+
+/** What runs at a member's URLs. Only a refused connection proves that the member is stopped. */
+type PeerState = EtcdMember | "cairn" | "stopped" | "unknown";
+
+/** Runs the check with the member's settings. A forced new cluster has no other members. */
+export async function checkEtcdPeers(
+  cluster: EtcdCluster,
+  config: Config,
+  logger: Logger,
+): Promise<void> {
+  if (config["force-new-cluster"]) return;
+  const tlsFiles = tlsFilesOf(config, "peer");
+  await checkEtcdStopped(cluster, {
+    fetch: (url, path, timeoutMs) => fetchPeerPage(url, path, tlsFiles, timeoutMs),
+    pause: (ms) => pause(new BunClock(), ms),
+    logger,
+  });
+}
+
+/** Resolves when the directory may be converted. Throws StartProblem. */
+export async function checkEtcdStopped(cluster: EtcdCluster, probe: PeerProbe): Promise<void> {
+  const voters = cluster.members.filter(({ isLearner }) => !isLearner);
+  const others = voters.filter(({ id }) => id !== cluster.memberId);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  for (let attempt = 1; others.length > 0; attempt++) {
+    const states = await Promise.all(others.map((each) => stateOf(each, cluster, probe)));
+    const cairnCount = states.filter((state) => state === "cairn").length;
+    // If this member completes a quorum of cairn, converting it finishes a move that has begun.
+    if (cairnCount > 0 && cairnCount + voters.length - others.length >= quorum) return;
+    const etcd = states.find((state) => typeof state === "object");
+    if (etcd !== undefined) throw stillRunning(etcd);
+    const unknown = others.filter((_, at) => states[at] === "unknown");
+    if (unknown.length < Math.min(quorum, others.length)) return;
+    const fields = { "peer-urls": unknown.flatMap(({ peerUrls }) => peerUrls) };
+    if (attempt === ATTEMPTS_MAX) {
+      probe.logger.warn("the other members are unreachable; assuming that etcd is stopped", fields);
+      return;
+    }
+    if (attempt === 1) probe.logger.info("checking that the other members have stopped", fields);
+    await probe.pause(RETRY_MS);
+  }
+}
+
+async function stateOf(
+  { peerUrls }: Member,
+  { clusterId }: EtcdCluster,
+  { fetch }: PeerProbe,
+): Promise<PeerState> {
+  let state: PeerState = "stopped";
+  for (const url of peerUrls) {
+    const page = await fetch(url, "/members", REQUEST_TIMEOUT_MS);
+    if ("error" in page && page.error.endsWith("connection refused")) continue;
+    const found = "error" in page ? page : readCluster(page);
+    if ("clusterId" in found && found.clusterId !== clusterId) continue;
+    const version = "clusterId" in found ? await fetchVersion(fetch, [url]) : null;
+    if (version?.isCairn) return "cairn";
+    if (version?.server) return { peerUrl: url, version: version.server };
+    state = "unknown";
+  }
+  return state;
+}
+
+function stillRunning({ peerUrl, version }: EtcdMember): StartProblem {
+  return new StartProblem(
+    `${peerUrl} still runs etcd ${version}, and cairn cannot replace etcd one member at a time. ` +
+      "The data directory was not converted, so etcd can be started here again. To move to cairn, " +
+      "stop all members and then start all of them with cairn, or see `cairn follow --help`",
+  );
+}
