@@ -148,9 +148,10 @@ export function pruneArchive(context: ArchiveContext, flags: FlagSet): Promise<v
   const keepFromMs = keepFromOf(flags.text("keep"), clock.wallMs());
   const timeline = flags.text("timeline");
   return withArchive(context, flags, async ({ files }) => {
+    const instance = commandInstance(files);
     const { count, promoted } =
       timeline === ""
-        ? await pruneTimelines(files, commandInstance(files), keepFromMs)
+        ? await pruneTimelines(files, instance, keepFromMs)
         : { count: await pruneTimeline(files, timeline, keepFromMs), promoted: null };
     if (promoted !== null) {
       io.stdout.write(
