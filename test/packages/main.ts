@@ -58,7 +58,7 @@ function startOf(path: string): string[] {
 }
 
 async function runMember(folder: string): Promise<Bun.Subprocess> {
-  const command = ["npx", "cairn-kv", "server", "--data-dir", "data"];
+  const command = [join(folder, "node_modules/.bin/cairn"), "server", "--data-dir", "data"];
   const member = Bun.spawn(command, {
     cwd: folder,
     env: { ...process.env, PATH: bin },

@@ -1,5 +1,8 @@
 import { expect, test } from "bun:test";
-import { allowsHints, greetingOf, otherPortsOf } from "./greeting.ts";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { allowsHints, commandOf, greetingOf, otherPortsOf } from "./greeting.ts";
 
 const greet = (
   url: string,
@@ -20,11 +23,21 @@ test("the command to try belongs to the one that started the member", () => {
       "In another terminal: npm run --silent ctl -- put greeting hello\n",
   );
   const url = "http://localhost:2379";
-  expect(greet(url, "cairn", { npm_lifecycle_event: "npx" })).toContain(
-    "terminal: npx cairn-kv ctl put",
-  );
   expect(greet(url, "cairn", {}, "off")).not.toContain("browser");
   expect(greet(url, "./cairn")).toContain("terminal: ./cairn ctl put");
+});
+
+test("the command of an npm package is named by its path, never by a name in a registry", () => {
+  const project = mkdtempSync(join(tmpdir(), "cairn-greeting-"));
+  const executable = join(project, "node_modules/.pnpm/cairn-kv/node_modules/cairn-kv/lib/cairn");
+  expect(commandOf("cairn", executable)).toBe("cairn");
+  mkdirSync(join(project, "node_modules/.bin"), { recursive: true });
+  writeFileSync(join(project, "node_modules/.bin/cairn"), "");
+  expect(commandOf("cairn", executable)).toBe(join(project, "node_modules/.bin/cairn"));
+  rmSync(project, { recursive: true });
+  expect(greet("http://localhost:2379", "cairn", { npm_lifecycle_event: "npx" })).not.toContain(
+    "npx",
+  );
 });
 
 test("another address is named, and none that stands for all", () => {

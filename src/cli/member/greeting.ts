@@ -1,4 +1,7 @@
 /** The last lines of a start in a terminal, for somebody who tries it. Logs that go elsewhere stay as they are. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { shellWord } from "../../base/shell-word.ts";
 import type { Config } from "../../member/settings/index.ts";
 
 /** Addresses that mean every address of the machine. */
@@ -55,6 +58,12 @@ function clientOf(
   environment: Readonly<Record<string, string | undefined>>,
 ): string {
   if (environment.npm_lifecycle_event === "start") return "npm run --silent ctl --";
-  if (environment.npm_lifecycle_event === "npx") return "npx cairn-kv ctl";
   return `${program} ctl`;
+}
+
+/** Returns the name that starts this program in another terminal. The command of an npm package is not on its PATH. */
+export function commandOf(program: string, executablePath: string): string {
+  const at = executablePath.indexOf("/node_modules/");
+  const link = join(executablePath.slice(0, at + 1), "node_modules/.bin/cairn");
+  return at >= 0 && existsSync(link) ? shellWord(link) : program;
 }

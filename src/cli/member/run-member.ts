@@ -21,7 +21,7 @@ import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts
 import { TlsConfigError } from "../../tls/index.ts";
 import { ownProgram } from "../own-program.ts";
 import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.ts";
-import { allowsHints, greetingOf, otherPortsOf } from "./greeting.ts";
+import { allowsHints, commandOf, greetingOf, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "./refuse.ts";
@@ -71,7 +71,9 @@ export async function runMember(
   discardCompiledCode();
   notifySupervisor(process.env.NOTIFY_SOCKET ?? "", log);
   if (showsHints) {
-    process.stderr.write(greetingOf(config, process.argv0, process.env));
+    process.stderr.write(
+      greetingOf(config, commandOf(process.argv0, process.execPath), process.env),
+    );
   }
   return STAYS;
 }
