@@ -47,6 +47,17 @@ const PURE_ERRORS: BunPlugin = {
   },
 };
 
+/** Drops the protobuf field numbers from the message tables, because JSON names its fields. */
+const WITHOUT_FIELD_NUMBERS: BunPlugin = {
+  name: "without field numbers",
+  setup({ onLoad }) {
+    onLoad({ filter: /[\\/]generated[\\/]tables\.ts$/ }, async ({ path }) => {
+      const text = await Bun.file(path).text();
+      return { contents: text.replaceAll(/\bnumber: \d+,/g, ""), loader: "ts" };
+    });
+  },
+};
+
 const source = join(import.meta.dir, "..", "..", "src");
 
 /** Writes all libraries and their types. */
@@ -85,7 +96,7 @@ export async function writeFetchLibrary(directory: string): Promise<void> {
     naming: "client-fetch.js",
     // With the target "browser", an import of a module of Node would be replaced by a polyfill without notice.
     target: "node",
-    plugins: [PURE_ERRORS],
+    plugins: [PURE_ERRORS, WITHOUT_FIELD_NUMBERS],
   });
 }
 

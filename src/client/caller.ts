@@ -17,8 +17,18 @@ import {
 import type { Clock } from "../io/index.ts";
 import type { CallOptions } from "./options.ts";
 
+/** What a client has learned about its cluster. A watch that starts late continues from it. */
+export interface Observed {
+  /** Latest revision in any response, or 0. */
+  revision: number;
+  /** Monotonic time until which no member was reachable; Infinity while that lasts. */
+  outageEndMs: number;
+}
+
 export interface Caller {
   readonly clock: Clock;
+  /** Absent for a member in the same process. */
+  readonly observed?: Observed | undefined;
   /** Makes a call with one answer. Rejects with an `EtcdError`. */
   unary<Response>(path: string, request: unknown, options?: CallOptions): Promise<Response>;
   /** Opens a call with streams; rejects if that is not possible. */

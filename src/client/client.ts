@@ -7,9 +7,11 @@ import type { ClientMethod } from "./caller.ts";
 import { EtcdClient } from "./etcd-client.ts";
 import type { CallOptions, ClientOptions } from "./options.ts";
 import { SocketCaller } from "./socket-caller.ts";
+import { WatchClient } from "./watch.ts";
 
 export class Client extends EtcdClient {
   readonly options: ClientOptions;
+  readonly watch: WatchClient;
   readonly #caller: SocketCaller;
   readonly #logInCaller: SocketCaller | null;
 
@@ -17,6 +19,7 @@ export class Client extends EtcdClient {
     const caller = new SocketCaller(options);
     super(caller);
     this.options = options;
+    this.watch = new WatchClient(caller);
     this.#caller = caller;
     const hasUser = options.user !== undefined;
     const logIn = hasUser
@@ -63,7 +66,13 @@ export class Client extends EtcdClient {
     return new Client({ ...this.options, endpoints: [endpoint] });
   }
 
+  /** Opens watches in the name of the token's owner; close them apart from the client. */
+  watchWith(token: string | null): WatchClient {
+    return new WatchClient(this.#caller, token === null ? {} : { token });
+  }
+
   override close(): void {
+    this.watch.close();
     super.close();
     this.#logInCaller?.close();
   }

@@ -17,12 +17,14 @@ import {
   errNoLeader,
   errNotSupportedForLearner,
   GrpcCode,
+  type ResponseHeader,
   type RpcRow,
 } from "../api/index.ts";
 import { type Clock, pause, type Timer } from "../io/index.ts";
 import {
   type Caller,
   isTokenError,
+  type Observed,
   type OpenStream,
   type StreamListener,
   UnsentError,
@@ -61,6 +63,9 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   implements Caller
 {
   readonly clock: Clock;
+  readonly observed: Observed = { revision: 0, outageEndMs: Number.NEGATIVE_INFINITY };
+  readonly #unreachable = new Set<string>();
+  readonly #onConnectionChange: ClientOptions["onConnectionChange"];
   #token: string | null;
   #logIn: LogIn | null = null;
   /** Log-in under way, for all calls that need it. */
@@ -69,7 +74,10 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   #nextSilenceLogInMs = Number.NEGATIVE_INFINITY;
   #tokenWaitEndMs: number | null = null;
 
-  constructor(options: Pick<ClientOptions, "clock" | "token" | "replacesSilentToken">) {
+  constructor(
+    options: Pick<ClientOptions, "clock" | "token" | "replacesSilentToken" | "onConnectionChange">,
+  ) {
+    this.#onConnectionChange = options.onConnectionChange;
     this.#replacesSilentToken = options.replacesSilentToken === true;
     this.clock = options.clock;
     this.#token = options.token ?? null;
@@ -98,6 +106,20 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     deadline: Deadline,
     attempt: number,
   ): Promise<Received | EtcdError>;
+
+  /** The transport reports each outcome here: null for a working connection, or else the failure. */
+  protected readonly noteConnection = (endpoint: string, failure: string | null): void => {
+    const { observed } = this;
+    if (failure === null) {
+      this.#unreachable.delete(endpoint);
+      observed.outageEndMs = Math.min(observed.outageEndMs, this.clock.monotonicMs());
+    } else if (failure.startsWith("connection error")) {
+      // A connection that is merely closed, as proxies do with idle ones, is not an outage.
+      const isOutage = this.#unreachable.add(endpoint).size >= this.endpointCount;
+      if (isOutage) observed.outageEndMs = Number.POSITIVE_INFINITY;
+    }
+    this.#onConnectionChange?.(endpoint, failure);
+  };
 
   setLogIn(logIn: LogIn): void {
     this.#logIn = logIn;
@@ -155,7 +177,11 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       const outcome = await (this.#needsGuard(options)
         ? this.#guardedAttempt(method, message, options, deadline, attempt)
         : this.attempt(method, message, options, deadline, attempt));
-      if (!(outcome instanceof EtcdError)) return this.decode<Response>(method, outcome);
+      if (!(outcome instanceof EtcdError)) {
+        const response = this.decode<Response & { header?: ResponseHeader }>(method, outcome);
+        this.observed.revision = Math.max(this.observed.revision, response?.header?.revision ?? 0);
+        return response;
+      }
       if (refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
         // Users who change all the time, or a member that is behind, may refuse the new token, too.
         if (refusals++ > 0) await this.#pause();

@@ -1,8 +1,7 @@
 /** Typed services of etcd, over any way to make calls. */
-import type { Caller, OpenStream, StreamListener } from "./caller.ts";
+import type { Caller, Observed, OpenStream, StreamListener } from "./caller.ts";
 import { type CallsOf, callsOf } from "./calls.ts";
 import type { CallOptions } from "./options.ts";
-import { WatchClient } from "./watch.ts";
 
 export class EtcdClient implements Caller {
   readonly kv: CallsOf<"kv">;
@@ -14,7 +13,6 @@ export class EtcdClient implements Caller {
   readonly settings: CallsOf<"settings">;
   readonly lease: CallsOf<"lease">;
   readonly history: CallsOf<"history">;
-  readonly watch: WatchClient;
   readonly #caller: Caller;
 
   constructor(caller: Caller) {
@@ -29,11 +27,14 @@ export class EtcdClient implements Caller {
     this.settings = calls;
     this.lease = calls;
     this.history = calls;
-    this.watch = new WatchClient(caller);
   }
 
   get clock() {
     return this.#caller.clock;
+  }
+
+  get observed(): Observed | undefined {
+    return this.#caller.observed;
   }
 
   /** Makes any call by its path, to pass on the calls of other clients. */
@@ -45,13 +46,7 @@ export class EtcdClient implements Caller {
     return this.#caller.stream(path, listener, options);
   }
 
-  /** Opens watches in the name of the token's owner; close them apart from the client. */
-  watchWith(token: string | null): WatchClient {
-    return new WatchClient(this.#caller, token === null ? {} : { token });
-  }
-
   close(): void {
-    this.watch.close();
     this.#caller.close();
   }
 }

@@ -6,6 +6,7 @@ import { MemberWorld } from "../server/testing/member-world.ts";
 import { EtcdClient, MemberCaller } from "./index.ts";
 import { MemberRequests } from "./member-stream.ts";
 import { Kv } from "./public/index.ts";
+import { WatchClient } from "./watch.ts";
 
 function setup() {
   const world = new MemberWorld().start();
@@ -64,8 +65,10 @@ test("a deadline, a signal and the end of the client end calls of both kinds", a
   lost.abort();
   await world.settle();
   client.lock.lock({ name }).catch(note);
-  const watch = client.watch.iterate({ key: name })[Symbol.asyncIterator]();
+  const watches = new WatchClient(client);
+  const watch = watches.iterate({ key: name })[Symbol.asyncIterator]();
   expect((await answered(world, watch.next())).value).toMatchObject({ created: true });
+  watches.close();
   client.close();
   await world.settle();
   client.kv.range({ key: name }).catch(note);
@@ -83,7 +86,7 @@ test("a watcher that does not read makes the member wait, and then gets every ev
   const take = ({ events }: WatchResponse) => {
     for (const { kv } of events) seen.push(utf8Text(kv!.key));
   };
-  const watch = client.watch.watch(
+  const watch = new WatchClient(client).watch(
     { key, range_end: prefixRangeEnd(key) },
     { onResponse: take, onEnd: () => {} },
   );

@@ -47,7 +47,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       keepaliveTimeMs: Math.max(KEEPALIVE_TIME_MIN_MS, options.keepaliveTimeMs ?? 0),
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_DEFAULT_MS,
       onDialFailed: options.onDialFailed,
-      onConnectionChange: options.onConnectionChange,
+      onConnectionChange: this.noteConnection,
     });
   }
 

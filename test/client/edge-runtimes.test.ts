@@ -75,7 +75,7 @@ describeLong("cairn-kv/client over fetch", () => {
         idleTimeout: 0,
         async fetch({ url }) {
           const { pathname } = new URL(url);
-          if (pathname === "/lose-response") proxy.losesWriteResponse = true;
+          if (pathname.startsWith("/lose-response/")) proxy.lostRevision = pathname.split("/")[2];
           else await cause(cluster, pathname);
           return new Response("done");
         },
@@ -92,8 +92,10 @@ describeLong("cairn-kv/client over fetch", () => {
       const runtime = stack.use(await RUNTIMES[name].start(directory, settings));
 
       expect(await runtime.run("a write whose response is lost is applied once")).toBe("ok");
+      expect(await runtime.run("the same holds with a custom fetch")).toBe("ok");
       expect(await runtime.run("more watches and locks than a browser has connections")).toBe("ok");
       await enableAuthentication(cluster);
+      expect(await runtime.run("the same holds with a login")).toBe("ok");
       // Concurrent requests of a Worker share the client, and all of them need the login.
       const calls = "reads, writes and transactions";
       const together = [calls, calls, "a short lease is renewed"].map(runtime.run);

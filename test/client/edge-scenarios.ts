@@ -55,26 +55,13 @@ const scenarios = {
     check(await kv.put("a", "", { ifRevision: 0 }).catch(({ code }) => code), "CONFLICT");
   },
 
-  async "a write whose response is lost is applied once"() {
-    const kv = connect(proxy);
-    const writes = {
-      put: () => kv.put("put", ""),
-      guarded: () => kv.put("guarded", "", { ifRevision: 0 }),
-      transaction: () =>
-        kv.transaction(async (t) => t.put("transaction", `${await t.get("transaction")}+`)),
-    };
-    const outcomes = [];
-    for (const [key, write] of Object.entries(writes)) {
-      // This leaves an idle connection for the browser to reuse.
-      await kv.get(key);
-      await cause("lose-response");
-      const error = await write().catch((reason) => reason);
-      outcomes.push([key, (await kv.get(key)).version, error?.code, error?.mayHaveHappened]);
-    }
-    await kv.close();
-    const expected = Object.keys(writes).map((key) => [key, 1, "UNAVAILABLE", true]);
-    check(outcomes, expected);
-  },
+  "a write whose response is lost is applied once": () => loseResponses({ namespace: "own/" }),
+
+  "the same holds with a custom fetch": () =>
+    loseResponses({ namespace: "custom/", fetch: (url, init) => fetch(url, init) }),
+
+  "the same holds with a login": () =>
+    loseResponses({ namespace: "login/", ...SETTINGS.credentials }),
 
   async "more watches and locks than a browser has connections"(kv) {
     const { revision } = await kv.put("start", "");
@@ -134,4 +121,31 @@ export async function run(name) {
 export async function respond(request) {
   const name = new URL(request.url).searchParams.get("name");
   return new Response(name === null ? "ready" : await run(name));
+}
+
+async function loseResponses(options) {
+  const kv = connect(proxy, options);
+  await kv.put("delete", "");
+  await kv.put("overwrite", "");
+  const writes = {
+    put: () => kv.put("put", ""),
+    overwrite: () => kv.put("overwrite", ""),
+    guarded: () => kv.put("guarded", "", { ifRevision: 0 }),
+    transaction: () =>
+      kv.transaction(async (t) => t.put("transaction", `${await t.get("transaction")}+`)),
+    delete: () => kv.delete("delete"),
+    all: () => kv.deleteAll("p"),
+  };
+  const versions = { overwrite: 2, delete: 0, all: 0 };
+  const outcomes = [];
+  for (const [key, write] of Object.entries(writes)) {
+    // This leaves an idle connection for the browser to reuse.
+    const { header } = await kv.etcd.range({ key });
+    await cause(`lose-response/${header.revision + 1}`);
+    const error = await write().catch((reason) => reason);
+    outcomes.push([key, (await kv.get(key))?.version ?? 0, error?.code, error?.mayHaveHappened]);
+  }
+  await kv.close();
+  const expected = Object.keys(writes).map((key) => [key, versions[key] ?? 1, "UNAVAILABLE", true]);
+  check(outcomes, expected);
 }

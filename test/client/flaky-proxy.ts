@@ -4,8 +4,8 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 export class FlakyProxy {
   readonly url: string;
   isDown = false;
-  /** Whether to close the connection instead of forwarding the next response to a put or transaction. */
-  losesWriteResponse = false;
+  /** Revision of a write whose response is not forwarded; its connection is closed instead. */
+  lostRevision: string | null = null;
   readonly #server: Server;
   readonly #sockets: Set<Socket>;
 
@@ -35,14 +35,10 @@ export class FlakyProxy {
           other.destroy();
         });
       }
-      let isWrite = false;
-      near.on("data", (bytes) => {
-        isWrite ||= proxy.losesWriteResponse && /^\w+ \/v3\/kv\/(?:put|txn)/.test(String(bytes));
-        far.write(bytes);
-      });
+      near.on("data", (bytes) => far.write(bytes));
       far.on("data", (bytes) => {
-        if (isWrite && proxy.losesWriteResponse && bytes.includes('"header"')) {
-          proxy.losesWriteResponse = false;
+        if (bytes.includes(`"revision":"${proxy.lostRevision}"`)) {
+          proxy.lostRevision = null;
           near.destroy();
         } else near.write(bytes);
       });

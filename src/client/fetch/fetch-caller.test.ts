@@ -318,12 +318,34 @@ test("handshakes take turns, and a write that has timed out in the meantime is n
   expect(sockets).toMatchObject([{ isClosed: true }]);
 });
 
-test("a browser writes with fetch, and warns, if a token is valid only there", async () => {
-  const warn = spyOn(console, "warn").mockImplementation(() => {});
+/** Serves the transactions of guarded puts to one key, and executes each write `copies` times. */
+function guardedStore(copies) {
+  const store = { revision: 5, writes: 0 };
+  store.respond = ({ route, body }) => {
+    if (route !== "kv/txn") return;
+    const { compare, success } = JSON.parse(body);
+    const kvs = [{ key: "aw==", mod_revision: store.revision }];
+    let response = { responses: [{ response_range: { kvs } }] };
+    for (let i = 0; success[0].request_put && i < copies; i++) {
+      const succeeded = Number(compare[0].mod_revision) === store.revision;
+      if (succeeded) [store.revision, store.writes] = [store.revision + 1, store.writes + 1];
+      response = { succeeded, responses: succeeded ? [{ response_put: {} }] : [] };
+    }
+    return Response.json({ header: { revision: store.revision }, ...response });
+  };
+  return store;
+}
+
+test.each([
+  [1, [{ revision: 6 }, { revision: 7 }]],
+  [2, Array(2).fill({ code: "UNAVAILABLE", mayHaveHappened: true })],
+])("a write that a browser sends %d times with fetch is applied once", async (copies, outcomes) => {
   actAsBrowser(reply({ code: 16, message: "etcdserver: invalid auth token" }));
-  const { kv, settle } = clientOf(["old"], () => {}, { token: "t" });
-  expect((await settle(kv.put("k", "v"))).revision).toBe(5);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining("may send a write twice")]]);
+  const store = guardedStore(copies);
+  const { kv, settle, hostsOf } = clientOf(["old"], store.respond, { token: "t" });
+  const puts = ["a", "b"].map((value) => kv.put("k", value).catch((error) => error));
+  expect(await settle(Promise.all(puts))).toMatchObject(outcomes);
+  expect([store.writes, hostsOf("kv/put")]).toEqual([2, []]);
 });
 
 test.each([
@@ -464,4 +486,47 @@ test("a watch that is called during an outage waits, and warns about its late st
   const endMs = clock.monotonicMs() + 5000;
   expect((await settle(kv.watch("k").next())).value.entry.revision).toBe(6);
   expect(warn.mock.calls.join()).toContain("reached the cluster late");
+});
+
+/** Returns a client that has seen revision 5, and whose watches are then created at `revision`. */
+async function clientAtFive(revision, { outageMs = 0, current = revision, compacted = 0 }) {
+  let endMs = null;
+  const client = clientOf(["a"], (request) => {
+    if (endMs === null) return;
+    if (client.clock.monotonicMs() < endMs) return refusal();
+    if (request.route !== "watch")
+      return Response.json({ header: { revision: current }, leader: "1" });
+    const start = Number(JSON.parse(request.body).create_request.start_revision);
+    const created = line({ created: true, header: { revision } });
+    const isGone = start > 0 && start < compacted;
+    return openStream(
+      request,
+      created,
+      isGone ? line({ compact_revision: compacted }) : event(start || revision + 1),
+    );
+  });
+  await client.kv.put("k", "v");
+  endMs = client.clock.monotonicMs() + outageMs;
+  return client;
+}
+
+test.each([
+  ["at once starts at the current revision", 9, {}, 10],
+  ["in a short outage misses nothing", 9, { outageMs: 20 }, 6],
+  ["in a long outage misses nothing", 9, { outageMs: 30_000 }, 6],
+  ["on a member that is behind skips earlier changes", 3, { current: 5 }, 6],
+  ["after a restore starts at the current revision", 3, {}, 4],
+  [
+    "in an outage with a compaction starts at the oldest revision",
+    9,
+    { outageMs: 20, compacted: 8 },
+    8,
+  ],
+])("a watch that is called %s", async (_name, revision, state, first) => {
+  for (const loopsAtOnce of [true, false]) {
+    const { kv, settle } = await clientAtFive(revision, state);
+    const changes = kv.watch("k");
+    if (!loopsAtOnce) await new Promise(setImmediate);
+    expect((await settle(changes.next())).value.entry.revision).toBe(first);
+  }
 });

@@ -1,5 +1,13 @@
 /** Makes calls to a cluster with `fetch`, through the JSON gateway that cairn and etcd both have. */
-import { type AnyMessage, EtcdError, type RpcRow } from "../../api/index.ts";
+import {
+  type AnyMessage,
+  EtcdError,
+  GrpcCode,
+  type RequestOpInit,
+  type RpcRow,
+  type TxnRequestInit,
+  type TxnResponse,
+} from "../../api/index.ts";
 import { pause } from "../../io/index.ts";
 import { authenticate } from "../authenticate.ts";
 import { type OpenStream, rpcOf, type StreamListener, UnsentError } from "../caller.ts";
@@ -11,12 +19,14 @@ import type { CallOptions, ClientOptions, Fetch } from "../options.ts";
 import { Exchange, type Transport } from "./exchange.ts";
 import { TransportError } from "./failures.ts";
 import { FetchStream } from "./fetch-stream.ts";
-import { encodeRequest, Gateway, type GatewayRequest } from "./gateway.ts";
+import { encodeRequest, errNeedsFetch, Gateway, type GatewayRequest } from "./gateway.ts";
+import { guardedWrite, OPERATION_NAMES, readBefore } from "./guarded-write.ts";
+import { fromJson } from "./json-messages.ts";
 import { Member, Members } from "./members.ts";
 
 /** Maximum time for which a call waits for the login of another one, which may have been canceled. */
 const LOG_IN_WAIT_MS = 2000;
-const LOG_IN_POLL_MS = 10;
+const POLL_MS = 10;
 
 interface EncodedRequest {
   readonly body: string;
@@ -27,6 +37,7 @@ interface EncodedRequest {
 export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessage> {
   readonly #transport: Transport;
   #logInEndMs = 0;
+  #isGuarding = false;
 
   /** Without `fetch`, the runtime's own is used. */
   constructor(options: ClientOptions, fetch?: Fetch) {
@@ -36,7 +47,12 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     const all = endpoints.map((name) => new Member(name, urlOf(name, tls !== undefined)));
     // A login may need a probe, which must not hang on the token that is being replaced.
     const probeToken = () => (clock.monotonicMs() < this.#logInEndMs ? null : this.token);
-    const members = new Members(all, gateway, options, probeToken);
+    const members = new Members(
+      all,
+      gateway,
+      { clock, onConnectionChange: this.noteConnection },
+      probeToken,
+    );
     this.#transport = { clock, gateway, members, calls: new OpenCalls(clock) };
     if (options.user === undefined) return;
     const anonymous = {
@@ -80,16 +96,76 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
 
   protected async attempt(
     rpc: RpcRow,
+    request: EncodedRequest,
+    options: CallOptions,
+    deadline: Deadline,
+  ): Promise<AnyMessage | EtcdError> {
+    const outcome = await this.#exchange(rpc, request, options, deadline);
+    if (outcome !== errNeedsFetch) return outcome;
+    const name = OPERATION_NAMES[rpc.handlerKey];
+    // A second copy of another request, such as one that adds a user, changes no keys.
+    if (name === undefined) return this.#exchange(rpc, request, options, deadline, true);
+    // Concurrent writes of one key would fail each other's guards.
+    const { clock } = this;
+    while (this.#isGuarding) {
+      if (deadline.signal?.aborted) return new UnsentError(GrpcCode.Canceled, "");
+      if (clock.monotonicMs() >= deadline.atMs)
+        return new UnsentError(GrpcCode.DeadlineExceeded, "");
+      await pause(clock, POLL_MS);
+    }
+    this.#isGuarding = true;
+    try {
+      const write = { [`request_${name}`]: fromJson(rpc.requestType, JSON.parse(request.body)) };
+      const result = await this.#writeOnce(write, options, deadline);
+      if (result instanceof EtcdError) return result;
+      return {
+        ...((result.responses[0] as never)[`response_${name}`] as object),
+        header: result.header,
+      };
+    } finally {
+      this.#isGuarding = false;
+    }
+  }
+
+  /** Sends a write in a form that a browser may resend. */
+  async #writeOnce(
+    write: RequestOpInit,
+    options: CallOptions,
+    deadline: Deadline,
+  ): Promise<TxnResponse | EtcdError> {
+    const rpc = rpcOf("/etcdserverpb.KV/Txn");
+    const send = (txn: TxnRequestInit) =>
+      this.#exchange(rpc, this.encode(rpc, txn), options, deadline, true) as Promise<
+        TxnResponse | EtcdError
+      >;
+    const before = await send(readBefore(write));
+    if (before instanceof EtcdError) return new UnsentError(before.code, before.message);
+    const result = await send(guardedWrite(write, before));
+    const isUnknown =
+      result instanceof EtcdError ? result.code === GrpcCode.Unavailable : !result.succeeded;
+    if (!isUnknown) return result;
+    // Even a rejection may be the response to a second copy, so the caller must not retry.
+    const reason = result instanceof EtcdError ? result : "the key has changed";
+    return new EtcdError(
+      GrpcCode.Unavailable,
+      `the browser may have sent the write twice: ${reason}`,
+    );
+  }
+
+  async #exchange(
+    rpc: RpcRow,
     { body, isRead }: EncodedRequest,
     options: CallOptions,
     deadline: Deadline,
+    isGuarded = false,
   ): Promise<AnyMessage | EtcdError> {
     let response: AnyMessage;
     let exchange: Exchange;
     try {
       const needs = { leader: options.awaitsLeader === true, proof: !isRead };
       const member = await this.#transport.members.pick(needs, deadline);
-      const request = this.#requestOf(rpc, body, options, options.mayRepeat ?? isRead);
+      const isRepeatable = options.mayRepeat ?? isRead;
+      const request = { ...this.#requestOf(rpc, body, options, isRepeatable), isGuarded };
       exchange = new Exchange(this.#transport, member, request, deadline, (message) => {
         response = message;
       });
@@ -107,8 +183,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
   protected override async shareLogIn(logIn: LogIn): Promise<void> {
     const { clock, token } = this;
     const endMs = this.#logInEndMs;
-    while (this.#logInEndMs === endMs && clock.monotonicMs() < endMs)
-      await pause(clock, LOG_IN_POLL_MS);
+    while (this.#logInEndMs === endMs && clock.monotonicMs() < endMs) await pause(clock, POLL_MS);
     if (this.token !== token) return;
     this.#logInEndMs = clock.monotonicMs() + LOG_IN_WAIT_MS;
     try {

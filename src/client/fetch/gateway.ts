@@ -9,7 +9,6 @@ import {
 import type { Clock } from "../../io/index.ts";
 import { UnsentError } from "../caller.ts";
 import type { Fetch } from "../options.ts";
-import { warnOnce } from "../public/arguments.ts";
 import { memberError, networkError, parseJson, responseError, TransportError } from "./failures.ts";
 import { fromJson, toJson } from "./json-messages.ts";
 import { webSocketLines } from "./web-socket.ts";
@@ -21,6 +20,8 @@ export interface GatewayRequest {
   readonly requireLeader: boolean;
   /** Whether it is harmless if the request is executed twice. */
   readonly isRepeatable: boolean;
+  /** Whether the caller has made a second copy from the browser harmless. */
+  readonly isGuarded?: boolean;
 }
 
 export interface Receiver {
@@ -31,6 +32,9 @@ export interface Receiver {
   /** Called for each of the lines by which a member of cairn shows that an idle stream is alive. */
   onHeartbeat?(): void;
 }
+
+/** A write was not executed, and can only be sent with `fetch`, which a browser may send twice. */
+export const errNeedsFetch = new UnsentError(GrpcCode.Aborted, "the write needs fetch");
 
 export const WATCH_PATH = "/etcdserverpb.Watch/Watch";
 const HEARTBEAT_SECONDS = 5;
@@ -65,7 +69,8 @@ export class Gateway {
     request: GatewayRequest,
     receiver: Receiver,
   ): AsyncGenerator<AnyMessage> {
-    const { rpc, isRepeatable } = request;
+    const { rpc } = request;
+    const isRepeatable = request.isRepeatable || request.isGuarded;
     const query = [
       ...(request.requireLeader ? ["require_leader=true"] : []),
       ...(rpc.path === WATCH_PATH ? [`heartbeat=${HEARTBEAT_SECONDS}`] : []),
@@ -79,8 +84,10 @@ export class Gateway {
         const error = memberError(json);
         if (error === null) return yield decode(url, rpc, json);
         // Only `fetch` can tell an expired token from etcd 3.5, which rejects every token in a handshake.
-        if (!isTokenRejection(error.message)) throw error;
-      } else if (lines && rpc.path === WATCH_PATH) {
+        throw isTokenRejection(error.message) ? errNeedsFetch : error;
+      }
+      if (this.isBrowser && !isRepeatable) throw errNeedsFetch;
+      if (lines && rpc.path === WATCH_PATH) {
         let isAccepted = false;
         for await (const message of messagesOf(url, rpc, lines, receiver)) {
           // etcd 3.5 rejects every token in a WebSocket handshake.
@@ -93,9 +100,6 @@ export class Gateway {
       const response = await (this.#fetch ?? fetch)(target, this.#init(request, receiver.signal));
       const texts = textsOf(response, receiver);
       if (!response.ok) throw responseError(url, response, await joined(texts, ERROR_LENGTH_MAX));
-      if (lines && !isRepeatable) {
-        warnOnce(`${url} rejects tokens over WebSockets, so the browser may send a write twice`);
-      }
       if (rpc.serverStream) yield* messagesOf(url, rpc, linesOf(texts), receiver);
       else yield decode(url, rpc, parseJson(await joined(texts)));
     } catch (error) {

@@ -73,7 +73,7 @@ export class Members {
   constructor(
     members: Member[],
     gateway: Gateway,
-    options: ClientOptions,
+    options: Pick<ClientOptions, "clock" | "onConnectionChange">,
     token: () => string | null,
   ) {
     // A random start spreads short-lived clients over the cluster.

@@ -1,13 +1,16 @@
 /** Follows changes over lost connections and members, without a gap or a repetition. */
 import {
+  EtcdError,
   type Event,
   EventEventType,
+  GrpcCode,
   type RangeRequestInit,
   type ResponseHeader,
   type WatchResponse,
 } from "../../api/index.ts";
 import { type KeyRange, latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
+import { CompactedHistoryError } from "../caller.ts";
 import { watchOnce } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { newBackoff, prepareRetry, RETRY_DELAY_MS_MAX } from "../retry.ts";
@@ -26,9 +29,8 @@ import type { Scope } from "./scope.ts";
  */
 export interface WatchOptions {
   /**
-   * Begin with the first change after this revision. Default: the revision at which the watch first reaches a member.
-   * If the cluster is unreachable, the watch waits and does not deliver the changes made in the meantime; it prints a
-   * warning if that took more than 2 seconds. Use `after` or `snapshot` if no change may be missed.
+   * Begin with the first change after this revision. Default: the cluster's current revision. If the cluster is
+   * unreachable, the watch waits, and begins after the latest revision that this client had seen before the call.
    */
   readonly after?: number | undefined;
   /**
@@ -89,7 +91,7 @@ export interface Change {
   readonly before: Entry | null;
 }
 
-/** Time that a watch may take to find its first revision without a warning. */
+/** Time after which the start of a watch counts as late, even if no attempt has failed. */
 const START_MS_MAX = 2000;
 
 /** The cluster no longer has the history that the watch has delivered. */
@@ -99,6 +101,14 @@ class RestoredError extends CompactedError {}
 interface Seen {
   clusterId: bigint;
   revision: number;
+}
+
+/** The moment at which a watch without a start revision was called. */
+interface Call {
+  /** Latest revision that the client had seen, or 0. */
+  readonly revision: number;
+  /** Whether the cluster's current revision may include changes that were made well after the call. */
+  isLate(): boolean;
 }
 
 export function changesOf(
@@ -113,14 +123,12 @@ export function changesOf(
   if (snapshot && after !== undefined) {
     throw new TypeError('a watch starts either with a "snapshot" or "after" a revision, not both');
   }
-  const { clock } = scope.etcd;
+  const { clock, observed } = scope.etcd;
   const calledAtMs = clock.monotonicMs();
-  const onStart = (): void => {
-    if (clock.monotonicMs() - calledAtMs <= START_MS_MAX) return;
-    warnOnce(
-      "a watch reached the cluster late and does not deliver the changes made until then; " +
-        'use "after" or "snapshot" if no change may be missed',
-    );
+  const call: Call = {
+    revision: observed?.revision ?? 0,
+    isLate: () =>
+      clock.monotonicMs() - calledAtMs > START_MS_MAX || (observed?.outageEndMs ?? -1) > calledAtMs,
   };
   const end = new AbortController();
   let isStarted = false;
@@ -131,8 +139,7 @@ export function changesOf(
       if (isStarted || snapshot || after !== undefined) return after;
       const limits = { ...scope.optionsOf({ signal: options.signal }), isBackground: true };
       const header = await currentHeader(scope, range, limits);
-      onStart();
-      return header?.revision;
+      return call.isLate() ? undefined : header?.revision;
     })
     .catch(() => undefined); // The watch itself retries or reports the failure.
 
@@ -147,7 +154,7 @@ export function changesOf(
       if (snapshot) yield* fromSnapshot(scope, range, { ...options, signal });
       else {
         const seen = { clusterId: 0n, revision: 0 };
-        yield* follow(scope, range, seen, { ...options, signal, after: await start }, onStart);
+        yield* follow(scope, range, seen, { ...options, signal, after: await start }, call);
       }
     } catch (error) {
       if (!isReturned) throw publicError(error, false, signal);
@@ -181,12 +188,16 @@ async function* follow(
   range: KeyRange,
   seen: Seen,
   { after, snapshot, signal, withBefore = false }: WatchOptions,
-  onStart?: () => void,
+  call?: Call,
 ): AsyncGenerator<Change, void, void> {
   let next = after === undefined ? 0 : after + 1;
   const options = { signal, awaitsLeader: true, isRetried: true };
+  const { observed } = scope.etcd;
   const backoff = newBackoff();
-  for (;;) {
+  let wasUnavailable = false;
+  /** Revision that the client had seen before the call, while the watch first goes back to it. */
+  let earlier = -1;
+  watching: for (;;) {
     const create = { ...range, start_revision: next, prev_kv: withBefore, progress_notify: true };
     try {
       for await (const response of watchOnce(scope.etcd, create, options)) {
@@ -196,18 +207,66 @@ async function* follow(
         } else if (response.created && next - 1 > (response.header?.revision ?? next)) {
           checkStart(next - 1, await currentHeader(scope, range, options));
         }
-        if (next === 0) onStart?.();
+        if (next === 0 && call && response.header) {
+          const isLate = wasUnavailable || call.isLate();
+          earlier = await earlierStart(scope, range, call, response.header, isLate, options);
+          next = earlier + 1;
+          if (next > 0) continue watching;
+        }
         backoff.reset();
         seen.clusterId ||= response.header?.cluster_id ?? 0n;
         seen.revision = Math.max(seen.revision, response.header?.revision ?? 0);
+        if (observed)
+          observed.revision = Math.max(observed.revision, response.header?.revision ?? 0);
         for (const event of response.events) yield changeOf(scope, event);
         next = nextRevision(response, next);
       }
     } catch (error) {
+      if (error instanceof CompactedHistoryError && earlier > 0 && next === earlier + 1) {
+        // The compacted changes may all precede the call, so they are no reason to fail.
+        warnOfLateStart();
+        next = error.oldestRevision;
+        continue;
+      }
+      if (seen.revision > 0) earlier = -1;
+      wasUnavailable ||= error instanceof EtcdError && error.code === GrpcCode.Unavailable;
       await prepareRetry(scope.etcd, error, options);
     }
     await pause(scope.etcd.clock, backoff.nextMs(RETRY_DELAY_MS_MAX), signal);
   }
+}
+
+/**
+ * Returns the revision that the client had seen before the call if the watch must start after that one, or -1 if it can
+ * start where the member has created it. A member that is ahead of it after a late start would skip changes, and one
+ * that is behind it would deliver changes from before the call.
+ */
+async function earlierStart(
+  scope: Scope,
+  range: KeyRange,
+  { revision }: Call,
+  created: ResponseHeader,
+  isLate: boolean,
+  options: EtcdCallOptions,
+): Promise<number> {
+  if (created.revision < revision) {
+    const current = (await currentHeader(scope, range, options))?.revision ?? 0;
+    if (current >= revision) return revision;
+    // The cluster was restored, so the client's revision has no meaning there.
+    scope.etcd.observed!.revision = current;
+  } else if (revision > 0) {
+    return isLate && created.revision > revision ? revision : -1;
+  }
+  // A store at revision 1 has never been written.
+  if (isLate && created.revision > 1) warnOfLateStart();
+  return -1;
+}
+
+function warnOfLateStart(): void {
+  warnOnce(
+    "a watch reached the cluster late and may have missed changes; " +
+      'use "after" or "snapshot" if no change may be missed',
+  );
 }
 
 function differs(seen: Seen, header: ResponseHeader | undefined): boolean {
