@@ -16,6 +16,7 @@ export type {
   SnapshotSource,
   SnapshotTransfer,
 } from "./port.ts";
+export { downGraceMs } from "./transport/outage.ts";
 export type { UpgradeRequest } from "./transport/peer-acceptor.ts";
 export type { SocketPeerTransportOptions } from "./transport/socket-peer-transport.ts";
 export { SocketPeerTransport } from "./transport/socket-peer-transport.ts";

@@ -74,6 +74,14 @@ export interface PeerEvents {
   receive(messages: readonly Message[]): void;
   /** Messages to `member` were dropped, or the connection to it broke. */
   unreachable(member: bigint): void;
+  /**
+   * The connections to and from `member` have both been closed for a grace period, and nothing
+   * listens at its peer URLs, as after its process has exited. `connected` lists the members whose
+   * connections stayed open during that time. Reported once per outage.
+   */
+  down?(member: bigint, connected: readonly bigint[]): void;
+  /** A connection to `member` was opened, so messages can be sent to it. */
+  connected?(member: bigint): void;
   /** Called before a snapshot is received. Returns null to refuse the transfer. */
   beginSnapshot(transfer: SnapshotTransfer): SnapshotSink | null;
   /** Called for a question of another member. The server must call `respond` exactly once. */

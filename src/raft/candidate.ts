@@ -3,6 +3,7 @@
  * 3.4), and asks again when it does not win in time.
  */
 import { askForPreVotes, campaignIfAllowed, countVote } from "./election.ts";
+import { meetRival, tickFailover } from "./failover.ts";
 import { stepFollower } from "./follower.ts";
 import type { Message } from "./message.ts";
 import type { RaftCore } from "./raft-core.ts";
@@ -16,6 +17,9 @@ export function stepCandidate(core: RaftCore, role: Candidate, message: Message)
       // Someone else leads this term (thesis 3.4).
       core.becomeFollower(message.term, message.from);
       stepFollower(core, message);
+      return;
+    case "pre-vote":
+      if (core.failoverVoters !== null) meetRival(core, message);
       return;
     case "pre-vote-response": {
       if (role.kind !== "pre-candidate") return;
@@ -47,9 +51,11 @@ export function tickCandidate(core: RaftCore, role: Candidate): void {
   if (!core.isPromotable()) return;
   if (core.electionElapsedTicks < core.electionPatienceTicks) {
     const repeats = role.kind === "pre-candidate" && core.electionElapsedTicks <= REPEATING_TICKS;
-    if (repeats) askForPreVotes(core, role);
+    if (core.failoverVoters !== null) tickFailover(core, role);
+    else if (repeats) askForPreVotes(core, role);
     return;
   }
+  core.failoverVoters = null;
   core.electionElapsedTicks = 0;
   campaignIfAllowed(core, core.options.preVote ? "pre-election" : "election");
 }

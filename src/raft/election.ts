@@ -27,7 +27,7 @@ export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal |
   return null;
 }
 
-function campaign(core: RaftCore, kind: CampaignKind): void {
+export function campaign(core: RaftCore, kind: CampaignKind): void {
   if (kind === "pre-election") {
     const role = core.becomePreCandidate();
     askForPreVotes(core, role);
@@ -48,14 +48,16 @@ function campaign(core: RaftCore, kind: CampaignKind): void {
 
 /** Asks all voters that have not answered yet. */
 export function askForPreVotes(core: RaftCore, { votes }: Candidate): void {
+  for (const to of core.configuration.voters) {
+    if (to !== core.id && !votes.has(to)) requestPreVote(core, to);
+  }
+}
+
+export function requestPreVote(core: RaftCore, to: bigint): void {
   const { id: from, log } = core;
   const { lastIndex, lastTerm } = log;
   const term = core.term + 1;
-  const mark = core.commitMark();
-  for (const to of core.configuration.voters) {
-    if (to === from || votes.has(to)) continue;
-    core.send({ kind: "pre-vote", from, to, term, lastIndex, lastTerm, ...mark });
-  }
+  core.send({ kind: "pre-vote", from, to, term, lastIndex, lastTerm, ...core.commitMark() });
 }
 
 /** Counts the member's own vote, which is on disk now. */
@@ -75,6 +77,8 @@ export function countVote(core: RaftCore, role: Candidate, from: bigint, granted
       core.becomeFollower(core.term, 0n);
       return;
     case "won":
+      // In a failover, a voter that has not responded yet may be a better candidate (failover.ts).
+      if (core.failoverVoters?.some((voter) => !role.votes.has(voter))) return;
       if (role.kind === "pre-candidate") campaign(core, "election");
       else beginLeading(core);
       return;

@@ -5,6 +5,7 @@
  */
 import { canonical } from "./conf-change.ts";
 import { campaignIfAllowed } from "./election.ts";
+import { campaignInFailover } from "./failover.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "./message.ts";
 import type { RaftCore } from "./raft-core.ts";
 
@@ -46,6 +47,10 @@ export function tickFollower(core: RaftCore): void {
   const { electionTimeoutTicks } = core.options;
   core.electionElapsedTicks++;
   core.forwardedReads.expire(core.ticks - electionTimeoutTicks, core.abortedReads);
+  if (core.failoverVoters !== null) {
+    campaignInFailover(core);
+    return;
+  }
   if (core.electionElapsedTicks < core.electionPatienceTicks || !core.isPromotable()) return;
   core.electionElapsedTicks = 0;
   campaignIfAllowed(core, core.options.preVote ? "pre-election" : "election");

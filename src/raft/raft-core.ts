@@ -43,6 +43,8 @@ export class RaftCore {
   electionPatienceTicks = 0;
   /** Tick at which any leader was last heard. Only lease reads need it. */
   leaderHeardTick = 0;
+  /** Voters that are expected to take part in a fast failover, or null if none is under way. */
+  failoverVoters: readonly bigint[] | null = null;
   /** True while all other voters keep the promise that the leader's lease relies on. */
   isLeaseAllowed = true;
   /** True while the caller has no memory for further entries. */
@@ -93,8 +95,9 @@ export class RaftCore {
       case "pre-vote":
       case "vote":
         this.#learnCommit(message.commit, message.commitTerm);
-        if (this.#passesTerm(message)) this.#answerVote(message);
-        return false;
+        if (!this.#passesTerm(message)) return false;
+        this.#answerVote(message);
+        return true;
       case "pre-vote-response":
       case "vote-response":
         this.#learnCommit(message.commit, message.commitTerm);
@@ -114,6 +117,7 @@ export class RaftCore {
     }
     this.leader = leader;
     this.role = FOLLOWER;
+    this.failoverVoters = null;
     this.#restartTimeout();
   }
 
@@ -136,6 +140,7 @@ export class RaftCore {
     this.term++;
     this.vote = this.id;
     this.leader = 0n;
+    this.failoverVoters = null;
     this.#restartTimeout();
     return role;
   }
@@ -208,6 +213,7 @@ export class RaftCore {
     this.electionElapsedTicks = 0;
     this.leaderHeardTick = this.ticks;
     this.leader = leader;
+    this.failoverVoters = null;
   }
 
   /**

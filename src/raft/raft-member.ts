@@ -11,6 +11,7 @@ import {
 } from "./conf-change.ts";
 import { campaignIfAllowed, ownVotePersisted } from "./election.ts";
 import { ENTRY_MEMBERSHIP, type Entry } from "./entry.ts";
+import { memberDown } from "./failover.ts";
 import { flushFollower } from "./follower.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import {
@@ -36,7 +37,7 @@ import type {
   Refusal,
   RoleName,
 } from "./ready.ts";
-import { sendCommits } from "./replication.ts";
+import { sendCommits, sendHeartbeat } from "./replication.ts";
 import { stepRole, tickRole } from "./role-rules.ts";
 import type { HardState } from "./types.ts";
 
@@ -132,6 +133,23 @@ export class RaftMember {
   reportUnreachable(member: bigint): void {
     const { role } = this.#core;
     if (role.kind === "leader") memberUnreachable(role, member);
+  }
+
+  /**
+   * Notes that a member's process seems to have exited, while the connections to the `connected`
+   * members stayed open. If it is the leader, a fast failover begins. A wrong report is safe.
+   */
+  reportDown(member: bigint, connected: readonly bigint[]): void {
+    memberDown(this.#core, member, connected);
+  }
+
+  /**
+   * Notes a new connection to a member. A leader sends it a heartbeat immediately, because the
+   * member may consider the leader down.
+   */
+  reportConnected(member: bigint): void {
+    const { role } = this.#core;
+    if (role.kind === "leader") sendHeartbeat(this.#core, role, member);
   }
 
   /** Notes the end of a snapshot's transfer to a member, which gets no entries before this call. */

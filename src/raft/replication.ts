@@ -85,19 +85,22 @@ function sendSnapshot(core: RaftCore, member: bigint, progress: Progress): boole
 }
 
 export function sendHeartbeats(core: RaftCore, leader: Leader): void {
-  for (const [member, progress] of leader.progress) {
-    if (member === core.id) continue;
-    core.send({
-      kind: "heartbeat",
-      from: core.id,
-      to: member,
-      term: core.term,
-      // The follower's entries after its match may differ.
-      commit: Math.min(progress.match, core.log.commit),
-      readRound: leader.reads.newestRound,
-      tick: needsAnswer(core, leader, progress) ? core.ticks : 0,
-    });
-  }
+  for (const member of leader.progress.keys()) sendHeartbeat(core, leader, member);
+}
+
+export function sendHeartbeat(core: RaftCore, leader: Leader, member: bigint): void {
+  const progress = leader.progress.get(member);
+  if (progress === undefined || member === core.id) return;
+  core.send({
+    kind: "heartbeat",
+    from: core.id,
+    to: member,
+    term: core.term,
+    // The follower's entries after its match may differ.
+    commit: Math.min(progress.match, core.log.commit),
+    readRound: leader.reads.newestRound,
+    tick: needsAnswer(core, leader, progress) ? core.ticks : 0,
+  });
 }
 
 /**

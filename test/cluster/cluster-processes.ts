@@ -78,18 +78,26 @@ export class ClusterProcesses {
     const place = { name, directory, clientPort, peerPort, advertisedPort };
     const member = new ClusterMember(place, command);
     this.members.push(member);
-    if (proxied) {
-      const proxy = new LinkProxy({
-        member: name,
-        listenPort: advertisedPort,
-        targetPort: peerPort,
-        links: this.links,
-        callerOf: (port) => this.#callerOf(port),
-      });
-      await proxy.start();
-      this.#proxies.set(name, proxy);
-    }
+    if (proxied) await this.startProxy(member);
     return member;
+  }
+
+  async startProxy({ name, place }: ClusterMember): Promise<void> {
+    const proxy = new LinkProxy({
+      member: name,
+      listenPort: place.advertisedPort,
+      targetPort: place.peerPort,
+      links: this.links,
+      callerOf: (port) => this.#callerOf(port),
+    });
+    await proxy.start();
+    this.#proxies.set(name, proxy);
+  }
+
+  /** Closes the connections that others have opened to the member, and refuses new ones. */
+  stopProxy({ name }: ClusterMember): void {
+    this.#proxies.get(name)?.close();
+    this.#proxies.delete(name);
   }
 
   /** Flags of a start; `among`: the initial cluster, all members by default. */
@@ -217,8 +225,7 @@ export class ClusterProcesses {
   async forget(member: ClusterMember): Promise<void> {
     await member.kill();
     member.close();
-    this.#proxies.get(member.name)?.close();
-    this.#proxies.delete(member.name);
+    this.stopProxy(member);
     this.members.splice(this.members.indexOf(member), 1);
   }
 

@@ -6,12 +6,19 @@ import { MembershipChanges } from "./membership-changes.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimNetwork } from "./sim-network.ts";
-import { FAULT_KINDS, type FaultKind, MACHINE_FAULTS, type Profile } from "./sim-profile.ts";
+import {
+  FAILOVER_FAULTS,
+  FAULT_KINDS,
+  type FaultKind,
+  MACHINE_FAULTS,
+  type Profile,
+} from "./sim-profile.ts";
 import type { SimWorld } from "./sim-world.ts";
 
 /** A stopped leader's clients may wait so long that others are elected many times over. */
 const PAUSE_MS_MAX = 6000;
 const CUT_MS_MAX = 7000;
+const REFUSAL_MS_MAX = 3000;
 /** What a failing disk refuses, once. The most common calls come several times. */
 const DISK_ERRORS: readonly DiskOperation[] = [
   ...(["sync", "sync", "sync", "write", "write"] as const),
@@ -44,7 +51,7 @@ export class SimFaults {
   }
 
   start(): void {
-    for (const kind of [...FAULT_KINDS, ...MACHINE_FAULTS]) {
+    for (const kind of [...FAULT_KINDS, ...MACHINE_FAULTS, ...FAILOVER_FAULTS]) {
       const intervalMs = this.#profile.faults[kind];
       if (intervalMs !== undefined) this.#plan(kind, intervalMs);
     }
@@ -76,6 +83,14 @@ export class SimFaults {
       case "killAll":
         for (const each of this.#cluster.members) this.#crash(each, kind === "powerAll");
         return true;
+      case "killLeader": {
+        const leader = this.#cluster.leader();
+        return leader !== null && this.#breakOne("kill", leader);
+      }
+      case "refuseLeader":
+        return this.#refuse(this.#cluster.leader(), 0.9);
+      case "refuseLink":
+        return this.#refuse(this.#pick(this.#cluster.serving()), 0.4);
       case "pauseLeader":
         return this.#pause(this.#cluster.leader());
       case "isolateLeader":
@@ -208,6 +223,20 @@ export class SimFaults {
     const others = this.#cluster.members.filter((each) => each !== member);
     this.#cut([member], others, true);
     return true;
+  }
+
+  /** Makes a running member seem dead to a share of the others, often only for a moment. */
+  #refuse(member: SimMember | null, share: number): boolean {
+    if (member === null) return false;
+    const others = this.#cluster.members.filter(
+      (each) => each !== member && this.#random.chance(share),
+    );
+    const durationMs = REFUSAL_MS_MAX ** this.#random.next();
+    this.#world.note(
+      `refuse ${member.name} to ${namesOf(others)} for ${Math.round(durationMs)} ms`,
+    );
+    for (const other of others) this.#network.refuse(member.name, other.name, durationMs);
+    return others.length > 0;
   }
 
   #partition(): boolean {

@@ -191,6 +191,7 @@ export class SimMember {
   /** The power goes: what was not synced may be lost or torn. Also where the program ended before. */
   losePower(seed: number): void {
     this.#parts.world.note(`power ${this.name}`);
+    this.#transport?.vanish();
     if (this.isUp) this.#down();
     this.disk.crash(seed);
   }

@@ -31,6 +31,8 @@ const DELAY_MS_MAX = 5000;
 interface Link {
   quality: LinkQuality;
   isCut: boolean;
+  /** Number of outages that currently reset the link's connections and refuse new ones. */
+  refusals: number;
   lastArrivalMs: number;
 }
 
@@ -70,6 +72,38 @@ export class SimNetwork {
     this.#connectionsChanged();
   }
 
+  /** Tells the connected members that a process has exited. */
+  resetConnectionsOf(endpoint: SimTransport): void {
+    if (this.#endpoints.get(endpoint.memberId) !== endpoint) return;
+    for (const other of this.#endpoints.values()) this.#reset(endpoint, other);
+  }
+
+  /**
+   * Resets the connections between two running members and refuses new ones for a while, like a
+   * proxy that carries both directions and restarts. To each of them, the other seems to have exited.
+   */
+  refuse(a: string, b: string, durationMs: number): void {
+    const [first, second] = [...this.#endpoints.values()].filter(
+      ({ name }) => name === a || name === b,
+    );
+    if (first !== undefined && second !== undefined) {
+      this.#reset(first, second);
+      this.#reset(second, first);
+    }
+    const change = (by: number) => {
+      this.#link(a, b).refusals += by;
+      this.#link(b, a).refusals += by;
+      this.#connectionsChanged();
+    };
+    change(1);
+    this.world.after(durationMs, () => change(-1));
+  }
+
+  #reset(from: SimTransport, to: SimTransport): void {
+    if (!this.isConnected(from, to)) return;
+    to.connectionReset(from.memberId, this.#link(from.name, to.name).quality.delayMsMin);
+  }
+
   /** All links are whole and as good as the network is. */
   heal(quality: LinkQuality = this.quality): void {
     this.quality = quality;
@@ -96,7 +130,7 @@ export class SimNetwork {
   /** How long something takes; null when it is lost. */
   delayMs(from: string, to: string): number | null {
     const link = this.#link(from, to);
-    if (link.isCut || this.#random.chance(link.quality.loss)) return null;
+    if (!isOpen(link) || this.#random.chance(link.quality.loss)) return null;
     const { delayMsMin, delayMsMean } = link.quality;
     return Math.min(delayMsMin - delayMsMean * Math.log(1 - this.#random.next()), DELAY_MS_MAX);
   }
@@ -131,7 +165,7 @@ export class SimNetwork {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = { quality: this.quality, isCut: false, lastArrivalMs: 0 };
+      link = { quality: this.quality, isCut: false, refusals: 0, lastArrivalMs: 0 };
       this.#links.set(key, link);
     }
     return link;
@@ -143,7 +177,7 @@ export class SimNetwork {
     for (const a of endpoints) {
       for (const b of endpoints) {
         if (a.name >= b.name) continue;
-        if (!this.#link(a.name, b.name).isCut && !this.#link(b.name, a.name).isCut) {
+        if (isOpen(this.#link(a.name, b.name)) && isOpen(this.#link(b.name, a.name))) {
           connected.add(pairOf(a.name, b.name));
         }
       }
@@ -151,15 +185,25 @@ export class SimNetwork {
     for (const pair of [...this.#connectedSince.keys()]) {
       if (connected.has(pair)) continue;
       this.#connectedSince.delete(pair);
-      for (const a of endpoints)
-        for (const b of endpoints) {
-          if (a !== b && pairOf(a.name, b.name) === pair) a.connectionBroke(b.memberId);
-        }
+      for (const [a, b] of endsOf(pair, endpoints)) a.connectionBroke(b.memberId);
     }
     for (const pair of connected) {
-      if (!this.#connectedSince.has(pair)) this.#connectedSince.set(pair, this.world.nowMs);
+      if (this.#connectedSince.has(pair)) continue;
+      this.#connectedSince.set(pair, this.world.nowMs);
+      for (const [a, b] of endsOf(pair, endpoints)) a.connectionOpened(b.memberId);
     }
   }
+}
+
+function isOpen({ isCut, refusals }: Link): boolean {
+  return !isCut && refusals === 0;
+}
+
+/** Returns the two endpoints of a pair in both orders, or nothing if one of them is gone. */
+function endsOf(pair: string, endpoints: readonly SimTransport[]): SimTransport[][] {
+  return endpoints.flatMap((a) =>
+    endpoints.filter((b) => a !== b && pairOf(a.name, b.name) === pair).map((b) => [a, b]),
+  );
 }
 
 function pairOf(a: string, b: string): string {

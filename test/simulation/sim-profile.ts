@@ -47,7 +47,11 @@ export const FAULT_KINDS = [
  */
 export const MACHINE_FAULTS = ["vanish", "succeed"] as const;
 
-export type FaultKind = (typeof FAULT_KINDS)[number] | (typeof MACHINE_FAULTS)[number];
+/** Faults that make members report their leader as down, rightly or wrongly. */
+export const FAILOVER_FAULTS = ["killLeader", "refuseLeader", "refuseLink"] as const;
+
+export type FaultKind =
+  (typeof FAULT_KINDS)[number] | (typeof MACHINE_FAULTS)[number] | (typeof FAILOVER_FAULTS)[number];
 
 export interface Profile {
   readonly name: string;
@@ -97,13 +101,26 @@ const USERS_SHARE = 0.07;
 const ARCHIVE = "archive";
 const ARCHIVE_SHARE = 0.07;
 
+/** Runs with the faults of fast failover, in addition to the others. They are drawn apart too. */
+const FAILOVER = "failover";
+const FAILOVER_SHARE = 0.3;
+
 type Focus = (typeof FOCUSES)[number] | typeof LONG | typeof USERS;
 
 export function profileOf(seed: number, wanted?: string): Profile {
   const random = new SeededRandom(Math.imul(seed, 0xc2b2ae35) ^ 0x27d4eb2f);
   const hasArchive = random.chance(ARCHIVE_SHARE) || wanted === ARCHIVE;
-  const profile = plainProfile(seed, wanted === ARCHIVE ? undefined : wanted);
-  return hasArchive ? withArchive(random, profile) : profile;
+  const plain = plainProfile(seed, wanted === ARCHIVE || wanted === FAILOVER ? undefined : wanted);
+  const profile = hasArchive ? withArchive(random, plain) : plain;
+  const hasFailovers = random.chance(FAILOVER_SHARE) && profile.name !== "calm";
+  return hasFailovers || wanted === FAILOVER ? withFailovers(random, profile) : profile;
+}
+
+function withFailovers(random: SeededRandom, profile: Profile): Profile {
+  if (profile.size === 1) return profile;
+  const faults = { ...profile.faults };
+  for (const kind of FAILOVER_FAULTS) faults[kind] = profile.durationMs / (2 + random.below(8));
+  return { ...profile, faults };
 }
 
 function withArchive(random: SeededRandom, profile: Profile): Profile {

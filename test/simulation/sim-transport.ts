@@ -1,5 +1,7 @@
 /** The simulated PeerTransport of one life of one member. */
+import type { Timer } from "../../src/io/index.ts";
 import {
+  downGraceMs,
   type LeaseSettings,
   leaseObstacle,
   NEVER_MET,
@@ -37,6 +39,8 @@ export class SimTransport implements PeerTransport {
   /** By what each member said when it was last met. */
   readonly #leaseObstacles = new Map<bigint, string | null>();
   readonly #reportedMs = new Map<bigint, number>();
+  /** Timers of the dials that decide whether a member is down. */
+  readonly #outages = new Map<bigint, Timer>();
 
   constructor(
     process: SimProcess,
@@ -111,6 +115,28 @@ export class SimTransport implements PeerTransport {
     if (this.#peers.has(member)) this.#report(member);
   }
 
+  connectionOpened(member: bigint): void {
+    this.#outages.get(member)?.cancel();
+    this.#outages.delete(member);
+    if (this.isUp) this.process.input(1, () => this.events?.connected?.(member));
+  }
+
+  /** The connections to and from a member were reset, and dials to it are refused. */
+  connectionReset(member: bigint, delayMs: number): void {
+    if (!this.isUp || this.leaseSettings === null) return;
+    const { process } = this;
+    const sinceMs = process.monotonicMs() + delayMs;
+    const waitMs = delayMs + downGraceMs(this.leaseSettings.electionTimeoutMs);
+    const report = () => {
+      if (!this.#peers.has(member)) return;
+      const connected = [...this.#peers].filter((each) => this.activeSinceMs(each) <= sinceMs);
+      process.world.note(`down ${member.toString(16)} seen by ${this.name}`);
+      this.events?.down?.(member, connected);
+    };
+    this.#outages.get(member)?.cancel();
+    this.#outages.set(member, process.setTimer(waitMs, report));
+  }
+
   #knows(member: bigint): boolean {
     return this.#peers.has(member) || this.#learned.has(member);
   }
@@ -177,9 +203,15 @@ export class SimTransport implements PeerTransport {
     return known === undefined ? NEVER_MET : known;
   }
 
-  stop(): void {
+  /** Ends like a machine that loses its power: the others see no reset. */
+  vanish(): void {
     this.network.detach(this);
     this.#events = null;
+  }
+
+  stop(): void {
+    this.network.resetConnectionsOf(this);
+    this.vanish();
   }
 
   #report(member: bigint): void {

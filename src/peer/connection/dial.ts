@@ -83,7 +83,7 @@ function connect(
   socket.on("error", (error: NodeJS.ErrnoException) => {
     const isRefusal = !NETWORK_ERRORS.has(error.code ?? "");
     const why = dialErrorText(target.host, error.code ?? "") ?? handshakeErrorText(error);
-    settle(new DialFailure(`dial ${url}: ${why}`, isRefusal));
+    settle(new DialFailure(`dial ${url}: ${why}`, isRefusal, error.code === "ECONNREFUSED"));
   });
   socket.on("close", () => settle(new DialFailure(`dial ${url}: connection closed`, false)));
   if (!target.isTls) socket.on("connect", () => settle(socket));

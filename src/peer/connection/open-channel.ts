@@ -34,10 +34,11 @@ export interface OpenChannel extends AgreedSocket {
  * Why a channel could not be opened:
  *
  *   broken    the network lost or damaged something, so another attempt may succeed at once
- *   refused   nobody listens there, or the other side refused
+ *   closed    the host responded that nothing listens on the port
+ *   refused   the other side rejected this member, or its address cannot be used
  *   removed   a member of the same cluster says that this member was removed from it
  */
-export type FailureKind = "broken" | "refused" | "removed";
+export type FailureKind = "broken" | "closed" | "refused" | "removed";
 
 export class ChannelFailure {
   readonly reason: string;
@@ -63,7 +64,8 @@ export function openChannel(
   let cancelled = false;
   const dialing = dial(url, timeoutMs, (outcome) => {
     if (outcome instanceof DialFailure) {
-      done(new ChannelFailure(outcome.reason, outcome.isRefusal ? "refused" : "broken"));
+      const kind = outcome.isRefusal ? "refused" : "broken";
+      done(new ChannelFailure(outcome.reason, outcome.isPortClosed ? "closed" : kind));
       return;
     }
     socket = outcome;

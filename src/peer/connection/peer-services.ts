@@ -94,6 +94,9 @@ export interface PeerServices {
    * are one report.
    */
   noteUnreachable(member: bigint): void;
+  /** Reports that the member is down, unless its own connection to this member is still open. */
+  noteDown(member: bigint, sinceMs: number): void;
+  noteConnected(member: bigint): void;
   noteRemoved(): void;
 }
 

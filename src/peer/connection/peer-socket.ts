@@ -42,10 +42,13 @@ export class DialFailure {
    * at fault.
    */
   readonly isRefusal: boolean;
+  /** True if the host responded that nothing listens on the port. */
+  readonly isPortClosed: boolean;
 
-  constructor(reason: string, isRefusal: boolean) {
+  constructor(reason: string, isRefusal: boolean, isPortClosed: boolean = false) {
     this.reason = reason;
     this.isRefusal = isRefusal;
+    this.isPortClosed = isPortClosed;
   }
 }
 

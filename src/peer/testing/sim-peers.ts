@@ -83,7 +83,7 @@ export class SimNetwork {
   latencyMs = 1;
   /** Asked for every dial. */
   fate: (url: string) => Fate = () => "open";
-  readonly #sockets: SimSocket[] = [];
+  #connections: { readonly url: string; readonly socket: SimSocket }[] = [];
   readonly dials: { readonly url: string; readonly atMs: number; isCancelled: boolean }[] = [];
 
   readonly dial: Dial = (url, _timeoutMs, done) => {
@@ -93,7 +93,8 @@ export class SimNetwork {
     if (fate !== "hangs") {
       this.clock.setTimer(2 * this.latencyMs, () => {
         if (dial.isCancelled) return;
-        if (fate === "refused") done(new DialFailure(`dial ${url}: connection refused`, true));
+        if (fate === "refused")
+          done(new DialFailure(`dial ${url}: connection refused`, true, true));
         else done(this.#connect(url));
       });
     }
@@ -104,9 +105,11 @@ export class SimNetwork {
     };
   };
 
-  /** Every open connection ends, as if the network had reset it. */
-  breakConnections(): void {
-    for (const socket of this.#sockets.splice(0)) socket.reset();
+  /** Resets the open connections that were dialed to these URLs, or all of them. */
+  breakConnections(...urls: string[]): void {
+    const broken = this.#connections.filter(({ url }) => urls.length === 0 || urls.includes(url));
+    this.#connections = this.#connections.filter((each) => !broken.includes(each));
+    for (const { socket } of broken) socket.reset();
   }
 
   /** Runs everything that is due within this time. */
@@ -131,7 +134,7 @@ export class SimNetwork {
   #connect(url: string): SimSocket {
     const after = (fire: () => void) => void this.clock.setTimer(this.latencyMs, fire);
     const [near, far] = SimSocket.pair(after);
-    this.#sockets.push(near);
+    this.#connections.push({ url, socket: near });
     let head = "";
     let isAccepted = false;
     far.on("data", (chunk: Uint8Array) => {
@@ -159,6 +162,8 @@ export class SimPeer {
   readonly transport: SocketPeerTransport;
   readonly log = new RecordingLogger();
   removals = 0;
+  readonly downs: { readonly member: bigint; readonly connected: readonly bigint[] }[] = [];
+  readonly connects: bigint[] = [];
 
   constructor(
     network: SimNetwork,
@@ -183,6 +188,8 @@ export class SimPeer {
     this.transport.start({
       receive() {},
       unreachable() {},
+      down: (member, connected) => void this.downs.push({ member, connected }),
+      connected: (member) => void this.connects.push(member),
       beginSnapshot: () => null,
       request: (_from, _name, body, respond) => respond({ status: 0, body }),
       removed: () => void this.removals++,

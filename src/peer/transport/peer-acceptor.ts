@@ -126,7 +126,7 @@ export class PeerAcceptor implements ChannelOwner {
   }
 
   has(member: bigint): boolean {
-    return this.#channels.has(member);
+    return this.#channels.has(member) || this.#unchosen.has(member);
   }
 
   check(): void {
@@ -190,7 +190,7 @@ export class PeerAcceptor implements ChannelOwner {
     const { member } = channel;
     this.#forgetUnchosen(channel);
     if (this.#channels.get(member) === channel) this.#channels.delete(member);
-    if (!this.#channels.has(member) && !this.#unchosen.has(member)) this.#host.left(member);
+    if (!this.has(member)) this.#host.left(member);
   }
 
   #forgetUnchosen(channel: IncomingChannel): void {

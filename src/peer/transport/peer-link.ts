@@ -22,6 +22,7 @@ import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { PeerAnswer } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
 import { type LeaseSettings, leaseObstacle, NEVER_MET } from "../wire/lease-settings.ts";
+import { Outage } from "./outage.ts";
 
 /** Most different reasons that are logged until the member is connected again. */
 const LOGGED_REASONS_MAX = 8;
@@ -46,6 +47,9 @@ export class PeerLink implements ConnectionOwner {
   #connection: PeerConnection | null = null;
   #dialing: ChannelRace | null = null;
   #timer: Timer | null = null;
+  /** Begins when a connection to or from the member is lost, and ends when this link reconnects. */
+  #outage: Outage | null = null;
+  #dialedMs = Number.NEGATIVE_INFINITY;
   #isEnded = false;
   #activeSinceMs = Number.NaN;
   #roundTripMs = Number.NaN;
@@ -105,6 +109,13 @@ export class PeerLink implements ConnectionOwner {
   reachable(): void {
     this.#dialing?.hurry();
     this.connect();
+  }
+
+  /** The member's own connection to this one has ended. */
+  incomingLost(): void {
+    if (this.#connection !== null) return;
+    this.#beginOutage();
+    if (this.#dialing === null) this.#retryLater("broken");
   }
 
   /** Dials now, unless the member is connected or being dialed. */
@@ -204,6 +215,7 @@ export class PeerLink implements ConnectionOwner {
       error: reason,
     });
     this.#services.noteUnreachable(this.member);
+    this.#beginOutage();
     this.requests.failAll();
     // A connection that lasted is dialed again at once. One that keeps breaking is not.
     if (lastedMs >= limits.backoffMsMax) {
@@ -212,8 +224,14 @@ export class PeerLink implements ConnectionOwner {
     } else this.#retryLater("broken");
   }
 
+  #beginOutage(): void {
+    const { options, leaseSettings } = this.#services;
+    this.#outage = new Outage(options.clock.monotonicMs(), leaseSettings.electionTimeoutMs);
+  }
+
   #dial(): void {
     if (this.#urls.length === 0) return;
+    this.#dialedMs = this.#services.options.clock.monotonicMs();
     const target = {
       member: this.member,
       channel: "messages" as const,
@@ -230,6 +248,7 @@ export class PeerLink implements ConnectionOwner {
   #opened(channel: WonChannel): void {
     const { head, serverVersion, lease, url } = channel;
     this.noteLease(lease);
+    this.#outage = null;
     this.#loggedReasons.clear();
     this.#countedBytes = { sent: 0, received: 0 };
     this.#activeSinceMs = this.#services.options.clock.monotonicMs();
@@ -245,6 +264,7 @@ export class PeerLink implements ConnectionOwner {
       "local-member-id": this.#services.memberId.toString(16),
       "remote-peer-id": this.member.toString(16),
     });
+    this.#services.noteConnected(this.member);
     connection.ping(this.#activeSinceMs);
     connection.receive(head);
   }
@@ -262,13 +282,19 @@ export class PeerLink implements ConnectionOwner {
     this.#urlIndex++;
     this.#retryLater(failure.kind);
     if (failure.kind === "removed") this.#services.noteRemoved();
+    if (this.#outage?.confirms(failure.kind, this.#dialedMs, this.#urls.length)) {
+      this.#services.noteDown(this.member, this.#outage.sinceMs);
+    }
   }
 
   #retryLater(kind: FailureKind): void {
     if (this.#isEnded) return;
-    const pauseMs = this.#backoff.nextMs(backoffMsMaxAfter(kind, this.#services.options.limits));
+    const { clock, limits } = this.#services.options;
+    const pauseMs =
+      this.#outage?.redialDelayMs(kind, this.#dialedMs, clock.monotonicMs()) ??
+      this.#backoff.nextMs(backoffMsMaxAfter(kind, limits));
     this.#timer?.cancel();
-    this.#timer = this.#services.options.clock.setTimer(pauseMs, () => this.connect());
+    this.#timer = clock.setTimer(pauseMs, () => this.connect());
   }
 
   #count(): void {

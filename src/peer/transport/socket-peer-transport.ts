@@ -272,6 +272,22 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     });
   }
 
+  noteDown(member: bigint, sinceMs: number): void {
+    if (this.#acceptor.has(member)) return;
+    const connected = this.#table
+      .all()
+      .filter((link) => link.activeSinceMs <= sinceMs)
+      .map((link) => link.member);
+    this.options.logger.info("peer is down: its connections closed and its port refuses new ones", {
+      "peer-id": member.toString(16),
+    });
+    this.#events?.down?.(member, connected);
+  }
+
+  noteConnected(member: bigint): void {
+    this.#soon(() => this.#events?.connected?.(member));
+  }
+
   noteRemoved(): void {
     if (this.#wasToldRemoved) return;
     this.#wasToldRemoved = true;
@@ -292,6 +308,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
   left(member: bigint): void {
     const link = this.#table.forgetLearned(member);
     if (link !== null) this.#drop(link);
+    else this.#table.get(member)?.incomingLost();
   }
 
   countersOf(member: bigint): PeerCounters {

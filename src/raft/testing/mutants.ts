@@ -11,6 +11,24 @@ const TEST_SECONDS_MAX = 120;
 
 const mutants: readonly Mutant[] = [
   {
+    name: "a failover does not wait for the old leader's lease",
+    file: "failover.ts",
+    from: "if (!core.isBoundToLeader()) campaignIfAllowed",
+    to: "campaignIfAllowed",
+  },
+  {
+    name: "a failover does not wait for all connected voters",
+    file: "election.ts",
+    from: "if (core.failoverVoters?.some((voter) => !role.votes.has(voter))) return;",
+    to: "",
+  },
+  {
+    name: "a failover counts old pre-votes",
+    file: "failover.ts",
+    from: "role.votes.clear();",
+    to: "",
+  },
+  {
     name: "a candidate counts its own vote before it is on disk",
     file: "election.ts",
     from: `  core.hold({ kind: "vote-response", from: id, to: id, term, granted: true, ...mark });`,

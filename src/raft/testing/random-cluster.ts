@@ -219,6 +219,7 @@ export class RandomCluster {
     const dice = random.below(100);
     if (dice < 25) {
       if (member.isUp) member.crash();
+      if (random.chance(0.5)) this.#reportDown(member.id);
     } else if (dice < 35) {
       member.isPaused = member.isUp;
     } else if (dice < 55) {
@@ -232,15 +233,27 @@ export class RandomCluster {
       member.compact(random.pick([0, 3, 100]));
     } else if (dice < 90) {
       this.#changeMembers(member);
-    } else if (dice < 96) {
+    } else if (dice < 95) {
       this.#tickIfDue(member);
       member.raft.transferLeadership(random.pick([...this.members.keys()]));
+    } else if (dice < 97) {
+      this.#reportDown(member.raft.leader);
     } else if (dice < 98) {
       this.#tickIfDue(member);
       member.raft.forgetLeader();
     } else {
       this.#tickIfDue(member);
       member.raft.campaign();
+    }
+  }
+
+  /** Tells most members that one is down, whether or not that is true. */
+  #reportDown(down: bigint): void {
+    const connected = [...this.members.keys()].filter(() => this.#random.chance(0.9));
+    for (const member of this.members.values()) {
+      if (!member.isUp || member.isPaused || this.#random.chance(0.2)) continue;
+      this.#tickIfDue(member);
+      member.raft.reportDown(down, connected);
     }
   }
 

@@ -26,6 +26,7 @@ import { RaftLoop } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import { KnownCommands } from "../requests/known-commands.ts";
+import { OrphanedProposals } from "../requests/orphaned-proposals.ts";
 import { PeerRequests } from "../requests/peer-requests.ts";
 import { ProposalQueue } from "../requests/proposal-queue.ts";
 import { Proposer } from "../requests/proposer.ts";
@@ -45,6 +46,9 @@ import type { PartList } from "./part-list.ts";
  * continues meanwhile.
  */
 const RESERVED_SEGMENTS = 1;
+
+/** Heartbeat intervals for which proposals that were sent to a dead leader wait for the next one. */
+const ORPHAN_WAIT_HEARTBEATS = 2;
 
 /** Events of a running member. Its parts report them, and `member.ts` decides what follows. */
 export interface MemberEvents {
@@ -154,6 +158,15 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   );
   parts.add({ stop: () => queue.failAll(errStopped) });
   corruption.onCorruption((error) => queue.failAll(error));
+  const orphans = new OrphanedProposals({
+    node,
+    queue,
+    clock,
+    unsent: () => loop.unsentProposals(),
+    database,
+    waitMs: ORPHAN_WAIT_HEARTBEATS * options.heartbeatIntervalMs,
+  });
+  parts.add(orphans);
   const fence = new Fence();
   const reads = new Reads({
     fence,
@@ -268,6 +281,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     },
     onApplied: () => {
       memory.note();
+      orphans.onApplied();
       events.applied();
     },
     onPaused: () => committer.spillIfNeeded(),
@@ -314,6 +328,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     peerRequests,
     access,
     queue,
+    orphans,
     reads,
     snapshotSender,
     logReaders,

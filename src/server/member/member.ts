@@ -105,6 +105,14 @@ export class Member {
           if (this.#takesPart) parts.loop.receive(messages);
         },
         unreachable: (member) => parts.node.raft.reportUnreachable(member),
+        down: (member, connected) => {
+          if (!this.#takesPart) return;
+          parts.orphans.memberDown(member);
+          parts.loop.memberDown(member, connected);
+        },
+        connected: (member) => {
+          if (this.#takesPart) parts.loop.memberConnected(member);
+        },
         beginSnapshot: (transfer) =>
           this.#takesPart ? parts.snapshotReceiver.begin(transfer) : null,
         request: (from, request, body, respond) =>

@@ -116,12 +116,16 @@ export class LogMembershipProposer implements MembershipProposer {
   }
 
   #attempt(entry: MembershipEntry, data: Uint8Array, isWaiting: () => boolean): void {
-    if (!isWaiting()) return;
     const { raft, transport, clock, queue, timeoutMs } = this.#parts;
+    queue.retrying.delete(entry.requestId);
+    if (!isWaiting()) return;
     const settle = (outcome: Outcome): void => {
       if (outcome === "taken") return;
       if (outcome instanceof EtcdError) queue.take(entry.requestId)?.fail(outcome);
-      else clock.setTimer(RETRY_MS, () => this.#attempt(entry, data, isWaiting));
+      else {
+        queue.retrying.add(entry.requestId);
+        clock.setTimer(RETRY_MS, () => this.#attempt(entry, data, isWaiting));
+      }
     };
     const leader = raft.leader();
     if (raft.isLeader()) settle(this.#proposeHere(entry, data));

@@ -31,6 +31,10 @@ export class HeldProposals {
     return this.#held.length;
   }
 
+  get proposals(): readonly HeldProposal[] {
+    return this.#held;
+  }
+
   /** Holds a proposal. Returns false if there is no room. */
   add(kind: number, data: Uint8Array): boolean {
     if (this.#isFull() && this.#held[0]!.untilMs <= this.#clock.monotonicMs()) this.#dropOverdue();

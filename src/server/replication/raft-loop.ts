@@ -236,6 +236,24 @@ export class RaftLoop {
     this.#turn();
   }
 
+  /** Tells raft that a member is down. Due ticks come first, as for messages. */
+  memberDown(member: bigint, connected: readonly bigint[]): void {
+    this.#ticker.catchUp();
+    this.#options.node.reportDown(member, connected);
+    this.#turn();
+  }
+
+  /** Tells raft of a new connection, and sends the proposals that were waiting for it. */
+  memberConnected(member: bigint): void {
+    this.#options.node.raft.reportConnected(member);
+    this.wake();
+  }
+
+  /** Returns the proposals that wait for a leader and have not been sent to any. */
+  unsentProposals(): readonly Proposal[] {
+    return this.#held.proposals;
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#ticker.stop();
@@ -340,13 +358,28 @@ export class RaftLoop {
   #send(messages: readonly Message[]): void {
     const { transport, sendSnapshot } = this.#options;
     chargeAppends(messages);
-    if (messages.every(isNoSnapshot)) {
+    if (messages.every(this.#isSendable)) {
       transport.send(messages);
       return;
     }
-    transport.send(messages.filter(isNoSnapshot));
-    for (const message of messages) if (message.kind === "snapshot") sendSnapshot(message);
+    const others = messages.filter((message) => !this.#isSendable(message));
+    transport.send(messages.filter(this.#isSendable));
+    for (const message of others) {
+      if (message.kind === "snapshot") sendSnapshot(message);
+      if (message.kind !== "propose") continue;
+      for (const { kind, data } of message.proposals) this.#held.add(kind, data);
+    }
   }
+
+  /**
+   * Returns false for snapshots, which have their own channel, and for this member's proposals if
+   * the connection to the leader was lost after they were made. Those are held instead of dropped.
+   */
+  readonly #isSendable = (message: Message): boolean => {
+    if (message.kind !== "propose") return message.kind !== "snapshot";
+    const { node, transport } = this.#options;
+    return message.from !== node.memberId || !Number.isNaN(transport.activeSinceMs(message.to));
+  };
 
   #sync({ sequence, snapshot }: RaftReady): void {
     const { clock, wal } = this.#options;
@@ -412,8 +445,4 @@ function chargeAppends(messages: readonly Message[]): void {
     const message = messages[i]!;
     if (message.kind === "append") budget.spendItem(entriesBytes(message.entries));
   }
-}
-
-function isNoSnapshot(message: Message): boolean {
-  return message.kind !== "snapshot";
 }

@@ -100,6 +100,19 @@ export class RaftNode implements NodeView {
     this.#listeners.push(listener);
   }
 
+  /** Tells raft that a member is down, and logs it if a fast failover begins. */
+  reportDown(member: bigint, connected: readonly bigint[]): void {
+    const { raft } = this;
+    const { leader } = raft;
+    raft.reportDown(member, connected);
+    if (raft.leader === leader) return;
+    this.#logger.warn("the leader is down; starting a fast failover", {
+      "local-member-id": this.memberId,
+      term: raft.term,
+      "old-leader": hexId(leader),
+    });
+  }
+
   /** Tells raft that everything up to `index` is applied. */
   applied(index: number): void {
     this.raft.applied(index);

@@ -59,6 +59,8 @@ export class ProposalQueue {
   #next = 0;
   #size = 0;
   #timer: Timer | null = null;
+  /** Ids of requests that no leader has accepted, and that their proposer is about to retry. */
+  readonly retrying = new Set<number>();
   failedCount = 0;
   /** Start time of the waiter that was taken last. */
   takenSinceMs = 0;
@@ -107,6 +109,23 @@ export class ProposalQueue {
     this.#size--;
     if (distance === this.#oldest) this.#skipTaken();
     return waiter;
+  }
+
+  /** Returns the ids of all waiting requests, oldest first. */
+  waitingIds(): number[] {
+    const ids: number[] = [];
+    for (let distance = this.#oldest; distance < this.#next; distance++) {
+      if (this.#waiters[this.#slotOf(distance)] !== null) ids.push(this.#firstId + distance);
+    }
+    return ids;
+  }
+
+  /** Fails a request if it is still waiting. */
+  fail(id: number, error: EtcdError): void {
+    const waiter = this.take(id);
+    if (waiter === undefined) return;
+    this.failedCount++;
+    waiter.fail(error);
   }
 
   failAll(error: EtcdError): void {
@@ -168,9 +187,7 @@ export class ProposalQueue {
     while (this.#size > 0) {
       const slot = this.#slotOf(this.#oldest);
       if (this.#sinceMs[slot]! > before) break;
-      this.failedCount++;
-      const error = this.#timeoutError(this.#sinceMs[slot]!);
-      this.take(this.#firstId + this.#oldest)!.fail(error);
+      this.fail(this.#firstId + this.#oldest, this.#timeoutError(this.#sinceMs[slot]!));
     }
   }
 }

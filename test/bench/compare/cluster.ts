@@ -119,6 +119,11 @@ export class Cluster {
     return { endpoints: [this.url], tls, token: null, dialTimeoutMs: 30_000 };
   }
 
+  /** Position of the leader in `urls` and `pids`. */
+  get leader(): number {
+    return this.#leader;
+  }
+
   /** Client URLs of all members. */
   get urls(): string[] {
     const scheme = this.certificates === null ? "http" : "https";
@@ -154,7 +159,7 @@ export class Cluster {
     this.#children[at]!.kill("SIGKILL");
     await this.#children[at]!.exited;
     this.#children[at] = this.#launchers[at]!();
-    await this.#findLeader();
+    await this.findLeader();
   }
 
   async stop(): Promise<void> {
@@ -182,7 +187,7 @@ export class Cluster {
       this.#launchers.push(() => spawnChild([...serverCommand(this.kind), ...flags], log));
       this.#children.push(this.#launchers[at]!());
     }
-    await this.#findLeader();
+    await this.findLeader();
   }
 
   #secureFlags(): string[] {
@@ -195,7 +200,7 @@ export class Cluster {
   }
 
   /** Waits until every member serves and one of them leads. */
-  async #findLeader(): Promise<void> {
+  async findLeader(): Promise<void> {
     const endMs = performance.now() + START_LIMIT_MS;
     const scheme = this.certificates === null ? "http" : "https";
     while (performance.now() < endMs) {
