@@ -80,7 +80,10 @@ for (const [at, seed] of [13, 27, 147, 112, 234, 39, 66].entries()) {
 
 test("users see and write only what they may, while their permissions and passwords change", () => {
   const judged = { read: 0, write: 0, accepted: 0, refused: 0 };
-  forEachSeed(USER_RUNS, (seed) => {
+  // Many runs check few requests, so further seeds are tried until enough have been checked.
+  let runCount = 0;
+  forEachSeed(USER_RUNS + 20, (seed) => {
+    if (runCount++ >= USER_RUNS && Math.min(judged.read, judged.write) > 100) return;
     const { violations, judgedKeys, judgedLogins } = runSeed({ seed, focus: "users" });
     expect(violations).toEqual([]);
     judged.read += judgedKeys.read;
