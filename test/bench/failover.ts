@@ -49,11 +49,11 @@ if (setups.length === 0) throw new Error(`there is no setup named "${flags.only}
 for (const setup of setups) {
   const medians = { etcd: Number.NaN, cairn: Number.NaN };
   for (const side of sides) {
-    const times = await measure(side, setup);
+    const { times, elections } = await measure(side, setup);
     medians[side] = percentile(times, 0.5);
     const all = times.toSorted((a, b) => a - b).map(Math.round);
     console.log(
-      `${setup.name}, ${side}: median ${Math.round(medians[side])} ms of ${all.join(" ")}`,
+      `${setup.name}, ${side}: median ${Math.round(medians[side])} ms of ${all.join(" ")}, ${elections} elections`,
     );
   }
   const ratio = medians.etcd / medians.cairn;
@@ -61,21 +61,26 @@ for (const setup of setups) {
   if (ratio < Number(flags.need)) process.exitCode = 1;
 }
 
-async function measure(kind: MemberKind, setup: (typeof SETUPS)[number]): Promise<number[]> {
+async function measure(kind: MemberKind, setup: (typeof SETUPS)[number]) {
   const directory = mkdtempSync(join(tmpdir(), "cairn-failover-"));
   let cluster: Cluster | null = null;
   try {
     const certificates = setup.isSecure ? await writeCertificates(directory) : null;
     cluster = await Cluster.start(kind, setup.members, directory, certificates);
     const times: number[] = [];
+    const firstTerm = await termOf(cluster);
     for (let round = 0; round < Number(flags.rounds); round++) {
       times.push(await killLeader(cluster, setup.hasLoad));
     }
-    return times;
+    return { times, elections: (await termOf(cluster)) - firstTerm };
   } finally {
     await cluster?.stop();
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+async function termOf(cluster: Cluster): Promise<number> {
+  return Number((await cluster.post("/v3/maintenance/status", {})).raftTerm);
 }
 
 /** Returns the time until the next write, and leaves the cluster complete again. */
