@@ -81,7 +81,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "a member receives messages but cannot send any",
       report({ isCutOff: true }),
-      [["leader", /m3 cannot serve writes/, /reject a certificate/]],
+      [["leader", /m3 cannot serve writes/, /rejected peer certificates/]],
     ],
     [
       "a revocation list is overdue",

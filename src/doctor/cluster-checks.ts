@@ -180,21 +180,20 @@ const size: ClusterCheck = {
   },
 };
 
-const CHECK_PEER_CONNECTIONS =
-  `${CHECK_PEER_URLS}. If they reject a certificate, ` +
-  'their logs say "rejected connection on peer endpoint" or "failed to reach peer".';
+export function cutOffFinding(subject: string): Finding {
+  const what = `${subject} cannot serve writes or linearizable reads, although it knows a leader.`;
+  const remedy = `Look for rejected peer certificates in the members' logs. ${CHECK_PEER_URLS}`;
+  return { severity: "fault", what, remedy };
+}
 
 const leader = each("leader", "Does every member reach a leader?", (report, name, facts) => {
-  const remedy = CHECK_PEER_CONNECTIONS;
   if (report.leader === 0n) {
-    return { severity: "fault", what: `${name} knows no leader, so it serves no writes.`, remedy };
+    return { ...cutOffFinding(name), what: `${name} knows no leader, so it serves no writes.` };
   }
   // A leader that is down and a lost quorum have findings of their own.
   const isExplained =
     facts.downIds?.includes(report.leader) || runningVoterCount(facts) < quorumSize(facts);
-  if (!report.isCutOff || isExplained) return null;
-  const what = `${name} cannot serve writes or linearizable reads, although it knows a leader.`;
-  return { severity: "fault", what, remedy };
+  return report.isCutOff && !isExplained ? cutOffFinding(name) : null;
 });
 
 const lag = each("lag", "Is every member up to date?", ({ appliedIndex }, name, facts) => {

@@ -1,5 +1,6 @@
 export {
   CLUSTER_CHECKS,
+  cutOffFinding,
   isSpaceScarce,
   lostQuorumFinding,
   noLeaderFinding,

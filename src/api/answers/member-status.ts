@@ -6,6 +6,9 @@ export const memberStatus = z.strictObject({
   memberId: z.string(),
   name: z.string(),
   hasLeader: z.boolean(),
+  isCutOff: z
+    .boolean()
+    .check(z.describe("Whether this member knows a leader but has no connection to it.")),
   isLearner: z.boolean(),
   voters: z.int(),
   connectedVoters: z

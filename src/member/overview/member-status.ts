@@ -5,6 +5,13 @@ import { hexId, type Member } from "../../cluster/index.ts";
 import type { TopCaller } from "../../http/index.ts";
 import type { EdgeParts } from "../edge-parts.ts";
 
+/** Returns whether this member knows a leader to which it cannot send requests. */
+export function isCutOff({ member, transport }: Pick<EdgeParts, "member" | "transport">): boolean {
+  const leader = member.state.node.leader();
+  if (leader === 0n || leader === member.memberId) return false;
+  return Number.isNaN(transport.activeSinceMs(leader));
+}
+
 export function readMemberStatus(
   { member, config, transport }: EdgeParts,
   { context }: TopCaller,
@@ -23,6 +30,7 @@ export function readMemberStatus(
     memberId: hexId(memberId),
     name: config.name,
     hasLeader: api.health.hasLeader(),
+    isCutOff: isCutOff({ member, transport }),
     isLearner: member.followsEtcd || api.health.isLearner(),
     voters: voters.length,
     connectedVoters: voters.filter(isConnected).length,

@@ -8,6 +8,7 @@ import type { EdgeParts } from "../edge-parts.ts";
 import { peerSamples } from "../peer-samples.ts";
 import { expiriesOf } from "../prepare-tls.ts";
 import type { MemberAnswer } from "./member-answer.ts";
+import { isCutOff } from "./member-status.ts";
 
 function archiveReportOf(archive: ArchiveState): ArchiveReport {
   const proof = archive.proof();
@@ -31,9 +32,6 @@ export function ownAnswer(
   const trips = peerSamples(transport).map(({ roundTripSeconds: { bounds, counts } }) =>
     quantileOf(bounds, counts, 0.5),
   );
-  const { node } = member.state;
-  const leader = node.leader();
-  const isFollower = leader !== 0n && leader !== node.memberId;
   const wallMs = clock.wallMs();
   return {
     wallMs,
@@ -43,8 +41,8 @@ export function ownAnswer(
     load: member.load(),
     report: {
       version: CAIRN_VERSION,
-      leader,
-      isCutOff: isFollower && Number.isNaN(transport.activeSinceMs(leader)),
+      leader: member.state.node.leader(),
+      isCutOff: isCutOff({ member, transport }),
       appliedIndex: sample.proposalsAppliedIndex,
       inUseBytes: sample.databaseBytesInUse,
       quotaBytes: Number.isFinite(sample.quotaBytes) ? sample.quotaBytes : 0,

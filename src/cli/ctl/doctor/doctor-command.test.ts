@@ -74,6 +74,11 @@ async function doctorWithPage(path, page, onRequest, flags = []) {
 
 test.each([
   ["/status", '{"hasLeader":false,"voters":3,"connectedVoters":1}', "lost quorum"],
+  [
+    "/status",
+    '{"hasLeader":true,"isCutOff":true,"isLearner":false,"voters":3,"connectedVoters":1}',
+    "although it knows a leader",
+  ],
   ["/metrics", "etcd_server_has_leader 0", "has no leader"],
 ])("a login that fails without a quorum is explained by %s", async (path, page, expected) => {
   const timeOut = (_name, _request, call) => call.finish(GrpcCode.DeadlineExceeded, "timed out");

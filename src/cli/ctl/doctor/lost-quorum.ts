@@ -1,6 +1,11 @@
 /** Recognizes a lost quorum without a login, which itself needs a quorum. */
 import type { MemberStatus } from "../../../api/answers/index.ts";
-import { lostQuorumFinding, type NamedFinding, noLeaderFinding } from "../../../doctor/index.ts";
+import {
+  cutOffFinding,
+  lostQuorumFinding,
+  type NamedFinding,
+  noLeaderFinding,
+} from "../../../doctor/index.ts";
 import { memberPage } from "../member-page.ts";
 import type { Session } from "../session.ts";
 import { MetricsPage } from "./metrics-page.ts";
@@ -14,7 +19,12 @@ export async function quorumFinding(session: Session): Promise<NamedFinding | nu
   return findings.includes(null) ? null : (findings[0] ?? null);
 }
 
-function findingOf({ hasLeader, voters, connectedVoters = 0 }: View): NamedFinding | null {
+function findingOf(view: View): NamedFinding | null {
+  const { hasLeader, voters, connectedVoters = 0 } = view;
+  // A voter forgets a leader that has gone silent, so one that knows a leader is no evidence of a lost quorum.
+  if (hasLeader && view.isLearner === false) {
+    return view.isCutOff ? { check: "leader", ...cutOffFinding("The member that answered") } : null;
+  }
   if (voters !== undefined && 2 * connectedVoters <= voters) {
     return { check: "quorum", ...lostQuorumFinding(connectedVoters, voters) };
   }

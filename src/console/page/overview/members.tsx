@@ -29,10 +29,11 @@ function roleOf({ isReachable, isLeader, isLearner }: Member, hasLeader: boolean
   return hasLeader ? "follower" : "no leader";
 }
 
-/** Without a leader, the latest entries may be on members that cannot be reached. */
-function lagText(lag: number, hasLeader: boolean): string {
+/** Without a reachable leader, the latest entries may be on members that cannot be reached. */
+function lagText(lag: number, { members }: Cluster): string {
   if (lag >= 1) return `${countText(lag)} changes behind`;
-  return hasLeader ? "up to date" : "possibly out of date";
+  const seesLeader = members.some(({ isLeader, isReachable }) => isLeader && isReachable);
+  return seesLeader ? "up to date" : "possibly out of date";
 }
 
 function Card({ member, cluster }: { readonly member: Member; readonly cluster: Cluster }) {
@@ -66,7 +67,7 @@ function Card({ member, cluster }: { readonly member: Member; readonly cluster: 
         {version !== undefined && <dt>Version</dt>}
         {version !== undefined && <dd>{version}</dd>}
         {lag !== undefined && <dt>State</dt>}
-        {lag !== undefined && <dd>{lagText(lag, hasLeader)}</dd>}
+        {lag !== undefined && <dd>{lagText(lag, cluster)}</dd>}
         {load !== undefined && <dt>Disk sync</dt>}
         {load !== undefined && <dd>{millisecondsText(load.diskSyncP99Ms)}</dd>}
         {dbInUseBytes !== undefined && <dt>Data</dt>}

@@ -44,7 +44,7 @@ export function pollStatus(): void {
  */
 function needsSerializableReads({ status, state }: Connection): boolean {
   if (state === "unreachable") return true;
-  return status !== undefined && (!status.hasLeader || status.isLearner);
+  return status !== undefined && (!status.hasLeader || status.isCutOff || status.isLearner);
 }
 
 async function readConnection(): Promise<Connection> {

@@ -35,6 +35,12 @@ export function outageOf(status: MemberStatus): Outage | null {
       cause: `It reaches ${connected}. During a leader election, this lasts a few seconds.`,
     };
   }
+  if (status.isCutOff) {
+    return {
+      consequence: `Writes fail: ${name} cannot reach the leader.`,
+      cause: `It reaches ${connected}, including itself. The rest of the cluster may still be working.`,
+    };
+  }
   if (alarms.includes("CORRUPT")) {
     return {
       consequence: "Requests are rejected: the cluster has detected data corruption.",
