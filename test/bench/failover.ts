@@ -4,8 +4,8 @@
  *
  *   bun test/bench/failover.ts [--rounds 9] [--only "five members"] [--side cairn] [--need 8]
  *
- * One client writes to a surviving member through the JSON gateway. It gives each attempt 100 ms and
- * retries after 5 ms. Under load, 64 other clients write through all members as fast as they can.
+ * One client sends a put to a follower every 5 ms, and the first one that is sent after the kill and
+ * succeeds ends the measurement. Under load, 64 other clients write through all members.
  * With --need, the exit code is 1 if etcd's median is not that many times cairn's in every setup.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,24 +14,25 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { connectTo } from "../../src/cli/bench/load/connection-set.ts";
 import { LoadRun } from "../../src/cli/bench/load/load-run.ts";
+import { Client } from "../../src/client/index.ts";
 import { BunClock } from "../../src/io/bun/index.ts";
-import { percentile } from "../cluster/write-probe.ts";
+import { percentile, WriteProbe } from "../cluster/write-probe.ts";
 import type { MemberKind } from "../reference-etcd.ts";
 import { Cluster, writeCertificates } from "./compare/cluster.ts";
+import { VALUE } from "./compare/load.ts";
 import { LOADS } from "./compare/workloads.ts";
 
-const ATTEMPT_MS = 100;
-const RETRY_MS = 5;
+const PROBE_INTERVAL_MS = 5;
 const LIMIT_MS = 30_000;
 const SETTLE_MS = 1500;
 const HEARTBEAT_MS = 100;
 
 const SETUPS = [
-  { name: "three members", members: 3, isSecure: false, hasLoad: false },
-  { name: "five members", members: 5, isSecure: false, hasLoad: false },
-  { name: "three members, TLS", members: 3, isSecure: true, hasLoad: false },
-  { name: "three members, load", members: 3, isSecure: false, hasLoad: true },
-  { name: "five members, TLS, load", members: 5, isSecure: true, hasLoad: true },
+  { name: "three members", members: 3, isSecure: false, putsPerSecond: 0 },
+  { name: "five members", members: 5, isSecure: false, putsPerSecond: 0 },
+  { name: "three members, TLS", members: 3, isSecure: true, putsPerSecond: 0 },
+  { name: "three members, full load", members: 3, isSecure: false, putsPerSecond: Infinity },
+  { name: "five members, TLS, 500 puts/s", members: 5, isSecure: true, putsPerSecond: 500 },
 ];
 
 const { values: flags } = parseArgs({
@@ -52,9 +53,8 @@ for (const setup of setups) {
     const { times, elections } = await measure(side, setup);
     medians[side] = percentile(times, 0.5);
     const all = times.toSorted((a, b) => a - b).map(Math.round);
-    console.log(
-      `${setup.name}, ${side}: median ${Math.round(medians[side])} ms of ${all.join(" ")}, ${elections} elections`,
-    );
+    const median = `median ${Math.round(medians[side])} ms of ${all.join(" ")}`;
+    console.log(`${setup.name}, ${side}: ${median}, ${elections} elections`);
   }
   const ratio = medians.etcd / medians.cairn;
   if (!Number.isNaN(ratio)) console.log(`${setup.name}: ${ratio.toFixed(1)} times sooner`);
@@ -70,7 +70,7 @@ async function measure(kind: MemberKind, setup: (typeof SETUPS)[number]) {
     const times: number[] = [];
     const firstTerm = await termOf(cluster);
     for (let round = 0; round < Number(flags.rounds); round++) {
-      times.push(await killLeader(cluster, setup.hasLoad));
+      times.push(await killLeader(cluster, setup.putsPerSecond));
     }
     return { times, elections: (await termOf(cluster)) - firstTerm };
   } finally {
@@ -84,41 +84,34 @@ async function termOf(cluster: Cluster): Promise<number> {
 }
 
 /** Returns the time until the next write, and leaves the cluster complete again. */
-async function killLeader(cluster: Cluster, hasLoad: boolean): Promise<number> {
-  for (const url of cluster.urls) await writeTo(cluster, url);
-  const load = hasLoad ? newLoad(cluster) : null;
+async function killLeader(cluster: Cluster, putsPerSecond: number): Promise<number> {
+  await cluster.findLeader();
+  const { leader, urls, pids, target } = cluster;
+  const endpoints = [urls[(leader + 1) % urls.length]!];
+  const client = new Client({ clock: new BunClock(), endpoints, tls: target.tls });
+  const probe = new WriteProbe(PROBE_INTERVAL_MS, (key) =>
+    client.kv.put({ key: Buffer.from(key), value: VALUE }).then(() => null, String),
+  );
+  const load = putsPerSecond > 0 ? newLoad(cluster, putsPerSecond) : null;
   const loadEnded = load?.run();
+  probe.start();
   // The random part spreads the kills over the time between two heartbeats.
   await Bun.sleep(SETTLE_MS + Math.random() * HEARTBEAT_MS);
-  await cluster.findLeader();
-  const { leader, urls, pids } = cluster;
-  const killedMs = performance.now();
   process.kill(pids[leader]!, "SIGKILL");
-  await writeTo(cluster, urls[(leader + 1) % urls.length]!);
-  const tookMs = performance.now() - killedMs;
+  const killedMs = performance.now();
+  const writtenMs = await probe.firstAcknowledged(killedMs, LIMIT_MS);
+  probe.stop();
   load?.stop();
+  client.close();
   await loadEnded;
+  if (writtenMs === null) throw new Error(`no write succeeded within ${LIMIT_MS} ms`);
   await cluster.restart(leader);
-  return tookMs;
+  return writtenMs - killedMs;
 }
 
-function newLoad(cluster: Cluster): LoadRun {
+function newLoad(cluster: Cluster, putsPerSecond: number): LoadRun {
+  const ratePerSecond = Number.isFinite(putsPerSecond) ? putsPerSecond : 0;
   const plan = { clients: 64, connections: 8, total: Infinity, durationMs: LIMIT_MS };
   const connect = connectTo({ ...cluster.target, endpoints: cluster.urls });
-  return new LoadRun(connect, { ...plan, ratePerSecond: 0 }, LOADS.put!(), new BunClock());
-}
-
-async function writeTo({ certificates }: Cluster, url: string): Promise<void> {
-  const tls = certificates === null ? {} : { tls: { ca: certificates.ca } };
-  const request = { method: "POST", body: JSON.stringify({ key: btoa("probe") }), ...tls };
-  const endMs = performance.now() + LIMIT_MS;
-  while (performance.now() < endMs) {
-    const signal = AbortSignal.timeout(ATTEMPT_MS);
-    const isWritten = await fetch(`${url}/v3/kv/put`, { ...request, signal })
-      .then(async (response) => (await response.text()) !== "" && response.ok)
-      .catch(() => false);
-    if (isWritten) return;
-    await Bun.sleep(RETRY_MS);
-  }
-  throw new Error(`${url} accepted no write for ${LIMIT_MS} ms`);
+  return new LoadRun(connect, { ...plan, ratePerSecond }, LOADS.put!(), new BunClock());
 }
