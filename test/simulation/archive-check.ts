@@ -136,10 +136,10 @@ export class ArchiveCheck {
     const { timeline } = random.pick(this.#surveys());
     const store = new FaultStore();
     for (const [name, bytes] of this.#archive.store.inner.objects) store.objects.set(name, bytes);
-    // The name of a takeover says everything; the object is empty.
-    const names = [...store.objects.keys()].filter(
-      (name) => name === "archive" || (name.includes(timeline) && !name.includes("/takeover/")),
-    );
+    // Takeovers and clock changes are empty objects, which have no bytes to corrupt.
+    const names = [...store.objects]
+      .filter(([name, { length }]) => name === "archive" || (name.includes(timeline) && length > 0))
+      .map(([name]) => name);
     const name = random.pick(names);
     const bytes = store.objects.get(name)!.slice();
     const at = random.below(bytes.length);
