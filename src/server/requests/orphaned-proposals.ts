@@ -77,8 +77,8 @@ export class OrphanedProposals {
     if (this.#failing.size === 0) return;
     const { database, queue } = this.#parts;
     for (const failure of this.#failing) {
-      if (database.appliedTerm() < failure.term && database.appliedIndex() < failure.index)
-        continue;
+      const { term, index } = failure;
+      if (database.appliedTerm() < term && database.appliedIndex() < index) continue;
       failure.timer.cancel();
       this.#failing.delete(failure);
       for (const id of failure.orphans.ids) queue.fail(id, errTimeoutDueToLeaderFail);
