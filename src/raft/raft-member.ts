@@ -321,15 +321,16 @@ export class RaftMember {
 
   /**
    * Returns the index that the state must have reached for a read that begins now, or -1 if a majority must be asked
-   * (`readIndex`). A sole voter answers writes only after applying them. So its reads wait only for entries that were
-   * committed before its term, or while there were other voters. With lease reads, all due ticks come first.
+   * (`readIndex`). A lone member answers writes only after applying them. So its reads wait only for entries that were
+   * committed before its term, or while there were other members. A learner counts, because it may apply its promotion
+   * and serve clients before the leader has applied it. With lease reads, all due ticks come first.
    */
   readableIndex(): number {
     const core = this.#core;
     const { role } = core;
     if (role.kind !== "leader" || core.log.commit < role.termStartIndex) return -1;
-    if (core.isSoleVoter()) return role.othersMayHaveAnswered;
-    return isLeaseValid(core, role) ? core.log.commit : -1;
+    if (this.isAlone()) return role.othersMayHaveAnswered;
+    return core.isSoleVoter() || isLeaseValid(core, role) ? core.log.commit : -1;
   }
 
   /**

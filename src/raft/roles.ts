@@ -22,7 +22,7 @@ export class Leader {
    */
   readonly termStartIndex: number;
   /**
-   * Lowest index for reads of a sole voter. Earlier voters may have answered entries up to here.
+   * Lowest index for reads of a lone member. Earlier members may have answered entries up to here.
    */
   othersMayHaveAnswered: number;
   /** No membership change may be proposed until this index is applied. */

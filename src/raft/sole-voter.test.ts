@@ -1,6 +1,7 @@
 // Reads of the last voter, which needs no other member.
 
 import { expect, test } from "bun:test";
+import { TestCluster } from "./testing/test-cluster.ts";
 import { TestMember } from "./testing/test-member.ts";
 import { accepted, voteResponse } from "./testing/test-messages.ts";
 
@@ -27,4 +28,14 @@ test("the last voter reads nothing older than what the removed one may have answ
   one.settle();
   expect(one.status.commit).toBe(4);
   expect(one.raft.readableIndex()).toBe(3);
+});
+
+test("a sole voter's reads include the committed entries that its learner may have applied", () => {
+  const cluster = new TestCluster([1, 2].map((id) => ({ id, voters: [1], learners: [2] })));
+  const leader = cluster.elect(1);
+  leader.isApplySlow = true;
+  const index = leader.propose("applied by the learner first");
+  cluster.settle();
+  expect(cluster.at(2).status.applied).toBe(index);
+  expect(leader.raft.readableIndex()).toBe(index);
 });
