@@ -136,10 +136,11 @@ export class ArchiveCheck {
     const { timeline } = random.pick(this.#surveys());
     const store = new FaultStore();
     for (const [name, bytes] of this.#archive.store.inner.objects) store.objects.set(name, bytes);
-    // Takeovers and clock changes are empty objects, which have no bytes to corrupt.
-    const names = [...store.objects]
-      .filter(([name, { length }]) => name === "archive" || (name.includes(timeline) && length > 0))
-      .map(([name]) => name);
+    // Takeovers and clock changes are recorded in their names, and their contents are never read.
+    const names = [...store.objects.keys()].filter(
+      (name) =>
+        name === "archive" || (name.includes(timeline) && !/\/(takeover|clock)\//.test(name)),
+    );
     const name = random.pick(names);
     const bytes = store.objects.get(name)!.slice();
     const at = random.below(bytes.length);
