@@ -194,7 +194,7 @@ groups:
           severity: warning
         annotations:
           summary: A certificate expires within two weeks.
-          description: 'Cluster {{ $labels.job }}: the {{ $labels.of }} for {{ $labels.side }}s on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. `cairn cert renew` makes new ones; a member takes them without a restart.'
+          description: 'Cluster {{ $labels.job }}: the {{ $labels.of }} for {{ $labels.side }}s on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. `cairn cert renew` renews a certificate, and a revocation list must come from its CA. Members take new files without a restart.'
 
       - alert: CairnFilesRunOut
         expr: process_open_fds{job=~".*(etcd|cairn).*"} / process_max_fds > 0.8
