@@ -29,6 +29,13 @@ export async function chooseTimelines(
   throw new ArchiveProblem(`it is not clear which timeline is meant: ${interrupted}`);
 }
 
+/** Throws ArchiveProblem if clients may be using a timeline that was never promoted. */
+export async function rejectChangedCopies(archive: ArchiveFiles): Promise<void> {
+  const switches = await readSwitches(archive);
+  const names = await listTimelines(archive, switches[0]);
+  await orderTimelines(archive, names, switches, { kind: "newest" }, () => {});
+}
+
 async function orderTimelines(
   archive: ArchiveFiles,
   names: readonly string[],

@@ -4,7 +4,7 @@
  */
 import { ENTRY_COMMAND } from "../base/entry-kind.ts";
 import type { Entry } from "../raft/index.ts";
-import { type Command, CommandKind, decodeCommand } from "../state-machine/index.ts";
+import { CommandKind, decodeCommand } from "../state-machine/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import type { LogSource } from "./log-source.ts";
@@ -24,13 +24,6 @@ const HOUSEKEEPING: readonly number[] = [
   CommandKind.memberAttributesSet,
   CommandKind.authenticate,
 ];
-/** Commands that raise the revision by one if they change a key. */
-const KEY_WRITES: readonly number[] = [
-  CommandKind.put,
-  CommandKind.deleteRange,
-  CommandKind.txn,
-  CommandKind.leaseRevoke,
-];
 
 /** The time of a change by two clocks: that of the member and that of the store. */
 export interface ChangeTime {
@@ -41,18 +34,6 @@ export interface ChangeTime {
 export interface LastChange extends ChangeTime {
   /** Number of the log object with the change; 0 if it was made before the timeline began. */
   readonly number: number;
-}
-
-/** The entries up to a mark, or a takeover. */
-interface Segment extends ChangeTime {
-  /** Revision at its end, which may lag; 0 if it is not known. */
-  readonly revision: number;
-  /** Maximum amount by which the revision rose without a client. */
-  readonly ownRevisions: number;
-  /** Term of the last entry in which a client writes keys; 0 if there is none. */
-  readonly writeTerm: number;
-  /** For a takeover, the last term of the previous instance; otherwise 0. */
-  readonly endedTerm: number;
 }
 
 /** Returns whether clients may have changed anything in the entries of a member after `after`, up to `last`. */
@@ -96,32 +77,28 @@ export async function findLastChange(
 }
 
 /**
- * Returns whether the log proves that a client changed a key after a time, by both clocks. A request that was
- * rejected is in the log, too, so the revision must have risen by more than expired leases and takeovers explain.
+ * Returns whether the log proves that a client changed a key after a time, by both clocks. Rejected requests are in
+ * the log, too, so only the writer can tell which entries took effect.
  */
 export async function provesWriteAfter(
   archive: ArchiveFiles,
   listing: Listing,
   time: ChangeTime,
 ): Promise<boolean> {
-  let latestRevision = 0;
-  let ownRevisions = 0;
-  let writeTerm = 0;
+  let written = 0;
   for (const file of latestFirst(listing)) {
-    const segments = await summarize(archive, file, (object) => segmentsOf(object, file));
-    if (segments === null) return false;
-    for (const segment of segments.reverse()) {
-      // An instance that starts on an old disk archives the last entries of its predecessor.
-      if (writeTerm <= segment.endedTerm) writeTerm = 0;
-      if (segment.revision > 0) {
-        latestRevision = Math.max(latestRevision, segment.revision);
-        if (writeTerm > 0 && latestRevision - segment.revision > ownRevisions) return true;
-        writeTerm = 0;
-      }
-      // The timestamps of a store may be rounded to seconds.
-      if (segment.wallMs <= time.wallMs || segment.storedMs < time.storedMs) return false;
-      ownRevisions += segment.ownRevisions;
-      writeTerm = Math.max(writeTerm, segment.writeTerm);
+    // The timestamps of a store may be rounded to seconds.
+    if (file.modifiedMs < time.storedMs) return false;
+    const objects = await summarize(archive, file, ({ entries, marks, last, writeIndex = 0 }) => [
+      { marks, writeIndex, firstIndex: last.index - entries.length + 1 },
+    ]);
+    if (objects === null) return false;
+    for (const { marks, writeIndex, firstIndex } of objects.reverse()) {
+      written = Math.max(written, writeIndex);
+      if (written < firstIndex) continue;
+      const mark = marks.find(({ index }) => index >= written);
+      // A member may learn of a write long after it was acknowledged.
+      if (mark !== undefined) return (mark.sinceMs ?? mark.wallMs) > time.wallMs;
     }
   }
   return false;
@@ -160,41 +137,9 @@ async function summarize<Summary>(
   return summaries;
 }
 
-function segmentsOf(
-  { entries, marks, takeover, last }: ReadLogObject,
-  { modifiedMs: storedMs }: LogFile,
-): Segment[] {
-  if (takeover !== null) {
-    const { revisionBump: ownRevisions } = takeover;
-    const wallMs = Number.POSITIVE_INFINITY;
-    return [{ wallMs, storedMs, revision: 0, ownRevisions, writeTerm: 0, endedTerm: last.term }];
-  }
-  let next = 0;
-  return marks.map(({ wallMs, sinceMs = wallMs, index, revision }) => {
-    let ownRevisions = 0;
-    let writeTerm = 0;
-    for (; next < entries.length && entries[next]!.index <= index; next++) {
-      const command = commandOf(entries[next]!);
-      if (command === null || !KEY_WRITES.includes(command.kind)) continue;
-      if (isExpiry(command)) ownRevisions++;
-      else writeTerm = entries[next]!.term;
-    }
-    // A member may learn of a write long after it was acknowledged.
-    const earliestMs = writeTerm > 0 ? sinceMs : wallMs;
-    return { wallMs: earliestMs, storedMs, revision, ownRevisions, writeTerm, endedTerm: 0 };
-  });
-}
-
-function isChange(entry: Entry): boolean {
-  const command = commandOf(entry);
-  return command !== null && !HOUSEKEEPING.includes(command.kind) && !isExpiry(command);
-}
-
-/** No client waits for the revocation of an expired lease. */
-function isExpiry({ kind, requestId }: Command): boolean {
-  return kind === CommandKind.leaseRevoke && requestId === 0;
-}
-
-function commandOf({ kind, data }: Entry): Command | null {
-  return kind === ENTRY_COMMAND && data.length > 0 ? decodeCommand(data) : null;
+function isChange({ kind, data }: Entry): boolean {
+  const command = kind === ENTRY_COMMAND && data.length > 0 ? decodeCommand(data) : null;
+  if (command === null || HOUSEKEEPING.includes(command.kind)) return false;
+  // No client waits for the revocation of an expired lease.
+  return command.kind !== CommandKind.leaseRevoke || command.requestId !== 0;
 }

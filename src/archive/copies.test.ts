@@ -12,6 +12,8 @@ import { CommandKind, encodeCommand } from "../state-machine/index.ts";
 import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
 import { recordVerdicts } from "./copies.ts";
 import { promoteTimeline } from "./promote.ts";
+import { removeTimeline } from "./pruning.ts";
+import { rollBack } from "./rollback.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
 
@@ -164,4 +166,35 @@ test.each(["parts", "logs"])("a timeline with corrupt %s is not promoted", async
   }
   const promotion = promoteTimeline(fixture.log.files, OPERATOR, copy.timeline);
   await expect(promotion).rejects.toThrow("cannot be restored");
+});
+
+test("a revision that lags behind an expired lease does not supersede a copy", async () => {
+  await Cluster.start(7, put());
+  // With --archive-sync, an entry is applied only after its object is stored.
+  const { member } = production;
+  const stale = member.applied();
+  member.applied = () => stale;
+  await production.apply(expiry());
+  delete member.applied;
+  await production.apply(rejectedPut());
+  expect(await outcome()).toBe("refused");
+});
+
+test("a rollback is refused while clients may be using a copy", async () => {
+  await Cluster.start(7, put());
+  const options = { moment: { kind: "entry", index: 2 }, timeline: "" };
+  await expect(rollBack(fixture.log.files, OPERATOR, options)).rejects.toThrow("not clear which");
+});
+
+test("the name of a pruned timeline is not used again", async () => {
+  const { files } = fixture.log;
+  const drill = await Cluster.start(7);
+  await promoteTimeline(files, OPERATOR, drill.timeline);
+  await promoteTimeline(files, OPERATOR, production.timeline);
+  await Promise.all([drill.member.archiver.stop(0), fixture.log.advance(1000)]);
+  await removeTimeline(files, drill.timeline);
+  const recovery = await Cluster.start(8, put());
+  await recovery.apply(put());
+  expect(recovery.timeline).not.toBe(drill.timeline);
+  expect(recovery.member.takenOver).toBeNull();
 });

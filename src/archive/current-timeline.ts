@@ -8,7 +8,7 @@ import { beginEpoch, type Instance } from "./begin-epoch.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
 import { damageOf, timelineOf } from "./find-moment.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "./manifests.ts";
-import { CURRENT, clusterOf, currentName } from "./names.ts";
+import { CURRENT, clusterOf, currentName, nextTimeline, timelineObject } from "./names.ts";
 import { findEnd, type Position } from "./timeline-end.ts";
 
 export interface CurrentTimeline extends TimelineSwitch {
@@ -144,4 +144,22 @@ export async function lineageOf(
     return (await gapAncestry(archive, known)).filter(exists);
   if (lineage[0] !== undefined && clusterOf(lineage[0]) === clusterId) return lineage;
   return timelines.filter((timeline) => clusterOf(timeline) === clusterId).reverse();
+}
+
+/**
+ * Returns the name for a cluster's next timeline after `latest`. A timeline that was pruned keeps its name, because
+ * its takeovers and the record that it was current remain.
+ */
+export async function unusedTimelineName(
+  archive: ArchiveFiles,
+  clusterId: bigint,
+  latest: string,
+): Promise<string> {
+  const { store } = archive;
+  const former = new Set((await readSwitches(archive)).map(({ timeline }) => timeline));
+  for (let name = nextTimeline(clusterId, latest); ; name = nextTimeline(clusterId, name)) {
+    if (!former.has(name) && (await store.list(`${name}/`)).length === 0) return name;
+    // Another member has just begun this one. The caller finds that out when it tries to create it.
+    if ((await store.list(timelineObject(name))).length > 0) return name;
+  }
 }

@@ -82,6 +82,8 @@ export interface LogObject {
   readonly leaseMs: number;
   /** A value of WriterState. */
   readonly state: number;
+  /** Last entry of the writer's term that is known to have changed a key for a client; 0 or absent if there is none. */
+  readonly writeIndex?: number;
 }
 
 type Row = readonly CborValue[];
@@ -125,6 +127,7 @@ export function* encodeLogObject(object: LogObject): Steps<Uint8Array> {
     object.wallMs ?? null,
     object.leaseMs,
     object.state,
+    object.writeIndex ?? 0,
   ]);
 }
 
@@ -159,6 +162,7 @@ export function* decodeLogObject(name: string, content: Uint8Array): Steps<LogOb
       wallMs: wallMs ?? takeover?.wallMs ?? decodedMarks.at(-1)?.wallMs,
       leaseMs,
       state,
+      writeIndex: (row[15] as number | undefined) ?? 0,
       last: { index, term, digest },
       marks: decodedMarks,
       entries: yield* unpackEntries(index, terms, kinds, lengths, data),

@@ -16,6 +16,8 @@ export interface LogSource {
   committed(): number;
   /** Newest applied entry, and the revision after it. */
   applied(): { readonly index: number; readonly revision: number };
+  /** Returns the last applied entry by which a client changed a key; 0 if none is known. */
+  lastWriteIndex(): number;
   /**
    * Waits until this member knows everything that the cluster had committed at the call. Returns false if
    * no leader answers.

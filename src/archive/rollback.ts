@@ -6,10 +6,11 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
 import type { Instance } from "./begin-epoch.ts";
-import { markCurrent, readCurrent } from "./current-timeline.ts";
+import { rejectChangedCopies } from "./choose-timeline.ts";
+import { markCurrent, readCurrent, unusedTimelineName } from "./current-timeline.ts";
 import { type Mark, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
-import { clusterOf, nextTimeline, timelinesOf } from "./names.ts";
+import { clusterOf, timelinesOf } from "./names.ts";
 import { promoteTimeline, safeRevision } from "./promote.ts";
 import { removeTimeline } from "./pruning.ts";
 import {
@@ -49,6 +50,8 @@ export async function rollBack(
   if (previous === undefined) {
     throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
   }
+  // The member to roll back may be a restored one that was never promoted, which would not notice.
+  if (current?.timeline) await rejectChangedCopies(given);
   const archive = await withMemberClock(given, previous);
   const latestCount = await countLatestMembers(archive, previous, options);
   if (latestCount > 1) throw notSingle(`the cluster has ${latestCount} members`);
@@ -107,10 +110,8 @@ async function beginTimeline(
   { disk, path }: RestoreOptions,
 ): Promise<Position> {
   const clusterId = clusterOf(restored.timeline);
-  const timeline = nextTimeline(
-    clusterId,
-    (await archive.timelines(timelinesOf(clusterId))).at(-1)!,
-  );
+  const latest = (await archive.timelines(timelinesOf(clusterId))).at(-1)!;
+  const timeline = await unusedTimelineName(archive, clusterId, latest);
   const begun: Timeline = {
     clusterId,
     wallMs: archive.clock.wallMs(),

@@ -15,7 +15,7 @@ const READ_ATTEMPTS = 3;
 
 /** End of the archived log: the header of its last object, whose number is 0 before the first. */
 export interface Position
-  extends Omit<ReadLogObject, "entries" | "marks" | "previousDigest" | "instance"> {
+  extends Omit<ReadLogObject, "entries" | "marks" | "previousDigest" | "instance" | "writeIndex"> {
   readonly timeline: string;
 }
 

@@ -10,14 +10,14 @@ import { ArchiveProblem, MissingKey, unlessKeyIsMissing } from "./archive-proble
 import { type Acquired, beginEpoch, type Instance } from "./begin-epoch.ts";
 import { hasChanges } from "./client-changes.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
-import { gapAncestry, readCurrent, successorOf } from "./current-timeline.ts";
+import { gapAncestry, readCurrent, successorOf, unusedTimelineName } from "./current-timeline.ts";
 import { type DigestTools, digestOf } from "./envelope.ts";
 import { damageOf, timelineOf } from "./find-moment.ts";
 import { type EntryIdentity, type Mark, type Takeover, WriterState } from "./log-object.ts";
 import type { LogSource } from "./log-source.ts";
 import type { Timeline, TimelineOrigin } from "./manifests.ts";
 import type { MarkSampler } from "./mark-sampler.ts";
-import { clusterOf, type LogFile, logName, nextTimeline, timelinesOf } from "./names.ts";
+import { clusterOf, type LogFile, logName, timelinesOf } from "./names.ts";
 import { currentInstant, type Instant } from "./ownership.ts";
 import { TakenOver } from "./taken-over.ts";
 import {
@@ -185,6 +185,7 @@ export class TimelineWriter {
     // Before this term, the member may have run without --archive-sync.
     const isCaughtUp = position.isComplete || (source.leads() && last.index >= source.termStart());
     const hasLease = seal === undefined && (isSynced || isWaiting);
+    const writeIndex = source.lastWriteIndex() <= last.index ? source.lastWriteIndex() : 0;
     const sent = currentInstant(archive.clock);
     const isRetry = this.attemptedNumber === position.number + 1;
     this.attemptedNumber = position.number + 1;
@@ -196,6 +197,8 @@ export class TimelineWriter {
       wallMs: ordered.at(-1)?.wallMs ?? position.wallMs,
       leaseMs: hasLease ? OWNERSHIP_LEASE_MS : 0,
       state: seal?.state ?? WriterState.running,
+      // An entry of an earlier term may have waited on a disk for a long time.
+      writeIndex: source.leads() && writeIndex >= source.termStart() ? writeIndex : 0,
       last,
       entries,
       marks: ordered,
@@ -369,12 +372,12 @@ export class TimelineWriter {
     if (entry === undefined) return false;
     const isChanged = reason !== "copy" || (await this.#hasUnarchivedChanges(entry.index));
     const timelines = await archive.timelines();
-    // The name of a timeline that was removed is not used again.
+    // The archive may have been emptied since this member wrote its timeline.
     const used = [...timelines, ...(this.#own === null ? [] : [this.#own.timeline])];
     const latest = used.filter((name) => clusterOf(name) === clusterId).sort();
     // The previous leader may have begun this cluster's timeline since the search.
     if (!source.isAlone() && latest.some((name) => !this.#searched.has(name))) return false;
-    const timeline = nextTimeline(clusterId, latest.at(-1) ?? "");
+    const timeline = await unusedTimelineName(archive, clusterId, latest.at(-1) ?? "");
     const isSynced = instance.isSynced && source.isAlone();
     const begun: Timeline = {
       clusterId,

@@ -49,7 +49,7 @@ function archiveMember(
   if (canRestore) removeCopy(config);
   const feed = member.openFeed();
   const logger = log.named("archive");
-  const { archiver, begin, stop } = attachArchiver({
+  const { archiver, begin, replaced, stop } = attachArchiver({
     archive,
     feed,
     source: feed,
@@ -82,6 +82,7 @@ function archiveMember(
   const mayScaleToZero = start.needsArchive || idleExitMs > 0;
   return {
     begin,
+    replaced,
     isCaughtUp: () => archiver.isCaughtUp(),
     stop: (idleMs) => {
       place.stop();

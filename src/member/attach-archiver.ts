@@ -30,6 +30,8 @@ export interface AttachedArchiver {
   readonly archiver: Archiver;
   /** Resolves when a member that is ready may admit clients. */
   begin(): Promise<void>;
+  /** Resolves when this instance was replaced and stays up to reject requests. It may never have been ready. */
+  readonly replaced: Promise<void>;
   /** See `Archiver.stop`. */
   stop(isIdle: boolean): Promise<string | null>;
 }
@@ -48,6 +50,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       isRestored: wasRestored,
     });
   const ready = Promise.withResolvers<void>();
+  const replaced = Promise.withResolvers<void>();
   const archiver: Archiver = new Archiver({
     ...options,
     ...start,
@@ -60,7 +63,10 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
     onEpoch: (epoch) =>
       save(epoch, epoch.pendingToken === undefined ? keepsNeedingArchive : needsArchive),
-    onTakenOver: (error) => stepDown(options, error),
+    onTakenOver: (error) => {
+      stepDown(options, error);
+      if (options.isInMemory && !error.mayRestart) replaced.resolve();
+    },
   });
   // The flag must be on the disk before the archive relies on it.
   if (start.epoch !== null && start.started === undefined && needsArchive) {
@@ -94,7 +100,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     if (isIdle && feed.isAlone()) await feed.checkpointLeases(CHECKPOINT_MS);
     return archiver.stop(STOP_MS, isIdle);
   };
-  return { archiver, begin, stop };
+  return { archiver, begin, replaced: replaced.promise, stop };
 }
 
 /**

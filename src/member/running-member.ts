@@ -57,6 +57,8 @@ export interface MemberHost {
 }
 
 export interface RunningArchive {
+  /** See `AttachedArchiver`. */
+  readonly replaced: Promise<void>;
   /** Waits until the archive lets a single member serve. */
   begin(): Promise<void>;
   /** Returns whether the archive has every write. */

@@ -177,16 +177,26 @@ async function serve(
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   await peers.meet?.(member.edge);
   running.archive = opened?.archive(running, host) ?? null;
-  await new Promise<void>((ready, refuse) => member.start(ready, refuse));
-  await peers.ready(member.edge);
-  await running.archive?.begin();
+  const isReady = await becomeReady(peers, running);
   // Clients are admitted only now: the log is replayed and this member's own entries are applied.
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));
+  if (!isReady) return running;
   const idleMs = config["idle-exit"];
   if (idleMs > 0) stopWhenIdle(running, idleMs, member.options.clock, log, host.stopped);
   announce(config, client, log);
   return running;
+}
+
+/** Returns false if another instance replaces the member first. It must still respond to probes then. */
+function becomeReady(peers: PeerSide, { member, archive }: RunningMember): Promise<boolean> {
+  const start = async (): Promise<boolean> => {
+    await new Promise<void>((ready, refuse) => member.start(ready, refuse));
+    await peers.ready(member.edge);
+    await archive?.begin();
+    return true;
+  };
+  return archive === null ? start() : Promise.race([start(), archive.replaced.then(() => false)]);
 }
 
 /** Opens the member's files and builds its listeners. Nothing runs yet. */

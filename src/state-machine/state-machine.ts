@@ -116,6 +116,10 @@ export class StateMachine {
   readonly #etcd: EtcdJudge;
   /** The entry that is being applied in steps. */
   #unfinished: UnfinishedEntry | null = null;
+  /** Revision before the command that is being applied. */
+  #revisionBefore = 0;
+  /** Last entry by which a client changed a key since this object was created; 0 if there is none. */
+  lastWriteIndex = 0;
 
   constructor(parts: StateMachineParts) {
     this.#parts = parts;
@@ -158,6 +162,7 @@ export class StateMachine {
       const command = decodeCommand(entry.data);
       if (command === null) assert(false, `log entry ${entry.index} holds no command`);
       this.#parts.membership.neededRelease.note(command.kind);
+      this.#revisionBefore = this.#parts.store.revision();
       const reply = this.#applyCommand(entry, command);
       if (reply === null) return this.#resume(sink);
       this.#finish(entry, command, reply, sink);
@@ -202,11 +207,13 @@ export class StateMachine {
   }
 
   #finish(entry: LogEntry, command: Command, reply: Reply, sink: ReplySink): void {
-    const { database } = this.#parts;
+    const { database, store } = this.#parts;
     // This comes before the reply, whose receiver may commit the database at once.
     this.#applied(entry);
     if (database.areCommitsHeld()) database.releaseCommits();
-    if (command.requestId !== 0) sink(command.requestId, command.kind, reply, command.origin);
+    if (command.requestId === 0) return;
+    if (store.revision() !== this.#revisionBefore) this.lastWriteIndex = entry.index;
+    sink(command.requestId, command.kind, reply, command.origin);
   }
 
   #beginSteps(entry: LogEntry, command: Command, steps: Steps<Reply>): null {

@@ -12,6 +12,7 @@ import {
 } from "../e2e/server-process.ts";
 import { WAIT_MS } from "../limits.ts";
 import { longTest } from "../long-test.ts";
+import { until } from "../until.ts";
 
 afterAll(removeServerDirectories);
 
@@ -85,6 +86,26 @@ longTest("a replaced instance without a disk stays up and rejects requests", asy
   const statuses = ["readyz", "health", "livez"].map((page) => fetch(`${old.url}/${page}`));
   expect((await Promise.all(statuses)).map(({ status }) => status)).toEqual([503, 503, 200]);
   await Promise.all([old.stop(), next.stop()]);
+});
+
+longTest("an instance that is replaced before it is ready responds to probes", async () => {
+  const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
+  const own = await memberFlags();
+  const url = own.find((flag) => flag.startsWith("--listen-client"))!.split("=")[1]!;
+  // The first start waits for 3.3 s before it serves.
+  const old = await start([...own, ...flags], {}, {}, /bootstrap successfully/);
+  old.signal("SIGSTOP");
+  const next = await startMember(...flags);
+  old.signal("SIGCONT");
+  const statusOf = (page: string) =>
+    fetch(`${url}/${page}`, { signal: AbortSignal.timeout(1000) }).then(
+      ({ status }) => status,
+      () => 0,
+    );
+  await until(async () => (await statusOf("livez")) === 200 && (await statusOf("readyz")) === 503);
+  old.signal("SIGTERM");
+  expect((await old.ended).signal).not.toBe("SIGKILL");
+  await next.stop();
 });
 
 longTest("a stop that cannot archive exits with status 1 and names the revisions", async () => {

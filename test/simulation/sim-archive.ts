@@ -154,6 +154,7 @@ class Life {
       isAlone: () => feed.isAlone(),
       committed: () => feed.committed(),
       applied: () => feed.applied(),
+      lastWriteIndex: () => feed.lastWriteIndex(),
       catchUp: () => this.#wait(() => feed.catchUp()),
       read: (after, bytesMax) => this.#wait(() => feed.read(after, bytesMax)),
       openIndex: () => feed.openIndex(),

@@ -162,6 +162,10 @@ export class ArchivingMember implements LogSource {
     return { index: this.appliedIndex, revision };
   }
 
+  lastWriteIndex(): number {
+    return this.#log.machine.machine.lastWriteIndex;
+  }
+
   async catchUp(): Promise<boolean> {
     if (this.isConnected) this.appliedIndex = this.#log.entries.length;
     return this.isConnected;

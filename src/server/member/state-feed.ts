@@ -162,6 +162,11 @@ export class StateFeed {
     return { index: stateMachine.appliedIndex(), revision: store.revision() };
   }
 
+  /** Returns the last applied entry by which a client changed a key; 0 if none is known. */
+  lastWriteIndex(): number {
+    return this.#core.state.stateMachine.lastWriteIndex;
+  }
+
   /**
    * Waits until this member knows everything that the cluster had committed at the call. Returns
    * false if no leader answers in time.

@@ -213,7 +213,7 @@ async function restoreTo(
     ]);
   }
   const { mark, caveat } = restored;
-  if (caveat !== null) log(caveat);
+  if (caveat !== null) context.io.stderr.write(`Warning: ${caveat}\n`);
   log("restored the database", [
     ["time", new Date(mark.wallMs).toISOString()],
     ["revision", mark.revision],
