@@ -27,6 +27,12 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
   BUN_JSC_smallHeapRAMFraction: "0.15",
   BUN_JSC_mediumHeapRAMFraction: "0.25",
   /**
+   * Factor by which new objects may exceed the size that started a collection before the serving
+   * thread is stopped until the collection has finished. With the default of 1.4, a few large values
+   * are enough for that.
+   */
+  BUN_JSC_concurrentGCMaxHeadroom: "2",
+  /**
    * Threads for blocking work: file syncs, DNS lookups, password hashes. The default is one for
    * each core, so two slow lookups could delay writes to the log. A thread starts only when it is
    * needed.

@@ -1,7 +1,8 @@
 /** Writes entries of a branch Node as a branch page. Every child must already have its page id. */
 import { assert } from "../base/assert.ts";
+import { copyRange } from "../base/bytes.ts";
 import type { Node } from "./node.ts";
-import { ELEMENT_BYTES, FLAG_BRANCH, PAGE_HEADER_BYTES, Page } from "./page.ts";
+import { ELEMENT_BYTES, FLAG_BRANCH, PAGE_HEADER_BYTES, writeUint32 } from "./page.ts";
 import { CHECKSUM_BYTES, writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 
@@ -11,29 +12,20 @@ export function encodeBranchPage(
   to: number,
   pageId: number,
   pageCount: number,
-  pageBytes: number,
-): Page {
-  const memory = new ArrayBuffer(pageCount * pageBytes);
-  writePageHeader(memory, {
-    pageId,
-    flags: FLAG_BRANCH,
-    count: to - from,
-    overflow: pageCount - 1,
-  });
-  const words = new Uint32Array(memory);
-  const bytes = new Uint8Array(memory);
+  run: Uint8Array,
+): void {
+  writePageHeader(run, { pageId, flags: FLAG_BRANCH, count: to - from, overflow: pageCount - 1 });
   let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES + CHECKSUM_BYTES;
   for (let i = from; i < to; i++) {
-    const element = i - from;
-    const word = (PAGE_HEADER_BYTES >> 2) + element * 4;
+    const element = PAGE_HEADER_BYTES + (i - from) * ELEMENT_BYTES;
+    const keyAt = node.keyAt(i);
     const keyBytes = node.keyBytes(i);
     assert(node.child(i) >= 2, "a branch points to written pages");
-    words[word] = end - (PAGE_HEADER_BYTES + element * ELEMENT_BYTES);
-    words[word + 1] = keyBytes;
-    words[word + 2] = node.child(i);
-    bytes.set(node.key(i), end);
+    writeUint32(run, element, end - element);
+    writeUint32(run, element + 4, keyBytes);
+    writeUint32(run, element + 8, node.child(i));
+    copyRange(node.bytes, keyAt, keyAt + keyBytes, run, end);
     end += keyBytes;
   }
-  writeChecksum(bytes);
-  return new Page(pageId, pageCount, memory);
+  writeChecksum(run);
 }

@@ -26,8 +26,8 @@ export type SweepJudge = (leaf: SweptLeaf, index: number) => "keep" | "remove" |
 export interface BucketWriter extends BucketReader {
   /** Fill of pages when a node is split: 0.5 by default; 0.9 suits ascending keys. */
   fillPercent: number;
-  /** Copies key and value. */
-  put(key: Uint8Array, value: Uint8Array): void;
+  /** Copies the key and the value, which is value[start, end) if these are given. */
+  put(key: Uint8Array, value: Uint8Array, start?: number, end?: number): void;
   /** Returns false if there was no such key. */
   delete(key: Uint8Array): boolean;
   /**

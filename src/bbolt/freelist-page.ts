@@ -28,7 +28,8 @@ export function encodeFreelistPage(
   const total = free.count;
   const isLong = total >= COUNT_MAX;
   const count = isLong ? COUNT_MAX : total;
-  writePageHeader(memory, { pageId, flags: FLAG_FREELIST, count, overflow: pageCount - 1 });
+  const header = { pageId, flags: FLAG_FREELIST, count, overflow: pageCount - 1 };
+  writePageHeader(new Uint8Array(memory), header);
   const first = PAGE_HEADER_BYTES >> 2;
   if (isLong) words[first] = total;
   let word = isLong ? first + 2 : first;

@@ -1,26 +1,28 @@
 /** Writes entries of a leaf Node as a leaf page, or as the page inside a bucket's value. */
-
+import { copyRange } from "../base/bytes.ts";
 import type { Node } from "./node.ts";
-import { ELEMENT_BYTES, ELEMENT_FLAG_BUCKET, FLAG_LEAF, PAGE_HEADER_BYTES, Page } from "./page.ts";
+import {
+  ELEMENT_BYTES,
+  ELEMENT_FLAG_BUCKET,
+  FLAG_LEAF,
+  PAGE_HEADER_BYTES,
+  writeUint32,
+} from "./page.ts";
 import { CHECKSUM_BYTES, writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 
-/** Writes entries [from, to) as a run of pages. */
+/** Writes entries [from, to) into a run of pages that is filled with zeros. */
 export function encodeLeafPage(
   node: Node,
   from: number,
   to: number,
   pageId: number,
   pageCount: number,
-  pageBytes: number,
-): Page {
-  const memory = new ArrayBuffer(pageCount * pageBytes);
-  const header = { pageId, flags: FLAG_LEAF, count: to - from, overflow: pageCount - 1 };
-  writePageHeader(memory, header);
-  writeLeafElements(node, from, to, memory, CHECKSUM_BYTES);
-  const page = new Page(pageId, pageCount, memory);
-  writeChecksum(page.bytes);
-  return page;
+  run: Uint8Array,
+): void {
+  writePageHeader(run, { pageId, flags: FLAG_LEAF, count: to - from, overflow: pageCount - 1 });
+  writeLeafElements(node, from, to, run, CHECKSUM_BYTES);
+  writeChecksum(run);
 }
 
 /**
@@ -29,20 +31,19 @@ export function encodeLeafPage(
  */
 export function encodeInlinePage(node: Node): Uint8Array {
   const memory = new ArrayBuffer((node.encodedBytes + 3) & ~3);
-  writePageHeader(memory, { pageId: 0, flags: FLAG_LEAF, count: node.count, overflow: 0 });
-  writeLeafElements(node, 0, node.count, memory, 0);
-  return new Uint8Array(memory, 0, node.encodedBytes);
+  const bytes = new Uint8Array(memory, 0, node.encodedBytes);
+  writePageHeader(bytes, { pageId: 0, flags: FLAG_LEAF, count: node.count, overflow: 0 });
+  writeLeafElements(node, 0, node.count, bytes, 0);
+  return bytes;
 }
 
 function writeLeafElements(
   node: Node,
   from: number,
   to: number,
-  memory: ArrayBuffer,
+  bytes: Uint8Array,
   gapBytes: number,
 ): void {
-  const words = new Uint32Array(memory);
-  const bytes = new Uint8Array(memory);
   const heap = node.bytes;
   let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES + gapBytes;
   // Neighbours in the page are usually neighbours in the heap, so they are copied together.
@@ -53,24 +54,23 @@ function writeLeafElements(
     const valueBytes = node.valueBytes(i);
     const keyAt = node.keyAt(i);
     const valueAt = node.valueAt(i);
-    const element = i - from;
-    const word = (PAGE_HEADER_BYTES >> 2) + element * 4;
-    words[word] = node.isBucket(i) ? ELEMENT_FLAG_BUCKET : 0;
-    words[word + 1] = end + (pieceEnd - pieceStart) - (PAGE_HEADER_BYTES + element * ELEMENT_BYTES);
-    words[word + 2] = keyBytes;
-    words[word + 3] = valueBytes;
+    const element = PAGE_HEADER_BYTES + (i - from) * ELEMENT_BYTES;
+    if (node.isBucket(i)) writeUint32(bytes, element, ELEMENT_FLAG_BUCKET);
+    writeUint32(bytes, element + 4, end + (pieceEnd - pieceStart) - element);
+    writeUint32(bytes, element + 8, keyBytes);
+    writeUint32(bytes, element + 12, valueBytes);
     if (keyAt !== pieceEnd) {
-      bytes.set(heap.subarray(pieceStart, pieceEnd), end);
+      copyRange(heap, pieceStart, pieceEnd, bytes, end);
       end += pieceEnd - pieceStart;
       pieceStart = keyAt;
     }
     pieceEnd = keyAt + keyBytes;
     if (valueAt !== pieceEnd) {
-      bytes.set(heap.subarray(pieceStart, pieceEnd), end);
+      copyRange(heap, pieceStart, pieceEnd, bytes, end);
       end += pieceEnd - pieceStart;
       pieceStart = valueAt;
     }
     pieceEnd = valueAt + valueBytes;
   }
-  bytes.set(heap.subarray(pieceStart, pieceEnd), end);
+  copyRange(heap, pieceStart, pieceEnd, bytes, end);
 }

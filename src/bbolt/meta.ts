@@ -126,7 +126,7 @@ function metaProblem(meta: Meta): string | null {
 export function encodeMetaPage(meta: Meta, pageId: number): Uint8Array {
   assert(metaProblem(meta) === null, `meta: ${metaProblem(meta)}`);
   const bytes = new Uint8Array(new ArrayBuffer(meta.pageBytes));
-  writePageHeader(bytes.buffer, { pageId, flags: FLAG_META, count: 0, overflow: 0 });
+  writePageHeader(bytes, { pageId, flags: FLAG_META, count: 0, overflow: 0 });
   const view = new DataView(bytes.buffer);
   view.setUint32(16, MAGIC, true);
   view.setUint32(20, VERSION, true);

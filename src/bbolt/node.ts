@@ -9,6 +9,7 @@
  * A branch entry with a child Node (children[i]) gets new page ids when that child is written.
  */
 import { assert } from "../base/assert.ts";
+import { copyRange, EMPTY_BYTES } from "../base/bytes.ts";
 import { ELEMENT_BYTES, ELEMENT_FLAG_BUCKET, PAGE_HEADER_BYTES, type Page } from "./page.ts";
 
 const STRIDE = 5;
@@ -16,8 +17,6 @@ const KEY_AT = 1;
 const KEY_BYTES = 2;
 const VALUE_AT = 3;
 const VALUE_BYTES = 4;
-/** Longest key that is copied by a loop, which is faster than a native call for short ones. */
-const COPY_BY_LOOP_BYTES_MAX = 32;
 const FIRST_ENTRIES = 16;
 const FIRST_HEAP_BYTES = 512;
 /**
@@ -43,11 +42,13 @@ export class Node {
   #table: Int32Array;
   #heap: Uint8Array;
   #heapBytes = 0;
+  /** True if somebody else may hold a view of the heap, which must then not be reused. */
+  #isShared = false;
 
   constructor(isLeaf: boolean, entries = FIRST_ENTRIES, heapBytes = FIRST_HEAP_BYTES) {
     this.isLeaf = isLeaf;
     this.#table = new Int32Array(entries * STRIDE);
-    this.#heap = new Uint8Array(new ArrayBuffer(heapBytes));
+    this.#heap = new Uint8Array(heapBytes);
   }
 
   static fromPage(page: Page): Node {
@@ -58,6 +59,7 @@ export class Node {
     // of its own.
     node.#heap = page.bytes;
     node.#heapBytes = page.bytes.length;
+    node.#isShared = true;
     for (let i = 0; i < page.count; i++) {
       const keyAt = page.keyAt(i);
       const keyBytes = page.keyBytes(i);
@@ -76,6 +78,7 @@ export class Node {
     return this.#count;
   }
 
+  /** Returns the heap. Unlike the results of `key` and `value`, it must not be kept. */
   get bytes(): Uint8Array {
     return this.#heap;
   }
@@ -119,11 +122,13 @@ export class Node {
   }
 
   key(index: number): Uint8Array {
+    this.#isShared = true;
     const at = this.keyAt(index);
     return this.#heap.subarray(at, at + this.keyBytes(index));
   }
 
   value(index: number): Uint8Array {
+    this.#isShared = true;
     const at = this.valueAt(index);
     return this.#heap.subarray(at, at + this.valueBytes(index));
   }
@@ -155,10 +160,20 @@ export class Node {
     return key.length - present;
   }
 
-  insertLeaf(index: number, flags: number, key: Uint8Array, value: Uint8Array): void {
+  /** Inserts an entry with the value value[start, end). */
+  insertLeaf(
+    index: number,
+    flags: number,
+    key: Uint8Array,
+    value: Uint8Array,
+    start: number = 0,
+    end: number = value.length,
+  ): void {
     assert(this.isLeaf, "values live in leaves");
-    const at = this.#append(key, value);
-    this.#insertEntry(index, flags, at, key.length, at + key.length, value.length);
+    const at = this.#reserve(key.length + end - start);
+    copyRange(key, 0, key.length, this.#heap, at);
+    copyRange(value, start, end, this.#heap, at + key.length);
+    this.#insertEntry(index, flags, at, key.length, at + key.length, end - start);
   }
 
   replaceValue(index: number, flags: number, value: Uint8Array): void {
@@ -166,7 +181,7 @@ export class Node {
     this.#payloadBytes -= this.valueBytes(index);
     // The old value no longer counts if the heap is compacted now.
     this.#table[index * STRIDE + VALUE_BYTES] = 0;
-    const at = this.#append(value, null);
+    const at = this.#append(value, 0, value.length);
     const base = index * STRIDE;
     this.#table[base] = flags;
     this.#table[base + VALUE_AT] = at;
@@ -175,10 +190,28 @@ export class Node {
   }
 
   insertBranch(index: number, key: Uint8Array, childPageId: number, child: Node | null): void {
+    this.#insertChild(index, key, 0, key.length, childPageId, child);
+  }
+
+  /** Inserts a written page under the key of another node's entry, or an empty key if it has none. */
+  insertPage(index: number, source: Node, sourceIndex: number, pageId: number): void {
+    const start = source.keyAt(sourceIndex);
+    const end = source.count === 0 ? start : start + source.keyBytes(sourceIndex);
+    this.#insertChild(index, source.#heap, start, end, pageId, null);
+  }
+
+  #insertChild(
+    index: number,
+    key: Uint8Array,
+    start: number,
+    end: number,
+    pageId: number,
+    child: Node | null,
+  ): void {
     assert(!this.isLeaf, "children live in branches");
-    const at = this.#append(key, null);
-    this.#insertEntry(index, 0, at, key.length, childPageId, 0);
-    this.children.splice(index, 0, child);
+    this.#insertEntry(index, 0, this.#append(key, start, end), end - start, pageId, 0);
+    if (index === this.children.length) this.children.push(child);
+    else this.children.splice(index, 0, child);
   }
 
   /** Replaces the key of a child whose first key has changed. */
@@ -187,7 +220,7 @@ export class Node {
     this.#payloadBytes -= this.keyBytes(index);
     // The old key no longer counts if the heap is compacted now.
     this.#table[index * STRIDE + KEY_BYTES] = 0;
-    const at = this.#append(key, null);
+    const at = this.#append(key, 0, key.length);
     this.#table[index * STRIDE + KEY_AT] = at;
     this.#table[index * STRIDE + KEY_BYTES] = key.length;
     this.#payloadBytes += key.length;
@@ -202,14 +235,11 @@ export class Node {
     this.shrunk = true;
   }
 
-  /** Replaces the child at `index` by the pages to which it was written. */
-  replaceChild(index: number, pages: readonly Page[]): void {
+  /** Removes a child that is about to be replaced by its pages. */
+  removeForSpill(index: number): void {
     const { shrunk } = this;
     this.remove(index);
     this.shrunk = shrunk;
-    for (let i = 0; i < pages.length; i++) {
-      this.insertBranch(index + i, pages[i]!.key(0), pages[i]!.pageId, null);
-    }
   }
 
   /** Adds entries [from, to) of another node at the end. */
@@ -228,11 +258,20 @@ export class Node {
   /**
    * Returns a new leaf with an entry that follows this full one. It will probably be filled in the
    * same way, so it gets its memory at once. A large value gets exactly the memory that it needs.
+   * If possible, it takes over the memory of `spent`, a leaf that was written and is not used again.
    */
-  nextLeaf(flags: number, key: Uint8Array, value: Uint8Array): Node {
+  nextLeaf(flags: number, key: Uint8Array, value: Uint8Array, spent: Node | null = null): Node {
     const filledBytes = Math.min(this.#payloadBytes + (this.#payloadBytes >> 4), PAYLOAD_BYTES_MAX);
     const heapBytes = Math.max(key.length + value.length, filledBytes);
-    const leaf = new Node(true, this.#count + FIRST_ENTRIES, heapBytes);
+    const reuses = spent !== null && !spent.#isShared && spent.#heap.length >= heapBytes;
+    const leaf = reuses
+      ? new Node(true, 0, 0)
+      : new Node(true, this.#count + FIRST_ENTRIES, heapBytes);
+    if (reuses) {
+      leaf.#heap = spent.#heap;
+      leaf.#table = spent.#table;
+      spent.#heap = EMPTY_BYTES;
+    }
     leaf.insertLeaf(0, flags, key, value);
     return leaf;
   }
@@ -273,15 +312,17 @@ export class Node {
     this.#payloadBytes += keyBytes + valueBytes;
   }
 
-  #append(first: Uint8Array, second: Uint8Array | null): number {
-    const length = first.length + (second === null ? 0 : second.length);
-    if (this.#heapBytes + length > this.#heap.length) this.#moveHeap(length);
-    const at = this.#heapBytes;
-    if (first.length > COPY_BY_LOOP_BYTES_MAX) this.#heap.set(first, at);
-    else for (let i = 0; i < first.length; i++) this.#heap[at + i] = first[i]!;
-    if (second !== null) this.#heap.set(second, at + first.length);
-    this.#heapBytes = at + length;
+  /** Copies bytes[start, end) to the heap and returns their position. */
+  #append(bytes: Uint8Array, start: number, end: number): number {
+    const at = this.#reserve(end - start);
+    copyRange(bytes, start, end, this.#heap, at);
     return at;
+  }
+
+  #reserve(length: number): number {
+    if (this.#heapBytes + length > this.#heap.length) this.#moveHeap(length);
+    this.#heapBytes += length;
+    return this.#heapBytes - length;
   }
 
   /**
@@ -289,13 +330,13 @@ export class Node {
    */
   #moveHeap(lengthMore: number): void {
     if (this.#payloadBytes * 2 >= this.#heapBytes) {
-      const heap = new Uint8Array(new ArrayBuffer(2 * (this.#heapBytes + lengthMore)));
-      heap.set(this.#heap.subarray(0, this.#heapBytes));
+      const heap = new Uint8Array(2 * (this.#heapBytes + lengthMore));
+      copyRange(this.#heap, 0, this.#heapBytes, heap, 0);
       this.#heap = heap;
       return;
     }
     const size = Math.max(FIRST_HEAP_BYTES, 2 * (this.#payloadBytes + lengthMore));
-    const heap = new Uint8Array(new ArrayBuffer(size));
+    const heap = new Uint8Array(size);
     let end = 0;
     for (let i = 0; i < this.#count; i++) {
       const base = i * STRIDE;
@@ -309,7 +350,7 @@ export class Node {
 
   #move(heap: Uint8Array, end: number, slot: number, length: number): number {
     const from = this.#table[slot]!;
-    heap.set(this.#heap.subarray(from, from + length), end);
+    copyRange(this.#heap, from, from + length, heap, end);
     this.#table[slot] = end;
     return end + length;
   }

@@ -73,20 +73,20 @@ export function createEmpty(file: DiskFile, pageBytes: number, initialBytes: num
     usable && (pageBytes & (pageBytes - 1)) === 0,
     "a page size is a power of two up to 64 KiB",
   );
-  const freelist = new ArrayBuffer(pageBytes);
+  const freelist = new Uint8Array(pageBytes);
   writePageHeader(freelist, { pageId: FREELIST_PAGE, flags: FLAG_FREELIST, count: 0, overflow: 0 });
-  const root = new ArrayBuffer(pageBytes);
+  const root = new Uint8Array(pageBytes);
   writePageHeader(root, { pageId: ROOT_PAGE, flags: FLAG_LEAF, count: 0, overflow: 0 });
-  writeChecksum(new Uint8Array(root));
+  writeChecksum(root);
   const position = FREELIST_PAGE * pageBytes;
-  file.writeManyAt([new Uint8Array(freelist), new Uint8Array(root)], position);
+  file.writeManyAt([freelist, root], position);
   file.syncNow();
   const meta: Meta = {
     pageBytes,
     rootPageId: ROOT_PAGE,
     rootSequence: 0,
     freelistPageId: FREELIST_PAGE,
-    freelistChecksum: freelistChecksum(new Uint8Array(freelist)),
+    freelistChecksum: freelistChecksum(freelist),
     pageCount: FIRST_PAGES,
     transactionId: 0,
   };

@@ -22,9 +22,13 @@ export class PageAdmission {
     const slot = page.pageId & (HISTORY_COUNT - 1);
     if (!page.isLeaf || this.#history[slot] === page.pageId) return true;
     this.#history[slot] = page.pageId;
+    this.keepRecent(page);
+    return false;
+  }
+
+  keepRecent(page: Page): void {
     this.#recent[this.#next] = page;
     this.#next = (this.#next + 1) % RECENT_COUNT;
-    return false;
   }
 
   recent(pageId: number): Page | null {

@@ -1,12 +1,10 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { encodeLeafPage } from "./leaf-page.ts";
-import { Node } from "./node.ts";
-import { PAGE_OVERHEAD_BYTES, type Page } from "./page.ts";
+import { PAGE_OVERHEAD_BYTES, Page } from "./page.ts";
 import { PageCache } from "./page-cache.ts";
 
 function pageOf(pageId: number, pageCount = 1): Page {
-  return encodeLeafPage(new Node(true), 0, 0, pageId, pageCount, 1024);
+  return new Page(pageId, pageCount, new ArrayBuffer(pageCount * 1024));
 }
 
 const cost = 1024 + PAGE_OVERHEAD_BYTES;

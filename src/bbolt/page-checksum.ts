@@ -13,7 +13,7 @@
  * can cause the opposite.
  */
 import { crc32 } from "../base/crc32.ts";
-import { ELEMENT_BYTES, FLAG_LEAF, PAGE_HEADER_BYTES } from "./page.ts";
+import { ELEMENT_BYTES, FLAG_LEAF, PAGE_HEADER_BYTES, writeUint32 } from "./page.ts";
 
 const TAG: readonly number[] = [0x63, 0x72, 0x63];
 /** Size of the tag and the checksum. */
@@ -22,7 +22,7 @@ export const CHECKSUM_BYTES: number = TAG.length + 4;
 /** Writes the checksum into an encoded run, which must have left room for it. */
 export function writeChecksum(run: Uint8Array): void {
   const at = tableEnd(run);
-  run.set(TAG, at);
+  for (let i = 0; i < TAG.length; i++) run[at + i] = TAG[i]!;
   writeUint32(run, at + TAG.length, crc32(run.subarray(0, usedBytes(run))));
 }
 
@@ -72,8 +72,4 @@ function readUint32(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
   );
-}
-
-function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i);
 }

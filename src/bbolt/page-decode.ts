@@ -11,6 +11,7 @@ import {
   KEY_BYTES_MAX,
   PAGE_HEADER_BYTES,
   Page,
+  writeUint32,
 } from "./page.ts";
 
 /** Size of the root's page id and the sequence, with which a bucket's value begins. */
@@ -38,13 +39,11 @@ export function readUint64(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * TWO_32;
 }
 
-export function writePageHeader(memory: ArrayBuffer, header: PageHeader): void {
-  const view = new DataView(memory);
-  view.setUint32(0, header.pageId, true);
-  view.setUint32(4, 0, true);
-  view.setUint16(8, header.flags, true);
-  view.setUint16(10, header.count, true);
-  view.setUint32(12, header.overflow, true);
+/** Writes the header into a page that is filled with zeros. */
+export function writePageHeader(page: Uint8Array, header: PageHeader): void {
+  writeUint32(page, 0, header.pageId);
+  writeUint32(page, 8, header.flags | (header.count << 16));
+  writeUint32(page, 12, header.overflow);
 }
 
 /** Returns what is wrong with the first page of a run, or null if the whole run may be read. */

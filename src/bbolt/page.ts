@@ -27,10 +27,19 @@ export const PAGE_ID_LIMIT = 0x7fffffff;
 export const DEPTH_MAX = 48;
 /** Memory of the objects around a page's bytes, as the cache counts it. */
 export const PAGE_OVERHEAD_BYTES = 320;
+/** Size above which a run of pages is too long to be copied or cached without need. */
+export const LONG_RUN_BYTES = 32 * 1024;
 export const KEY_BYTES_MAX = 32768;
 
 const HEADER_WORDS = 4;
 const PREFIX_COUNT_MIN = 32;
+
+export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+}
 
 export class Page {
   readonly pageId: number;

@@ -9,12 +9,13 @@ import { budget } from "../base/budget.ts";
 import type { DiskFile } from "../io/index.ts";
 import { DiskError } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
-import { Page } from "./page.ts";
+import { FLAG_LEAF, LONG_RUN_BYTES, Page } from "./page.ts";
 import { PageAdmission } from "./page-admission.ts";
 import { PageCache } from "./page-cache.ts";
 import { verifyChecksum } from "./page-checksum.ts";
 import { decodePage, headProblem, type PageHeader, readPageHeader } from "./page-decode.ts";
 import { TreeDamage } from "./tree-damage.ts";
+import type { UnwrittenPages } from "./unwritten-pages.ts";
 
 /** Source of pages for trees. */
 export interface PageSource {
@@ -38,7 +39,7 @@ export class PagedFile implements PageSource {
   #admission = new PageAdmission();
   readonly #passing: ArrayBuffer;
   /** Pages of the running commit that are not in the file yet. */
-  #unwritten: ReadonlyMap<number, Page> | null = null;
+  #unwritten: UnwrittenPages | null = null;
   #sizeBytes: number;
   #failure: Error | null = null;
   #isSyncing = false;
@@ -76,12 +77,15 @@ export class PagedFile implements PageSource {
     return this.#inMemory(pageId) ?? this.#load(pageId);
   }
 
-  /** Returns a page and keeps it in the cache, because a writer needs it again when it commits. */
+  /**
+   * Returns a page and keeps it in the cache, because a writer needs it again when it commits. The
+   * run of a long value is treated as for a reader, since it would displace many other pages.
+   */
   cachedPage(pageId: number): Page {
     const known = this.#cache.get(pageId) ?? this.#unwritten?.get(pageId);
     if (known !== undefined) return known;
-    const page = this.#admission.recent(pageId) ?? this.readPage(pageId);
-    this.#cache.put(page);
+    const page = this.#admission.recent(pageId) ?? this.#load(pageId);
+    if (page.bytes.length <= LONG_RUN_BYTES) this.#cache.put(page);
     return page;
   }
 
@@ -151,35 +155,34 @@ export class PagedFile implements PageSource {
   }
 
   /** Serves these pages from memory from now on, because a commit is going to write them. */
-  beginWriting(pages: ReadonlyMap<number, Page>): void {
+  beginWriting(pages: UnwrittenPages): void {
     assert(this.#unwritten === null, "one commit writes at a time");
     this.#unwritten = pages;
   }
 
-  /** Serves the pages from the file again, where all of them are now. */
-  endWriting(): void {
-    assert(this.#unwritten !== null, "a commit was writing");
-    for (const page of this.#unwritten.values()) this.#remember(page);
-    this.#unwritten = null;
-  }
-
   /**
-   * Keeps a page in the cache if it is a branch, because the next commit needs it again. Most
-   * leaves are never read again. Under load they are tens of thousands of buffers, which the
-   * garbage collector would have to free in one pause.
+   * Serves the pages from the file again, where all of them are now. Branches enter the cache, because
+   * the next commit needs them. Most leaves are never read again, except for the last long one, behind
+   * which the next transaction is likely to append.
    */
-  #remember(page: Page): void {
+  endWriting(): void {
+    const pages = this.#unwritten;
+    assert(pages !== null, "a commit was writing");
     verify(() => {
-      const again = decodePage(
-        page.pageId,
-        page.bytes.slice().buffer,
-        page.pageCount,
-        this.pageCount,
-      );
-      assert(verifyChecksum(page.bytes), `page ${page.pageId} is written with a wrong checksum`);
-      assert(typeof again !== "string", `page ${page.pageId} to be written ${again}`);
+      for (const { pageId, bytes } of pages.runs()) {
+        const pageCount = bytes.length / this.pageBytes;
+        const again = decodePage(pageId, bytes.slice().buffer, pageCount, this.pageCount);
+        assert(verifyChecksum(bytes), `page ${pageId} is written with a wrong checksum`);
+        assert(typeof again !== "string", `page ${pageId} to be written ${again}`);
+      }
     });
-    if (!page.isLeaf) this.#cache.put(page);
+    let longPageId = 0;
+    for (const { pageId, bytes } of pages.runs()) {
+      if (bytes[8] !== FLAG_LEAF) this.#cache.put(pages.get(pageId)!);
+      else if (bytes.length > LONG_RUN_BYTES) longPageId = pageId;
+    }
+    if (longPageId !== 0) this.#admission.keepRecent(pages.get(longPageId)!);
+    this.#unwritten = null;
   }
 
   forget(pageId: number): void {

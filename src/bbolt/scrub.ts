@@ -2,12 +2,12 @@
  * Makes one pass over a file that is in use: it reads every page from the disk, which verifies its
  * checksum, and rewrites the pages that have none. Between steps it remembers only a bucket and a
  * key, so a slow pass does not keep old pages from being reused. Pages that are written behind that
- * position are verified by the next pass.
+ * position, or appended to a bucket after the pass has entered it, are verified by the next pass.
  *
  * Buckets within buckets are skipped; etcd has none.
  */
 import { budget } from "../base/budget.ts";
-import { compareBytes } from "../base/bytes.ts";
+import { compareBytes, copyPart } from "../base/bytes.ts";
 import { decodeBucketValue } from "./bucket-value.ts";
 import { DEPTH_MAX, type Page } from "./page.ts";
 import { hasChecksum } from "./page-checksum.ts";
@@ -24,7 +24,10 @@ export class TreeScrub {
   #bucket: Uint8Array | null = null;
   /** First key of the next leaf in that bucket. */
   #from: Uint8Array = FIRST_KEY;
+  /** Last key that the bucket had when the pass entered it; null for the bucket of buckets. */
+  #last: Uint8Array | null = null;
   #isDone = false;
+  #memory: ArrayBuffer | undefined;
 
   /**
    * Verifies pages of `read` until the budget is spent, and returns true when the pass is done.
@@ -34,8 +37,9 @@ export class TreeScrub {
     while (!this.#isDone) {
       const rootPageId = this.#rootPageId(read);
       const next = rootPageId === 0 ? null : this.#verifyPath(read, rootPageId, writer);
-      this.#from = next ?? FIRST_KEY;
-      if (next === null) this.#nextBucket(read);
+      if (next === null || (this.#last !== null && compareBytes(next, this.#last) > 0)) {
+        this.#nextBucket(read);
+      } else this.#from = next;
       if (budget.isSpent()) break;
     }
     return this.#isDone;
@@ -68,13 +72,14 @@ export class TreeScrub {
     for (let depth = 0; depth < DEPTH_MAX; depth++) {
       let page = isFirstVisit ? null : file.page(pageId);
       if (page === null || page.isLeaf) {
-        page = file.readPage(pageId);
+        this.#memory ??= new ArrayBuffer(file.pageBytes);
+        page = file.readPage(pageId, this.#memory);
         this.#note(page, writer);
       }
       if (page.isLeaf) return next;
       const found = page.search(from);
       const index = found >= 0 ? found : Math.max(~found - 1, 0);
-      if (index + 1 < page.count) next = page.key(index + 1);
+      if (index + 1 < page.count) next = copyKey(page, index + 1);
       isFirstVisit ||= found >= 0;
       pageId = page.child(index);
     }
@@ -99,7 +104,16 @@ export class TreeScrub {
     while (more && (!cursor.isBucket() || compareBytes(cursor.key(), before) === 0)) {
       more = cursor.next();
     }
-    if (more) this.#bucket = cursor.key().slice();
-    else this.#isDone = true;
+    this.#isDone = !more;
+    if (!more) return;
+    this.#bucket = cursor.key().slice();
+    this.#from = FIRST_KEY;
+    const entries = read.root().bucket(this.#bucket)!.cursor();
+    this.#last = entries.last() ? entries.key().slice() : FIRST_KEY;
   }
+}
+
+function copyKey(page: Page, index: number): Uint8Array {
+  const at = page.keyAt(index);
+  return copyPart(page.bytes, at, at + page.keyBytes(index));
 }

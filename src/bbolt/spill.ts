@@ -7,7 +7,7 @@ import { assert } from "../base/assert.ts";
 import { encodeBranchPage } from "./branch-page.ts";
 import { encodeLeafPage } from "./leaf-page.ts";
 import { Node } from "./node.ts";
-import { ELEMENT_BYTES, PAGE_HEADER_BYTES, type Page } from "./page.ts";
+import { ELEMENT_BYTES, PAGE_HEADER_BYTES } from "./page.ts";
 import { CHECKSUM_BYTES } from "./page-checksum.ts";
 
 /** Pages that a commit may use or return. */
@@ -15,7 +15,8 @@ export interface PageSpace {
   readonly pageBytes: number;
   allocate(pageCount: number): number;
   free(pageId: number, pageCount: number): void;
-  write(page: Page): void;
+  /** Returns zeroed memory for a run of pages, which the commit will write. */
+  addRun(pageId: number, pageCount: number): Uint8Array;
 }
 
 /** Fewest keys of a branch. With only one, a tree could grow without end. */
@@ -24,31 +25,38 @@ const FILL_MIN = 0.1;
 
 /** Writes the tree below `root`. Returns the new root page. */
 export function spill(root: Node, space: PageSpace, fillPercent: number): number {
-  let pages = spillNode(root, space, fillPercent);
-  while (pages.length > 1) {
-    const above = new Node(false, pages.length);
-    for (const page of pages) above.insertBranch(above.count, page.key(0), page.pageId, null);
-    pages = spillNode(above, space, fillPercent);
+  for (let node = root; ; ) {
+    const above = new Node(false);
+    spillNode(node, space, fillPercent, above, 0);
+    if (above.count === 1) return above.child(0);
+    node = above;
   }
-  return pages[0]!.pageId;
 }
 
-/** Writes a node and the nodes below it. Returns the pages that it became. */
-export function spillNode(node: Node, space: PageSpace, fillPercent: number): Page[] {
+/**
+ * Writes a node and the nodes below it, and inserts the pages that it became into `parent` at
+ * `index`. Returns their number.
+ */
+export function spillNode(
+  node: Node,
+  space: PageSpace,
+  fillPercent: number,
+  parent: Node,
+  index: number,
+): number {
   const ready = node.isLeaf ? node : withSpilledChildren(node, space, fillPercent);
   if (node.pageCount > 0) space.free(node.pageId, node.pageCount);
-  const pages: Page[] = [];
   const { pageBytes } = space;
-  for (let from = 0, to = 0; to < ready.count || pages.length === 0; from = to) {
+  const encode = ready.isLeaf ? encodeLeafPage : encodeBranchPage;
+  let count = 0;
+  for (let from = 0, to = 0; to < ready.count || count === 0; from = to) {
     to = chunkEnd(ready, from, pageBytes, fillPercent);
     const pageCount = Math.ceil(chunkBytes(ready, from, to) / pageBytes);
     const pageId = space.allocate(pageCount);
-    const encode = ready.isLeaf ? encodeLeafPage : encodeBranchPage;
-    const page = encode(ready, from, to, pageId, pageCount, pageBytes);
-    space.write(page);
-    pages.push(page);
+    encode(ready, from, to, pageId, pageCount, space.addRun(pageId, pageCount));
+    parent.insertPage(index + count++, ready, from, pageId);
   }
-  return pages;
+  return count;
 }
 
 /** Returns a copy of a branch with the new pages of its changed children. */
@@ -57,13 +65,11 @@ function withSpilledChildren(node: Node, space: PageSpace, fillPercent: number):
   for (let i = 0; i < node.count; i++) {
     const child = node.children[i] ?? null;
     if (child === null) {
-      out.insertBranch(out.count, node.key(i), node.child(i), null);
+      out.insertPage(out.count, node, i, node.child(i));
       continue;
     }
     assert(child.count > 0, "rebalancing has removed empty nodes");
-    for (const page of spillNode(child, space, fillPercent)) {
-      out.insertBranch(out.count, page.key(0), page.pageId, null);
-    }
+    spillNode(child, space, fillPercent, out, out.count);
   }
   return out;
 }

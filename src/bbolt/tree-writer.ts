@@ -16,7 +16,7 @@ import {
 import { TreeCursor, type TreeView, type Unit } from "./cursor.ts";
 import { findPagesFrom } from "./find-pages.ts";
 import { Node } from "./node.ts";
-import { DEPTH_MAX, ELEMENT_FLAG_BUCKET, KEY_BYTES_MAX, Page } from "./page.ts";
+import { DEPTH_MAX, ELEMENT_FLAG_BUCKET, KEY_BYTES_MAX, LONG_RUN_BYTES, Page } from "./page.ts";
 import { childNode, readNeighbour, rebalance } from "./rebalance.ts";
 import { type PageSpace, spill, spillNode } from "./spill.ts";
 import { judgeLeaf, type PassingPages } from "./sweep.ts";
@@ -54,6 +54,8 @@ export class TreeWriter implements BucketWriter, TreeView {
   #root: Node | null = null;
   /** Rightmost leaf if it is known, to which ascending keys are added directly. */
   #tail: Node | null = null;
+  /** Last leaf that was written before the commit. The next new leaf reuses its memory. */
+  #spent: Node | null = null;
   #sequenceChanged = false;
   readonly #buckets = new Map<string, { name: Uint8Array; bucket: TreeWriter }>();
   /** Path of the last `#locate`: branches, and the index of the child in each. */
@@ -86,11 +88,19 @@ export class TreeWriter implements BucketWriter, TreeView {
     this.#sequenceChanged = true;
   }
 
-  put(key: Uint8Array, value: Uint8Array): void {
+  put(key: Uint8Array, value: Uint8Array, start: number = 0, end: number = value.length): void {
     this.#store.assertWritable();
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, "a key has 1 to 32768 bytes");
-    assert(value.length <= VALUE_BYTES_MAX, "a value is shorter than 2 GiB");
-    this.#put(key, value, 0);
+    assert(end - start <= VALUE_BYTES_MAX, "a value is shorter than 2 GiB");
+    const tail = this.#tail;
+    if (tail !== null && tail.count > 0 && tail.hasRoom(key.length + end - start)) {
+      if (tail.compareKey(key, tail.count - 1) > 0) {
+        this.changes++;
+        tail.insertLeaf(tail.count, 0, key, value, start, end);
+        return;
+      }
+    }
+    this.#put(key, end - start === value.length ? value : value.subarray(start, end), 0);
   }
 
   delete(key: Uint8Array): boolean {
@@ -201,6 +211,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     this.#header = header;
     this.#root = null;
     this.#tail = null;
+    this.#spent = null;
     this.#sequenceChanged = false;
     this.changes++;
     return { rootPageId, value };
@@ -230,14 +241,8 @@ export class TreeWriter implements BucketWriter, TreeView {
 
   #put(key: Uint8Array, value: Uint8Array, flags: number): void {
     this.changes++;
-    const tail = this.#tail;
     const entryBytes = key.length + value.length;
-    if (tail !== null && tail.count > 0 && tail.hasRoom(entryBytes)) {
-      if (tail.compareKey(key, tail.count - 1) > 0) {
-        tail.insertLeaf(tail.count, flags, key, value);
-        return;
-      }
-    }
+    const isStored = entryBytes > LONG_RUN_BYTES && this.#leafOf(key) instanceof Page;
     const leaf = this.#locate(key);
     const index = leaf.search(key);
     if (index >= 0) {
@@ -245,7 +250,13 @@ export class TreeWriter implements BucketWriter, TreeView {
       leaf.replaceValue(index, flags, value);
     } else if (leaf.count > 0 && ~index === leaf.count && !leaf.hasRoom(entryBytes)) {
       // Ascending keys leave full leaves behind. The last one of the tree will hardly change again.
-      this.#addSibling(leaf, leaf.nextLeaf(flags, key, value), leaf === this.#tail);
+      const next = leaf.nextLeaf(flags, key, value, this.#spent);
+      this.#spent = null;
+      const parent = this.#pathNodes.at(-1);
+      // A stored leaf that only gets a neighbour keeps its pages, or each long value would be written twice.
+      const keepsPages = isStored && parent !== undefined;
+      if (keepsPages) parent.children[this.#pathIndexes.at(-1)!] = null;
+      this.#addSibling(leaf, next, leaf === this.#tail && !keepsPages);
       return;
     } else {
       leaf.insertLeaf(~index, flags, key, value);
@@ -359,9 +370,9 @@ export class TreeWriter implements BucketWriter, TreeView {
       }
       if (isFinished && node === leaf) {
         this.#store.releasePages();
-        const pages = spillNode(leaf, this.#store, this.fillPercent);
-        parent.replaceChild(index, pages);
-        index += pages.length - 1;
+        parent.removeForSpill(index);
+        index += spillNode(leaf, this.#store, this.fillPercent, parent, index) - 1;
+        this.#spent = leaf;
       }
       parent.insertBranch(index + 1, right.key(0), 0, right);
       if (!parent.isTooLarge) return;

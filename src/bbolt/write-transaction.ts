@@ -15,6 +15,7 @@ import type { Page } from "./page.ts";
 import type { PagedFile, Soon } from "./paged-file.ts";
 import type { TreeDamage } from "./tree-damage.ts";
 import { type CommitStage, TreeWriter, type WriterStore } from "./tree-writer.ts";
+import { UnwrittenPages } from "./unwritten-pages.ts";
 
 /** Part of the TreeFile that a writer needs. */
 export interface WriterHost {
@@ -61,7 +62,7 @@ export class WriteTransaction implements WriterStore {
   freelistPageCount = 0;
   /** Number of stored pages that were changed. The time that `plan` takes grows with it. */
   changedPages = 0;
-  readonly #pages = new Map<number, Page>();
+  readonly #pages: UnwrittenPages;
   /** Called when a part of the commit begins. Some parts begin several times. */
   onStage: (stage: CommitStage) => void = () => {};
 
@@ -70,6 +71,7 @@ export class WriteTransaction implements WriterStore {
     this.#base = base;
     this.#pageCount = base.pageCount;
     this.pageBytes = base.pageBytes;
+    this.#pages = new UnwrittenPages(base.pageBytes);
     this.transactionId = base.transactionId + 1;
     const { rootPageId, rootSequence } = base;
     this.#root = new TreeWriter(this, { rootPageId, sequence: rootSequence, inline: null });
@@ -109,7 +111,7 @@ export class WriteTransaction implements WriterStore {
     this.transactionId = this.#base.transactionId + 2;
   }
 
-  /** Ends the changes and returns the plan of the commit. */
+  /** Ends the changes and returns the plan of the commit. Its buffers are reused once they are written. */
   plan(): CommitPlan {
     if (this.#plan !== null) return this.#plan;
     this.assertWritable();
@@ -128,7 +130,7 @@ export class WriteTransaction implements WriterStore {
       transactionId: this.transactionId,
       label: host.label,
     };
-    const parts = [...this.#pages.values()].map(({ pageId, bytes }) => ({ pageId, bytes }));
+    const parts: { pageId: number; bytes: Uint8Array }[] = [...this.#pages.runs()];
     if (freelist !== null) parts.push(freelist);
     this.#meta = meta;
     this.#plan = {
@@ -249,8 +251,8 @@ export class WriteTransaction implements WriterStore {
     }
   }
 
-  write(page: Page): void {
-    this.#pages.set(page.pageId, page);
+  addRun(pageId: number, pageCount: number): Uint8Array {
+    return this.#pages.add(pageId, pageCount);
   }
 
   #planFreelist(): { pageId: number; bytes: Uint8Array } | null {

@@ -25,7 +25,7 @@ import type { DiskError, DiskFile } from "../io/index.ts";
 import { type BucketName, META_CONSISTENT_INDEX, META_TERM } from "./buckets.ts";
 import { DatabaseSnapshot } from "./database-snapshot.ts";
 import { Defragmentation } from "./defragmentation.ts";
-import { RevisionBuffer } from "./revision-buffer.ts";
+import { LONG_ROW_BYTES, RevisionBuffer } from "./revision-buffer.ts";
 import { numberOf, REVISION_KEY_BYTES, uint64Bytes, writeRevisionKey } from "./revision-key.ts";
 import { RevisionRows } from "./revision-rows.ts";
 import type { Scrub } from "./scrub.ts";
@@ -43,8 +43,6 @@ export interface DatabaseOptions {
 
 /** Rows are passed to the tree in groups of this size, so that a commit finds only a few left. */
 const FEED_ROWS = 64;
-/** A row of this size is passed on at once, because copying several of them would make one step long. */
-const FEED_BYTES = 16 * 1024;
 const KEY_BUCKET_FILL_PERCENT = 0.9;
 /** Number of changed pages that a commit encodes in a few milliseconds. */
 const CHANGED_PAGES_MAX = 256;
@@ -158,11 +156,21 @@ export class Database {
     return this.#newest(bucket).cursor();
   }
 
-  /** Adds a row behind all others of the bucket `key`. The value is not copied. */
-  appendRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
+  /**
+   * Adds a row with the value value[0, length) behind all others of the bucket `key`. A value is copied unless it has
+   * at least LONG_ROW_BYTES; such a value must fill its array and never change.
+   */
+  appendRevision(
+    main: number,
+    sub: number,
+    tombstone: boolean,
+    value: Uint8Array,
+    length: number = value.length,
+  ): void {
     this.#pendingWrites++;
-    this.#rows.append(main, sub, tombstone, value);
-    if (this.#rows.count - this.#fedRows >= FEED_ROWS || value.length >= FEED_BYTES) this.#feed();
+    this.#rows.append(main, sub, tombstone, value, length);
+    // A long row is passed on at once, because copying several of them would make one step long.
+    if (this.#rows.count - this.#fedRows >= FEED_ROWS || length >= LONG_ROW_BYTES) this.#feed();
   }
 
   /** Returns the value of a row, unless it is a deletion. */

@@ -65,3 +65,18 @@ test("a frozen database starts no commit", () => {
   expect(database.isCommitting()).toBe(false);
   expect(database.openSnapshot().rows(0, 0).next()).toBe(false);
 });
+
+test("a pass ends although rows are appended faster than it verifies them", () => {
+  const database = openTestDatabase();
+  let main = 0;
+  const append = () => {
+    for (let i = 0; i < 20; i++) database.appendRevision(++main, 0, false, value(1));
+    database.commitNow();
+  };
+  append();
+  const pass = database.beginScrub();
+  let steps = 0;
+  for (; steps < 50 && !withBudget(1, () => pass.step()); steps++) append();
+  expect(steps).toBeLessThan(50);
+  expect(pass.verifiedPages).toBeGreaterThan(7);
+});

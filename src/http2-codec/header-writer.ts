@@ -6,6 +6,8 @@ import type { ProtoWriter } from "../api/index.ts";
 import { Flag, FRAME_HEADER_BYTES, FrameType, putFrameHeader } from "./frame.ts";
 import { type HpackEncoder, RepeatedBlock } from "./hpack-encoder.ts";
 
+const NO_FIELDS: readonly string[] = [];
+
 export function writeHeaders(
   out: ProtoWriter,
   encoder: HpackEncoder,
@@ -14,7 +16,7 @@ export function writeHeaders(
   endStream: boolean,
   maxFrameBytes: number,
   /** Fields behind a repeated block, which change. */
-  more: readonly string[] = [],
+  more: readonly string[] = NO_FIELDS,
 ): void {
   out.reserve(FRAME_HEADER_BYTES);
   const frameStart = out.position;

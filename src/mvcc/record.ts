@@ -17,6 +17,8 @@ const TAG_MOD = 0x18;
 const TAG_VERSION = 0x20;
 const TAG_VALUE = 0x2a;
 const TAG_LEASE = 0x30;
+/** Maximum size of a record without its key and value: six tags and their numbers. */
+export const RECORD_OVERHEAD_BYTES_MAX = 66;
 const SAFE = 2 ** 53;
 
 const EMPTY = new Uint8Array(0);
@@ -52,16 +54,30 @@ export function encodeRecord(
     (valueBytes === 0 ? 0 : 1 + varintBytes(valueBytes) + valueBytes) +
     (lease === 0n ? 0 : 1 + leaseBytes(lease));
   const out = new Uint8Array(size);
-  let at = writeBytesField(out, 0, TAG_KEY, key, 0, keyBytes);
+  writeRecord(out, key, create, mod, version, value, lease, valueStart, valueEnd);
+  return out;
+}
+
+/** Writes a record to the start of `out`, which must have room for it. Returns its length. */
+export function writeRecord(
+  out: Uint8Array,
+  key: Uint8Array,
+  create: number,
+  mod: number,
+  version: number,
+  value: Uint8Array,
+  lease: bigint,
+  valueStart: number,
+  valueEnd: number,
+): number {
+  let at = writeBytesField(out, 0, TAG_KEY, key, 0, key.length);
   at = writeNumberField(out, at, TAG_CREATE, create);
   at = writeNumberField(out, at, TAG_MOD, mod);
   at = writeNumberField(out, at, TAG_VERSION, version);
-  if (valueBytes !== 0) at = writeBytesField(out, at, TAG_VALUE, value, valueStart, valueEnd);
-  if (lease !== 0n) {
-    out[at] = TAG_LEASE;
-    writeLease(out, at + 1, lease);
-  }
-  return out;
+  if (valueEnd > valueStart) at = writeBytesField(out, at, TAG_VALUE, value, valueStart, valueEnd);
+  if (lease === 0n) return at;
+  out[at] = TAG_LEASE;
+  return writeLease(out, at + 1, lease);
 }
 
 /** Encodes a deletion as etcd stores it: the key alone. */

@@ -8,8 +8,15 @@
  */
 import { assert } from "../base/assert.ts";
 import { budget, runSteps, type Steps } from "../base/budget.ts";
-import { compareBytes, copyBytes } from "../base/bytes.ts";
-import { encodeDeleted, encodeRecord, encodeTombstone } from "./record.ts";
+import { compareBytes, copyBytes, copyPart, EMPTY_BYTES } from "../base/bytes.ts";
+import { LONG_ROW_BYTES } from "../database/index.ts";
+import {
+  encodeDeleted,
+  encodeRecord,
+  encodeTombstone,
+  RECORD_OVERHEAD_BYTES_MAX,
+  writeRecord,
+} from "./record.ts";
 import type { StoreCore } from "./store-core.ts";
 import { readRecord } from "./store-reads.ts";
 import { StoreView } from "./store-view.ts";
@@ -26,12 +33,17 @@ const DELETE_BATCH_COUNT = 128;
 /** Cost of one change in the index and the tree, in addition to its bytes. */
 const CHANGE_UNITS = 1;
 
+/** Short records are encoded here, because the database copies them. */
+const scratch = new Uint8Array(LONG_ROW_BYTES - 1);
+const SCRATCH_PAYLOAD_BYTES_MAX = scratch.length - RECORD_OVERHEAD_BYTES_MAX;
+
 export class StoreTransaction {
   /** Number of changes so far, which is the sub of the next one. */
   changeCount = 0;
   readonly #core: StoreCore;
   readonly #ended: (batch: ChangeBatch | null) => void;
   readonly #main: number;
+  readonly #wantsEvents: boolean;
   #events: ChangeEvent[] = NONE;
   /** Set once the events have been dropped. */
   #span: KeySpan | undefined;
@@ -39,7 +51,8 @@ export class StoreTransaction {
   #open = true;
 
   /** Called only by the store. */
-  constructor(core: StoreCore, ended: (batch: ChangeBatch | null) => void) {
+  constructor(core: StoreCore, ended: (batch: ChangeBatch | null) => void, wantsEvents: boolean) {
+    this.#wantsEvents = wantsEvents;
     this.#core = core;
     this.#ended = ended;
     this.#main = core.revision + 1;
@@ -78,15 +91,22 @@ export class StoreTransaction {
     const lives = id !== 0 && index.isLive(id);
     const create = lives ? index.create(id) : main;
     const version = lives ? index.version(id) + 1 : 1;
-    const record = encodeRecord(key, create, main, version, bytes, lease, start, end);
+    const isShort = key.length + valueBytes <= SCRATCH_PAYLOAD_BYTES_MAX;
+    const record = isShort
+      ? scratch
+      : encodeRecord(key, create, main, version, bytes, lease, start, end);
+    const length = isShort
+      ? writeRecord(scratch, key, create, main, version, bytes, lease, start, end)
+      : record.length;
     if (core.totals.isOn) {
       const before = lives ? key.length + index.valueBytes(id) : 0;
       core.totals.note(key, key.length + valueBytes - before, main);
     }
     index.put(id, key, main, sub, lease !== 0n, valueBytes);
-    core.database.appendRevision(main, sub, false, record);
-    if (this.#countChange(key, record.length)) {
-      this.#addEvent(new StoredChange(CHANGE_PUT, main, sub, record, version === 1));
+    core.database.appendRevision(main, sub, false, record, length);
+    if (this.#countChange(key, length)) {
+      const kv = isShort ? copyPart(scratch, 0, length) : record;
+      this.#addEvent(new StoredChange(CHANGE_PUT, main, sub, kv, version === 1));
     }
   }
 
@@ -145,13 +165,14 @@ export class StoreTransaction {
     return this.#main;
   }
 
-  /** Counts a change. Returns whether the events of this revision still fit into memory. */
+  /** Counts a change. Returns whether the events of this revision are wanted and still fit into memory. */
   #countChange(key: Uint8Array, bytes: number): boolean {
     assert(++this.changeCount < SUB_LIMIT, "too many changes in one revision");
     this.#core.hasOpenChanges = true;
     budget.spend(CHANGE_UNITS);
     budget.spendItem(bytes);
     this.#changedBytes += bytes;
+    if (!this.#wantsEvents) return false;
     if (this.changeCount <= EVENTS_MAX && this.#changedBytes <= EVENT_BYTES_MAX) return true;
     for (const event of this.#events) this.#widenSpan(event.key);
     this.#widenSpan(key);
@@ -178,7 +199,10 @@ export class StoreTransaction {
     const sub = this.changeCount;
     if (core.totals.isOn) core.totals.note(key, -key.length - core.index.valueBytes(id), main);
     core.index.delete(id, key, main, sub);
-    core.database.appendRevision(main, sub, true, encodeTombstone(key));
+    if (key.length <= SCRATCH_PAYLOAD_BYTES_MAX) {
+      const length = writeRecord(scratch, key, 0, 0, 0, EMPTY_BYTES, 0n, 0, 0);
+      core.database.appendRevision(main, sub, true, scratch, length);
+    } else core.database.appendRevision(main, sub, true, encodeTombstone(key));
     if (this.#countChange(key, key.length)) {
       this.#addEvent(new StoredChange(CHANGE_DELETE, main, sub, encodeDeleted(key, main), false));
     }

@@ -46,6 +46,8 @@ import type {
 export interface StoreOptions extends RestoreOptions {
   /** Called at the end of each transaction that changed something. */
   onChanges: (batch: ChangeBatch) => void;
+  /** Called when a transaction begins. If it returns false, the batch has no events. By default, it has them. */
+  wantsEvents?: () => boolean;
   /** Called for each key with a lease while the store is opened. */
   onLease?: (key: Uint8Array, leaseId: bigint) => void;
   /** Called between the steps in which rows are read while the store is opened. */
@@ -59,6 +61,7 @@ const COMPACTION_HASHES_MAX = 10;
 export class Store implements PinnableChangeSource {
   #core: StoreCore;
   readonly #onChanges: (batch: ChangeBatch) => void;
+  readonly #wantsEvents: () => boolean;
   readonly #sweeps: CompactionSweep[] = [];
   readonly #hashes: KeyValueHash[] = [];
   /** Number of rows that compactions looked at. */
@@ -79,6 +82,7 @@ export class Store implements PinnableChangeSource {
 
   private constructor(options: StoreOptions) {
     this.#onChanges = options.onChanges;
+    this.#wantsEvents = options.wantsEvents ?? (() => true);
     const { database, earlier } = options;
     if (earlier !== undefined) {
       assert(!earlier.#inTransaction, "no transaction is open");
@@ -252,7 +256,7 @@ export class Store implements PinnableChangeSource {
   beginTransaction(): StoreTransaction {
     assert(!this.#inTransaction, "one transaction at a time");
     this.#inTransaction = true;
-    return new StoreTransaction(this.#core, this.#ended);
+    return new StoreTransaction(this.#core, this.#ended, this.#wantsEvents());
   }
 
   readonly #ended = (batch: ChangeBatch | null): void => {

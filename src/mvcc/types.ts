@@ -20,7 +20,7 @@ export interface ChangeEvent {
 
 /**
  * Changes of one committed transaction, in order of sub. If `events` is empty, the revision was too
- * large to keep in memory, and its changes must be read from history.
+ * large to keep in memory or had no watchers when it began, and its changes must be read from history.
  */
 export interface ChangeBatch {
   readonly revision: number;

@@ -4,7 +4,7 @@
  * commands are decoded first.
  */
 import { GuardedPut, PlainPut, type TxnResponseInit } from "../api/index.ts";
-import { copyPart } from "../base/bytes.ts";
+import { copyPart, copyRange } from "../base/bytes.ts";
 import type { Lessor } from "../lease/index.ts";
 import type { Store } from "../mvcc/index.ts";
 import type { Command } from "./command.ts";
@@ -13,6 +13,9 @@ import { isAsAsked, numberOf } from "./txn-compare.ts";
 
 const plainPut = new PlainPut();
 const guardedPut = new GuardedPut();
+const REUSED_KEY_BYTES_MAX = 255;
+/** One array for each length of a key. The store and the lessor copy the keys that they keep. */
+const reusedKeys: (Uint8Array | undefined)[] = new Array(REUSED_KEY_BYTES_MAX + 1).fill(undefined);
 
 /** Applies a command if it is a plain put. Returns the new revision, or 0. */
 export function applyPlainPut(
@@ -22,7 +25,7 @@ export function applyPlainPut(
   counters: ApplyCounters,
 ): number {
   if (!plainPut.read(bytes, requestStart, bytes.length)) return 0;
-  const key = copyPart(bytes, plainPut.key.start, plainPut.key.end);
+  const key = borrowKey(bytes, plainPut.key.start, plainPut.key.end);
   return applyPut(plainPut, key, 0, bytes, store, lessor, counters);
 }
 
@@ -38,7 +41,7 @@ export function applyGuardedPut(
 ): TxnResponseInit | null {
   if (!guardedPut.read(bytes, requestStart, bytes.length)) return null;
   const { comparedKey, target, result, number } = guardedPut;
-  const key = copyPart(bytes, comparedKey.start, comparedKey.end);
+  const key = borrowKey(bytes, comparedKey.start, comparedKey.end);
   const known = store.keyRevisions(key);
   if (!isAsAsked(result, numberOf(known, target) - number)) return null;
   // Nearly all such transactions put the key that they compare.
@@ -71,6 +74,16 @@ function applyPut(
   lessor.attach(key, lease);
   counters.notePut(key.length + value.end - value.start);
   return transaction.end();
+}
+
+/** Returns a copy of bytes[start, end) that is valid until the next call. */
+function borrowKey(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  const length = end - start;
+  if (length > REUSED_KEY_BYTES_MAX) return copyPart(bytes, start, end);
+  const key = reusedKeys[length] ?? new Uint8Array(length);
+  reusedKeys[length] = key;
+  copyRange(bytes, start, end, key, 0);
+  return key;
 }
 
 /** Returns whether bytes[start, end) equal `key`. */

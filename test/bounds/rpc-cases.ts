@@ -550,7 +550,8 @@ export const MAINTENANCE_CASES: Record<string, readonly RpcCase[]> = {
       request: async (member) => {
         await putLargeValues(member, "scratch/");
         await putLargeValues(member, "values/");
-        await putKeys(member, "keys/", member.size);
+        // Even at the small size, the pages of these keys must fill whole commits.
+        await putKeys(member, "keys/", 3 * member.size);
         await deleteScratch(member);
         const { header } = await member.call("Put", { key: HOT });
         await member.call("Compact", { revision: header.revision, physical: true });

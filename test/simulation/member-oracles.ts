@@ -54,6 +54,8 @@ export class MemberOracles {
     const { hub, stateMachine, lessor } = member.state;
     const auth = this.#auth;
     let changed: Uint8Array[] = [];
+    // The recorder needs the events of every revision, even if nobody watches.
+    hub.wantsEvents = () => true;
     const notify = hub.notify.bind(hub);
     hub.notify = (batch) => {
       this.#recorder.applied(name, batch);

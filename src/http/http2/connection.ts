@@ -100,7 +100,9 @@ export class Http2Connection implements ReceiveAccount, SettingsTarget {
   readonly #line = new SendLine();
   #drained: Http2Stream[] = [];
   #receiving = false;
-  #atChunkEnd: ChunkEndListener[] = [];
+  /** Only the first `#atChunkEndCount` places are in use, so that no chunk allocates an array. */
+  readonly #atChunkEnd: (ChunkEndListener | null)[] = [];
+  #atChunkEndCount = 0;
   #outputAnnounced = false;
   #draining = false;
   /** Streams that `abort` still has to end. */
@@ -133,7 +135,7 @@ export class Http2Connection implements ReceiveAccount, SettingsTarget {
     this.lastReceivedMs = nowMs;
     this.#receiving = true;
     const end = this.#reader.push(chunk, from, framesMax);
-    if (this.#atChunkEnd.length > 0) this.#callAtChunkEnd();
+    if (this.#atChunkEndCount > 0) this.#callAtChunkEnd();
     this.#receiving = false;
     if (this.out.position > this.limits.outputBytesMax && !this.finished) {
       this.fail(ErrorCode.EnhanceYourCalm, "output is not read");
@@ -143,13 +145,17 @@ export class Http2Connection implements ReceiveAccount, SettingsTarget {
 
   /** Calls `listener` at the end of `receive`. Only allowed in a consumer's callback. */
   callAtChunkEnd(listener: ChunkEndListener): void {
-    this.#atChunkEnd.push(listener);
+    this.#atChunkEnd[this.#atChunkEndCount++] = listener;
   }
 
   #callAtChunkEnd(): void {
     const listeners = this.#atChunkEnd;
-    this.#atChunkEnd = [];
-    for (const listener of listeners) listener.onChunkEnd();
+    for (let i = 0; i < this.#atChunkEndCount; i++) {
+      const listener = listeners[i];
+      listeners[i] = null;
+      listener?.onChunkEnd();
+    }
+    this.#atChunkEndCount = 0;
   }
 
   /** Fills `out` from the streams' queues as far as the windows allow. Called by the host before it sends. */

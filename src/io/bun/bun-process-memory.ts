@@ -4,16 +4,21 @@ import type { ProcessMemory } from "../process-memory.ts";
 /** Growth of the heap after which a full collection is requested: a fraction, with a minimum. */
 const OLD_GROWTH_PART = 1 / 4;
 const OLD_GROWTH_BYTES_MIN = 16 * 1024 * 1024;
+/** Time in which a concurrent full collection usually finishes. */
+const FULL_COLLECTION_MS = 50;
 
 export class BunProcessMemory implements ProcessMemory {
   /** Smallest size of the heap since the last request for a full collection. */
   #lowestHeapBytes = Number.POSITIVE_INFINITY;
+  #requestedMs = Number.NEGATIVE_INFINITY;
 
   residentBytes(): number {
     return process.memoryUsage.rss();
   }
 
   collectYoung(): void {
+    // A young collection would first finish the running one, without a pause for requests.
+    if (performance.now() - this.#requestedMs < FULL_COLLECTION_MS) return;
     const heapBytes = edenGC();
     const lowestBytes = Math.min(this.#lowestHeapBytes, heapBytes);
     this.#lowestHeapBytes = lowestBytes;
@@ -23,6 +28,7 @@ export class BunProcessMemory implements ProcessMemory {
     // pile up. This one runs concurrently, and the runtime makes it a full one if the heap has grown.
     this.#lowestHeapBytes = Number.POSITIVE_INFINITY;
     Bun.gc(false);
+    this.#requestedMs = performance.now();
   }
 
   collect(): void {

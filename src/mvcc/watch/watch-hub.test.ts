@@ -346,3 +346,29 @@ test("each response of a watcher that catches up has the end of its window in th
   expect(watcher.seen).toEqual(["2/0", "1103/0", "2204/0"]);
   expect(headers).toEqual([1001, 2001, 2204]);
 });
+
+test("a first watcher that arrives during a transaction gets its events from history", () => {
+  const eventCounts: number[] = [];
+  const store = Store.open({
+    database: openTestDatabase(),
+    wantsEvents: () => hub.wantsEvents(),
+    onChanges: (batch) => {
+      eventCounts.push(batch.events.length);
+      hub.notify(batch);
+    },
+  });
+  const hub = new WatchHub(store);
+  const first = store.beginTransaction();
+  first.put(a, value, 0n);
+  const set = hub.openSet({ writable: true, deliver() {}, deliverLarge() {}, compacted() {} });
+  set.create({ ...PLAIN_WATCH, key: a, rangeEnd: toEnd });
+  first.put(b, value, 0n);
+  first.end();
+  while (hub.pump());
+  expect(hub.statistics().eventsTotal).toBe(2);
+  const second = store.beginTransaction();
+  second.deleteKey(a);
+  second.end();
+  expect(hub.statistics().eventsTotal).toBe(3);
+  expect(eventCounts).toEqual([0, 1]);
+});

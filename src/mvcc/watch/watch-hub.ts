@@ -77,6 +77,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     this.#history.startTimer = startTimer;
   }
 
+  /** Returns whether the batches for `notify` should hold their events. */
+  wantsEvents(): boolean {
+    return this.#watcherCount > 0;
+  }
+
   openSet(sink: WatchSink): WatcherSet {
     this.#streamCount++;
     return new WatcherSet(this, sink);

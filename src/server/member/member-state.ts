@@ -90,6 +90,7 @@ function loadState(
       hashSeed,
       onLoadStep: startCollector(options.memory, options.memoryLimitBytes),
       onChanges: (batch) => hub?.notify(batch),
+      wantsEvents: () => hub?.wantsEvents() === true,
     },
     earlier,
     previousEtcdVersion: etcdVersionNumber(options.previousEtcdVersion ?? ""),
