@@ -26,6 +26,7 @@ export const ObjectKind = {
   encrypted: 7,
   proof: 8,
   current: 9,
+  stop: 10,
 } as const;
 /** `copy` has the same content as `plain`. It keeps release 0.2.0 from taking a copy for the current timeline. */
 export const FormatVersion = { plain: 1, encrypted: 2, copy: 3 } as const;

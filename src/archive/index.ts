@@ -7,7 +7,13 @@ export {
   UnsuitableStore,
 } from "./archive-problem.ts";
 export { Archiver, type ArchiverOptions, type StartedTimeline } from "./archiver.ts";
-export { type BegunEpoch, beginCluster, beginEpoch, type Instance } from "./begin-epoch.ts";
+export {
+  type BegunEpoch,
+  beginCluster,
+  beginEpoch,
+  type Claim,
+  type Instance,
+} from "./begin-epoch.ts";
 export { timelineToContinue } from "./choose-timeline.ts";
 export {
   describeInterruptedSwitch,
@@ -33,6 +39,18 @@ export {
   restoreDatabase,
 } from "./restore-database.ts";
 export { rollBack } from "./rollback.ts";
+export {
+  epochToWake,
+  findWake,
+  hasToken,
+  newStopName,
+  readStops,
+  recordToken,
+  removeStopsBefore,
+  wakeToken,
+  withdrawStop,
+  writeStop,
+} from "./sleep.ts";
 export { storedAge } from "./store-time.ts";
 export {
   newestRevision,

@@ -204,7 +204,7 @@ export function decodeBase(name: string, content: Uint8Array): Base {
   });
 }
 
-function decode<Value>(
+export function decode<Value>(
   name: string,
   content: Uint8Array,
   read: (row: readonly CborValue[]) => Value,

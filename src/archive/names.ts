@@ -5,6 +5,8 @@
  *   timelines/TIMELINE           start of one unbroken history
  *   current/NUMBER               the highest one names the current timeline
  *   clock/ID                     empty and short-lived; its timestamp is the store's time
+ *   tokens/CLUSTER-SHA256        empty; a self-managed cluster has the token with this digest
+ *   TIMELINE/stop/EPOCH-ID       a member stopped together with its cluster
  *   TIMELINE/log/NUMBER          entries of the log, numbered from 1 on
  *   TIMELINE/takeover/NUMBER     tells that this log object is a takeover
  *   TIMELINE/yield/EPOCH         asks the owner of this epoch to pause for a takeover
@@ -59,6 +61,15 @@ export function takeoverName(timeline: string, number: number): string {
 
 export function yieldName(timeline: string, epoch: number): string {
   return `${timeline}/yield/${digits(epoch)}`;
+}
+
+export function tokenName(clusterId: bigint, digest: string): string {
+  return `tokens/${hexId(clusterId).padStart(DIGITS, "0")}-${digest}`;
+}
+
+/** Returns the prefix of the stop records of an epoch, or of all epochs. */
+export function stopsOf(timeline: string, epoch?: number): string {
+  return `${timeline}/stop/${epoch === undefined ? "" : `${digits(epoch)}-`}`;
 }
 
 export function currentName(number: number): string {

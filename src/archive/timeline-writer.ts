@@ -19,6 +19,7 @@ import type { Timeline, TimelineOrigin } from "./manifests.ts";
 import type { MarkSampler } from "./mark-sampler.ts";
 import { clusterOf, type LogFile, logName, timelinesOf } from "./names.ts";
 import { currentInstant, type Instant } from "./ownership.ts";
+import { findWake } from "./sleep.ts";
 import { TakenOver } from "./taken-over.ts";
 import {
   appendObject,
@@ -131,6 +132,9 @@ export class TimelineWriter {
     if (found === null) return this.#begin("copy", null);
     const { begun, relation } = found;
     let { end } = found;
+    // Once members without data have woken the cluster, all earlier members must stop.
+    const wake = source.wasMember ? await findWake(this.#deps.archive, end, 0) : null;
+    if (wake !== null && !source.wasMember!(wake.memberId)) throw new TakenOver(wake.takeover);
     if (relation === "unrelated") {
       // Another instance continued from a copy of this disk. The restart finds that it is out of date.
       if (source.isAlone()) throw new TakenOver(null, !this.isOwner);

@@ -23,3 +23,9 @@ export function memberPaths(dataDirectory: string, walDirectory: string): Member
 
 /** Database of a restore command, in the data directory. It remains only if the command is killed. */
 export const UNFINISHED_RESTORE = "restore.unfinished";
+
+/** Files that a self-managed member has set aside, in the data directory. */
+export const FORMER_MEMBER = "member.removed";
+
+/** Empty file in the member's directory with which an operator requests the recovery of a quorum. */
+export const RECOVERY_REQUEST = "recover-quorum";

@@ -13,7 +13,11 @@ export interface Release {
 }
 
 export const FIRST_RELEASE: Release = { newestCommand: 10, version: "0.1.0" };
-const RELEASES: readonly Release[] = [FIRST_RELEASE, { newestCommand: 25, version: "0.2.0" }];
+const RELEASES: readonly Release[] = [
+  FIRST_RELEASE,
+  { newestCommand: 25, version: "0.2.0" },
+  { newestCommand: 26, version: "0.3.0" },
+];
 /** First release that applies every command that this program applies. */
 export const OWN_RELEASE = RELEASES.at(-1)!;
 

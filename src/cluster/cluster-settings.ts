@@ -11,6 +11,10 @@ import type { Database } from "../database/index.ts";
 const KEY = utf8("cairnSettings");
 const STORED = z.record(z.string(), z.string());
 
+/** Setting with the wanted number of voters of a self-managed cluster. It replaces no flag. */
+export const CLUSTER_SIZE = "cluster-size";
+export const CLUSTER_SIZE_MAX = 9;
+
 export class ClusterSettings {
   readonly #database: Database;
   #values = new Map<string, string>();
@@ -29,8 +33,15 @@ export class ClusterSettings {
     this.generation++;
   }
 
+  /** Returns the values that replace flags. */
   values(): ReadonlyMap<string, string> {
-    return this.#values;
+    return new Map([...this.#values].filter(([name]) => name !== CLUSTER_SIZE));
+  }
+
+  /** Returns null unless the cluster has begun to manage itself. */
+  clusterSize(): number | null {
+    const text = this.#values.get(CLUSTER_SIZE);
+    return text === undefined ? null : Number(text);
   }
 
   /** Sets a value. An empty one lets the flags count again. */

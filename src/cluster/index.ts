@@ -1,6 +1,6 @@
 export { hexId } from "../base/hex-id.ts";
 export { type Alarm, type AlarmListener, Alarms } from "./alarms.ts";
-export { ClusterSettings } from "./cluster-settings.ts";
+export { CLUSTER_SIZE, CLUSTER_SIZE_MAX, ClusterSettings } from "./cluster-settings.ts";
 export { type AgreedMembers, areCorrect, correctMembers } from "./correct-members.ts";
 export { clusterIdOf, memberIdOf } from "./ids.ts";
 export {

@@ -6,6 +6,7 @@ import { shellWord } from "../base/shell-word.ts";
 import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts";
 import { expiryDate, expiryName } from "./expiry-name.ts";
 import type { Check, Finding } from "./finding.ts";
+import { isSelfManaged, RECOVER_QUORUM, selfManagement } from "./self-managed-checks.ts";
 import { certificateRemedy } from "./unreachable.ts";
 
 type ClusterCheck = Check<ClusterFacts>;
@@ -75,6 +76,10 @@ const members: ClusterCheck = {
           const remedy = `Leave it while a move to cairn is under way. Otherwise run: cairn ctl member remove ${id}`;
           return { severity: "risk", what, remedy };
         }
+        if (member.endpoint === "" && isSelfManaged(facts)) {
+          const what = `${nameOf(member)} was added and has not joined yet.`;
+          return { severity: "risk", what, remedy: "Start it, if it is not running." };
+        }
         if (member.endpoint === "") {
           const what = `Member ${id} was added and has never started.`;
           const remedy = `Start it with --initial-cluster-state=existing, or run: cairn ctl member remove ${id}`;
@@ -102,9 +107,11 @@ function unreachableFinding(member: MemberFacts, facts: ClusterFacts): Finding {
   const ofCertificate = certificateRemedy(member.problem ?? "");
   if (ofCertificate !== null) return { severity: "fault", what, remedy: ofCertificate };
   if (facts.downIds?.includes(member.id)) {
-    const replace = `cairn ctl member replace ${hexId(member.id)} --peer-urls=URL`;
+    const replace = isSelfManaged(facts)
+      ? "start it with an empty data directory."
+      : `run: cairn ctl member replace ${hexId(member.id)} --peer-urls=URL`;
     // A change of the membership needs a quorum.
-    const orElse = facts.hasQuorum ? ` If its machine or disk is lost, run: ${replace}` : "";
+    const orElse = facts.hasQuorum ? ` If its machine or disk is lost, ${replace}` : "";
     return { severity: "fault", what, remedy: `Start it again, or repair the network.${orElse}` };
   }
   const hasUnseenQuorum = facts.hasQuorum === true && runningVoterCount(facts) < quorumSize(facts);
@@ -126,12 +133,14 @@ function shortfallText(alive: number, all: number): string {
   return `Only ${alive} of ${all} voters answer, and a write needs ${Math.floor(all / 2) + 1}.`;
 }
 
-export function lostQuorumFinding(alive: number, all: number): Finding {
+export function lostQuorumFinding(alive: number, all: number, isManaged: boolean): Finding {
   const what = `As seen from here, the cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
   const remedy =
     "Start the other members, or repair the network: behind a partition they may still accept " +
-    "writes. Only if you have confirmed that they are permanently lost, restore one member with " +
-    "cairn util snapshot restore FILE, or start it with --force-new-cluster";
+    "writes. Only if you have confirmed that they are permanently lost, " +
+    (isManaged
+      ? RECOVER_QUORUM
+      : "restore one member with cairn util snapshot restore FILE, or start it with --force-new-cluster");
   return { severity: "fault", what, remedy };
 }
 
@@ -156,7 +165,7 @@ const quorum: ClusterCheck = {
         const remedy = "Check again in a few seconds, and from the machine of another member.";
         return [{ severity: "fault", what, remedy }];
       }
-      return [lostQuorumFinding(alive, all)];
+      return [lostQuorumFinding(alive, all, isSelfManaged(facts))];
     }
     if (facts.hasQuorum === false && !knowsLeader) {
       const leaderless = reporting(facts).filter(({ isLearner }) => !isLearner).length;
@@ -176,7 +185,10 @@ const size: ClusterCheck = {
     const count = voters(facts).length;
     if (count % 2 === 1) return [];
     const what = `With ${count} voters no more may fail than with ${count - 1}, and more can.`;
-    return [{ severity: "risk", what, remedy: "Run: cairn ctl member add NAME --peer-urls=URL" }];
+    const remedy = isSelfManaged(facts)
+      ? "Unless a member is about to join or leave, choose an odd size: cairn ctl cluster resize N"
+      : "Run: cairn ctl member add NAME --peer-urls=URL";
+    return [{ severity: "risk", what, remedy }];
   },
 };
 
@@ -211,7 +223,7 @@ const learners: ClusterCheck = {
   question: "Does a learner wait for its vote?",
   look: (facts) =>
     facts.members
-      .filter(({ isLearner, problem }) => isLearner && problem === null)
+      .filter(({ isLearner, problem }) => isLearner && problem === null && !isSelfManaged(facts))
       .map((member) =>
         mayFollow(member, facts)
           ? {
@@ -475,6 +487,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   alarms,
   memory,
   members,
+  selfManagement,
   size,
   leader,
   lag,

@@ -1,4 +1,5 @@
 /** Facts that the checks look at. */
+import type { Management } from "../api/answers/index.ts";
 import type { AlarmMember, Expiry, SpaceUse } from "../api/index.ts";
 
 /** Fewer syncs of the log, as after a start, say nothing about its disk. */
@@ -59,6 +60,8 @@ export interface MemberReport {
   readonly expiries: readonly Expiry[];
   /** Null without an archive. */
   readonly archive: ArchiveReport | null;
+  /** Null without --self-managed; absent if the member does not say. */
+  readonly management?: Management | null | undefined;
   /** False with --unsafe-no-fsync. */
   readonly isSynced: boolean;
   /** Difference between the member's clock and that of the caller; positive if it is ahead. */

@@ -24,6 +24,7 @@ const WITHOUT_MEANING: ReadonlySet<number> = new Set([
   CommandKind.clusterVersionSet,
   CommandKind.settingSet,
   CommandKind.prefixQuotaSet,
+  CommandKind.clusterSizeSet,
   // A member of etcd that makes no checkpoints would go by this one for good.
   CommandKind.leaseCheckpoint,
 ]);

@@ -7,6 +7,7 @@ import { attachArchiver } from "./attach-archiver.ts";
 import { comparePlaces } from "./compare-places.ts";
 import { canRestoreCopy, removeCopy, restoreCopy } from "./restore-copy.ts";
 import type { MemberHost, RunningArchive, RunningMember } from "./running-member.ts";
+import { Sleeper } from "./self-managed/sleep.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { type ArchivedStart, takeOver } from "./take-over.ts";
 
@@ -78,6 +79,7 @@ function archiveMember(
     isRestorable: () => archiver.isRestorable(),
     isCurrent: () => archiver.isCurrent(),
   });
+  const sleeper = config["self-managed"] ? new Sleeper(archive, member) : null;
   const idleExitMs = config["idle-exit"];
   const mayScaleToZero = start.needsArchive || idleExitMs > 0;
   return {
@@ -86,10 +88,12 @@ function archiveMember(
     isCaughtUp: () => archiver.isCaughtUp(),
     stop: (idleMs) => {
       place.stop();
-      return stop(mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS));
+      const isIdle = mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS);
+      return sleeper?.stop(() => stop(isIdle)) ?? stop(isIdle);
     },
     abandon: async () => {
       place.stop();
+      sleeper?.abandon();
       await archiver.stop(0);
     },
   };

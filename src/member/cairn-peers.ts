@@ -29,7 +29,9 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
         "cluster is gone for good, make a cluster of its own of it with --force-new-cluster",
     );
   }
-  const remoteCluster = await runningCluster(config, log);
+  // The ID of a self-managed member is random, so no peer can know it from an earlier run.
+  const isManaged = config["self-managed"];
+  const remoteCluster = isManaged ? undefined : await runningCluster(config, log);
   const transport = peerTransport(config, peerTls, log);
   return {
     remoteCluster,
@@ -43,7 +45,7 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
     identify: (memberId, clusterId) => transport.identify(memberId, clusterId),
     meet: async (member) => {
       // A new cluster is in term 1 until its first election.
-      if (member.state.node.term() !== 1 || config["force-new-cluster"]) return;
+      if (member.state.node.term() !== 1 || config["force-new-cluster"] || isManaged) return;
       try {
         await meetOthers(meetingOf(config, member.memberId, log.named("peer")));
       } catch (error) {

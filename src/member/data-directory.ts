@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileErrorText } from "../base/file-error-text.ts";
-import { UNFINISHED_RESTORE } from "../base/member-paths.ts";
+import { FORMER_MEMBER, UNFINISHED_RESTORE } from "../base/member-paths.ts";
 import { BunDisk } from "../io/bun/index.ts";
 import type { Logger } from "../io/index.ts";
 import { misplacedMember } from "./misplaced-member.ts";
@@ -13,7 +13,14 @@ import { ConfigProblem } from "./settings/config-problem.ts";
 
 const PRIVATE_MODE = 0o700;
 const PERMISSION_BITS = 0o777;
-const EXPECTED = new Set(["member", "member.replaced", "restored-copy", "proxy", "fixtures"]);
+const EXPECTED = new Set([
+  "member",
+  "member.replaced",
+  FORMER_MEMBER,
+  "restored-copy",
+  "proxy",
+  "fixtures",
+]);
 
 export function prepareDataDirectory(
   path: string,

@@ -3,9 +3,8 @@
  * them. If the archive has a newer one, another instance went on without this member.
  */
 import * as z from "zod/mini";
-import { utf8, utf8Text } from "../base/bytes.ts";
-import { parseStored } from "../base/stored-json.ts";
 import type { Disk } from "../io/index.ts";
+import { readJsonFile, writeJsonFile } from "./json-file.ts";
 
 const FILE = "archive.json";
 const JOINED_FILE = "archive.joined";
@@ -28,31 +27,11 @@ export type StoredEpoch = z.infer<typeof STORED>;
 
 /** Returns null if the member never archived. Throws DiskError, NewerFormat. */
 export function readEpoch(disk: Disk, memberDirectory: string): StoredEpoch | null {
-  const path = `${memberDirectory}/${FILE}`;
-  if (!disk.exists(path)) return null;
-  const file = disk.open(path, { readOnly: true });
-  try {
-    const bytes = new Uint8Array(file.sizeBytes());
-    file.readAt(bytes, 0, bytes.length, 0);
-    return parseStored(utf8Text(bytes), path, STORED);
-  } finally {
-    file.close();
-  }
+  return readJsonFile(disk, memberDirectory, FILE, STORED);
 }
 
 export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpoch): void {
-  const path = `${memberDirectory}/${FILE}`;
-  const file = disk.open(`${path}.next`, { create: true });
-  try {
-    const bytes = utf8(JSON.stringify(epoch));
-    file.truncate(bytes.length);
-    file.writeAt(bytes, 0, bytes.length, 0);
-    file.syncNow();
-  } finally {
-    file.close();
-  }
-  disk.rename(`${path}.next`, path);
-  disk.syncDirectory(memberDirectory);
+  writeJsonFile(disk, memberDirectory, FILE, epoch);
 }
 
 /** Returns whether a member's files came from the archive. In release 0.2.0, only those had an epoch. */

@@ -33,9 +33,9 @@ import { sharedPorts } from "./settings/urls.ts";
  * Connection limit of each peer URL. Even the largest cluster needs far fewer, and a flood of peer
  * connections must not use up the file descriptors for clients.
  */
-const PEER_CONNECTIONS_MAX = 1000;
+export const PEER_CONNECTIONS_MAX = 1000;
 /** Members send their first headers immediately, so a short timeout is enough. */
-const PEER_HEADER_TIMEOUT_MS = 10_000;
+export const PEER_HEADER_TIMEOUT_MS = 10_000;
 
 export interface Edges {
   readonly certificates: MemberCertificates;
@@ -182,10 +182,11 @@ export function makeListeners(
 }
 
 /** Hosts of all members. Before the member list is known, they come from the settings. */
-function peerHostsOf(config: Config, member: MemberEdge): string[] {
-  const known = member.state.membership.members().flatMap(({ peerUrls }) => peerUrls);
+export function peerHostsOf(config: Config, member: MemberEdge | null): string[] {
+  const known = member?.state.membership.members().flatMap(({ peerUrls }) => peerUrls) ?? [];
   const given = [...parseInitialCluster(config["initial-cluster"]).values()].flat();
-  const urls = known.length > 0 ? known : given;
+  // A self-managed founder applies again after it was removed.
+  const urls = known.length > 0 && !config["self-managed"] ? known : [...known, ...given];
   return urls.flatMap((url) => parsePeerUrl(url)?.host ?? []);
 }
 

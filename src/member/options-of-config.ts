@@ -73,6 +73,7 @@ export function memberOptions(
     electionTickAdvance: config["initial-election-tick-advance"],
     strictReconfigCheck: config["strict-reconfig-check"],
     autoPromote: config["auto-promote"],
+    isSelfManaged: config["self-managed"],
     ...changingLimits(config),
     quotaBytes: quotaOf(config, log),
     batchIntervalMs: config["backend-batch-interval"],

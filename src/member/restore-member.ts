@@ -3,6 +3,7 @@ import {
   type ArchiveFiles,
   type BegunEpoch,
   beginEpoch,
+  type Claim,
   clusterOf,
   type Epoch,
   endOfTimeline,
@@ -18,12 +19,14 @@ import {
 } from "../archive/index.ts";
 import type { Member } from "../cluster/index.ts";
 import { DatabaseImage } from "../database/index.ts";
+import type { Identity } from "../self-managed/index.ts";
 import {
   continueLog,
   type EarlierState,
   type MemberOptions,
   StartProblem,
   storedMembersOf,
+  wakingEntries,
 } from "../server/index.ts";
 import { writeEpoch } from "./epoch-file.ts";
 
@@ -46,6 +49,14 @@ export interface RestoredMember {
   readonly earlier: EarlierState | undefined;
 }
 
+/** Lets a self-managed member take over a cluster of any size, as its only voter. */
+export interface Waking {
+  readonly self: Identity;
+  readonly claim: Claim;
+  /** Called after the takeover, with the end of the log before it. May throw to abort the restore. */
+  confirm(previous: Position): Promise<void>;
+}
+
 /** The timeline was replaced by another one. */
 class Retired extends Error {
   readonly successor: string;
@@ -62,6 +73,7 @@ export async function restoreMember(
   options: MemberOptions,
   instance: Instance,
   first: string,
+  waking?: Waking,
 ): Promise<RestoredMember> {
   if (options.walDirectory !== `${options.dataDirectory}/member/wal`) {
     throw new StartProblem(
@@ -76,7 +88,7 @@ export async function restoreMember(
       );
     }
     try {
-      return await restoreFrom(archive, options, instance, timeline);
+      return await restoreFrom(archive, options, instance, timeline, waking);
     } catch (error) {
       if (error instanceof MissingMoment) throw missingBase(archive);
       if (!(error instanceof Retired)) throw error;
@@ -101,6 +113,7 @@ async function restoreFrom(
   options: MemberOptions,
   instance: Instance,
   timeline: string,
+  waking: Waking | undefined,
 ): Promise<RestoredMember> {
   const { disk, dataDirectory, logger } = options;
   // A disk in memory begins without it.
@@ -121,12 +134,13 @@ async function restoreFrom(
     onProgress: () => {},
     // A new epoch ends the instance before, so it begins only when this one can go on.
     takeOver: async (members, { end: known, base, begun }) => {
-      checkAlone(members);
+      if (waking === undefined) checkAlone(members);
       checkRoom(options);
       const end = known ?? (await endOfTimeline(archive, timeline));
-      const claim = { keepsRevision: false, check: rejectRetired };
+      const claim = waking?.claim ?? { keepsRevision: false, check: rejectRetired };
       const begunEpoch: BegunEpoch = await beginEpoch(archive, instance, end, claim);
       const { previous, listing, ...acquired } = begunEpoch;
+      await waking?.confirm(previous);
       const { epoch } = acquired.end;
       const log = { listing, after: base.logNumber };
       const started = { ...acquired, creator: begun?.creator ?? null, log };
@@ -149,8 +163,10 @@ async function restoreFrom(
   const indexPath = indexPathOf(path);
   if (disk.exists(indexPath)) disk.rename(indexPath, `${next}/snap/index.cairn`);
   disk.syncDirectory(`${next}/snap`);
-  makeLog(options, timeline, next);
-  writeEpoch(disk, next, { ...taken!.epoch, needsArchive: true, isRestored: true });
+  makeLog(options, timeline, next, waking?.self);
+  // The disks of a woken cluster are its source of truth again.
+  const needsArchive = waking === undefined;
+  writeEpoch(disk, next, { ...taken!.epoch, needsArchive, isRestored: needsArchive });
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });
   return { ...taken!, earlier };
@@ -182,17 +198,24 @@ function checkRoom({ disk, dataDirectory, walSegmentBytes = ROOM_BYTES }: Member
 }
 
 /** Creates a log that continues after the database in `directory`. */
-function makeLog({ disk }: MemberOptions, timeline: string, directory: string): void {
+function makeLog(
+  { disk }: MemberOptions,
+  timeline: string,
+  directory: string,
+  successor: Identity | undefined,
+): void {
   const image = DatabaseImage.open(disk, `${directory}/snap/db`);
   if (typeof image === "string") throw new StartProblem(`the archive is damaged: ${image}`);
-  const [self] = storedMembersOf(image).members;
-  const { appliedIndex, appliedTerm } = image;
+  const { members } = storedMembersOf(image);
+  const self = successor ?? members[0];
+  const applied = { appliedIndex: image.appliedIndex, appliedTerm: image.appliedTerm };
   image.close();
   // The machine before vanished with its first writes. The member starts as a new one, with a higher
   // revision.
   if (self === undefined) return;
   const owner = { memberId: self.id, clusterId: clusterOf(timeline) };
-  continueLog(disk, `${directory}/wal`, owner, { appliedIndex, appliedTerm });
+  const entries = successor === undefined ? [] : wakingEntries(successor, members, applied);
+  continueLog(disk, `${directory}/wal`, owner, applied, entries);
 }
 
 function putInPlace({ disk, dataDirectory }: MemberOptions, next: string): void {

@@ -22,6 +22,10 @@ const REMOVED_GRACE_MS_MIN = 1000;
 /** Time for the last answers of a corrupt or removed member, including the answer to its removal. */
 const LAST_CALLS_MS = 200;
 
+export function removedGraceMs(electionTimeoutMs: number): number {
+  return Math.max(REMOVED_GRACE_MS_MIN, REMOVED_GRACE_ELECTIONS * electionTimeoutMs);
+}
+
 /**
  * Process, worker or test that a member runs in. The member itself touches neither signals nor the
  * process's exit.
@@ -37,6 +41,8 @@ export interface MemberHost {
    * others to start.
    */
   opened(member: RunningMember): void;
+  /** Called when a self-managed member begins to wait without data. It can be ended at any time. */
+  waiting?(): void;
   /**
    * Ends the process or worker at once. Called after a failed write or sync: acknowledged data must
    * be on disk, so nothing may be acknowledged from then on.
@@ -139,11 +145,16 @@ export class RunningMember {
     const { metrics } = this.#listeners;
     this.#listeners = { ...this.#listeners, metrics: [] };
     for (const listener of metrics) void listener.stop(LAST_CALLS_MS);
-    const graceMs = REMOVED_GRACE_ELECTIONS * this.#config["election-timeout"];
     this.#removal = setTimeout(
       () => void this.stop().then(() => this.#host.stopped()),
-      Math.max(REMOVED_GRACE_MS_MIN, graceMs),
+      removedGraceMs(this.#config["election-timeout"]),
     );
+  }
+
+  /** Called instead of `onRemoved` for a self-managed member, which then joins again. */
+  onLeaving(): void {
+    this.#isRemoved = true;
+    this.closeClients();
   }
 
   /** Disconnects all clients and accepts no new ones, so that they turn to other members. */

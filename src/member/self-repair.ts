@@ -53,14 +53,20 @@ export function noRepairs(): RepairHistory {
   return { count: 0, backoffMs: 0, lock: new DatabaseLock() };
 }
 
+/** Starts the member again. `isForced` stands for --force-new-cluster. */
+export type Restart = (
+  host: MemberHost,
+  history: RepairHistory,
+  isForced?: boolean,
+) => Promise<RunningMember>;
+
 export interface SelfRepairParts {
   readonly config: Config;
   readonly options: MemberOptions;
   readonly host: MemberHost;
   readonly peers: PeerSide;
   readonly history: RepairHistory;
-  /** Starts the member again. */
-  readonly restart: (host: MemberHost, history: RepairHistory) => Promise<RunningMember>;
+  readonly restart: Restart;
 }
 
 type RestartCause = Corruption | "large snapshot";
@@ -291,7 +297,7 @@ export class SelfRepair {
 }
 
 /** Returns the host of the next member, which inherits a request to stop the previous one. */
-function hostAfter(previous: RunningMember, host: MemberHost): MemberHost {
+export function hostAfter(previous: RunningMember, host: MemberHost): MemberHost {
   return {
     ...host,
     opened: (next) => {

@@ -13,6 +13,8 @@ import {
   Member,
   type MemberEdge,
   type MemberOptions,
+  RemovedMember,
+  ReplacedMember,
   StartProblem,
   takeOverEtcd,
   waitForDatabase,
@@ -31,7 +33,7 @@ import type { FindPeers, PeerSide } from "./peer-side.ts";
 import { warnOfPlatform } from "./platform-warning.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./prepare-tls.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
-import { noRepairs, type RepairHistory, SelfRepair, type SelfRepairParts } from "./self-repair.ts";
+import { noRepairs, type RepairHistory, type Restart, SelfRepair } from "./self-repair.ts";
 import { checkBinds } from "./settings/bind-check.ts";
 import { ConfigProblem } from "./settings/config-problem.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -89,20 +91,24 @@ export async function startWithPeers(
     throw new ListenerProblem("listener failed", { error: prepared.failure });
   }
   const { config, certificates } = prepared;
-  const peers = await findPeers(config, certificates.peer, log);
+  const managing = config["self-managed"] ? await import("./self-managed/managed-start.ts") : null;
+  const managed = managing && new managing.ManagedStart(prepared, host);
+  const ownPeers = await findPeers(config, certificates.peer, log);
+  const peers = managed?.answerSurveys(ownPeers) ?? ownPeers;
   const plain = unlessProblem(
     memberOptions(config, log, peers.remoteCluster, {
       transport: peers.transport,
       onDiskFailure: host.fail,
-      onRemoved: () => running.onRemoved(),
+      onRemoved: () => (managed ?? running).onRemoved(),
     }),
   );
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const options = { ...plain, disk: history.lock.guard(plain.disk, paths) };
-  log.info("starting an etcd server", startFields(config, options));
+  const guarded = { ...plain, disk: history.lock.guard(plain.disk, paths) };
+  log.info("starting an etcd server", startFields(config, guarded));
   warnOfPlatform(process.platform, log);
-  waitForDatabase(options, paths.databasePath);
-  await takeOverEtcd(options, peers.beforeTakeover);
+  waitForDatabase(guarded, paths.databasePath);
+  await takeOverEtcd(guarded, peers.beforeTakeover);
+  const options = (await managed?.enter(guarded)) ?? guarded;
   const restart = restarter(given, findPeers, options.memory);
   // A member in memory would lose its log with the restart.
   const canRepair = peers.identify !== undefined && !config["in-memory"];
@@ -134,11 +140,15 @@ export async function startWithPeers(
       repair !== null && isCorruption(error) ? repair.repairStopped(error) : Promise.reject(error);
     return repaired.catch((failure: unknown) => {
       history.lock.release();
-      throw failure;
+      const isOutdated = failure instanceof RemovedMember || failure instanceof ReplacedMember;
+      if (managed === null || !isOutdated) throw failure;
+      managed.setAside(options, failure.message);
+      return restart(host, history);
     });
   }
   history.lock.release();
-  const serving = serve(config, host, peers, running, opened);
+  const started = serve(config, host, peers, running, opened);
+  const serving = managed?.watch(running, started, restart, history) ?? started;
   return repair === null ? serving : repair.watch(running, serving);
 }
 
@@ -146,16 +156,12 @@ export async function startWithPeers(
  * Returns the function that starts the next member of this process. It is created here, because a
  * closure in `startWithPeers` would keep the previous member alive while the next one loads.
  */
-function restarter(
-  given: Config,
-  findPeers: FindPeers,
-  memory: ProcessMemory,
-): SelfRepairParts["restart"] {
-  return async (host, history) => {
+function restarter(given: Config, findPeers: FindPeers, memory: ProcessMemory): Restart {
+  return async (host, history, isForced = false) => {
     // The callers still have the previous member on the stack.
     await pause(new BunClock(), 1);
     memory.collect();
-    return startWithPeers({ ...given, "force-new-cluster": false }, host, findPeers, history);
+    return startWithPeers({ ...given, "force-new-cluster": isForced }, host, findPeers, history);
   };
 }
 
@@ -194,6 +200,7 @@ function becomeReady(peers: PeerSide, { member, archive }: RunningMember): Promi
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
     await peers.ready(member.edge);
     await archive?.begin();
+    await peers.admit?.();
     return true;
   };
   return archive === null ? start() : Promise.race([start(), archive.replaced.then(() => false)]);

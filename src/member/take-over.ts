@@ -32,9 +32,12 @@ import { memberPaths } from "../base/member-paths.ts";
 import { initialClusterOf, parseInitialCluster } from "../cluster/index.ts";
 import { DatabaseImage } from "../database/index.ts";
 import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../io/index.ts";
+import { ENTRY_MEMBERSHIP, type Entry } from "../raft/index.ts";
 import {
   type EarlierState,
+  hasSegments,
   type MemberOptions,
+  ReplacedMember,
   replaySettingsOf,
   StartProblem,
   storedMembersOf,
@@ -42,6 +45,7 @@ import {
 import { LogReader } from "../wal/index.ts";
 import { isRestored, readEpoch, type StoredEpoch, writeEpoch } from "./epoch-file.ts";
 import { REPLACED, restoreMember } from "./restore-member.ts";
+import { resumeAfterStop } from "./self-managed/sleep.ts";
 
 /** Time for the archive to tell whether a member that can do without it was replaced. */
 const ANSWER_MS = 10_000;
@@ -105,7 +109,7 @@ export async function takeOver(
   }
 }
 
-function decide(
+async function decide(
   archive: ArchiveFiles,
   options: MemberOptions,
   instance: Instance,
@@ -116,13 +120,14 @@ function decide(
     // the two would do so for ever.
     throw new StartProblem(`${own.takenOver}. To take it back, start with an empty data directory`);
   }
+  await resumeAfterStop(archive, options);
   const needsArchive =
     instance.isSynced ||
     options.isInMemory === true ||
     own?.needsArchive === true ||
     isRestored(own);
   const start = { archive, options, instance, own, needsArchive };
-  return hasLog(options) ? startWithLog(start) : startWithoutLog(start);
+  return hasSegments(options) ? startWithLog(start) : startWithoutLog(start);
 }
 
 async function startWithLog(start: Start): Promise<ArchivedStart> {
@@ -135,7 +140,11 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     );
   }
   // One member cannot take over a cluster of several.
-  if (memberCount > 1) return { ...asBefore, needsArchive: instance.isSynced, hasPeers: true };
+  const mayHavePeers =
+    options.isSelfManaged === true &&
+    (memberCount === 0 || hasMembershipChange(options, appliedIndex));
+  if (memberCount > 1 || mayHavePeers)
+    return { ...asBefore, needsArchive: instance.isSynced, hasPeers: true };
   const end = await awaitArchive(start, findOwnEnd(archive, own));
   if (own === null || end === null) return asBefore;
   const { logger, clock } = options;
@@ -225,6 +234,8 @@ async function restore(
   { archive, options, instance }: Start,
   timeline: string,
 ): Promise<ArchivedStart> {
+  // The cluster may have grown since, so a self-managed member asks its peers first.
+  if (options.isSelfManaged === true) throw new ReplacedMember("the archive has newer data");
   const { epoch, started, previous, earlier } = await restoreMember(
     archive,
     options,
@@ -242,10 +253,6 @@ async function restore(
 
 function idleSince({ state, wallMs }: Position, nowMs: number): number {
   return state === WriterState.idle ? Math.max(0, nowMs - (wallMs ?? nowMs)) : 0;
-}
-
-function hasLog({ disk, walDirectory }: MemberOptions): boolean {
-  return disk.exists(walDirectory) && disk.list(walDirectory).some((name) => name.endsWith(".wal"));
 }
 
 /**
@@ -295,12 +302,24 @@ function hasDiverged({ archive, options }: Start, { last }: Position): boolean {
 }
 
 /** Every start begins a new term. A stop may leave entries of its own term, such as expired leases. */
-function hasLaterTerm({ disk, walDirectory }: MemberOptions, { last }: Position): boolean {
-  const reader = new LogReader(disk, walDirectory, last.index);
+function hasLaterTerm(options: MemberOptions, { last }: Position): boolean {
+  return hasEntryAfter(options, last.index, ({ term }) => term > last.term);
+}
+
+function hasMembershipChange(options: MemberOptions, after: number): boolean {
+  return hasEntryAfter(options, after, ({ kind }) => kind === ENTRY_MEMBERSHIP);
+}
+
+function hasEntryAfter(
+  { disk, walDirectory }: MemberOptions,
+  index: number,
+  isWanted: (entry: Entry) => boolean,
+): boolean {
+  const reader = new LogReader(disk, walDirectory, index);
   for (;;) {
     const entries = runSteps(reader.read(reader.after + 1));
     if (entries === null) return false;
-    if (entries[0]!.term > last.term) return true;
+    if (entries.some(isWanted)) return true;
   }
 }
 

@@ -17,7 +17,7 @@ export type {
   SnapshotTransfer,
 } from "./port.ts";
 export { downGraceMs } from "./transport/outage.ts";
-export type { UpgradeRequest } from "./transport/peer-acceptor.ts";
+export { refuseUpgrade, type UpgradeRequest } from "./transport/peer-acceptor.ts";
 export type { SocketPeerTransportOptions } from "./transport/socket-peer-transport.ts";
 export { SocketPeerTransport } from "./transport/socket-peer-transport.ts";
 export { PEER_PATH } from "./wire/hello.ts";

@@ -13,18 +13,24 @@ export { AUDITED_METHODS } from "./methods/method-rules.ts";
 export { ReceivedSnapshots } from "./snapshots/received-snapshots.ts";
 export { configurationOf, storedMembersOf } from "./snapshots/snapshot-metadata.ts";
 export { correctByLog } from "./start/agreed-members.ts";
-export type { BootstrapOptions, Bootstrapped } from "./start/bootstrap.ts";
+export { foundingStart, joiningStart, wakingEntries } from "./start/agreed-start.ts";
+export { type BootstrapOptions, type Bootstrapped, hasSegments } from "./start/bootstrap.ts";
 export { continueLog } from "./start/continue-cluster.ts";
 export { identityConflict, isIdentityFile } from "./start/database-identity.ts";
 export type { EtcdMember, RemoteCluster } from "./start/existing-cluster.ts";
 export { alreadyBootstrapped } from "./start/existing-cluster.ts";
-export { newClusterLog } from "./start/first-start.ts";
+export { type FirstStart, newClusterLog } from "./start/first-start.ts";
 export type { FetchedState } from "./start/install-database.ts";
 export { fetchedPath, installDatabase, placeOf, replaceLog } from "./start/install-database.ts";
 export { writeJoinRecord } from "./start/join-record.ts";
 export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.ts";
 export { waitForDatabase } from "./start/open-database.ts";
 export { recordRestoredRevision } from "./start/restored-revision.ts";
-export { DamagedFiles, RemovedMember, StartProblem } from "./start/start-problem.ts";
+export {
+  DamagedFiles,
+  RemovedMember,
+  ReplacedMember,
+  StartProblem,
+} from "./start/start-problem.ts";
 export { type EtcdCluster, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
 export { refuseUnfinishedRepair, UNFINISHED_REPAIR_FILE } from "./start/unfinished-repair.ts";

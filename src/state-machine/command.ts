@@ -28,6 +28,8 @@ export const CommandKind = {
   downgradeInfoSet: 23,
   settingSet: 24,
   prefixQuotaSet: 25,
+  /** Like `settingSet`. Release 0.2.0 would ignore all settings if it found this one among them. */
+  clusterSizeSet: 26,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -109,4 +111,5 @@ export const COMMAND_NAMES: readonly string[] = [
   "DowngradeInfoSet",
   "SettingSet",
   "PrefixQuotaSet",
+  "ClusterSizeSet",
 ];

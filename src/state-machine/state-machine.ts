@@ -268,6 +268,7 @@ export class StateMachine {
         this.#parts.membership.setDowngradeTarget(enabled ? ver : "");
         return {};
       }
+      case CommandKind.clusterSizeSet:
       case CommandKind.settingSet: {
         const { name, value } = decodeSettingSetRequest(command.request);
         this.#parts.membership.settings.set(name, value);

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { GrpcClient, method } from "../differential/grpc-client.ts";
 import type { JsonObject } from "../differential/plain.ts";
 import { WAIT_MS } from "../limits.ts";
+import { NO_METADATA_SERVICES } from "../no-metadata-services.ts";
 
 const logTailCharacters = 3000;
 const statusMilliseconds = 5000;
@@ -113,7 +114,7 @@ export class ClusterMember {
         ...flags,
       ],
       cwd: directory,
-      env: { PATH: process.env.PATH ?? "" },
+      env: { PATH: process.env.PATH ?? "", ...NO_METADATA_SERVICES },
       stdin: "ignore",
       stdout: log,
       stderr: log,

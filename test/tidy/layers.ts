@@ -24,6 +24,7 @@ const state = ["mvcc", "lease", "auth", "cluster", ...replicated];
 const below = [
   ...["io", "dns", "raft", "wal", "bbolt", "http2-codec", "state-machine", "etcd", "peer"],
   "archive",
+  "self-managed",
   ...state,
 ];
 
@@ -33,6 +34,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   dns: layer([]),
   api: layer([], ["zod/mini"]),
   raft: layer([]),
+  "self-managed": layer([]),
   kubernetes: layer(["api"]),
   doctor: layer(["api"]),
   transfer: layer(["api"]),
@@ -44,7 +46,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   auth: layer(replicated),
   cluster: layer(replicated, ["zod/mini"], ["io"]),
   "state-machine": layer(state, [], ["raft"]),
-  archive: layer(["io", "state-machine", ...state], [], ["raft"]),
+  archive: layer(["io", "state-machine", ...state], [], ["raft", "self-managed"]),
   peer: layer(["io", "dns", "raft", "tls"]),
   etcd: layer(
     ["io", "auth", "bbolt", "cluster", "state-machine", "api", "peer"],
@@ -52,7 +54,18 @@ export const layers: Readonly<Record<string, Layer>> = {
     ["raft", "wal"],
   ),
   server: layer(
-    ["io", "raft", "wal", "bbolt", "state-machine", "etcd", "peer", "client", ...state],
+    [
+      "io",
+      "raft",
+      "wal",
+      "bbolt",
+      "state-machine",
+      "etcd",
+      "peer",
+      "client",
+      "self-managed",
+      ...state,
+    ],
     ["zod/mini"],
   ),
   "http2-codec": layer(["api"]),
@@ -223,4 +236,11 @@ export const exceptions: readonly Exception[] = [
 ];
 
 /** Folders that act on their arguments alone. */
-export const pureFolders: readonly string[] = ["raft", "state-machine", "mvcc", "wal", "bbolt"];
+export const pureFolders: readonly string[] = [
+  "raft",
+  "state-machine",
+  "mvcc",
+  "wal",
+  "bbolt",
+  "self-managed",
+];

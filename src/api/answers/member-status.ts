@@ -1,6 +1,22 @@
 /** Schema of the response of /status. */
 import * as z from "zod/mini";
 
+export const management = z.strictObject({
+  size: z
+    .nullable(z.int())
+    .check(z.describe("Wanted number of voters; null until all members are self-managed.")),
+  founders: z.int().check(z.describe("Number of members in this member's --initial-cluster.")),
+  activity: z
+    .string()
+    .check(
+      z.describe(
+        "What the cluster is doing or waiting for; empty if it is idle or this member does not lead.",
+      ),
+    ),
+});
+
+export type Management = z.output<typeof management>;
+
 export const memberStatus = z.strictObject({
   clusterId: z.string(),
   memberId: z.string(),
@@ -17,6 +33,7 @@ export const memberStatus = z.strictObject({
   alarms: z.array(z.string()).check(z.describe("Types of the active alarms, such as NOSPACE.")),
   isMemoryFull: z.boolean(),
   isDiskStalled: z.boolean(),
+  management: z.optional(management).check(z.describe("Present with --self-managed.")),
   user: z.nullable(z.string()).check(z.describe("Authenticated user who sent the request.")),
   isRoot: z
     .boolean()

@@ -25,6 +25,7 @@ import { onInterrupt } from "../signals.ts";
 import { alarmCommand } from "./alarm-commands.ts";
 import { authCommand } from "./auth-commands.ts";
 import { checkCommand } from "./check-commands.ts";
+import { clusterCommand } from "./cluster-commands.ts";
 import { compactionCommand } from "./compaction-command.ts";
 import { configCommand } from "./config-commands.ts";
 import type { ControlContext } from "./context.ts";
@@ -90,6 +91,7 @@ const GROUPS: readonly CommandGroup<ControlContext>[] = [
     title: "Cluster maintenance commands",
     commands: [
       alarmCommand,
+      clusterCommand,
       configCommand,
       defragCommand,
       doctorCommand,

@@ -50,6 +50,7 @@ export async function runMember(
       running = member;
       stopOnSignals(member, log);
     },
+    waiting: () => stopOnSignals(null, log),
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     program: ownProgram(),
@@ -115,14 +116,14 @@ function problemText(error: unknown): string {
  * Stops the member on SIGTERM or SIGINT and then dies of the signal, like etcd. Replaces the
  * handlers of an earlier member in this process.
  */
-function stopOnSignals(member: RunningMember, log: RootLogger): void {
+function stopOnSignals(member: RunningMember | null, log: RootLogger): void {
   let isStopping = false;
   const stop = async (signal: keyof typeof SIGNALS): Promise<void> => {
     // Further signals have no effect during the shutdown.
     if (isStopping) return;
     isStopping = true;
     log.info("received signal; shutting down", { signal: SIGNALS[signal] });
-    await member.stop();
+    await member?.stop();
     // A signal cannot kill the first process of a container, so it exits instead.
     if (process.pid === 1) process.exit(EXIT_OK);
     process.removeAllListeners(signal);

@@ -29,6 +29,7 @@ import { getCommand } from "./database/get-command.ts";
 import { hashkvCommand } from "./database/hashkv-command.ts";
 import { migrateCommand } from "./database/migrate-command.ts";
 import { exportCommand } from "./export/export-command.ts";
+import { recoverQuorumCommand } from "./recover-quorum-command.ts";
 import { releaseCommand } from "./release-command.ts";
 import { repairCommand } from "./repair/repair-command.ts";
 import { restoreArchiveCommand } from "./restore/restore-archive-command.ts";
@@ -85,6 +86,7 @@ const root: Command<UtilityContext> = {
     restoreArchiveCommand,
     repairCommand,
     exportCommand,
+    recoverQuorumCommand,
     releaseCommand,
     version,
     defragCommand,

@@ -30,9 +30,11 @@ export async function initialPeerProblem(config: Config): Promise<ConfigProblem 
   }
   const { name } = config;
   if (!byName.has(name)) {
+    if (config["self-managed"]) return duplicateProblem(byName);
     return start(`couldn't find local name "${name}" in the initial cluster configuration`);
   }
-  if (config["initial-cluster-state"] === "existing") return duplicateProblem(byName);
+  const isJoining = config["initial-cluster-state"] === "existing" && !config["self-managed"];
+  if (isJoining) return duplicateProblem(byName);
   return newClusterProblem(name, byName, config["initial-advertise-peer-urls"]);
 }
 

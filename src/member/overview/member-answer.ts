@@ -3,9 +3,10 @@
  * add to them.
  */
 import * as z from "zod/mini";
+import { management } from "../../api/answers/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
-import { hexId } from "../../base/hex-id.ts";
 import type { MemberReport } from "../../doctor/index.ts";
+import { JSON_ID, jsonText } from "../json-ids.ts";
 
 const numbers = z.array(z.number());
 
@@ -30,10 +31,7 @@ const FORM = z.object({
   }),
   report: z.object({
     version: z.string(),
-    leader: z.pipe(
-      z.string().check(z.regex(/^[0-9a-f]{1,16}$/)),
-      z.transform((id) => BigInt(`0x${id}`)),
-    ),
+    leader: JSON_ID,
     isCutOff: z._default(z.boolean(), false),
     appliedIndex: z.number(),
     inUseBytes: z.number(),
@@ -64,6 +62,7 @@ const FORM = z.object({
         isNotCurrent: z._default(z.boolean(), false),
       }),
     ),
+    management: z.optional(z.nullable(z.object(management.shape))),
     isSynced: z.boolean(),
   }),
 });
@@ -73,9 +72,7 @@ export type MemberAnswer = z.output<typeof FORM> & {
 };
 
 export function encodeAnswer(answer: MemberAnswer): Uint8Array {
-  return utf8(
-    JSON.stringify(answer, (_, value) => (typeof value === "bigint" ? hexId(value) : value)),
-  );
+  return utf8(jsonText(answer));
 }
 
 /** Returns null for an answer of a version that tells less. */

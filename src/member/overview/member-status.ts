@@ -4,6 +4,7 @@ import { ALARM_NAMES } from "../../api/index.ts";
 import { hexId, type Member } from "../../cluster/index.ts";
 import type { TopCaller } from "../../http/index.ts";
 import type { EdgeParts } from "../edge-parts.ts";
+import { managementOf } from "./management-of.ts";
 
 /** Returns whether this member knows a leader to which it cannot send requests. */
 export function isCutOff({ member, transport }: Pick<EdgeParts, "member" | "transport">): boolean {
@@ -37,6 +38,7 @@ export function readMemberStatus(
     alarms: [...new Set(alarms)],
     isMemoryFull: api.health.isMemoryFull(),
     isDiskStalled: api.health.stalledDiskMs() > 0,
+    management: managementOf({ member, config }) ?? undefined,
     user,
     isRoot: !access.isOn() || access.refuse(context, "root") === null,
     otherMembers: listed

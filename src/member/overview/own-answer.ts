@@ -7,6 +7,7 @@ import { processSample } from "../../io/bun/index.ts";
 import type { EdgeParts } from "../edge-parts.ts";
 import { peerSamples } from "../peer-samples.ts";
 import { expiriesOf } from "../prepare-tls.ts";
+import { managementOf } from "./management-of.ts";
 import type { MemberAnswer } from "./member-answer.ts";
 import { isCutOff } from "./member-status.ts";
 
@@ -64,6 +65,7 @@ export function ownAnswer(
       pendingEvents: sample.pendingEvents,
       expiries: expiriesOf(certificates),
       archive: archive && archiveReportOf(archive),
+      management: managementOf({ member, config }),
       isSynced: !config["unsafe-no-fsync"],
     },
   };

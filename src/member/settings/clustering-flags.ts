@@ -128,6 +128,24 @@ export const clustering = [
   ),
   wordRow("v2-deprecation", V2_PHASES, "Phase of the v2 deprecation.", "ignored"),
   row("max-learners", "int", "1", "Maximum number of learners, which are members without a vote."),
+  row(
+    "self-managed",
+    "bool",
+    "false",
+    "cairn: found, join, resize and heal the cluster automatically; --initial-cluster names the founders.",
+  ),
+  row(
+    "peer-discovery",
+    "list",
+    "",
+    "cairn: more places where a self-managed member looks for peers: peer URLs, or srv:DNS-NAME.",
+  ),
+  row(
+    "wake-after-crash",
+    "bool",
+    "false",
+    "cairn: let empty self-managed members restore the archive even without a record of a clean stop.",
+  ),
   row("auto-disarm", "bool", "false", "cairn: disarm the alarm NOSPACE when there is space again."),
   row("auto-promote", "bool", "false", "cairn: promote learners as soon as they have caught up."),
   row(

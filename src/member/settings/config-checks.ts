@@ -12,6 +12,7 @@ import type { Config } from "./flag-table.ts";
 import type { GivenFlags } from "./given-flags.ts";
 import { logRotationOf } from "./log-rotation.ts";
 import { retentionOf } from "./retention.ts";
+import { selfManagedProblem } from "./self-managed-checks.ts";
 import { addressOf, isBindable, isSecureUrl, parseFlagUrl } from "./urls.ts";
 
 const SYNC_DELAY_MS_MAX = 2000;
@@ -39,6 +40,7 @@ export function configProblem(config: Config, given: GivenFlags): ConfigProblem 
     memoryProblem(config, given) ??
     retentionProblem(config) ??
     archiveProblem(config) ??
+    selfManagedProblem(config, given) ??
     tracingProblem(config)
   );
 }

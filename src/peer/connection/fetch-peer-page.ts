@@ -28,13 +28,14 @@ export function fetchPeerPage(
   path: string,
   tlsFiles: TlsFiles | undefined,
   timeoutMs: number,
+  fields: readonly (readonly [string, string])[] = [],
 ): Promise<PeerPage | PeerPageFailure> {
   return new Promise((resolve) => {
     const startMs = performance.now();
     const tls = tlsFiles === undefined ? undefined : dialingTls(tlsFiles);
     dialWith(tls)(url, timeoutMs, (outcome) => {
       if (outcome instanceof DialFailure) resolve({ error: outcome.reason });
-      else ask(outcome, url, path, timeoutMs - (performance.now() - startMs), resolve);
+      else ask(outcome, url, path, fields, timeoutMs - (performance.now() - startMs), resolve);
     });
   });
 }
@@ -43,6 +44,7 @@ function ask(
   socket: PeerSocket,
   url: string,
   path: string,
+  fields: readonly (readonly [string, string])[],
   timeoutMs: number,
   resolve: (outcome: PeerPage | PeerPageFailure) => void,
 ): void {
@@ -81,7 +83,10 @@ function ask(
   socket.on("error", (error) => fail(error.message));
   const target = parsePeerUrl(url);
   socket.write(
-    requestHead(path, target === null ? "" : hostField(target), [["Connection", "close"]]),
+    requestHead(path, target === null ? "" : hostField(target), [
+      ["Connection", "close"],
+      ...fields,
+    ]),
   );
 }
 

@@ -60,6 +60,7 @@ export interface AcceptorHost {
 }
 
 const STATUS_TEXTS: Readonly<Record<number, string>> = {
+  200: "OK",
   400: "Bad Request",
   403: "Forbidden",
   404: "Not Found",

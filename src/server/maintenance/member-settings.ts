@@ -13,7 +13,7 @@ import {
   type SettingsService,
   type UnaryCall,
 } from "../../api/index.ts";
-import type { ClusterSettings } from "../../cluster/index.ts";
+import { CLUSTER_SIZE, CLUSTER_SIZE_MAX, type ClusterSettings } from "../../cluster/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { Reads } from "../replication/reads.ts";
@@ -69,13 +69,16 @@ export interface MemberSettingsParts {
   readonly headers: HeaderFactory;
   readonly logger: Logger;
   readonly apply: (limits: RuntimeLimits) => void;
+  readonly isSelfManaged: boolean;
 }
 
 const INVALID_ARGUMENT = 3;
+const FAILED_PRECONDITION = 9;
 
 export class MemberSettings implements Pick<SettingsService, "settingList" | "settingSet"> {
   readonly #parts: MemberSettingsParts;
   #generation = -1;
+  #hasValues = false;
 
   constructor(parts: MemberSettingsParts) {
     this.#parts = parts;
@@ -88,10 +91,10 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
   onApplied(): void {
     const { settings, reader, logger, apply } = this.#parts;
     if (settings.generation === this.#generation) return;
-    const isFirst = this.#generation < 0;
     this.#generation = settings.generation;
     const values = settings.values();
-    if (isFirst && values.size === 0) return;
+    if (values.size === 0 && !this.#hasValues) return;
+    this.#hasValues = values.size > 0;
     const limits = reader.read(values);
     if (typeof limits === "string") {
       // A member of another version accepted the setting. This one keeps its flags.
@@ -109,6 +112,7 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
       if (failure !== null) call.fail(failure);
       else {
         const settings = reader.known.map(({ name }) => this.#setting(name));
+        if (this.#parts.settings.clusterSize() !== null) settings.push(this.#sizeSetting());
         call.succeed({ header: headers.header(0), settings });
       }
     });
@@ -121,6 +125,12 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
     const fail = (why: string): void => {
       call.fail(new EtcdError(INVALID_ARGUMENT, `etcdserver: ${why}`));
     };
+    if (name === CLUSTER_SIZE) {
+      const isValid = /^[1-9]\d*$/.test(value) && Number(value) <= CLUSTER_SIZE_MAX;
+      if (isValid) this.#resize(request, call);
+      else fail(`the size of a cluster must be between 1 and ${CLUSTER_SIZE_MAX}`);
+      return;
+    }
     if (!known.includes(name)) {
       fail(`${name} cannot change while members run; these can: ${known.join(", ")}`);
       return;
@@ -138,6 +148,27 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
       fail: (error: EtcdError) => call.fail(error),
     };
     proposer.propose(CommandKind.settingSet, encodeSettingSetRequest, request, call, waiter);
+  }
+
+  /** The leader records the first size, which could otherwise overwrite that of an operator. */
+  #resize(request: SettingSetRequest, call: UnaryCall<SettingSetResponseInit>): void {
+    const { settings, proposer, headers, isSelfManaged } = this.#parts;
+    if (!isSelfManaged || settings.clusterSize() === null) {
+      const message = "etcdserver: a resize needs all members to run with --self-managed";
+      call.fail(new EtcdError(FAILED_PRECONDITION, message));
+      return;
+    }
+    const waiter = {
+      succeed: () => call.succeed({ header: headers.header(0), setting: this.#sizeSetting() }),
+      fail: (error: EtcdError) => call.fail(error),
+    };
+    proposer.propose(CommandKind.clusterSizeSet, encodeSettingSetRequest, request, call, waiter);
+  }
+
+  #sizeSetting(): SettingInit {
+    const value = String(this.#parts.settings.clusterSize());
+    const help = "Number of voters of a self-managed cluster.";
+    return { name: CLUSTER_SIZE, value, flag: "", help };
   }
 
   #setting(name: string): SettingInit {

@@ -20,6 +20,7 @@ import { MemberLeases } from "../lease/member-leases.ts";
 import { MemberHealth } from "../maintenance/member-health.ts";
 import { MemberMaintenance } from "../maintenance/member-maintenance.ts";
 import { FIXED_SETTINGS, MemberSettings } from "../maintenance/member-settings.ts";
+import { ClusterManager } from "../membership/cluster-manager.ts";
 import { countedPromotions } from "../membership/counted-promotions.ts";
 import { MemberCluster } from "../membership/member-cluster.ts";
 import { LogMembershipProposer } from "../membership/membership-proposer.ts";
@@ -93,6 +94,7 @@ export function buildServices(
   const settings = new MemberSettings({
     reader: options.settings ?? FIXED_SETTINGS,
     settings: membership.settings,
+    isSelfManaged: options.isSelfManaged === true,
     reads,
     proposer,
     headers,
@@ -236,6 +238,18 @@ export function buildServices(
     timeoutMs: 5000 + electionTimeoutMs,
     wake,
   };
+  const manager =
+    options.isSelfManaged === true
+      ? new ClusterManager({
+          ...handOver,
+          membership,
+          proposer,
+          reads,
+          peerRequests,
+          electionTimeoutMs,
+        })
+      : null;
+  if (manager !== null) parts.add(manager);
   const maintenance = new MemberMaintenance({
     corruption: core.corruption,
     defragmenter: upkeep.defragmenter,
@@ -391,6 +405,7 @@ export function buildServices(
     prefixQuotas,
     membershipProposer,
     handOver,
+    manager,
     services,
     isLearner,
     gate,

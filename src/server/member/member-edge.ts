@@ -17,6 +17,7 @@ import type { Background } from "../../io/index.ts";
 import { CommandKind } from "../../state-machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { MemberHashes } from "../corruption/member-hashes.ts";
+import type { ClusterManager } from "../membership/cluster-manager.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { SlowCalls } from "../requests/slow-calls.ts";
@@ -37,6 +38,8 @@ export interface MemberEdge {
   /** Replicated state and files, for reading only. */
   readonly state: MemberState;
   readonly memory: MemoryGuard;
+  /** Null without --self-managed. */
+  readonly manager: ClusterManager | null;
   /** Scheduler of long work, shared so that a turn of the event loop has one bound. */
   readonly background: Background;
   readonly slowCalls: SlowCalls;
@@ -79,6 +82,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts): MemberEdge {
     api: parts.api,
     state,
     memory: parts.memory,
+    manager: parts.manager,
     background: parts.background,
     slowCalls: parts.slowCalls,
     requestTimeoutMs: requestTimeoutMs(options),

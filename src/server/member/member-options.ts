@@ -74,6 +74,13 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly learnersMax: number;
   /** Makes a learner ask for its promotion once it has caught up. */
   readonly autoPromote?: boolean;
+  /** Lets the leader change the membership by itself. */
+  readonly isSelfManaged?: boolean;
+  /**
+   * Called if the log lacks entries that this member has acknowledged, after it has ceased to take
+   * part. Without this option, LostLog is thrown and ends the process.
+   */
+  readonly onLostLog?: ((error: Error) => void) | undefined;
   readonly requestBytesMax: number;
   readonly txnOperationsMax: number;
   /** Maximum size of the records in one response. Absent or 0, it is as large as gRPC allows. */

@@ -5,7 +5,12 @@
 import type { Services } from "../../api/index.ts";
 import { attempt, type Timer } from "../../io/index.ts";
 import type { PeerAddress } from "../../peer/index.ts";
-import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
+import {
+  LostLog,
+  type MembershipChange,
+  type Message,
+  type SnapshotMetadata,
+} from "../../raft/index.ts";
 import { setClusterVersion } from "../membership/cluster-version.ts";
 import { logMembershipChange } from "../membership/log-membership-change.ts";
 import { promoteItself } from "../membership/promote-itself.ts";
@@ -101,9 +106,7 @@ export class Member {
     storage.wal.flush(() => {
       if (this.#stopped) return;
       options.transport.start({
-        receive: (messages) => {
-          if (this.#takesPart) parts.loop.receive(messages);
-        },
+        receive: (messages) => this.#receive(messages),
         unreachable: (member) => parts.node.raft.reportUnreachable(member),
         down: (member, connected) => {
           if (!this.#takesPart) return;
@@ -130,6 +133,24 @@ export class Member {
         else refused(new StartProblem(problem));
       });
     });
+  }
+
+  #receive(messages: readonly Message[]): void {
+    if (!this.#takesPart) return;
+    try {
+      this.parts.loop.receive(messages);
+    } catch (error) {
+      const { onLostLog } = this.options;
+      if (!(error instanceof LostLog) || onLostLog === undefined) throw error;
+      this.disconnect();
+      onLostLog(error);
+    }
+  }
+
+  /** Ends all communication with other members. The member can only be stopped afterwards. */
+  disconnect(): void {
+    this.#takesPart = false;
+    this.options.transport.stop();
   }
 
   #guardAgainstCorruption(): void {
@@ -245,6 +266,7 @@ export class Member {
    * are closed.
    */
   handOver(done: () => void): void {
+    this.parts.manager?.stop();
     handOver(this.parts.handOver, done, new Set(this.#laggingVoters()));
   }
 

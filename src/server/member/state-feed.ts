@@ -54,6 +54,8 @@ type FedParts = CoreParts &
 export class StateFeed {
   readonly clusterId: bigint;
   readonly replay: ReplaySettings;
+  /** Returns whether an ID is that of a current or removed member. Absent unless the member is self-managed. */
+  readonly wasMember?: (id: bigint) => boolean;
   readonly #core: FedParts;
   readonly #log: CommittedLog;
   readonly #segmentsMax: number;
@@ -68,6 +70,10 @@ export class StateFeed {
     this.#pacing = { nextTurn: () => new Promise((resolve) => options.clock.soon(resolve)) };
     this.clusterId = core.state.storage.clusterId;
     this.replay = replaySettingsOf(options);
+    const { membership } = core.state;
+    if (options.isSelfManaged === true) {
+      this.wasMember = (id) => membership.member(id) !== undefined || membership.isRemoved(id);
+    }
     this.#log = new CommittedLog(core.node, options.disk, options.walDirectory);
     const segmentBytes = options.walSegmentBytes ?? DEFAULT_SEGMENT_BYTES;
     this.#segmentsMax = Math.ceil(KEPT_BYTES_MAX / segmentBytes);

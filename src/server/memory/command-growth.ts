@@ -57,6 +57,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   settingSet: ({ value }: SettingSetRequest) => Math.max(0, value.length - SETTING_CHARS_FREE),
   prefixQuotaSet: ({ prefix, limit_bytes, puts_per_second }: PrefixQuotaSetRequest) =>
     limit_bytes === 0 && puts_per_second === 0 ? 0 : ITEM_BYTES + prefix.length,
+  clusterSizeSet: NONE,
 };
 
 const BY_KIND: Growth[] = [];

@@ -28,8 +28,8 @@ export interface AgreedMembersParts {
   readonly membership: Membership;
   /** Last entry whose effects the database holds. */
   readonly appliedIndex: number;
-  /** True for --force-new-cluster, which adds this member to a database that lacks it. */
-  readonly isForced?: boolean | undefined;
+  /** True if this member is about to be added to a database that lacks it, as by --force-new-cluster. */
+  readonly isBeingAdded?: boolean | undefined;
 }
 
 /**
@@ -56,12 +56,12 @@ export function correctByLog(parts: AgreedMembersParts): number {
 }
 
 function isOfAnotherCluster(
-  { membership, metadata: { memberId }, isForced }: AgreedMembersParts,
+  { membership, metadata: { memberId }, isBeingAdded }: AgreedMembersParts,
   agreed: ReadonlyMap<bigint, Member> | null,
 ): boolean {
   const stored = membership.members();
   if (stored.length === 0 || membership.isRemoved(memberId)) return false;
-  if (agreed === null && isForced === true) return false;
+  if (agreed === null && isBeingAdded === true) return false;
   // A member that joins applies earlier changes before its own addition.
   return !stored.some(({ id }) => id === memberId || agreed?.has(id) === true);
 }

@@ -70,7 +70,7 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
   }
 }
 
-function hasSegments({ disk, walDirectory }: BootstrapOptions): boolean {
+export function hasSegments({ disk, walDirectory }: BootstrapOptions): boolean {
   return disk.exists(walDirectory) && disk.list(walDirectory).some((name) => name.endsWith(".wal"));
 }
 

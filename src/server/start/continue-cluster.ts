@@ -1,8 +1,9 @@
 /**
- * Creates the log of a member that continues after a restored database, as the same member of the
- * same cluster of one.
+ * Creates the log of a member that continues after a restored database, in the same cluster. The
+ * log may begin with committed entries.
  */
 import type { Disk } from "../../io/index.ts";
+import type { Entry } from "../../raft/index.ts";
 import { type WalMetadata, WriteAheadLog } from "../../wal/index.ts";
 
 export interface ContinuedState {
@@ -15,9 +16,11 @@ export function continueLog(
   walDirectory: string,
   owner: WalMetadata,
   { appliedIndex, appliedTerm }: ContinuedState,
+  committed: readonly Entry[] = [],
 ): void {
   const log = WriteAheadLog.create({ disk, directory: walDirectory }, owner);
   log.replaceBySnapshot(appliedIndex, appliedTerm);
-  log.append([], { term: appliedTerm, vote: 0n, commit: appliedIndex });
+  const { term, index } = committed.at(-1) ?? { term: appliedTerm, index: appliedIndex };
+  log.append(committed, { term, vote: 0n, commit: index });
   log.close();
 }

@@ -35,6 +35,8 @@ export interface FirstStartSettings {
   readonly newDigest: NewDigest;
   /** Answer of a running member. Joining an existing cluster needs one. */
   readonly remoteCluster?: RemoteCluster | undefined;
+  /** Start that a self-managed member has agreed on with its peers. It replaces the other settings. */
+  readonly agreedStart?: FirstStart | undefined;
 }
 
 export interface FirstStart {
@@ -45,6 +47,7 @@ export interface FirstStart {
 }
 
 export function firstStart(settings: FirstStartSettings, warn: Warn): FirstStart {
+  if (settings.agreedStart !== undefined) return settings.agreedStart;
   const byName = parseInitialCluster(settings.initialCluster);
   checkNotEtcd(byName.get(settings.name) ?? [], settings.remoteCluster);
   if (settings.initialClusterState === "new") return newCluster(settings, byName);
@@ -139,6 +142,6 @@ function ownUrls(byName: UrlsByName, name: string): string[] {
   throw new StartProblem(`couldn't find local name "${name}" in the initial cluster configuration`);
 }
 
-function others(members: readonly Member[], self: bigint): PeerAddress[] {
+export function others(members: readonly PeerAddress[], self: bigint): PeerAddress[] {
   return members.filter(({ id }) => id !== self).map(({ id, peerUrls }) => ({ id, peerUrls }));
 }

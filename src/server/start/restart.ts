@@ -15,6 +15,7 @@ import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstra
 import { identityConflict } from "./database-identity.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { readJoinRecord, removeJoinRecord } from "./join-record.ts";
+import { membersAfter } from "./members-after.ts";
 import { peerDatabaseError, rejectOutdatedDatabase } from "./misfit-database.ts";
 import { refuseNewerEntries } from "./older-and-newer.ts";
 import { checkRestoredRevision } from "./restored-revision.ts";
@@ -53,6 +54,7 @@ export function restart(
   const { memberId, clusterId } = metadata;
   const membership = new Membership(database);
   const { snapshotDirectory } = paths;
+  const unapplied = opened.recovered.entries.filter(({ index }) => index > appliedIndex);
   const snapshotIndex = correctByLog({
     disk,
     logger,
@@ -61,7 +63,8 @@ export function restart(
     metadata,
     membership,
     appliedIndex,
-    isForced,
+    // The log of a member that wakes a cluster begins with its own addition.
+    isBeingAdded: isForced || membersAfter([], unapplied).has(memberId),
   });
   if (membership.isRemoved(memberId)) {
     opened.log.close();

@@ -2,12 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
-import { type ArchiveRun, runArchiveSeed } from "./run.ts";
-
-function expectNoViolation({ violations: [violation], trace }: ArchiveRun): void {
-  if (violation === undefined) return;
-  throw new Error(`${violation.rule}: ${violation.message}\n${trace.last(40).join("\n")}`);
-}
+import { runArchiveSeed } from "./run.ts";
+import { expectNoViolation } from "./stage-run.ts";
 
 test("a seed of the archive simulation gives the same trace every time", () => {
   const [first, , second] = [7, 8, 7].map((seed) => runArchiveSeed({ seed }).trace);

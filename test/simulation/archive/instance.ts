@@ -19,7 +19,7 @@ import type { Period, Stage } from "./stage.ts";
 
 export const DATA_DIRECTORY = "/data";
 
-const SETTINGS: MemberSettings = {
+export const SETTINGS: MemberSettings = {
   electionTimeoutMs: 1500,
   heartbeatIntervalMs: 300,
   readMode: "safe",

@@ -2,7 +2,7 @@
  * Collects the data for all checks from a cluster. A member that does not answer is recorded, not
  * an error.
  */
-import type { ClusterOverview } from "../../../api/answers/index.ts";
+import type { ClusterOverview, MemberStatus } from "../../../api/answers/index.ts";
 import type { SpaceUse, StatusResponse, TopReport } from "../../../api/index.ts";
 import { hexId } from "../../../base/hex-id.ts";
 import {
@@ -101,8 +101,9 @@ async function answersOf(
     const clockAheadMs = aheadMs(page, session.context.clock.wallMs());
     const metrics = new MetricsPage(page.text);
     const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
+    const management = managementOf(await memberPage(session, endpoint, "/status"));
     const report = reportOf(status, metrics, settingsOf(vars));
-    return { problem: null, report: { ...report, clockAheadMs, isCutOff }, isOfEtcd };
+    return { problem: null, report: { ...report, clockAheadMs, isCutOff, management }, isOfEtcd };
   } catch (error) {
     return { problem: session.failures.get(endpoint) ?? errorText(error), report: null };
   }
@@ -174,6 +175,11 @@ function aheadMs({ dateMs }: MemberPage, nowMs: number): number {
   if (dateMs === null) return 0;
   if (dateMs > nowMs) return dateMs - nowMs;
   return Math.min(0, dateMs + 1000 - nowMs);
+}
+
+function managementOf({ status, text }: MemberPage): MemberReport["management"] {
+  if (status !== 200 || !text.includes('"connectedVoters"')) return undefined;
+  return (JSON.parse(text) as MemberStatus).management ?? null;
 }
 
 function settingsOf({ status, text }: MemberPage): Record<string, unknown> {

@@ -20,13 +20,16 @@ export async function quorumFinding(session: Session): Promise<NamedFinding | nu
 }
 
 function findingOf(view: View): NamedFinding | null {
-  const { hasLeader, voters, connectedVoters = 0 } = view;
+  const { hasLeader, voters, connectedVoters = 0, management } = view;
   // A voter forgets a leader that has gone silent, so one that knows a leader is no evidence of a lost quorum.
   if (hasLeader && view.isLearner === false) {
     return view.isCutOff ? { check: "leader", ...cutOffFinding("The member that answered") } : null;
   }
   if (voters !== undefined && 2 * connectedVoters <= voters) {
-    return { check: "quorum", ...lostQuorumFinding(connectedVoters, voters) };
+    return {
+      check: "quorum",
+      ...lostQuorumFinding(connectedVoters, voters, management !== undefined),
+    };
   }
   return hasLeader ? null : { check: "quorum", ...noLeaderFinding("The member that answered") };
 }

@@ -1,0 +1,121 @@
+/** `cluster`: shows and changes the size of a self-managed cluster. */
+import type { MemberStatus } from "../../api/answers/index.ts";
+import { EtcdError, type Member } from "../../api/index.ts";
+import { CLUSTER_SIZE } from "../../cluster/index.ts";
+import { pause } from "../../io/index.ts";
+import { boolFlag, type Command, durationFlag, ExitCode, ExitError } from "../args/index.ts";
+import type { ControlContext } from "./context.ts";
+import { memberPage } from "./member-page.ts";
+import { errorText, type Session, withSession } from "./session.ts";
+
+const POLL_MS = 250;
+
+const resizeCommand: Command<ControlContext> = {
+  name: "resize",
+  usage: "<size>",
+  short: "Sets the number of voters of a self-managed cluster",
+  long:
+    "The cluster keeps the members whose names sort first. To grow it, also start the new members. To " +
+    "shrink it, wait until the members are removed, and only then stop them.",
+  wordCount: 1,
+  flags: [
+    boolFlag("wait", "wait until the cluster has exactly this many voters and no learner"),
+    boolFlag("wait-for-removal", "wait until the cluster has at most this many members"),
+    durationFlag("wait-timeout", "maximum time to wait", "10m0s"),
+  ],
+  async run(context, flags) {
+    const value = flags.words[0]!;
+    const size = Number(value);
+    const isDone = (members: readonly Member[]): boolean =>
+      flags.flag("wait")
+        ? members.length === size && members.every(({ isLearner }) => !isLearner)
+        : members.length <= size;
+    const resize = async (session: Session): Promise<void> => {
+      await session.client.settings.settingSet({ name: CLUSTER_SIZE, value }, session.bounded);
+      context.io.stdout.write(`The wanted size of the cluster is ${size}.\n`);
+      if (!flags.flag("wait") && !flags.flag("wait-for-removal")) return;
+      await waitUntil(session, isDone, flags.number("wait-timeout"));
+    };
+    await withSession(context, flags, resize, { isQuiet: true });
+  },
+};
+
+const statusCommand: Command<ControlContext> = {
+  name: "status",
+  short: "Shows the size of a self-managed cluster, and what it is doing or waiting for",
+  wordCount: 0,
+  async run(context, flags) {
+    await withSession(context, flags, async (session) => {
+      const { settings } = await session.client.settings.settingList({}, session.bounded);
+      const size = settings.find(({ name }) => name === CLUSTER_SIZE)?.value;
+      const head =
+        size === undefined
+          ? "The cluster does not manage itself."
+          : `The wanted size of the cluster is ${size}.`;
+      context.io.stdout.write(`${head}\n${await describe(session, await membersOf(session))}\n`);
+    });
+  },
+};
+
+export const clusterCommand: Command<ControlContext> = {
+  name: "cluster",
+  short: "Shows and changes the size of a self-managed cluster",
+  commands: [resizeCommand, statusCommand],
+};
+
+async function membersOf({ client, bounded }: Session): Promise<readonly Member[]> {
+  return (await client.cluster.memberList({ linearizable: true }, bounded)).members;
+}
+
+/** Prints each new state. Errors are retried, because leadership moves and members leave meanwhile. */
+async function waitUntil(
+  session: Session,
+  isDone: (members: readonly Member[]) => boolean,
+  timeoutMs: number,
+): Promise<void> {
+  const { clock, io } = session.context;
+  const untilMs = clock.monotonicMs() + timeoutMs;
+  let shown = "";
+  for (;;) {
+    const members = await membersOf(session).catch((error: unknown) => {
+      if (error instanceof EtcdError) return errorText(error);
+      throw error;
+    });
+    const text = typeof members === "string" ? members : await describe(session, members);
+    if (text !== shown) io.stdout.write(`${text}\n`);
+    shown = text;
+    if (typeof members !== "string" && isDone(members)) return;
+    if (clock.monotonicMs() >= untilMs) {
+      throw new ExitError(
+        ExitCode.error,
+        "timed out; the cluster keeps working toward the new size",
+      );
+    }
+    await pause(clock, POLL_MS);
+  }
+}
+
+async function describe(session: Session, members: readonly Member[]): Promise<string> {
+  const namesOf = (isLearner: boolean): string =>
+    members
+      .filter((member) => member.isLearner === isLearner)
+      .map(({ name, ID }) => name || ID.toString(16))
+      .sort()
+      .join(", ");
+  const learners = namesOf(true) === "" ? "" : ` Learners: ${namesOf(true)}.`;
+  const activity = await activityOf(session, members);
+  return `Voters: ${namesOf(false)}.${learners}${activity === "" ? "" : ` The cluster is ${activity}.`}`;
+}
+
+/** Returns "" if the cluster is idle, or if its leader cannot be reached from here. */
+async function activityOf(session: Session, members: readonly Member[]): Promise<string> {
+  const { client, bounded } = session;
+  const leader = await client.maintenance.status({}, bounded).then(
+    (status) => status.leader,
+    () => 0n,
+  );
+  const endpoint = members.find(({ ID }) => ID === leader)?.clientURLs[0];
+  if (endpoint === undefined) return "";
+  const { status, text } = await memberPage(session, endpoint, "/status");
+  return status === 200 ? ((JSON.parse(text) as MemberStatus).management?.activity ?? "") : "";
+}

@@ -1,0 +1,16 @@
+import type { Management } from "../../api/answers/index.ts";
+import { parseInitialCluster } from "../../cluster/index.ts";
+import type { EdgeParts } from "../edge-parts.ts";
+
+/** Returns null for a member without --self-managed. */
+export function managementOf({
+  member,
+  config,
+}: Pick<EdgeParts, "member" | "config">): Management | null {
+  if (member.manager === null) return null;
+  return {
+    size: member.state.membership.settings.clusterSize(),
+    founders: parseInitialCluster(config["initial-cluster"]).size,
+    activity: member.manager.activity(),
+  };
+}

@@ -1,0 +1,127 @@
+/** Waits without data until this member can found a cluster, join one, or wake one from its archive. */
+import { hexId } from "../../cluster/index.ts";
+import { Backoff, pause } from "../../io/index.ts";
+import {
+  type ArchiveState,
+  type Identity,
+  nextStep,
+  type PeerState,
+} from "../../self-managed/index.ts";
+import {
+  type FirstStart,
+  foundingStart,
+  joiningStart,
+  type MemberOptions,
+} from "../../server/index.ts";
+import { MemberFiles, type Newcomer } from "./member-files.ts";
+import { foundersOf, identityOf, type PeerFinder, survey } from "./survey.ts";
+
+const PAUSE_MS_MIN = 50;
+const PAUSE_MS_MAX = 500;
+const WAKE_RETRY_MS = 5000;
+
+/** Port to the archive. */
+export interface Waker {
+  inspect(self: Identity): Promise<ArchiveState>;
+  /** Restores what `inspect` saw last. Returns an error, or null once the member has its files. */
+  wake(self: Identity): Promise<string | null>;
+}
+
+export interface EntranceParts {
+  readonly options: MemberOptions;
+  readonly finder: PeerFinder;
+  /** Null without an archive. */
+  readonly waker: Waker | null;
+  readonly mayWakeAfterCrash: boolean;
+}
+
+export class Entrance {
+  readonly #parts: EntranceParts;
+  readonly #files: MemberFiles;
+  readonly #isFormer: boolean;
+  #newcomer: Newcomer;
+  /** What this member is doing or waiting for. */
+  activity = "looking for its peers";
+
+  constructor(parts: EntranceParts) {
+    this.#parts = parts;
+    this.#files = new MemberFiles(parts.options);
+    this.#newcomer = this.#files.openNewcomer();
+    this.#isFormer = this.#files.isFormer();
+  }
+
+  /** Returns the response to a survey. */
+  state(): PeerState {
+    const { name } = this.#parts.options;
+    return this.#isFormer ? { kind: "former", name } : { kind: "empty", name, ...this.#newcomer };
+  }
+
+  /** Resolves with the member's first log, or with undefined if it was restored from the archive. */
+  async enter(): Promise<FirstStart | undefined> {
+    const { options, finder, waker, mayWakeAfterCrash } = this.#parts;
+    const founders = foundersOf(options);
+    const backoff = new Backoff(PAUSE_MS_MIN, options.random);
+    // A slow archive must not delay a member that only has to join.
+    let needsArchive = false;
+    for (;;) {
+      const { id, founders: recorded } = this.#newcomer;
+      const self = identityOf(id, options);
+      let archive: ArchiveState | null = waker === null ? { kind: "empty" } : null;
+      if (waker !== null && needsArchive) archive = await waker.inspect(self);
+      const peers = await survey(finder, founders, { caller: self, isApplying: true });
+      needsArchive = [...peers.values()].every(({ kind }) => kind === "empty") && !this.#isFormer;
+      const isFormer = this.#isFormer;
+      const step = nextStep({
+        self,
+        founders,
+        recorded,
+        isFormer,
+        peers,
+        archive,
+        mayWakeAfterCrash,
+      });
+      switch (step.kind) {
+        case "renew-id":
+          this.#newcomer = this.#files.renewId();
+          break;
+        case "record":
+          this.#newcomer = this.#files.record({ id, founders: step.founders });
+          backoff.reset();
+          break;
+        case "found":
+          this.#report("founding a new cluster");
+          return foundingStart(id, recorded, options.newDigest);
+        case "join":
+          return this.#join(step.cluster.clusterId, step.cluster.members);
+        case "wake": {
+          this.#report("restoring the cluster from the archive");
+          const error = await waker!.wake(self);
+          if (error === null) return undefined;
+          this.#report(`failed to restore the cluster, and will retry: ${error}`);
+          await pause(options.clock, WAKE_RETRY_MS);
+          break;
+        }
+        case "wait":
+          this.#report(`waiting for ${step.reason}`);
+          await pause(options.clock, backoff.nextMs(PAUSE_MS_MAX));
+      }
+    }
+  }
+
+  /** A founder that is late begins with the founding log, so that it can campaign, too. */
+  #join(clusterId: bigint, members: readonly Identity[]): FirstStart {
+    const { id, founders } = this.#newcomer;
+    this.#report("joining the cluster");
+    const founding = foundingStart(id, founders, this.#parts.options.newDigest);
+    return founding.metadata.clusterId === clusterId
+      ? founding
+      : joiningStart(id, clusterId, members);
+  }
+
+  #report(activity: string): void {
+    if (activity === this.activity) return;
+    this.activity = activity;
+    const fields = { activity, "local-member-id": hexId(this.#newcomer.id) };
+    this.#parts.options.logger.info("this member has no data", fields);
+  }
+}

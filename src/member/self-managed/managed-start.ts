@@ -1,0 +1,167 @@
+/** Connects one start of a self-managed member with the listeners and the process around it. */
+import {
+  type FetchHandler,
+  Listener,
+  type ListenerOptions,
+  sizedResponse,
+} from "../../http/index.ts";
+import { BunClock } from "../../io/bun/index.ts";
+import { Background } from "../../io/index.ts";
+import {
+  type FirstStart,
+  hasSegments,
+  type MemberOptions,
+  StartProblem,
+} from "../../server/index.ts";
+import { openArchiveAt } from "../archive/index.ts";
+import { PEER_CONNECTIONS_MAX, PEER_HEADER_TIMEOUT_MS, peerHostsOf } from "../listeners.ts";
+import type { PeerSide } from "../peer-side.ts";
+import type { PreparedTls } from "../prepare-tls.ts";
+import type { MemberHost, RunningMember } from "../running-member.ts";
+import { hostAfter, type RepairHistory, type Restart } from "../self-repair.ts";
+import { Entrance, type Waker } from "./enter-cluster.ts";
+import { ManagedMember } from "./managed-member.ts";
+import { MemberFiles } from "./member-files.ts";
+import type { PeerFinder } from "./survey.ts";
+import { socketFinder, surveyHandler } from "./survey-sockets.ts";
+import { ArchiveWaker } from "./wake.ts";
+
+export class ManagedStart {
+  readonly #prepared: PreparedTls;
+  readonly #host: MemberHost;
+  readonly #finder: PeerFinder;
+  /** Set by `watch`, before the listeners of the member open. */
+  #managed: ManagedMember | null = null;
+
+  constructor(prepared: PreparedTls, host: MemberHost) {
+    this.#prepared = prepared;
+    this.#host = host;
+    this.#finder = socketFinder(prepared.config);
+  }
+
+  /** Returns a peer side that also answers surveys, and admits clients only to a voter. */
+  answerSurveys(peers: PeerSide): PeerSide {
+    return {
+      ...peers,
+      admit: () => this.#managed!.admit(),
+      listen: (member, clientFetch) => {
+        const handlers = peers.listen(member, clientFetch);
+        const upgrade = surveyHandler(
+          this.#prepared.config,
+          new BunClock(),
+          (request) => this.#managed!.respond(request),
+          handlers.upgrade,
+        );
+        return { ...handlers, upgrade };
+      },
+    };
+  }
+
+  /** Waits until the member has a log or knows how to begin one. Returns the options to open it with. */
+  async enter(options: MemberOptions): Promise<MemberOptions> {
+    return {
+      ...options,
+      initialClusterState: "existing",
+      agreedStart: hasSegments(options) ? undefined : await this.#waitWithoutData(options),
+      onLostLog: ({ message }) => this.#managed!.leave(`its log was rolled back: ${message}`),
+    };
+  }
+
+  onRemoved(): void {
+    this.#managed!.onRemoved();
+  }
+
+  setAside(options: MemberOptions, reason: string): void {
+    new MemberFiles(options).setAside(reason);
+  }
+
+  /** Resolves like `serving`, or with the next member of this process if this one leaves before. */
+  watch(
+    running: RunningMember,
+    serving: Promise<RunningMember>,
+    restart: Restart,
+    history: RepairHistory,
+  ): Promise<RunningMember> {
+    const { options } = running.member;
+    this.#managed = new ManagedMember({
+      member: running.member,
+      finder: this.#finder,
+      isStopping: () => running.isStopping,
+      onLeaving: () => running.onLeaving(),
+    });
+    const next = this.#managed.outcome.then(async (outcome) => {
+      const never = Promise.withResolvers<RunningMember>().promise;
+      if (running.isStopping) return never;
+      await running.retire();
+      this.#managed = null;
+      if (outcome.kind === "leave") this.setAside(options, outcome.reason);
+      if (running.isStopRequested) return never;
+      // The sockets of a supervisor are closed now. It passes them on again with the next process.
+      if (outcome.kind === "leave" && (this.#host.sockets ?? []).length > 0) this.#host.stopped();
+      return restart(hostAfter(running, this.#host), history, outcome.kind === "recover");
+    });
+    return Promise.race([serving, next.catch(this.#host.fail)]);
+  }
+
+  async #waitWithoutData(options: MemberOptions): Promise<FirstStart | undefined> {
+    const { config } = this.#prepared;
+    this.#host.waiting?.();
+    const entrance = new Entrance({
+      options,
+      finder: this.#finder,
+      waker: await this.#openWaker(options),
+      mayWakeAfterCrash: config["wake-after-crash"],
+    });
+    const listeners = this.#listenersOf(entrance, options);
+    try {
+      await Promise.all(listeners.map((listener) => listener.start()));
+      return await entrance.enter();
+    } finally {
+      await Promise.all(listeners.map((listener) => listener.stop(0)));
+    }
+  }
+
+  async #openWaker(options: MemberOptions): Promise<Waker | null> {
+    const { config } = this.#prepared;
+    if (config.archive === "") return null;
+    const opened = await openArchiveAt(config, options.clock, options.logger);
+    if (typeof opened === "string") throw new StartProblem(opened);
+    return new ArchiveWaker(opened.files, options);
+  }
+
+  /** The client URLs stay closed, so that clients turn to other members at once. */
+  #listenersOf(entrance: Entrance, { clock }: MemberOptions): Listener[] {
+    const { config, certificates } = this.#prepared;
+    const fetch: FetchHandler = (_request, { target }) =>
+      /^\/livez\b/.test(target)
+        ? sizedResponse("ok\n", 200, {})
+        : sizedResponse(`this member has no data: ${entrance.activity}\n`, 503, {});
+    const background = new Background(clock);
+    const open = (
+      url: string,
+      side: "client" | "peer",
+      extra: Partial<ListenerOptions>,
+    ): Listener =>
+      new Listener({
+        url,
+        clock,
+        fetch,
+        background,
+        logger: this.#host.log.named("http/listener"),
+        reusePort: config["socket-reuse-port"],
+        connectionsMax: PEER_CONNECTIONS_MAX,
+        headerTimeoutMs: PEER_HEADER_TIMEOUT_MS,
+        ...(certificates[side] === undefined ? {} : { tls: certificates[side] }),
+        ...extra,
+      });
+    const peer = {
+      name: "peer",
+      upgrade: surveyHandler(config, clock, () => entrance.state()),
+      memberHosts: () => peerHostsOf(config, null),
+    };
+    return [
+      ...config["listen-peer-urls"].map((url) => open(url, "peer", peer)),
+      ...config["listen-metrics-urls"].map((url) => open(url, "client", {})),
+    ];
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Records in the archive that a member has stopped together with its cluster, so that members with empty
+ * disks can continue from there. `clean-stop.ts` explains why the records are sufficient.
+ */
+import * as z from "zod/mini";
+import {
+  type ArchiveFiles,
+  findEnd,
+  findWake,
+  isArchiveError,
+  newStopName,
+  recordToken,
+  TakenOver,
+  withdrawStop,
+  writeStop,
+} from "../../archive/index.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { Backoff, pause } from "../../io/index.ts";
+import type { StopRecord } from "../../self-managed/index.ts";
+import { type Member, type MemberOptions, ReplacedMember } from "../../server/index.ts";
+import { readEpoch } from "../epoch-file.ts";
+import { readJsonFile, removeFile, writeJsonFile } from "../json-file.ts";
+import { tokenDigest } from "./token-digest.ts";
+
+/** Names the record that must be withdrawn before the member takes part again. */
+const FILE = "stopped.json";
+const STORED = z.object({ record: z.string() });
+const RECORD_MS = 5000;
+const RETRY_MS_MIN = 200;
+const RETRY_MS_MAX = 30_000;
+
+export function archivedToken({ newDigest, clusterToken }: MemberOptions): string {
+  return tokenDigest(newDigest, "archive", clusterToken);
+}
+
+export class Sleeper {
+  readonly #archive: ArchiveFiles;
+  readonly #member: Member;
+  readonly #ended = new AbortController();
+
+  /** Begins to record the cluster's token, without which its members could not wake it. */
+  constructor(archive: ArchiveFiles, member: Member) {
+    this.#archive = archive;
+    this.#member = member;
+    void this.#retry(() => this.#recordToken(), RETRY_MS_MAX);
+  }
+
+  /** Wraps the stop of the archiver, and returns its result. The member serves no clients any more. */
+  async stop(stopArchiver: () => Promise<string | null>): Promise<string | null> {
+    const member = this.#member;
+    const { clock, logger } = member.options;
+    const manager = member.edge.manager!;
+    const isLast = await manager.isLastStop();
+    if (isLast) member.disconnect();
+    const record = isLast ? manager.stopRecord() : null;
+    const loss = await stopArchiver();
+    if (isLast) {
+      const deadline = pause(clock, RECORD_MS, this.#ended.signal).then(() => false);
+      const isRecorded =
+        record !== null && loss === null && (await Promise.race([this.#record(record), deadline]));
+      if (isRecorded) logger.info("recorded the stop of this member in the archive");
+      else logger.warn("the cluster stops, but this member could not record that in the archive");
+    }
+    this.abandon();
+    return loss;
+  }
+
+  abandon(): void {
+    this.#ended.abort();
+  }
+
+  async #record(record: StopRecord): Promise<boolean> {
+    const { disk, dataDirectory } = this.#member.options;
+    const { memberDirectory } = memberPaths(dataDirectory, "");
+    const own = readEpoch(disk, memberDirectory);
+    if (own === null || own.takenOver !== undefined) return false;
+    const name = newStopName(this.#archive, own.timeline, own.epoch);
+    writeJsonFile(disk, memberDirectory, FILE, { record: name });
+    return this.#retry(async () => {
+      await Promise.all([this.#recordToken(), writeStop(this.#archive, name, record)]);
+    }, RETRY_MS_MIN);
+  }
+
+  #recordToken(): Promise<void> {
+    const { clusterId, options } = this.#member;
+    return recordToken(this.#archive, clusterId, archivedToken(options));
+  }
+
+  /** Returns false if the member ends first. The archiver already reports an archive that fails. */
+  async #retry(write: () => Promise<void>, delayMsMax: number): Promise<boolean> {
+    const { clock, random } = this.#member.options;
+    const backoff = new Backoff(RETRY_MS_MIN, random);
+    const { signal } = this.#ended;
+    while (!signal.aborted) {
+      try {
+        await write();
+        return true;
+      } catch (error) {
+        if (!isArchiveError(error)) throw error;
+      }
+      await pause(clock, backoff.nextMs(delayMsMax), signal);
+    }
+    return false;
+  }
+}
+
+/**
+ * Withdraws the record of this member's last stop, if it wrote one. Throws ReplacedMember if the cluster
+ * has been woken without this member, and the errors of the archive.
+ */
+export async function resumeAfterStop(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+): Promise<void> {
+  const { disk, dataDirectory, logger } = options;
+  const { memberDirectory } = memberPaths(dataDirectory, "");
+  const stored = readJsonFile(disk, memberDirectory, FILE, STORED);
+  if (stored === null) return;
+  logger.info("withdrawing the record of the last stop; the archive must be reachable for that");
+  await withdrawStop(archive, stored.record);
+  const own = readEpoch(disk, memberDirectory);
+  const end = own && (await findEnd(archive, own.timeline));
+  const wake = end && (await findWake(archive, end, own!.epoch));
+  if (wake !== null) throw new ReplacedMember(new TakenOver(wake.takeover).message);
+  removeFile(disk, memberDirectory, FILE);
+}

@@ -1,0 +1,109 @@
+/**
+ * Sends and answers surveys on the peer port. A survey uses the path of Raft's connections, so the same
+ * certificates are required, and it also proves that the caller knows the cluster's token.
+ */
+import { lookupSrv, Nameservers, srvUrl } from "../../dns/index.ts";
+import type { ListenerOptions } from "../../http/index.ts";
+import { newBunDigest } from "../../io/bun/index.ts";
+import type { Clock } from "../../io/index.ts";
+import { fetchPeerPage, PEER_PATH, refuseUpgrade } from "../../peer/index.ts";
+import type { PeerState } from "../../self-managed/index.ts";
+import { memberCertificateProblem } from "../../tls/index.ts";
+import { jsonText } from "../json-ids.ts";
+import { tlsFilesOf } from "../options-of-config.ts";
+import type { Config } from "../settings/flag-table.ts";
+import { SRV_PREFIX } from "../settings/self-managed-checks.ts";
+import { isSecureUrl } from "../settings/urls.ts";
+import { type PeerFinder, SURVEY_REQUEST, SURVEY_RESPONSE, type SurveyRequest } from "./survey.ts";
+import { tokenDigest } from "./token-digest.ts";
+
+type UpgradeHandler = NonNullable<ListenerOptions["upgrade"]>;
+
+const SURVEY_FIELD = "cairn-survey";
+const TOKEN_FIELD = "cairn-token";
+/** A round of a survey must end before the leader forgets the application from the previous one. */
+const QUERY_TIMEOUT_MS = 2000;
+const LINGER_MS = 1000;
+const ERROR_TEXT_MAX = 200;
+
+export function socketFinder(config: Config): PeerFinder {
+  const tlsFiles = tlsFilesOf(config, "peer");
+  const token = proofOf(config);
+  const scheme = isSecureUrl(config["initial-advertise-peer-urls"][0]!) ? "https" : "http";
+  const items = config["peer-discovery"];
+  const names = items.filter((item) => item.startsWith(SRV_PREFIX));
+  const resolver = new Nameservers();
+  return {
+    async discover() {
+      const urls = items.filter((item) => !names.includes(item));
+      const errors = new Map<string, string>();
+      for (const name of names) {
+        const targets = await lookupSrv(resolver, name.slice(SRV_PREFIX.length));
+        if ("failure" in targets) errors.set(name, targets.failure);
+        else urls.push(...targets.map((target) => srvUrl(scheme, target)));
+      }
+      return { urls, errors };
+    },
+    async query(url, request) {
+      const page = await fetchPeerPage(url, PEER_PATH, tlsFiles, QUERY_TIMEOUT_MS, [
+        [SURVEY_FIELD, encodeURIComponent(jsonText(request))],
+        [TOKEN_FIELD, token],
+      ]);
+      if ("error" in page) return { kind: "unknown", error: page.error };
+      const state =
+        page.status === 200 ? parse(() => SURVEY_RESPONSE.parse(JSON.parse(page.body))) : null;
+      const error =
+        page.status === 403
+          ? page.body.trim().slice(0, ERROR_TEXT_MAX)
+          : "it does not run with --self-managed";
+      return state ?? { kind: "unknown", error };
+    },
+  };
+}
+
+/** Returns a handler that answers surveys. Other connections go to `next`, or are rejected without it. */
+export function surveyHandler(
+  config: Config,
+  clock: Clock,
+  respond: (request: SurveyRequest) => PeerState,
+  next?: UpgradeHandler,
+): UpgradeHandler {
+  const tlsFiles = tlsFilesOf(config, "peer");
+  // Comparing digests keeps the time of the comparison from revealing the token.
+  const expected = tokenDigest(newBunDigest, "check", proofOf(config));
+  const responseTo = (headers: ReadonlyMap<string, string>, socket: object): [number, string] => {
+    const text = headers.get(SURVEY_FIELD);
+    if (text === undefined) return [503, "the member has no data yet"];
+    const problem = tlsFiles === undefined ? null : memberCertificateProblem(socket, tlsFiles);
+    if (problem !== null) return [403, problem];
+    if (tokenDigest(newBunDigest, "check", headers.get(TOKEN_FIELD) ?? "") !== expected) {
+      return [403, "it has another --initial-cluster-token"];
+    }
+    const request = parse(() => SURVEY_REQUEST.parse(JSON.parse(decodeURIComponent(text))));
+    return request === null ? [400, "the survey is malformed"] : [200, jsonText(respond(request))];
+  };
+  return {
+    path: PEER_PATH,
+    accept(request, socket, head) {
+      if (next !== undefined && !request.headers.has(SURVEY_FIELD)) {
+        next.accept(request, socket, head);
+        return;
+      }
+      socket.on("error", () => socket.destroy());
+      refuseUpgrade(socket, ...responseTo(request.headers, socket));
+      clock.setTimer(LINGER_MS, () => socket.destroy()).unref?.();
+    },
+  };
+}
+
+function proofOf(config: Config): string {
+  return tokenDigest(newBunDigest, "survey", config["initial-cluster-token"]);
+}
+
+function parse<Value>(read: () => Value): Value | null {
+  try {
+    return read();
+  } catch {
+    return null;
+  }
+}

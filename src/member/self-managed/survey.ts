@@ -1,0 +1,87 @@
+/**
+ * Queries the state of all peers that a member can find. The request of a member without data is also
+ * its application to join.
+ */
+import * as z from "zod/mini";
+import { parseInitialCluster, parsePeerUrls } from "../../cluster/index.ts";
+import type { Founder, Identity, PeerState, Surveyed } from "../../self-managed/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { MEMBER_URL_LENGTH_MAX, MEMBER_URLS_MAX } from "../../state-machine/index.ts";
+import { JSON_ID } from "../json-ids.ts";
+
+const TEXT = z.string().check(z.maxLength(MEMBER_URL_LENGTH_MAX));
+export const IDENTITY = z.object({
+  id: JSON_ID,
+  name: TEXT,
+  peerUrls: z.array(TEXT).check(z.maxLength(MEMBER_URLS_MAX)),
+});
+
+/** The caller may become a member, so everything that the state machine requires is checked. */
+export const SURVEY_REQUEST = z
+  .object({ caller: IDENTITY, isApplying: z.boolean() })
+  .check(
+    z.refine(
+      ({ caller: { id, name, peerUrls } }) =>
+        id !== 0n && name !== "" && parsePeerUrls(peerUrls) !== null,
+    ),
+  );
+
+export const SURVEY_RESPONSE = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("empty"), id: JSON_ID, name: TEXT, founders: z.array(IDENTITY) }),
+  z.object({ kind: z.literal("former"), name: TEXT }),
+  z.object({
+    kind: z.literal("running"),
+    clusterId: JSON_ID,
+    members: z.array(IDENTITY),
+    caller: z.enum(["unknown", "added", "started", "removed"]),
+    hasLeader: z.boolean(),
+    activity: z.string(),
+  }),
+]);
+
+export interface SurveyRequest {
+  readonly caller: Identity;
+  readonly isApplying: boolean;
+}
+
+/** Port to the network. Neither method rejects. */
+export interface PeerFinder {
+  /** Returns the peer URLs of --peer-discovery, and the error of each DNS name that failed. */
+  discover(): Promise<{ urls: readonly string[]; errors: ReadonlyMap<string, string> }>;
+  query(url: string, request: SurveyRequest): Promise<PeerState>;
+}
+
+export function foundersOf({ initialCluster }: MemberOptions): Founder[] {
+  const byName = [...parseInitialCluster(initialCluster)];
+  return byName.map(([name, urls]) => ({ name, peerUrls: urls.toSorted() }));
+}
+
+export function identityOf(id: bigint, { name, initialPeerUrls }: MemberOptions): Identity {
+  return { id, name, peerUrls: initialPeerUrls.toSorted() };
+}
+
+/** Queries the `known` peers, the discovered ones, and the members that any of them names. */
+export async function survey(
+  finder: PeerFinder,
+  known: readonly Founder[],
+  request: SurveyRequest,
+): Promise<Surveyed> {
+  const states = new Map<string, PeerState>();
+  const queried = new Set(request.caller.peerUrls);
+  const visit = async (url: string): Promise<void> => {
+    if (queried.has(url)) return;
+    queried.add(url);
+    const state = await finder.query(url, request);
+    states.set(url, state);
+    if (state.kind === "running") await visitAll(state.members.flatMap(({ peerUrls }) => peerUrls));
+  };
+  const visitAll = (urls: readonly string[]): Promise<unknown> => Promise.all(urls.map(visit));
+  const visitDiscovered = async (): Promise<void> => {
+    const { urls, errors } = await finder.discover();
+    for (const [name, error] of errors) states.set(name, { kind: "unknown", error });
+    await visitAll(urls);
+  };
+  await Promise.all([visitAll(known.flatMap(({ peerUrls }) => peerUrls)), visitDiscovered()]);
+  // A stable order keeps the reason for a wait from changing with each round.
+  return new Map([...states].sort(([one], [other]) => (one < other ? -1 : 1)));
+}

@@ -1,0 +1,110 @@
+/**
+ * Restores a sleeping cluster from its archive. One member takes the timeline over and continues as the
+ * only voter, under a new ID. The others then join it like any member without data.
+ */
+import { hostname } from "node:os";
+import {
+  type ArchiveFiles,
+  ArchiveProblem,
+  clusterOf,
+  describeInterruptedSwitch,
+  endOfTimeline,
+  epochToWake,
+  hasToken,
+  isArchiveError,
+  listTimelines,
+  type Position,
+  readCurrent,
+  readStops,
+  removeStopsBefore,
+  successorOf,
+  timelineToContinue,
+  wakeToken,
+} from "../../archive/index.ts";
+import { type ArchiveState, type Identity, isCleanStop } from "../../self-managed/index.ts";
+import { type MemberOptions, StartProblem } from "../../server/index.ts";
+import { restoreMember } from "../restore-member.ts";
+import type { Waker } from "./enter-cluster.ts";
+import { archivedToken } from "./sleep.ts";
+
+interface Inspection {
+  readonly end: Position;
+  readonly isClean: boolean;
+}
+
+export class ArchiveWaker implements Waker {
+  readonly #archive: ArchiveFiles;
+  readonly #options: MemberOptions;
+  #inspection: Inspection | null = null;
+
+  constructor(archive: ArchiveFiles, options: MemberOptions) {
+    this.#archive = archive;
+    this.#options = options;
+  }
+
+  async inspect(self: Identity): Promise<ArchiveState> {
+    try {
+      const end = await this.#findEnd();
+      if (end === null) return { kind: "empty" };
+      this.#inspection = { end, isClean: await this.#isClean(end, self) };
+      return { kind: "own", isClean: this.#inspection.isClean };
+    } catch (error) {
+      if (!isArchiveError(error)) throw error;
+      return { kind: "unusable", error: error.message };
+    }
+  }
+
+  async wake(self: Identity): Promise<string | null> {
+    const archive = this.#archive;
+    const { end, isClean } = this.#inspection!;
+    const epoch = epochToWake(end, self.id);
+    const instance = { id: archive.randomId(), host: hostname(), isSynced: false };
+    if (!isClean) {
+      const text = "restoring without a clean stop; writes that were not archived are lost";
+      this.#options.logger.warn(text, { timeline: end.timeline });
+    }
+    const check = (latest: Position): void => {
+      if (latest.epoch !== end.epoch) throw new ArchiveProblem("another member has taken it over");
+    };
+    // A member that resumes withdraws its record and then looks for a takeover, so one sees the other.
+    const confirm = async (previous: Position): Promise<void> => {
+      if (isClean && !(await this.#isClean(previous, self))) {
+        throw new ArchiveProblem("a member with data has started again");
+      }
+    };
+    const claim = { keepsRevision: isClean, token: wakeToken(self.id, epoch), check };
+    try {
+      await archive.prepare();
+      await removeStopsBefore(archive, end.timeline, epoch);
+      await restoreMember(archive, this.#options, instance, end.timeline, { self, claim, confirm });
+      return null;
+    } catch (error) {
+      if (!isArchiveError(error) && !(error instanceof StartProblem)) throw error;
+      return error.message;
+    }
+  }
+
+  /** Returns null if the archive has no timeline. Throws ArchiveProblem if it must not be continued. */
+  async #findEnd(): Promise<Position | null> {
+    const archive = this.#archive;
+    const current = await readCurrent(archive);
+    const latest = current?.timeline || (await listTimelines(archive, current)).at(-1);
+    if (latest === undefined) return null;
+    if (!(await hasToken(archive, clusterOf(latest), archivedToken(this.#options)))) {
+      throw new ArchiveProblem(
+        `${archive.store.url} holds another cluster (${latest}): use that cluster's ` +
+          "--initial-cluster-token, or another address for a new cluster",
+      );
+    }
+    const timeline = (await timelineToContinue(archive, clusterOf(latest))) ?? latest;
+    const end = await endOfTimeline(archive, timeline);
+    if (successorOf(end) === "") return end;
+    throw new ArchiveProblem(`${await describeInterruptedSwitch(archive, timeline)}`);
+  }
+
+  async #isClean(end: Position, self: Identity): Promise<boolean> {
+    if (end.isComplete) return true;
+    const records = await readStops(this.#archive, end.timeline, epochToWake(end, self.id));
+    return isCleanStop(records, end.last.index);
+  }
+}

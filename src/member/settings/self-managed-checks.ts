@@ -1,0 +1,45 @@
+/** Checks the settings of a self-managed member. */
+import { parsePeerUrls } from "../../cluster/index.ts";
+import { ConfigProblem } from "./config-problem.ts";
+import { type Config, FLAGS } from "./flag-table.ts";
+import type { GivenFlags } from "./given-flags.ts";
+
+/** Prefix of an item of --peer-discovery that names DNS SRV records. */
+export const SRV_PREFIX = "srv:";
+
+export function selfManagedProblem(config: Config, given: GivenFlags): ConfigProblem | null {
+  const message = config["self-managed"] ? managedProblem(config, given) : unmanagedProblem(config);
+  return message === null ? null : new ConfigProblem("verify", message);
+}
+
+function unmanagedProblem(config: Config): string | null {
+  if (config["peer-discovery"].length > 0) return "--peer-discovery needs --self-managed";
+  return config["wake-after-crash"] ? "--wake-after-crash needs --self-managed" : null;
+}
+
+function managedProblem(config: Config, given: GivenFlags): string | null {
+  // The default would let every empty member found a cluster of its own.
+  if (!given.values.get("initial-cluster")) {
+    return "--self-managed needs the founders in --initial-cluster";
+  }
+  const token = config["initial-cluster-token"];
+  if (token === "" || token === FLAGS.get("initial-cluster-token")!.fallback) {
+    return "--self-managed needs an --initial-cluster-token that is unique to this cluster";
+  }
+  if (config["force-new-cluster"]) {
+    return "--force-new-cluster would apply to every start; with --self-managed, run: cairn util recover-quorum";
+  }
+  if (config["wal-dir"] !== `${config["data-dir"]}/member/wal`) {
+    return "--self-managed does not support --wal-dir, because a member sets all of its files aside in one step";
+  }
+  if (config["archive-sync"]) {
+    return "--archive-sync is for a single member, which restores itself without --self-managed";
+  }
+  if (config["wake-after-crash"] && config.archive === "")
+    return "--wake-after-crash needs --archive";
+  const invalid = config["peer-discovery"].find((item) =>
+    item.startsWith(SRV_PREFIX) ? item === SRV_PREFIX : parsePeerUrls([item]) === null,
+  );
+  if (invalid === undefined) return null;
+  return `--peer-discovery: "${invalid}" is neither a peer URL nor ${SRV_PREFIX}DNS-NAME`;
+}

@@ -1,0 +1,125 @@
+/**
+ * Decides what a member without data does: join a running cluster, found one, restore one from the
+ * archive, or wait.
+ *
+ * Founding takes two rounds. Each founder first records the IDs of all founders, and then waits until
+ * all others have recorded the same. After a single round, a delayed founder could combine an old
+ * response with the new ID of a founder that was wiped since, and found a second cluster with it.
+ */
+import { byName, type Identity, type Running, runningPeers, type Surveyed } from "./peer-state.ts";
+
+export type Founder = Omit<Identity, "id">;
+
+export type ArchiveState =
+  /** There is no archive, or it has no timeline. */
+  | { readonly kind: "empty" }
+  /** It has this cluster. `isClean` means that no acknowledged write is missing. */
+  | { readonly kind: "own"; readonly isClean: boolean }
+  /** It is unreachable, or belongs to another cluster. */
+  | { readonly kind: "unusable"; readonly error: string };
+
+export interface Observation {
+  readonly self: Identity;
+  /** The founders in this member's settings. */
+  readonly founders: readonly Founder[];
+  /** The founding set that this member has recorded; empty if there is none. */
+  readonly recorded: readonly Identity[];
+  /** Whether this member has set the data of a cluster aside. */
+  readonly isFormer: boolean;
+  readonly peers: Surveyed;
+  /** Must be read before `peers`, and after `recorded` was written. Null if it was not read. */
+  readonly archive: ArchiveState | null;
+  readonly mayWakeAfterCrash: boolean;
+}
+
+export type Step =
+  | { readonly kind: "wait"; readonly reason: string }
+  /** The ID cannot be used, so the member needs another one. */
+  | { readonly kind: "renew-id" }
+  | { readonly kind: "record"; readonly founders: readonly Identity[] }
+  | { readonly kind: "found" }
+  /** The cluster has added this member. */
+  | { readonly kind: "join"; readonly cluster: Running }
+  | { readonly kind: "wake" };
+
+export function nextStep(observation: Observation): Step {
+  const { self, recorded, peers } = observation;
+  const running = runningPeers(peers);
+  if (running.length > 0) return joinStep(running);
+  if (observation.isFormer) {
+    return wait("a running member, because this one has belonged to a cluster before");
+  }
+  if (!observation.founders.some(({ name }) => name === self.name)) {
+    return wait("a running member, because this one is not a founder");
+  }
+  const founders = emptyFounders(observation);
+  if (typeof founders === "string") return wait(founders);
+  if (!isSameSet(founders, recorded)) return { kind: "record", founders };
+  for (const peer of peers.values()) {
+    const isFounder = peer.kind === "empty" && founders.some(({ id }) => id === peer.id);
+    if (isFounder && !isSameSet(peer.founders, founders)) {
+      return wait(`${peer.name} to agree on the founders in --initial-cluster`);
+    }
+  }
+  return beginStep(observation, founders[0]!);
+}
+
+function joinStep(running: readonly Running[]): Step {
+  if (running.some(({ caller }) => caller === "started" || caller === "removed")) {
+    return { kind: "renew-id" };
+  }
+  const cluster = running.find(({ caller }) => caller === "added");
+  if (cluster !== undefined) return { kind: "join", cluster };
+  if (!running.some(({ hasLeader }) => hasLeader)) {
+    return wait("the cluster to elect a leader; if it has lost its quorum, run: cairn ctl doctor");
+  }
+  const activity = running.find((peer) => peer.activity !== "")?.activity;
+  const detail =
+    activity === undefined
+      ? "if there is no room, run: cairn ctl cluster resize N"
+      : `the cluster is ${activity}`;
+  return wait(`the leader to add this member; ${detail}`);
+}
+
+/** Returns the founders with their IDs if all peers are empty, or else what to wait for. */
+function emptyFounders({ self, founders, peers }: Observation): Identity[] | string {
+  for (const [place, peer] of peers) {
+    if (peer.kind === "unknown") return `a response from ${place} (${peer.error})`;
+    if (peer.kind === "former") {
+      return `a running member, because ${peer.name} has belonged to a cluster before`;
+    }
+  }
+  const found: Identity[] = [];
+  for (const founder of founders.toSorted(byName)) {
+    const url = founder.peerUrls[0]!;
+    const peer = founder.name === self.name ? { ...self, kind: "empty" } : peers.get(url);
+    if (peer === undefined || !("id" in peer) || peer.name !== founder.name) {
+      return `${founder.name} to respond at ${url}`;
+    }
+    found.push({ ...founder, id: peer.id });
+  }
+  return found;
+}
+
+function beginStep({ self, archive, mayWakeAfterCrash }: Observation, first: Identity): Step {
+  if (archive === null) return wait("the archive");
+  if (archive.kind === "empty") return { kind: "found" };
+  if (archive.kind === "unusable") return wait(`the archive (${archive.error})`);
+  if (!archive.isClean && !mayWakeAfterCrash && first.id === self.id) {
+    return wait(
+      "a member with data, because the archive has no record of a clean stop; to continue without " +
+        "the writes that were not archived, start with --wake-after-crash",
+    );
+  }
+  return first.id === self.id ? { kind: "wake" } : wait(`${first.name} to restore the archive`);
+}
+
+function isSameSet(one: readonly Identity[], other: readonly Identity[]): boolean {
+  const textOf = (set: readonly Identity[]): string =>
+    set.map(({ id, name, peerUrls }) => `${id} ${name} ${peerUrls.join()}`).join("\n");
+  return textOf(one) === textOf(other);
+}
+
+function wait(reason: string): Step {
+  return { kind: "wait", reason };
+}

@@ -1,0 +1,60 @@
+/** What members learn about each other when they survey their peers. */
+
+/** A member, or a process that wants to become one. */
+export interface Identity {
+  readonly id: bigint;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** A process without data. */
+interface Empty {
+  readonly kind: "empty";
+  readonly id: bigint;
+  readonly name: string;
+  /** The founding set that it has recorded; empty if there is none. */
+  readonly founders: readonly Identity[];
+}
+
+/** A process that has set the data of a cluster aside. It only joins. */
+interface Former {
+  readonly kind: "former";
+  readonly name: string;
+}
+
+export interface Running {
+  readonly kind: "running";
+  readonly clusterId: bigint;
+  /** The members in its applied state. */
+  readonly members: readonly Identity[];
+  /** What its state says about the ID of the caller. A "started" member has had a log. */
+  readonly caller: "unknown" | "added" | "started" | "removed";
+  readonly hasLeader: boolean;
+  /** What it is doing or waiting for, if it is the leader; otherwise empty. */
+  readonly activity: string;
+}
+
+/** A peer that did not respond or rejected the request, or a DNS lookup that failed. */
+interface Unknown {
+  readonly kind: "unknown";
+  readonly error: string;
+}
+
+export type PeerState = Empty | Former | Running | Unknown;
+
+/** States by the peer URL or DNS name that was queried. */
+export type Surveyed = ReadonlyMap<string, PeerState>;
+
+export function runningPeers(peers: Surveyed): Running[] {
+  return [...peers.values()].filter((peer) => peer.kind === "running");
+}
+
+const NUMBER_DIGITS = 20;
+
+/** Sorts by name, with numbers in numerical order. Members without a name come last. */
+export function byName(one: Pick<Identity, "name">, other: Pick<Identity, "name">): number {
+  if (one.name === "" || other.name === "") return other.name.length - one.name.length;
+  const keyOf = (name: string): string =>
+    `${name.replace(/\d+/g, (digits) => digits.padStart(NUMBER_DIGITS, "0"))} ${name}`;
+  return one.name === other.name ? 0 : keyOf(one.name) < keyOf(other.name) ? -1 : 1;
+}

@@ -1,0 +1,262 @@
+/**
+ * One start of a self-managed member. It follows the order of src/member/start-member.ts, managed-start.ts
+ * and running-member.ts. A restart within the process is a new instance here.
+ */
+import type { LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
+import { type AttachedArchiver, attachArchiver } from "../../../src/member/attach-archiver.ts";
+import { Entrance } from "../../../src/member/self-managed/enter-cluster.ts";
+import { ManagedMember } from "../../../src/member/self-managed/managed-member.ts";
+import { MemberFiles } from "../../../src/member/self-managed/member-files.ts";
+import { Sleeper } from "../../../src/member/self-managed/sleep.ts";
+import type { SurveyRequest } from "../../../src/member/self-managed/survey.ts";
+import { ArchiveWaker } from "../../../src/member/self-managed/wake.ts";
+import { takeOver } from "../../../src/member/take-over.ts";
+import type { Message } from "../../../src/raft/index.ts";
+import type { PeerState } from "../../../src/self-managed/index.ts";
+import {
+  hasSegments,
+  Member,
+  type MemberOptions,
+  RemovedMember,
+  ReplacedMember,
+  StartProblem,
+} from "../../../src/server/index.ts";
+import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
+import { DATA_DIRECTORY, SETTINGS } from "../archive/instance.ts";
+import { initialClusterOf } from "../sim-cluster.ts";
+import { SimDisk } from "../sim-disk.ts";
+import { FIXED_OPTIONS } from "../sim-member.ts";
+import { SimProcess } from "../sim-process.ts";
+import { SimTransport } from "../sim-transport.ts";
+import { type Machine, peerUrlOf, type Site } from "./site.ts";
+
+/** Like the real transport, it sends nothing after it was stopped. */
+class StoppableTransport extends SimTransport {
+  override send(messages: readonly Message[]): void {
+    if (this.isUp) super.send(messages);
+  }
+}
+
+export class Instance {
+  readonly site: Site;
+  readonly machine: Machine;
+  readonly process: SimProcess;
+  readonly disk: SimDisk;
+  member: Member | null = null;
+  /** Whether it is ready, and its client listeners are open. */
+  isServing = false;
+  isStopping = false;
+  wasPaused = false;
+  endMs = Number.POSITIVE_INFINITY;
+  /** Returns null while nothing listens on the peer port. */
+  respond: (request: SurveyRequest) => PeerState | null = () => null;
+  readonly #transport: SimTransport;
+  readonly #ended = Promise.withResolvers<void>();
+  #managed: ManagedMember | null = null;
+  #attached: AttachedArchiver | null = null;
+  #sleeper: Sleeper | null = null;
+  #isLeaving = false;
+
+  constructor(site: Site, machine: Machine) {
+    this.site = site;
+    this.machine = machine;
+    this.process = new SimProcess(site.stage.world, machine.name);
+    this.process.onEnd = (end) => this.#crash(end.kind === "broken" ? end.error : end);
+    this.disk = withSmallFiles(new SimDisk(this.process));
+    this.disk.makeDirectory(DATA_DIRECTORY);
+    if (machine.disk !== null) copyDirectory(machine.disk, this.disk, DATA_DIRECTORY);
+    machine.disk = this.disk;
+    this.#transport = new StoppableTransport(this.process, site.network, { sent() {} });
+    this.#note("starts");
+    this.#run(() => this.#start(this.#memberOptions()));
+  }
+
+  get isUp(): boolean {
+    return this.endMs === Number.POSITIVE_INFINITY;
+  }
+
+  kill(): void {
+    this.#end("killed");
+  }
+
+  /** Sends SIGTERM, and resolves when the process has ended. */
+  stop(): Promise<void> {
+    if (this.member === null) this.kill();
+    else if (!this.isStopping) this.#run(() => this.#stop(true).then(() => this.#end("stopped")));
+    return this.#ended.promise;
+  }
+
+  async #start(given: MemberOptions): Promise<void> {
+    const { site } = this;
+    const archive = site.bucket?.filesOf(this.process);
+    const finder = site.finderOf(this);
+    let options = given;
+    if (!hasSegments(options)) {
+      const waker = archive ? new ArchiveWaker(archive, options) : null;
+      const entrance = new Entrance({
+        options,
+        finder,
+        waker,
+        mayWakeAfterCrash: site.mayWakeAfterCrash,
+      });
+      this.respond = () => entrance.state();
+      options = { ...options, agreedStart: await entrance.enter() };
+      this.respond = () => null;
+    }
+    const start = archive && (await takeOver(archive, options, false));
+    if (!this.isUp) return;
+    const member = new Member(options);
+    this.member = member;
+    this.#transport.memberId = member.memberId;
+    this.#transport.leaseSettings = SETTINGS;
+    site.ledger.watch(this, member);
+    const managed = new ManagedMember({
+      member,
+      finder,
+      isStopping: () => this.isStopping || !this.isUp,
+      onLeaving: () => {
+        this.#isLeaving = true;
+        this.isServing = false;
+      },
+    });
+    this.#managed = managed;
+    this.#run(() => this.#followOutcome(managed, options));
+    this.respond = (request) => managed.respond(request);
+    if (archive && start) {
+      const feed = member.openFeed();
+      this.#attached = attachArchiver({
+        archive,
+        feed,
+        source: feed,
+        start,
+        disk: this.disk,
+        memberDirectory: `${DATA_DIRECTORY}/member`,
+        isInMemory: false,
+        isForced: options.forceNewCluster === true && start.hasPeers === true,
+        clock: this.process,
+        logger: options.logger,
+        intervalMs: 1000,
+        retentionMs: 0,
+        objectsPerMerge: 20,
+        proofIntervalMs: 0,
+        restoreCopy: () => Promise.reject(new Error("the simulation runs no restore tests")),
+        exit: (error) => {
+          // It would refuse every further start.
+          this.machine.isDeployed = false;
+          this.#end("fenced", error.message);
+        },
+      });
+      this.#sleeper = new Sleeper(archive, member);
+    }
+    await new Promise<void>((ready, refuse) => member.start(ready, refuse));
+    await this.#attached?.begin();
+    await managed.admit();
+    this.isServing = this.isUp && !this.isStopping;
+    this.#note(`serves as ${member.memberId.toString(16)}`);
+  }
+
+  async #followOutcome(managed: ManagedMember, options: MemberOptions): Promise<void> {
+    const outcome = await managed.outcome;
+    if (this.isStopping) return;
+    await this.#stop(false);
+    if (outcome.kind === "leave") new MemberFiles(options).setAside(outcome.reason);
+    else this.machine.isRecovering = true;
+    this.#end(outcome.kind === "leave" ? "left" : "recovering");
+  }
+
+  async #stop(isRequested: boolean): Promise<void> {
+    if (this.isStopping) return this.#ended.promise;
+    const member = this.member!;
+    this.isStopping = true;
+    await new Promise<void>((done) => member.handOver(done));
+    this.isServing = false;
+    const attached = this.#attached;
+    if (attached !== null && isRequested && !this.#isLeaving) {
+      const loss = await this.#sleeper!.stop(() => attached.stop(false));
+      if (loss !== null) this.#note(`reports a loss: ${loss}`);
+    } else {
+      this.#sleeper?.abandon();
+      await attached?.archiver.stop(0);
+    }
+    await new Promise<void>((done) => member.stop(done));
+  }
+
+  #memberOptions(): MemberOptions {
+    const { machine, site } = this;
+    const { name, isRecovering } = machine;
+    machine.isRecovering = false;
+    const founders = site.machines.slice(0, site.profile.founderCount);
+    return {
+      ...FIXED_OPTIONS,
+      ...SETTINGS,
+      name,
+      dataDirectory: DATA_DIRECTORY,
+      walDirectory: `${DATA_DIRECTORY}/member/wal`,
+      initialPeerUrls: [peerUrlOf(name)],
+      initialCluster: initialClusterOf(founders.map((founder) => founder.name)),
+      initialClusterState: "existing",
+      clusterToken: "token",
+      clientUrls: [`http://${name}.test:2379`],
+      isSelfManaged: true,
+      forceNewCluster: isRecovering,
+      disk: this.disk,
+      clock: this.process,
+      random: this.process.random(),
+      logger: this.#logger(),
+      transport: this.#transport,
+      onDiskFailure: (error) => this.#crash(error),
+      onRemoved: () => this.#managed!.onRemoved(),
+      onLostLog: () => this.#managed!.leave("its log was rolled back"),
+    };
+  }
+
+  #logger(): Logger {
+    const note = (message: string, fields: LogFields | MakeFields = {}): void =>
+      this.#note(`logs: ${message} ${Object.entries(fields).join(" ")}`);
+    const info: typeof note = (message, fields) => {
+      if (/archiv|timeline|restor|manag|no data|elected/.test(message)) note(message, fields);
+    };
+    return { debug() {}, info, warn: note, error: note };
+  }
+
+  #note(text: string): void {
+    if (this.isUp) this.site.stage.world.note(`${this.machine.name} ${text}`);
+  }
+
+  #run(task: () => Promise<void>): void {
+    this.process.input(0, () => {
+      task().catch((error: unknown) => {
+        if (!this.isUp) return;
+        if (error instanceof RemovedMember || error instanceof ReplacedMember) {
+          new MemberFiles(this.#memberOptions()).setAside(error.message);
+          this.#end("left");
+        } else if (error instanceof StartProblem && error.message.startsWith("--archive")) {
+          this.#end("refused", error.message);
+        } else this.#crash(error);
+      });
+    });
+  }
+
+  #crash(error: unknown): void {
+    if (!this.isUp) return;
+    const text = error instanceof Error ? error.stack : JSON.stringify(error);
+    this.site.stage.report("crash", `${this.machine.name} crashed: ${text}`);
+    this.#end("crashed");
+  }
+
+  #end(ending: string, reason = ""): void {
+    if (!this.isUp) return;
+    const { stage } = this.site;
+    this.#note(`ends: ${ending} ${reason}`);
+    stage.count(`ended: ${ending}`);
+    this.endMs = stage.nowMs;
+    this.isServing = false;
+    this.#transport.stop();
+    this.process.end();
+    // Promises that are still settling may set timers, which must never fire.
+    this.process.pause();
+    this.disk.kill();
+    this.site.onEnd(this.machine);
+    this.#ended.resolve();
+  }
+}

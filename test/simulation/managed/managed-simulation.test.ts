@@ -1,0 +1,22 @@
+// A few seeds of the simulation of self-managed clusters. For many more: npm run sim:managed -- --seeds 10000
+
+import { expect, test } from "bun:test";
+import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
+import { expectNoViolation } from "../archive/stage-run.ts";
+import { runManagedSeed } from "./run.ts";
+
+test("a seed of the self-managed simulation gives the same trace every time", () => {
+  const [first, second] = [7, 7].map((seed) => runManagedSeed({ seed }).trace);
+  expect(first!.lineCount).toBeGreaterThan(100);
+  expect(second!.hash()).toBe(first!.hash());
+});
+
+test("a self-managed cluster stays one cluster, keeps its writes and reaches its size", () => {
+  let checks = 0;
+  forEachSeed(runs(16), (seed) => {
+    const run = runManagedSeed({ seed });
+    expectNoViolation(run);
+    checks += run.counts.get("checked: writes") ?? 0;
+  });
+  expect(checks).toBeGreaterThan(runs(16));
+});

@@ -1,0 +1,328 @@
+/** Deploys a cluster, acts on it while clients write, and checks after each action that it settles. */
+import { RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
+import { CLUSTER_SIZE } from "../../../src/cluster/index.ts";
+import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
+import { quorumOf } from "../../../src/self-managed/index.ts";
+import { Bucket } from "../archive/bucket.ts";
+import { copyDirectory } from "../archive/disks.ts";
+import { DATA_DIRECTORY } from "../archive/instance.ts";
+import { type Stage, scaled } from "../archive/stage.ts";
+import { SimDisk } from "../sim-disk.ts";
+import { Faults } from "./faults.ts";
+import type { Instance } from "./instance.ts";
+import { Ledger } from "./ledger.ts";
+import { type Profile, Site } from "./site.ts";
+
+const POLL_MS = 250;
+/** Time without faults in which a cluster must settle, or show that it cannot. */
+const SETTLE_MS = 45_000;
+const FENCE_MS = 20_000;
+
+export class Operator {
+  readonly #stage: Stage;
+  readonly #random: SeededRandom;
+  readonly #ledger: Ledger;
+  #site: Site;
+  #faults: Faults;
+  #size: number;
+  #thinkMs = 600;
+  /** Whether the operator has accepted the loss of writes since the last check. */
+  #mayLoseWrites = false;
+  /** A recovered cluster writes a timeline that an operator would have to promote before it sleeps. */
+  #wasRecovered = false;
+
+  constructor(stage: Stage, profile: Profile) {
+    this.#stage = stage;
+    this.#random = stage.world.random("operator");
+    this.#size = profile.founderCount;
+    this.#ledger = new Ledger(stage, this.#size);
+    const bucket = profile.hasArchive ? new Bucket(stage, scaled(this.#random, 1, 100)) : null;
+    this.#site = new Site(stage, profile, bucket, this.#ledger);
+    this.#faults = new Faults(this.#site);
+  }
+
+  async run(): Promise<void> {
+    void this.#load();
+    await this.#found();
+    await this.#settle();
+    for (let left = 1 + this.#random.below(3); left > 0; left--) {
+      const [name, action] = this.#random.pick(this.#actions());
+      this.#stage.announce(name);
+      await action();
+      await this.#settle();
+    }
+  }
+
+  #actions(): [string, () => Promise<void>][] {
+    const actions: [string, () => Promise<void>][] = [
+      ["faults", () => this.#strike(6)],
+      ["resize", () => this.#resize()],
+    ];
+    if (this.#size >= 3 && this.#site.profile.founderCount > 1) {
+      actions.push(["rolling update without volumes", () => this.#rollingUpdate()]);
+      actions.push(["rolled-back disk", () => this.#rollBack()]);
+    }
+    if (this.#size === 5 && this.#site.profile.dns === "exact") {
+      actions.push(["loss of three disks", async () => this.#loseThreeDisks()]);
+    }
+    if (this.#site.bucket !== null && !this.#wasRecovered) {
+      actions.push(["clean sleep", () => this.#sleep(true)]);
+      actions.push(["sleep with faults", () => this.#sleep(false)]);
+      actions.push(["restart and crash", () => this.#restartAndCrash()]);
+      actions.push(["second site", () => this.#wakeElsewhere()]);
+    }
+    return actions;
+  }
+
+  async #load(): Promise<void> {
+    for (;;) {
+      await this.#stage.sleep(-this.#thinkMs * Math.log(1 - this.#random.next()));
+      const serving = this.#site.serving();
+      if (serving.length > 0 && !this.#mayLoseWrites)
+        void this.#ledger.write(this.#random.pick(serving));
+    }
+  }
+
+  #deploy(): void {
+    const { machines, profile } = this.#site;
+    for (const machine of machines.slice(0, Math.max(this.#size, profile.founderCount))) {
+      this.#site.deploy(machine);
+    }
+  }
+
+  async #strike(countMax: number, gapMsMax = 3000): Promise<void> {
+    for (let left = this.#random.below(countMax + 1); left > 0; left--) {
+      this.#faults.strike();
+      await this.#stage.sleep(scaled(this.#random, 5, gapMsMax));
+    }
+  }
+
+  /** Sometimes one founder has a delayed view of another one, which loses its disk after the first write. */
+  async #found(): Promise<void> {
+    const { machines, surveyDelays, profile } = this.#site;
+    this.#deploy();
+    if (profile.founderCount === 1 || this.#random.chance(0.7)) return this.#strike(6, 1000);
+    const [late, wiped] = [machines[2]!, machines[1]!];
+    surveyDelays.set(`${late.name}>${wiped.name}`, scaled(this.#random, 1000, 6000));
+    await this.#until(() => this.#site.serving().length > 0);
+    const [first] = this.#site.serving();
+    if (first !== undefined && (await this.#ledger.write(first)))
+      this.#faults.swapDisk(wiped, null);
+    await this.#strike(2);
+    await this.#stage.sleep(6000);
+  }
+
+  async #resize(): Promise<void> {
+    const size = this.#random.pick([1, 2, 3, 3, 4, 5, 5].filter((each) => each !== this.#size));
+    this.#ledger.sizeMin = Math.min(this.#size, size);
+    await this.#strike(2, 300);
+    this.#size = size;
+    void this.#requestSize();
+    this.#deploy();
+    await this.#strike(4, 1000);
+  }
+
+  async #requestSize(): Promise<void> {
+    const request = { name: CLUSTER_SIZE, value: String(this.#size) };
+    const [instance] = this.#site.serving();
+    if (instance === undefined) return;
+    await this.#ledger.call(instance, ({ settings }, call) => settings.settingSet(request, call));
+  }
+
+  /** Like a StatefulSet, which stops the next member once the previous one is ready. */
+  async #rollingUpdate(): Promise<void> {
+    for (const machine of this.#site.machines.slice(0, this.#size).reverse()) {
+      await machine.instance?.stop();
+      this.#site.swapDisk(machine, null);
+      if (await this.#until(() => machine.instance?.isServing === true)) continue;
+      return this.#stage.report("no-progress", `${machine.name} does not become ready`);
+    }
+  }
+
+  /** Raft survives this only if the leader notices it before the next election, so no fault interferes. */
+  async #rollBack(): Promise<void> {
+    const leader = this.#site.leader()!;
+    const follower = this.#random.pick(this.#site.serving().filter((each) => each !== leader));
+    const copy = new SimDisk(follower.process);
+    copyDirectory(follower.disk, copy, DATA_DIRECTORY);
+    await this.#ledger.write(follower);
+    await this.#stage.sleep(500);
+    this.#site.swapDisk(follower.machine, copy);
+    await this.#stage.sleep(3000);
+  }
+
+  #loseThreeDisks(): void {
+    this.#faults.hasLostDisk = true;
+    for (const machine of this.#site.machines.slice(0, 3)) this.#site.swapDisk(machine, null);
+  }
+
+  /** Stops all members under load, together or one after the other. */
+  async #stopAll(): Promise<void> {
+    const gapMs = this.#random.pick([0, 0, 5, 50, 3000]);
+    const stops: Promise<void>[] = [];
+    this.#thinkMs = gapMs > 50 ? 100 : 10;
+    await this.#stage.sleep(100);
+    for (const machine of this.#site.machines) machine.isDeployed = false;
+    for (const instance of this.#site.instances().sort(() => this.#random.next() - 0.5)) {
+      stops.push(instance.stop());
+      await this.#stage.sleep(this.#random.next() * gapMs);
+    }
+    this.#thinkMs = 600;
+    await this.#stage.within(30_000, Promise.all(stops));
+  }
+
+  async #sleep(isCalm: boolean): Promise<void> {
+    await this.#awaitBase();
+    if (!isCalm) await this.#strike(3, 500);
+    const stopped = this.#stopAll();
+    if (!isCalm && this.#random.chance(0.5)) {
+      await this.#stage.sleep(100 + scaled(this.#random, 1, 100));
+      this.#site.leader()?.kill();
+    }
+    await stopped;
+    await this.#wake(isCalm);
+  }
+
+  /** The records of the first stop must not vouch for the writes after it. */
+  async #restartAndCrash(): Promise<void> {
+    await this.#awaitBase();
+    await this.#stopAll();
+    this.#deploy();
+    await this.#until(() => this.#site.serving().length > 0);
+    await this.#ledger.write(this.#site.serving()[0]!);
+    await this.#wake(false);
+  }
+
+  /** Starts all members on empty disks. Sets --wake-after-crash if they wait, unless they must not wait. */
+  async #wake(mustBeClean: boolean): Promise<void> {
+    const site = this.#site;
+    for (const machine of site.machines) site.swapDisk(machine, null);
+    this.#faults.destroyOldDisks();
+    site.heal();
+    this.#deploy();
+    if (this.#random.chance(0.3)) {
+      // The member that restores keeps its disk, so it must recognize its own takeover.
+      await this.#stage.sleep(scaled(this.#random, 100, 3000));
+      site.machines[0]!.instance?.kill();
+    }
+    if (await this.#until(() => site.serving().length > 0, mustBeClean ? SETTLE_MS : 12_000)) {
+      return this.#stage.count("woken without a flag");
+    }
+    if (mustBeClean) return this.#stage.report("no-wake", "the cluster waits after a clean stop");
+    await this.#wakeAfterCrash(site);
+  }
+
+  async #wakeAfterCrash(site: Site): Promise<void> {
+    this.#stage.announce("wake after a crash");
+    this.#mayLoseWrites = true;
+    site.mayWakeAfterCrash = true;
+    for (const instance of site.instances()) if (instance.member === null) instance.kill();
+    await this.#until(() => site.serving().length > 0);
+    site.mayWakeAfterCrash = false;
+    const revision = site.serving()[0]?.member?.state.store.revision() ?? Number.POSITIVE_INFINITY;
+    if (revision < Math.max(...this.#ledger.writes.keys())) {
+      this.#stage.report("revision-reused", `the cluster woke at revision ${revision}`);
+    }
+  }
+
+  /** Members that cannot see the running cluster wake it from the archive. The old members must stop. */
+  async #wakeElsewhere(): Promise<void> {
+    await this.#awaitBase();
+    const old = this.#site;
+    this.#site = new Site(this.#stage, old.profile, old.bucket, this.#ledger);
+    this.#faults = new Faults(this.#site);
+    this.#deploy();
+    await this.#stage.sleep(3000);
+    if (this.#site.serving().length > 0) this.#stage.report("two-clusters", "woken while it runs");
+    await this.#wakeAfterCrash(this.#site);
+    const untilMs = this.#stage.nowMs + FENCE_MS;
+    while (this.#stage.nowMs < untilMs) {
+      for (const instance of old.serving()) await this.#ledger.write(instance);
+      await this.#stage.sleep(2000);
+    }
+    for (const instance of old.serving()) {
+      if (await this.#ledger.write(instance))
+        this.#stage.report("not-fenced", "an old member still serves");
+    }
+    for (const machine of old.machines) machine.isDeployed = false;
+    for (const instance of old.instances()) instance.kill();
+  }
+
+  async #awaitBase(): Promise<void> {
+    const { objects } = this.#site.bucket!.files.store;
+    const has = (prefix: string) => [...objects.keys()].some((name) => name.startsWith(prefix));
+    if (await this.#until(() => has("current/") && has("tokens/"))) return;
+    this.#stage.report("no-progress", "the archive gets no current timeline");
+  }
+
+  async #settle(): Promise<void> {
+    const site = this.#site;
+    site.heal();
+    let isSettled = await this.#until(() => this.#isSettled(), SETTLE_MS);
+    if (!isSettled && this.#faults.hasLostDisk && this.#recoverQuorum()) {
+      isSettled = await this.#until(() => this.#isSettled(), SETTLE_MS);
+    }
+    if (!isSettled)
+      return this.#stage.report("no-progress", `the cluster does not reach size ${this.#size}`);
+    this.#faults.hasLostDisk = false;
+    for (const instance of site.serving()) await this.#check(instance);
+    this.#mayLoseWrites = false;
+    this.#ledger.sizeMin = this.#size;
+    const [first] = site.serving();
+    if (first !== undefined) await this.#ledger.write(first);
+  }
+
+  async #check(instance: Instance): Promise<void> {
+    while (instance.isServing && !(await this.#ledger.checkWrites(instance, this.#mayLoseWrites)));
+  }
+
+  #isSettled(): boolean {
+    const site = this.#site;
+    const leader = site.leader()?.member;
+    if (leader == null) return false;
+    const { membership } = leader.state;
+    if (membership.settings.clusterSize() !== this.#size) {
+      void this.#requestSize();
+      return false;
+    }
+    const wanted = site.machines.slice(0, this.#size).map(({ instance }) => instance);
+    const isVoter = (instance: Instance | null): boolean =>
+      instance?.isServing === true &&
+      !instance.isStopping &&
+      instance.member!.node.leader() === leader.memberId &&
+      leader.node.raft.configuration.voters.includes(instance.member!.memberId);
+    const hasLeft = site.machines
+      .slice(this.#size)
+      .every(({ instance }) => instance?.member == null);
+    const isApplied = leader.node.appliedIndex() === leader.node.lastIndex();
+    return membership.count() === this.#size && wanted.every(isVoter) && hasLeft && isApplied;
+  }
+
+  /** Returns false if a quorum of the voters still has its data, so that no recovery should be needed. */
+  #recoverQuorum(): boolean {
+    const survivors = this.#site.instances().filter(({ member }) => member !== null);
+    const indexOf = ({ member }: Instance): number => member!.node.appliedIndex();
+    const [best] = survivors.toSorted((one, other) => indexOf(other) - indexOf(one));
+    if (best === undefined) return false;
+    const { voters } = best.member!.node.raft.configuration;
+    const alive = survivors.filter(({ member }) => voters.includes(member!.memberId));
+    if (alive.length >= quorumOf(voters.length)) return false;
+    this.#stage.announce("recovery of the quorum", best.machine.name);
+    this.#mayLoseWrites = true;
+    this.#wasRecovered = true;
+    this.#faults.destroyOldDisks();
+    // The recovery removes members that have their data.
+    this.#ledger.sizeMin = 0;
+    best.disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
+    return true;
+  }
+
+  async #until(isDone: () => boolean, limitMs = SETTLE_MS): Promise<boolean> {
+    const untilMs = this.#stage.nowMs + limitMs;
+    while (!isDone()) {
+      if (this.#stage.nowMs >= untilMs) return false;
+      await this.#stage.sleep(POLL_MS);
+    }
+    return true;
+  }
+}

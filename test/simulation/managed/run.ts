@@ -1,0 +1,20 @@
+/** One run of the simulation of self-managed clusters, which is a function of its seed. */
+import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
+import { Operator } from "./operator.ts";
+import type { Profile } from "./site.ts";
+
+export const KINDS = ["volumes", "archive"];
+
+export function runManagedSeed(options: StageRunOptions): StageRun {
+  return runOnStage(options, (stage) => {
+    const random = stage.world.random("profile");
+    const kind = random.pick(KINDS);
+    const profile: Profile = {
+      founderCount: random.pick([1, 3, 3, 3, 3, 5]),
+      dns: random.pick(["none", "exact", "unreliable"] as const),
+      hasArchive: (options.focus ?? kind) === "archive",
+    };
+    stage.world.note(`profile ${JSON.stringify(profile)}`);
+    return new Operator(stage, profile);
+  });
+}

@@ -1,0 +1,164 @@
+/** The machines of a deployment, with their network, their DNS name and the supervisor that restarts members. */
+import type { Disk } from "../../../src/io/index.ts";
+import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
+import type { PeerFinder, SurveyRequest } from "../../../src/member/self-managed/survey.ts";
+import type { PeerState } from "../../../src/self-managed/index.ts";
+import type { Bucket } from "../archive/bucket.ts";
+import type { Stage } from "../archive/stage.ts";
+import { SimNetwork } from "../sim-network.ts";
+import { Instance } from "./instance.ts";
+import type { Ledger } from "./ledger.ts";
+
+export const MACHINE_COUNT = 5;
+const QUERY_TIMEOUT_MS = 2000;
+
+export interface Profile {
+  readonly founderCount: number;
+  /** "unreliable" returns outdated and partial answers, and fails now and then. */
+  readonly dns: "none" | "exact" | "unreliable";
+  readonly hasArchive: boolean;
+}
+
+export interface Machine {
+  readonly name: string;
+  /** Null for an empty disk. */
+  disk: Disk | null;
+  instance: Instance | null;
+  /** Whether the supervisor keeps a member running here. */
+  isDeployed: boolean;
+  /** The supervisor waits until this time. */
+  downUntilMs: number;
+  diskChangedMs: number;
+  /** Whether the next start continues as a cluster of one. */
+  isRecovering: boolean;
+}
+
+export function peerUrlOf(name: string): string {
+  return `http://${name}.test:2380`;
+}
+
+export class Site {
+  readonly stage: Stage;
+  readonly profile: Profile;
+  readonly bucket: Bucket | null;
+  readonly ledger: Ledger;
+  readonly network: SimNetwork;
+  readonly machines: readonly Machine[];
+  /** Additional delay of surveys, by "caller>peer". It stands for a caller that is paused, so it causes no timeout. */
+  readonly surveyDelays = new Map<string, number>();
+  isDnsFaulty = false;
+  mayWakeAfterCrash = false;
+  readonly #random: SeededRandom;
+
+  constructor(stage: Stage, profile: Profile, bucket: Bucket | null, ledger: Ledger) {
+    this.stage = stage;
+    this.profile = profile;
+    this.bucket = bucket;
+    this.ledger = ledger;
+    this.network = new SimNetwork(stage.world);
+    this.#random = stage.world.random("site");
+    this.machines = Array.from({ length: MACHINE_COUNT }, (_, at) => ({
+      name: `m${at}`,
+      disk: null,
+      instance: null,
+      isDeployed: false,
+      downUntilMs: 0,
+      isRecovering: false,
+      diskChangedMs: Number.NEGATIVE_INFINITY,
+    }));
+  }
+
+  instances(): Instance[] {
+    return this.machines.flatMap(({ instance }) => instance ?? []);
+  }
+
+  serving(): Instance[] {
+    return this.instances().filter(({ isServing }) => isServing);
+  }
+
+  leader(): Instance | undefined {
+    const leaders = this.instances().filter(({ member }) => member?.node.isLeader());
+    return leaders.sort((one, other) => other.member!.node.term() - one.member!.node.term())[0];
+  }
+
+  deploy(machine: Machine, delayMs = this.#random.below(300)): void {
+    machine.isDeployed = true;
+    this.stage.world.after(delayMs, () => {
+      if (!machine.isDeployed || machine.instance !== null) return;
+      const restMs = machine.downUntilMs - this.stage.nowMs;
+      if (restMs > 0) this.deploy(machine, Math.min(restMs, 500));
+      else machine.instance = new Instance(this, machine);
+    });
+  }
+
+  /** Called by an instance that has ended. */
+  onEnd(machine: Machine): void {
+    machine.instance = null;
+    if (machine.isDeployed) this.deploy(machine);
+  }
+
+  /** Kills the member of a machine and replaces its disk. Returns the previous one. */
+  swapDisk(machine: Machine, disk: Disk | null): Disk | null {
+    machine.instance?.kill();
+    const previous = machine.disk;
+    machine.disk = disk;
+    machine.diskChangedMs = this.stage.nowMs;
+    return previous;
+  }
+
+  heal(): void {
+    this.network.heal();
+    this.bucket?.heal();
+    this.surveyDelays.clear();
+    this.isDnsFaulty = false;
+    for (const machine of this.machines) {
+      machine.downUntilMs = 0;
+      machine.instance?.process.resume();
+    }
+  }
+
+  finderOf(caller: Instance): PeerFinder {
+    return {
+      discover: async () => this.#discover(),
+      query: (url, request) => this.#query(caller, url, request),
+    };
+  }
+
+  #discover(): Awaited<ReturnType<PeerFinder["discover"]>> {
+    const { dns } = this.profile;
+    const isFaulty = dns === "unreliable" && this.isDnsFaulty;
+    if (isFaulty && this.#random.chance(0.2))
+      return { urls: [], errors: new Map([["dns", "timeout"]]) };
+    const listed = this.machines.filter(({ isDeployed }) =>
+      isFaulty ? this.#random.chance(0.4) : isDeployed && dns !== "none",
+    );
+    return { urls: listed.map(({ name }) => peerUrlOf(name)), errors: new Map() };
+  }
+
+  #query(caller: Instance, url: string, request: SurveyRequest): Promise<PeerState> {
+    const { network, stage } = this;
+    const { process } = caller;
+    const peer = this.machines.find(({ name }) => peerUrlOf(name) === url)!;
+    const extraMs = this.surveyDelays.get(`${process.name}>${peer.name}`) ?? 0;
+    return new Promise((resolve) => {
+      const timeout = process.setTimer(QUERY_TIMEOUT_MS + extraMs, () =>
+        resolve({ kind: "unknown", error: "timeout" }),
+      );
+      const respond = (state: PeerState | null): void => {
+        const backMs = network.delayMs(peer.name, process.name);
+        if (backMs === null) return;
+        process.input(backMs, () => {
+          timeout.cancel();
+          resolve(state ?? { kind: "unknown", error: "connection refused" });
+        });
+      };
+      const delayMs = network.delayMs(process.name, peer.name);
+      if (delayMs === null) return;
+      stage.world.after(delayMs + extraMs, () => {
+        const { instance } = peer;
+        if (instance === null) respond(null);
+        else instance.process.input(0, () => respond(instance.respond(request)));
+      });
+    });
+  }
+}
