@@ -154,9 +154,11 @@ test("renew follows a link, keeps every backup, and leaves nothing behind if it 
   expect((await run(`renew ${a} ${b}`, "links")).code).toBe(1);
   expect([readdirSync(join(files.path, "links")), readFileSync(a)]).toEqual(before);
   await run(`renew ${link} ${a}`, "links");
-  expect([serial(), lstatSync(link).isSymbolicLink()]).toEqual([first, true]);
-  await run(`renew --new-serial ${a}`, "links");
-  expect([serial() === first, existsSync(`${a}.${first}.2`)]).toEqual([false, true]);
+  expect([serial() === first, lstatSync(link).isSymbolicLink()]).toEqual([false, true]);
+  const ca = join(files.path, "links", "ca.crt");
+  for (let i = 0; i < 2; i++) await run(`renew ${ca}`, "links");
+  const { serialNumber } = new X509Certificate(readFileSync(ca));
+  expect(existsSync(`${ca}.${serialNumber.toLowerCase()}.2`)).toBe(true);
 });
 
 test("an expired authority is renewed together with its certificates, in any order", async () => {
@@ -203,7 +205,8 @@ function foreign(
   return { path, signs: `--ca ${path} --ca-key ${join(files.path, `${name}.key`)}` };
 }
 
-const textOf = (path) => openssl(`x509 -in ${path} -noout -text -certopt no_validity,no_sigdump`);
+const textOf = (path) =>
+  openssl(`x509 -in ${path} -noout -text -certopt no_validity,no_sigdump,no_serial`);
 
 opensslTest.each([
   ["ECDSA", {}],

@@ -1,6 +1,6 @@
 /**
- * `cert renew` and `cert fix` sign an existing certificate again. A renewal changes only the validity and what the
- * flags ask for, or it fails before any file has changed.
+ * `cert renew` and `cert fix` sign an existing certificate again. A renewal changes only the validity, the serial
+ * number and what the flags ask for, or it fails before any file has changed.
  */
 import type { X509Certificate } from "node:crypto";
 import { type Issuer, reissueCertificate } from "../../tls/index.ts";
@@ -25,14 +25,15 @@ export const renewCommand: Command<CertificateContext> = {
   usage: "FILE.crt...",
   short: "Renews certificates for the same keys and keeps the old files",
   long:
-    "Extends the validity of certificates and changes nothing else. Running members use the new ones\n" +
-    "within a second. The old files are kept next to them, with their serial numbers in the names.\n\n" +
+    "Issues certificates again with a later expiry and the same names and extensions. Running members\n" +
+    "use the new ones within a second. The old files are kept next to them, with their serial numbers\n" +
+    "in the names.\n\n" +
     "A certificate moves to another authority only if --ca names that authority.",
   flags: [
     DAYS_FLAG,
     boolFlag(
       "new-serial",
-      "assign new serial numbers, so that the old certificates can be revoked",
+      "assign a new serial number to an authority, too, so that its old certificate can be revoked",
     ),
   ],
   async run(context, flags) {
@@ -98,8 +99,8 @@ function reissue(
   const hasNewIssuer = !isIssuer(authority.certificate, old);
   if (hasNewIssuer) checkNewIssuer(flags, path, old, authority);
   const isRoot = !hasNewIssuer && old.checkPrivateKey(authority.key);
-  // Certificates can refer to their authority by its serial number.
-  const hasNewSerial = hasNewIssuer || (repairs ? !old.ca : flags.flag("new-serial"));
+  // Serial numbers must be unique, but certificates can refer to their authority by its serial number.
+  const hasNewSerial = hasNewIssuer || !old.ca || (!repairs && flags.flag("new-serial"));
   const validity = validityOf(context, flags, isRoot ? null : authority.certificate, old);
   const renewed =
     reissueCertificate(old, authority, { ...validity, hasNewSerial, hasNewIssuer, repairs }) ??
