@@ -101,13 +101,18 @@ export async function rollBackTo(
 ): Promise<void> {
   const disk = withSmallFiles(new FaultDisk());
   const moment = { kind: "entry", index: mark.index } as const;
-  await rollBack(files, commandInstance(files), {
-    disk,
-    path: PATH,
-    moment,
-    timeline,
-    onProgress() {},
-  });
+  const options = { disk, path: PATH, moment, timeline, onProgress() {} };
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await rollBack(files, commandInstance(files), options);
+      return;
+    } catch (error) {
+      const isAmbiguous = String(error).includes("not clear which timeline");
+      if (!isAmbiguous || attempt === 20) throw error;
+      // Clients have written to a test copy, so the operator confirms which timeline is production.
+      await promote(files, (await readCurrent(files))!.timeline);
+    }
+  }
 }
 
 export function promote(files: ArchiveFiles, timeline: string): Promise<unknown> {
