@@ -23,6 +23,8 @@ export interface ClusterOptions {
   readonly size: number;
   /** Connections between members pass through proxies of ours. */
   readonly proxied: boolean;
+  /** The proxies do not look up which member dials, which is slow on a busy machine. `links` has no effect then. */
+  readonly ignoresLinks?: boolean;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   /** For every member, after those this file sets. */
@@ -88,7 +90,7 @@ export class ClusterProcesses {
       listenPort: place.advertisedPort,
       targetPort: place.peerPort,
       links: this.links,
-      callerOf: (port) => this.#callerOf(port),
+      callerOf: (port) => (this.options.ignoresLinks ? null : this.#callerOf(port)),
     });
     await proxy.start();
     this.#proxies.set(name, proxy);

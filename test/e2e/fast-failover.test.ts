@@ -8,6 +8,13 @@ import { method } from "../differential/grpc-client.ts";
 import { longTest } from "../long-test.ts";
 
 const ELECTION_MS = 50_000;
+/** A candidate waits for slow voters until its next tick, so rare ticks prevent split votes. */
+const HEARTBEAT_MS = 2000;
+const SHORT_TIMEOUTS = [
+  "--heartbeat-interval=100",
+  "--election-timeout=5000",
+  "--initial-election-tick-advance=true",
+];
 const PUT = method("KV", "Put");
 const DOWN = "peer is down";
 const FAILOVER = "starting a fast failover";
@@ -21,21 +28,27 @@ const count = (member, text) => member.log().split(text).length - 1;
 async function start(size: number, proxied: boolean) {
   const command = cairnCommand("server");
   const flags = ["--initial-election-tick-advance=false"];
-  const options = { command, size, proxied, heartbeatMs: 100, electionMs: ELECTION_MS, flags };
-  cluster = new ClusterProcesses(options);
+  const options = {
+    command,
+    size,
+    proxied,
+    heartbeatMs: HEARTBEAT_MS,
+    electionMs: ELECTION_MS,
+    flags,
+  };
+  cluster = new ClusterProcesses({ ...options, ignoresLinks: true });
   for (let i = 0; i < size; i++) await cluster.make();
   const [first, leader] = cluster.members;
   for (const member of cluster.members) {
-    member.spawn([
-      ...cluster.flagsOf("new"),
-      ...(member === first ? ["--election-timeout=1000"] : []),
-    ]);
+    member.spawn([...cluster.flagsOf("new"), ...(member === first ? SHORT_TIMEOUTS : [])]);
   }
   await cluster.waitHealthy();
   const targetID = (await leader.status()).memberId;
   await cluster.wait("the second member to lead", async () => {
-    await first.client.unary(method("Maintenance", "MoveLeader"), { targetID });
-    return (await cluster.leader()) === leader;
+    const current = await cluster.leader();
+    if (current === leader) return true;
+    await current?.client.unary(method("Maintenance", "MoveLeader"), { targetID });
+    return false;
   });
   await first.kill();
   cluster.restart(first);
