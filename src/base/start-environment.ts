@@ -33,6 +33,11 @@ export const START_ENVIRONMENT: Readonly<Record<string, string>> = {
    */
   BUN_JSC_concurrentGCMaxHeadroom: "2",
   /**
+   * Milliseconds between the collections that the runtime starts regardless of allocation; the
+   * default is 1000. With a large key index, each of them is a full collection.
+   */
+  BUN_GC_TIMER_INTERVAL: "10000",
+  /**
    * Threads for blocking work: file syncs, DNS lookups, password hashes. The default is one for
    * each core, so two slow lookups could delay writes to the log. A thread starts only when it is
    * needed.
