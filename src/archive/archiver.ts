@@ -522,7 +522,10 @@ export class Archiver {
       if (this.#hasFollowed) writer.position = null;
       this.#hasFollowed = false;
       if (writer.position === null) await writer.locate(true);
-      while (!this.#isOver && (await writer.write({ limit: stop.index, isWaiting: false })));
+      while (
+        !this.#isOver &&
+        (await writer.write({ limit: stop.index, isWaiting: false, mayBeAhead: true }))
+      );
       // The leader may be stopping, too, and the log is of no use if the archive was emptied.
       const timeline = writer.position?.timeline;
       if (timeline !== undefined) this.#isBaseSeen ||= await hasDatabase(archive, timeline);

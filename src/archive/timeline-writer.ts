@@ -84,6 +84,8 @@ export interface WriteOptions {
   readonly isRequired?: boolean;
   /** Whether a previous instance may still serve, so that the next one must wait, too. */
   readonly isWaiting: boolean;
+  /** Accepts an object that is ahead of this member without asking the leader, which may have stopped. */
+  readonly mayBeAhead?: boolean;
   /** Set for the last object of this instance. */
   readonly seal?: { readonly state: number; readonly isComplete: boolean };
 }
@@ -173,7 +175,13 @@ export class TimelineWriter {
    * Writes the next object. Returns false if there is nothing to write, or if the log does not
    * continue the archived one; `position` is null then. Throws TakenOver.
    */
-  async write({ limit, isRequired = false, isWaiting, seal }: WriteOptions): Promise<boolean> {
+  async write({
+    limit,
+    isRequired = false,
+    isWaiting,
+    mayBeAhead = false,
+    seal,
+  }: WriteOptions): Promise<boolean> {
     const { archive, source, instance, marks, onWritten } = this.#deps;
     const { position } = this;
     if (position === null) return false;
@@ -207,7 +215,7 @@ export class TimelineWriter {
       entries,
       marks: ordered,
     });
-    if (appended === null) return this.#adoptNext(position);
+    if (appended === null) return this.#adoptNext(position, mayBeAhead);
     this.position = appended.end;
     this.#ownDigest = appended.end.digest;
     this.archivedRevision = ordered.at(-1)?.revision ?? this.archivedRevision;
@@ -253,7 +261,7 @@ export class TimelineWriter {
   }
 
   /** Continues after an object that another member or an earlier attempt created. */
-  async #adoptNext(position: Position): Promise<boolean> {
+  async #adoptNext(position: Position, mayBeAhead: boolean): Promise<boolean> {
     const next = await readNextObject(this.#deps.archive, position);
     if (next === null) {
       // It was merged and removed just now.
@@ -261,7 +269,9 @@ export class TimelineWriter {
       throw new ArchiveProblem(`${logName(position.timeline, position.number + 1)} is taken`);
     }
     const end = endAfter(position.timeline, next);
-    const continues = (await this.#relationTo(end, true)) === "continues";
+    const isAhead =
+      mayBeAhead && end.epoch === position.epoch && end.last.index > this.#deps.source.committed();
+    const continues = isAhead || (await this.#relationTo(end, true)) === "continues";
     this.position = continues ? end : null;
     return continues;
   }

@@ -70,6 +70,12 @@ const third = (changes: Partial<MemberFacts>): Partial<ClusterFacts> => ({
 const report = (changes: Partial<MemberReport>) => third({ report: { ...REPORT, ...changes } });
 const archive = (changes: Partial<ArchiveReport>) =>
   report({ archive: { ...REPORT.archive!, ...changes } });
+const managed = (changes: object, ...more: MemberFacts[]): Partial<ClusterFacts> => {
+  const management = { size: 3, founders: 3, activity: "", ...changes };
+  return {
+    members: [...[1, 2, 3].map((id) => member(id, { report: { ...REPORT, management } })), ...more],
+  };
+};
 const FOLLOWER = { isLearner: true, endpoint: "" };
 const leaderless = { report: { ...REPORT, leader: 0n } };
 const down = { report: null, problem: "connection refused" };
@@ -78,6 +84,27 @@ const down = { report: null, problem: "connection refused" };
 const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, remedy: RegExp][]][] =
   [
     ["nothing", {}, []],
+    ["a self-managed cluster has settled", managed({}), []],
+    [
+      "a self-managed cluster is promoting a learner",
+      managed({ activity: "promoting m4" }, member(4, { isLearner: true, report: null })),
+      [["management", /The cluster is promoting m4/, /Nothing needs to be done/]],
+    ],
+    [
+      "a self-managed cluster waits",
+      managed({ activity: "waiting for more members to start: it has 3 of 5" }),
+      [["management", /waiting for more members/, /cluster resize/]],
+    ],
+    [
+      "a self-managed cluster has outgrown its founders",
+      managed({ founders: 1 }),
+      [["management", /names only 1 of 3 voters/, /List all members/]],
+    ],
+    [
+      "a member of a self-managed cluster lacks the flag",
+      managed({}, member(4, { isLearner: true, report: { ...REPORT, management: null } })),
+      [["management", /while one of these members leads: m4/, /--self-managed/]],
+    ],
     [
       "a member receives messages but cannot send any",
       report({ isCutOff: true }),

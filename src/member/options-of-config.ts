@@ -72,7 +72,8 @@ export function memberOptions(
     clockDriftMax: config["clock-drift-max"],
     electionTickAdvance: config["initial-election-tick-advance"],
     strictReconfigCheck: config["strict-reconfig-check"],
-    autoPromote: config["auto-promote"],
+    // The leader of a self-managed cluster promotes learners itself, when that is safe.
+    autoPromote: config["auto-promote"] && !config["self-managed"],
     isSelfManaged: config["self-managed"],
     ...changingLimits(config),
     quotaBytes: quotaOf(config, log),

@@ -126,7 +126,7 @@ export async function startWithPeers(
     opened = await archiving?.openArchive(config, options);
     const found = {
       ...options,
-      takeEarlier: opened?.takeEarlier,
+      takeEarlier: options.takeEarlier ?? opened?.takeEarlier,
       onCorruption: repair?.onCorruption,
       // The sockets of a supervisor cannot be opened again once they are closed.
       onSnapshotTooLarge: (host.sockets ?? []).length > 0 ? undefined : repair?.onSnapshotTooLarge,
@@ -147,9 +147,9 @@ export async function startWithPeers(
     });
   }
   history.lock.release();
-  const started = serve(config, host, peers, running, opened);
-  const serving = managed?.watch(running, started, restart, history) ?? started;
-  return repair === null ? serving : repair.watch(running, serving);
+  const serving = serve(config, host, peers, running, opened);
+  const watched = repair === null ? serving : repair.watch(running, serving);
+  return managed?.watch(running, watched, restart, history) ?? watched;
 }
 
 /**

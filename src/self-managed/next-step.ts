@@ -2,10 +2,11 @@
  * Decides what a member without data does: join a running cluster, found one, restore one from the
  * archive, or wait.
  *
- * Founding takes two rounds. Each founder first records the IDs of all founders, and then waits until
- * all others have recorded the same. After a single round, a delayed founder could combine an old
+ * Founding takes two rounds. Each founder first records the IDs of all founders, and then surveys them
+ * again until all have recorded the same. After a single round, a delayed founder could combine an old
  * response with the new ID of a founder that was wiped since, and found a second cluster with it.
  */
+import { FORMER_MEMBER } from "../base/member-paths.ts";
 import { byName, type Identity, type Running, runningPeers, type Surveyed } from "./peer-state.ts";
 
 export type Founder = Omit<Identity, "id">;
@@ -46,9 +47,7 @@ export function nextStep(observation: Observation): Step {
   const { self, recorded, peers } = observation;
   const running = runningPeers(peers);
   if (running.length > 0) return joinStep(running);
-  if (observation.isFormer) {
-    return wait("a running member, because this one has belonged to a cluster before");
-  }
+  if (observation.isFormer) return wait(formerReason(self.name));
   if (!observation.founders.some(({ name }) => name === self.name)) {
     return wait("a running member, because this one is not a founder");
   }
@@ -85,9 +84,7 @@ function joinStep(running: readonly Running[]): Step {
 function emptyFounders({ self, founders, peers }: Observation): Identity[] | string {
   for (const [place, peer] of peers) {
     if (peer.kind === "unknown") return `a response from ${place} (${peer.error})`;
-    if (peer.kind === "former") {
-      return `a running member, because ${peer.name} has belonged to a cluster before`;
-    }
+    if (peer.kind === "former") return formerReason(peer.name);
   }
   const found: Identity[] = [];
   for (const founder of founders.toSorted(byName)) {
@@ -112,6 +109,13 @@ function beginStep({ self, archive, mayWakeAfterCrash }: Observation, first: Ide
     );
   }
   return first.id === self.id ? { kind: "wake" } : wait(`${first.name} to restore the archive`);
+}
+
+function formerReason(name: string): string {
+  return (
+    `a running member, because ${name} has belonged to a cluster; if no member has data any more, ` +
+    `delete ${FORMER_MEMBER} in its data directory and restart it`
+  );
 }
 
 function isSameSet(one: readonly Identity[], other: readonly Identity[]): boolean {

@@ -29,6 +29,7 @@ export interface Running {
   readonly members: readonly Identity[];
   /** What its state says about the ID of the caller. A "started" member has had a log. */
   readonly caller: "unknown" | "added" | "started" | "removed";
+  /** Whether it is a voter that knows a leader. */
   readonly hasLeader: boolean;
   /** What it is doing or waiting for, if it is the leader; otherwise empty. */
   readonly activity: string;

@@ -1,5 +1,5 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
-//   bun test/simulation/mutants.ts [--guards | --archive] [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
@@ -7,6 +7,7 @@ import { ChangedSource } from "../../src/io/testing/changed-source.ts";
 import { archiveMutants } from "./archive/mutants.ts";
 import { guards } from "./guards.ts";
 import { type Incident, incidents } from "./incidents.ts";
+import { managedMutants } from "./managed/mutants.ts";
 
 const RUN_SECONDS_MAX = 900;
 const FOUND = /^seed (\d+): ([\w-]+): (.*)$/m;
@@ -20,12 +21,15 @@ const { values } = parseArgs({
     guards: { type: "boolean", default: false },
     /** Faults of the archive, which the archive simulation must find. */
     archive: { type: "boolean", default: false },
+    /** The safety rules of self-managed clusters, which their simulation must check. */
+    managed: { type: "boolean", default: false },
     /** One kind of run only. */
     focus: { type: "string" },
   },
 });
 
-const MAIN = values.archive ? "test/simulation/archive/main.ts" : "test/simulation/main.ts";
+const FOLDER = values.archive ? "archive/" : values.managed ? "managed/" : "";
+const MAIN = `test/simulation/${FOLDER}main.ts`;
 const source = new ChangedSource(["test/simulation"]);
 
 function simulate(seeds: string, seed: string, focus = values.focus): string {
@@ -69,7 +73,8 @@ function main(): void {
   }
   let survivors = 0;
   const ofCluster = values.guards ? guards : incidents;
-  for (const incident of values.archive ? archiveMutants : ofCluster) {
+  const others = values.managed ? managedMutants : ofCluster;
+  for (const incident of values.archive ? archiveMutants : others) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))
       continue;
     if (!hunt(incident)) survivors++;

@@ -20,11 +20,14 @@ const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 500;
 const WAKE_RETRY_MS = 5000;
 
+/** Options for the start of the member: its first log, or the state that it has restored. */
+export type Entered = Pick<MemberOptions, "agreedStart" | "takeEarlier">;
+
 /** Port to the archive. */
 export interface Waker {
   inspect(self: Identity): Promise<ArchiveState>;
-  /** Restores what `inspect` saw last. Returns an error, or null once the member has its files. */
-  wake(self: Identity): Promise<string | null>;
+  /** Restores what `inspect` saw last. Returns an error unless the member now has its files. */
+  wake(self: Identity): Promise<Entered | string>;
 }
 
 export interface EntranceParts {
@@ -56,8 +59,7 @@ export class Entrance {
     return this.#isFormer ? { kind: "former", name } : { kind: "empty", name, ...this.#newcomer };
   }
 
-  /** Resolves with the member's first log, or with undefined if it was restored from the archive. */
-  async enter(): Promise<FirstStart | undefined> {
+  async enter(): Promise<Entered> {
     const { options, finder, waker, mayWakeAfterCrash } = this.#parts;
     const founders = foundersOf(options);
     const backoff = new Backoff(PAUSE_MS_MIN, options.random);
@@ -90,14 +92,14 @@ export class Entrance {
           break;
         case "found":
           this.#report("founding a new cluster");
-          return foundingStart(id, recorded, options.newDigest);
+          return { agreedStart: foundingStart(id, recorded, options.newDigest) };
         case "join":
-          return this.#join(step.cluster.clusterId, step.cluster.members);
+          return { agreedStart: this.#join(step.cluster.clusterId, step.cluster.members) };
         case "wake": {
           this.#report("restoring the cluster from the archive");
-          const error = await waker!.wake(self);
-          if (error === null) return undefined;
-          this.#report(`failed to restore the cluster, and will retry: ${error}`);
+          const woken = await waker!.wake(self);
+          if (typeof woken !== "string") return woken;
+          this.#report(`failed to restore the cluster, and will retry: ${woken}`);
           await pause(options.clock, WAKE_RETRY_MS);
           break;
         }

@@ -43,7 +43,7 @@ export class ManagedMember {
   }
 
   respond({ caller, isApplying }: SurveyRequest): PeerState {
-    const { clusterId, state, node, edge } = this.#parts.member;
+    const { clusterId, state, edge } = this.#parts.member;
     const { membership } = state;
     if (isApplying) edge.manager!.noteApplicant(caller);
     const known = membership.member(caller.id);
@@ -54,7 +54,7 @@ export class ManagedMember {
       clusterId,
       members: membership.members().map(({ id, name, peerUrls }) => ({ id, name, peerUrls })),
       caller: membership.isRemoved(caller.id) ? "removed" : role,
-      hasLeader: node.leader() !== 0n,
+      hasLeader: this.#hasLeader(),
       activity: edge.manager!.activity(),
     };
   }
@@ -83,13 +83,19 @@ export class ManagedMember {
     clock.setTimer(delayMs, () => this.#outcome.resolve({ kind: "leave", reason })).unref?.();
   }
 
+  /** Only a voter forgets a leader that has gone silent, so a learner's leader proves nothing. */
+  #hasLeader(): boolean {
+    const { node, memberId } = this.#parts.member;
+    return node.leader() !== 0n && node.raft.configuration.voters.includes(memberId);
+  }
+
   /** A member whose peers have all been replaced can learn of its removal only from a survey. */
   async #watch(): Promise<void> {
     const { member, finder, isStopping } = this.#parts;
-    const { options, node, state, memberId, clusterId } = member;
+    const { options, state, memberId, clusterId } = member;
     const { clock, logger, electionTimeoutMs } = options;
     const request = { caller: identityOf(memberId, options), isApplying: false };
-    const patientUntilMs = clock.monotonicMs() + LEADERLESS_ELECTIONS * electionTimeoutMs;
+    let leaderSeenMs = clock.monotonicMs();
     const rejectRecovery = (): void => {
       if (!this.#files.takeRequest(RECOVERY_REQUEST)) return;
       logger.warn("rejected the request to recover the quorum, because the cluster has a leader");
@@ -97,15 +103,16 @@ export class ManagedMember {
     for (;;) {
       await new Promise<void>((resolve) => clock.setTimer(CHECK_MS, resolve).unref?.());
       if (this.#isLeaving || isStopping()) return;
-      if (node.leader() !== 0n) {
+      if (this.#hasLeader()) {
+        leaderSeenMs = clock.monotonicMs();
         rejectRecovery();
         continue;
       }
       const known = [...foundersOf(options), ...state.membership.members()];
       const peers = await survey(finder, known, request);
       if (this.#isLeaving || isStopping()) return;
-      const dueMs = node.leaderlessSinceMs + LEADERLESS_ELECTIONS * electionTimeoutMs;
-      const isLost = clock.monotonicMs() >= Math.max(dueMs, patientUntilMs);
+      const dueMs = leaderSeenMs + LEADERLESS_ELECTIONS * electionTimeoutMs;
+      const isLost = !this.#hasLeader() && clock.monotonicMs() >= dueMs;
       const step = leaderlessStep(
         clusterId,
         peers,

@@ -7,19 +7,14 @@ import {
 } from "../../http/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { Background } from "../../io/index.ts";
-import {
-  type FirstStart,
-  hasSegments,
-  type MemberOptions,
-  StartProblem,
-} from "../../server/index.ts";
+import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { openArchiveAt } from "../archive/index.ts";
 import { PEER_CONNECTIONS_MAX, PEER_HEADER_TIMEOUT_MS, peerHostsOf } from "../listeners.ts";
 import type { PeerSide } from "../peer-side.ts";
 import type { PreparedTls } from "../prepare-tls.ts";
 import type { MemberHost, RunningMember } from "../running-member.ts";
 import { hostAfter, type RepairHistory, type Restart } from "../self-repair.ts";
-import { Entrance, type Waker } from "./enter-cluster.ts";
+import { type Entered, Entrance, type Waker } from "./enter-cluster.ts";
 import { ManagedMember } from "./managed-member.ts";
 import { MemberFiles } from "./member-files.ts";
 import type { PeerFinder } from "./survey.ts";
@@ -62,7 +57,7 @@ export class ManagedStart {
     return {
       ...options,
       initialClusterState: "existing",
-      agreedStart: hasSegments(options) ? undefined : await this.#waitWithoutData(options),
+      ...(hasSegments(options) ? {} : await this.#waitWithoutData(options)),
       onLostLog: ({ message }) => this.#managed!.leave(`its log was rolled back: ${message}`),
     };
   }
@@ -103,7 +98,7 @@ export class ManagedStart {
     return Promise.race([serving, next.catch(this.#host.fail)]);
   }
 
-  async #waitWithoutData(options: MemberOptions): Promise<FirstStart | undefined> {
+  async #waitWithoutData(options: MemberOptions): Promise<Entered> {
     const { config } = this.#prepared;
     this.#host.waiting?.();
     const entrance = new Entrance({

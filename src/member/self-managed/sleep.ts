@@ -51,7 +51,8 @@ export class Sleeper {
     const { clock, logger } = member.options;
     const manager = member.edge.manager!;
     const isLast = await manager.isLastStop();
-    if (isLast) member.disconnect();
+    // Even a member without a record must not become the leader now, or nobody could vouch for its entries.
+    member.disconnect();
     const record = isLast ? manager.stopRecord() : null;
     const loss = await stopArchiver();
     if (isLast) {

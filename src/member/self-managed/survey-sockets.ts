@@ -2,7 +2,8 @@
  * Sends and answers surveys on the peer port. A survey uses the path of Raft's connections, so the same
  * certificates are required, and it also proves that the caller knows the cluster's token.
  */
-import { lookupSrv, Nameservers, srvUrl } from "../../dns/index.ts";
+import type * as z from "zod/mini";
+import { lookupSrv, Nameservers, type SrvResolver, srvUrl } from "../../dns/index.ts";
 import type { ListenerOptions } from "../../http/index.ts";
 import { newBunDigest } from "../../io/bun/index.ts";
 import type { Clock } from "../../io/index.ts";
@@ -26,13 +27,15 @@ const QUERY_TIMEOUT_MS = 2000;
 const LINGER_MS = 1000;
 const ERROR_TEXT_MAX = 200;
 
-export function socketFinder(config: Config): PeerFinder {
+export function socketFinder(
+  config: Config,
+  resolver: SrvResolver = new Nameservers(),
+): PeerFinder {
   const tlsFiles = tlsFilesOf(config, "peer");
   const token = proofOf(config);
   const scheme = isSecureUrl(config["initial-advertise-peer-urls"][0]!) ? "https" : "http";
   const items = config["peer-discovery"];
   const names = items.filter((item) => item.startsWith(SRV_PREFIX));
-  const resolver = new Nameservers();
   return {
     async discover() {
       const urls = items.filter((item) => !names.includes(item));
@@ -46,14 +49,13 @@ export function socketFinder(config: Config): PeerFinder {
     },
     async query(url, request) {
       const page = await fetchPeerPage(url, PEER_PATH, tlsFiles, QUERY_TIMEOUT_MS, [
-        [SURVEY_FIELD, encodeURIComponent(jsonText(request))],
+        [SURVEY_FIELD, encode(request)],
         [TOKEN_FIELD, token],
       ]);
       if ("error" in page) return { kind: "unknown", error: page.error };
-      const state =
-        page.status === 200 ? parse(() => SURVEY_RESPONSE.parse(JSON.parse(page.body))) : null;
+      const state = page.status === 200 ? decode(page.body, SURVEY_RESPONSE) : null;
       const error =
-        page.status === 403
+        page.status === 403 || page.status === 412
           ? page.body.trim().slice(0, ERROR_TEXT_MAX)
           : "it does not run with --self-managed";
       return state ?? { kind: "unknown", error };
@@ -79,8 +81,8 @@ export function surveyHandler(
     if (tokenDigest(newBunDigest, "check", headers.get(TOKEN_FIELD) ?? "") !== expected) {
       return [403, "it has another --initial-cluster-token"];
     }
-    const request = parse(() => SURVEY_REQUEST.parse(JSON.parse(decodeURIComponent(text))));
-    return request === null ? [400, "the survey is malformed"] : [200, jsonText(respond(request))];
+    const request = decode(text, SURVEY_REQUEST);
+    return request === null ? [412, "the survey is malformed"] : [200, encode(respond(request))];
   };
   return {
     path: PEER_PATH,
@@ -100,9 +102,14 @@ function proofOf(config: Config): string {
   return tokenDigest(newBunDigest, "survey", config["initial-cluster-token"]);
 }
 
-function parse<Value>(read: () => Value): Value | null {
+/** Names may have any characters, but these HTTP messages carry only ASCII. */
+function encode(value: object): string {
+  return encodeURIComponent(jsonText(value));
+}
+
+function decode<Value>(text: string, schema: z.ZodMiniType<Value>): Value | null {
   try {
-    return read();
+    return schema.parse(JSON.parse(decodeURIComponent(text)));
   } catch {
     return null;
   }

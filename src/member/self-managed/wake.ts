@@ -21,10 +21,11 @@ import {
   timelineToContinue,
   wakeToken,
 } from "../../archive/index.ts";
+import { takeOnce } from "../../base/once.ts";
 import { type ArchiveState, type Identity, isCleanStop } from "../../self-managed/index.ts";
 import { type MemberOptions, StartProblem } from "../../server/index.ts";
 import { restoreMember } from "../restore-member.ts";
-import type { Waker } from "./enter-cluster.ts";
+import type { Entered, Waker } from "./enter-cluster.ts";
 import { archivedToken } from "./sleep.ts";
 
 interface Inspection {
@@ -54,7 +55,7 @@ export class ArchiveWaker implements Waker {
     }
   }
 
-  async wake(self: Identity): Promise<string | null> {
+  async wake(self: Identity): Promise<Entered | string> {
     const archive = this.#archive;
     const { end, isClean } = this.#inspection!;
     const epoch = epochToWake(end, self.id);
@@ -76,8 +77,15 @@ export class ArchiveWaker implements Waker {
     try {
       await archive.prepare();
       await removeStopsBefore(archive, end.timeline, epoch);
-      await restoreMember(archive, this.#options, instance, end.timeline, { self, claim, confirm });
-      return null;
+      const waking = { self, claim, confirm };
+      const { earlier } = await restoreMember(
+        archive,
+        this.#options,
+        instance,
+        end.timeline,
+        waking,
+      );
+      return { takeEarlier: takeOnce(earlier) };
     } catch (error) {
       if (!isArchiveError(error) && !(error instanceof StartProblem)) throw error;
       return error.message;

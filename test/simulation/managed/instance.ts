@@ -100,7 +100,7 @@ export class Instance {
         mayWakeAfterCrash: site.mayWakeAfterCrash,
       });
       this.respond = () => entrance.state();
-      options = { ...options, agreedStart: await entrance.enter() };
+      options = { ...options, ...(await entrance.enter()) };
       this.respond = () => null;
     }
     const start = archive && (await takeOver(archive, options, false));
@@ -173,7 +173,7 @@ export class Instance {
     const attached = this.#attached;
     if (attached !== null && isRequested && !this.#isLeaving) {
       const loss = await this.#sleeper!.stop(() => attached.stop(false));
-      if (loss !== null) this.#note(`reports a loss: ${loss}`);
+      if (loss !== null) this.site.stage.announce("stop reported a loss", loss);
     } else {
       this.#sleeper?.abandon();
       await attached?.archiver.stop(0);

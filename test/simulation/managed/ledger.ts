@@ -30,8 +30,6 @@ export class Ledger {
   readonly writes = new Map<number, Write>();
   /** Smallest size that was requested since the cluster last settled. */
   sizeMin: number;
-  /** Called after each acknowledged write. */
-  onWrite: (instance: Instance) => void = () => {};
   readonly #stage: Stage;
   readonly #instancesById = new Map<bigint, Instance>();
   #writeCount = 0;
@@ -77,7 +75,6 @@ export class Ledger {
       );
     }
     this.writes.set(revision, { key, revision });
-    this.onWrite(instance);
     return true;
   }
 

@@ -69,6 +69,8 @@ export class Operator {
       actions.push(["clean sleep", () => this.#sleep(true)]);
       actions.push(["sleep with faults", () => this.#sleep(false)]);
       actions.push(["restart and crash", () => this.#restartAndCrash()]);
+      actions.push(["lone stop and crash", () => this.#stopAloneAndCrash()]);
+      actions.push(["crash of the leader at a stop", () => this.#crashLeaderAndStop()]);
       actions.push(["second site", () => this.#wakeElsewhere()]);
     }
     return actions;
@@ -131,12 +133,16 @@ export class Operator {
 
   /** Like a StatefulSet, which stops the next member once the previous one is ready. */
   async #rollingUpdate(): Promise<void> {
-    for (const machine of this.#site.machines.slice(0, this.#size).reverse()) {
+    const machines = this.#site.machines.slice(0, this.#size).reverse();
+    const oldDisks = [];
+    for (const machine of machines) {
       await machine.instance?.stop();
-      this.#site.swapDisk(machine, null);
+      oldDisks.push(this.#site.swapDisk(machine, null));
       if (await this.#until(() => machine.instance?.isServing === true)) continue;
       return this.#stage.report("no-progress", `${machine.name} does not become ready`);
     }
+    // None of the members that this disk knows exists any more.
+    if (this.#random.chance(0.5)) this.#site.swapDisk(machines[0]!, oldDisks[0]);
   }
 
   /** Raft survives this only if the leader notices it before the next election, so no fault interferes. */
@@ -190,6 +196,31 @@ export class Operator {
     this.#deploy();
     await this.#until(() => this.#site.serving().length > 0);
     await this.#ledger.write(this.#site.serving()[0]!);
+    await this.#wake(false);
+  }
+
+  /** A member that is cut off records its stop, although the others continue. */
+  async #stopAloneAndCrash(): Promise<void> {
+    await this.#awaitBase();
+    const { machines, network } = this.#site;
+    const lone = machines[this.#size - 1]!;
+    for (const { name } of machines) network.cut(lone.name, name);
+    lone.isDeployed = false;
+    await lone.instance?.stop();
+    for (const instance of this.#site.serving()) await this.#ledger.write(instance);
+    await this.#wake(false);
+  }
+
+  /** The followers have an acknowledged write, but stop before they can learn that it is committed. */
+  async #crashLeaderAndStop(): Promise<void> {
+    await this.#awaitBase();
+    const { machines, network } = this.#site;
+    const leader = this.#site.leader()!;
+    await this.#ledger.write(leader);
+    for (const one of machines) for (const other of machines) network.cut(one.name, other.name);
+    leader.machine.isDeployed = false;
+    leader.kill();
+    await this.#stopAll();
     await this.#wake(false);
   }
 

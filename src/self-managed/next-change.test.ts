@@ -1,0 +1,50 @@
+import { expect, test } from "bun:test";
+import { type ManagedMember, nextChange } from "./next-change.ts";
+
+/** A name is followed by marks: `!` is down, `?` is a learner, `~` lags, and `-` lacks --self-managed. */
+function memberOf(word: string, at: number): ManagedMember {
+  const name = word.replace(/\W/g, "");
+  return {
+    id: BigInt(at + 1),
+    name,
+    peerUrls: [`http://${name}:2380`],
+    isLearner: word.includes("?"),
+    isHealthy: !word.includes("!"),
+    isManaged: !/[!-]/.test(word),
+    isCaughtUp: !word.includes("~"),
+  };
+}
+
+// The first member is the leader.
+test.each([
+  [3, "m1 m2 m3", "", "settled"],
+  [3, "m1 m2 m3!", "", "settled"],
+  [3, "m1 m2 m3", "m4", "settled"],
+  [null, "m1 m2 m3", "", "set-size"],
+  [null, "m1 m2- m3!", "m3", "waiting for m2, m3 to run with --self-managed"],
+  [3, "m1 m2 m3!", "m3", "remove m3"],
+  [3, "m1 m2 m3", "m3", "waiting for m3 to stop, because another process has its name or URL"],
+  [3, "m1 m2", "m4 m3", "add-learner m3"],
+  [3, "m1 m2", "", "waiting for more members to start: it has 2 of 3"],
+  [3, "m1 m2 m3?~", "", "waiting for the learner m3 to catch up"],
+  [3, "m1 m2 m3?!", "", "waiting for the learner m3 to respond"],
+  [3, "m1 m2 m3?", "", "promote m3"],
+  [5, "m1 m2 m3 m4?!", "m5", "add-learner m5"],
+  [3, "m1 m2 m9 m10 m11", "", "remove m11"],
+  [3, "m1 m2 m3 m4! m5", "", "remove m4"],
+  [3, "m1 m2! m3! m4 m5", "", "waiting for healthy voters to remove m5"],
+  [3, "m4 m1! m2 m3", "", "transfer m2"],
+  [1, "m2 m1! m3", "", "waiting for healthy voters to remove m3"],
+  [3, "m2 m3 m4", "m1", "add-learner m1"],
+  [3, "m2 m3 m4 m1?~", "", "waiting for the learner m1 to catch up"],
+  [3, "m2 m3 m4 m1", "", "remove m4"],
+])("size %p, members %p, applicants %p: %s", (size, members, applicants, expected) => {
+  const change = nextChange({
+    leader: 1n,
+    size,
+    members: members.split(" ").map(memberOf),
+    applicants: (applicants.match(/\S+/g) ?? []).map((word, at) => memberOf(word, 100 + at)),
+  });
+  const action = "member" in change ? `${change.kind} ${change.member.name}` : change.kind;
+  expect(change.kind === "wait" ? change.activity : action).toBe(expected);
+});

@@ -1,0 +1,73 @@
+import { expect, test } from "bun:test";
+import { nextStep, type Observation } from "./next-step.ts";
+import type { PeerState } from "./peer-state.ts";
+
+const FOUNDERS = [1, 2, 3].map((at) => ({ id: BigInt(at), name: `m${at}`, peerUrls: [`u${at}`] }));
+const empty = (at: number, founders = FOUNDERS): PeerState => ({
+  kind: "empty",
+  id: BigInt(at),
+  name: `m${at}`,
+  founders,
+});
+const running = (caller: string, hasLeader = true) => ({
+  kind: "running",
+  clusterId: 7n,
+  members: [],
+  caller,
+  hasLeader,
+  activity: "",
+});
+const peers = (changes: object): Partial<Observation> => ({
+  peers: new Map(Object.entries({ u2: empty(2), u3: empty(3), ...changes })),
+});
+const crashed = { archive: { kind: "own", isClean: false } };
+
+test.each([
+  ["all founders agree", {}, "found"],
+  ["the founders are not recorded yet", { recorded: [] }, "record"],
+  ["a founder has a new ID", peers({ u3: { ...empty(3), id: 9n } }), "record"],
+  [
+    "a founder has recorded other founders",
+    peers({ u3: empty(3, FOUNDERS.slice(1)) }),
+    "m3 to agree",
+  ],
+  ["another member responds for a founder", peers({ u3: empty(4) }), "m3 to respond at u3"],
+  [
+    "a discovered peer is silent",
+    peers({ u4: { kind: "unknown", error: "timeout" } }),
+    "a response from u4",
+  ],
+  ["a discovered peer is empty", peers({ u4: empty(4, []) }), "found"],
+  ["a discovered peer has data", peers({ u4: running("unknown", false) }), "to elect a leader"],
+  ["a peer has set data aside", peers({ u3: { kind: "former", name: "m3" } }), "m3 has belonged"],
+  ["this member has set data aside", { isFormer: true }, "m1 has belonged"],
+  ["this member is not a founder", { founders: FOUNDERS.slice(1) }, "not a founder"],
+  ["the cluster does not know it", peers({ u2: running("unknown") }), "the leader to add"],
+  ["the cluster has added it", peers({ u2: running("added") }), "join"],
+  ["its ID has had a log", peers({ u2: running("added"), u3: running("started") }), "renew-id"],
+  ["its ID was removed", peers({ u2: running("added"), u3: running("removed") }), "renew-id"],
+  ["the archive was not read", { archive: null }, "the archive"],
+  ["the archive fails", { archive: { kind: "unusable", error: "503" } }, "the archive (503)"],
+  ["the cluster sleeps", { archive: { kind: "own", isClean: true } }, "wake"],
+  ["the cluster has crashed", crashed, "start with --wake-after-crash"],
+  ["a wake after a crash is allowed", { ...crashed, mayWakeAfterCrash: true }, "wake"],
+  [
+    "another founder comes first",
+    { ...crashed, self: FOUNDERS[1], ...peers({ u1: empty(1) }) },
+    "m1 to restore",
+  ],
+])("a member without data, if %s", (_, changes, expected) => {
+  const step = nextStep({
+    self: FOUNDERS[0],
+    founders: FOUNDERS,
+    recorded: FOUNDERS,
+    isFormer: false,
+    archive: { kind: "empty" },
+    mayWakeAfterCrash: false,
+    ...peers({}),
+    ...changes,
+  });
+  if (expected.includes(" "))
+    expect(step).toEqual({ kind: "wait", reason: expect.stringContaining(expected) });
+  else expect(step.kind).toBe(expected);
+});

@@ -1,0 +1,146 @@
+/** Each safety rule of a self-managed cluster, broken by a few exact edits. The simulation must find them all. */
+import type { Edit } from "../../../src/io/testing/changed-source.ts";
+import type { Incident } from "../incidents.ts";
+
+function edit(file: string, from: string, to: string): Edit {
+  return { file: file.includes("/") ? file : `self-managed/${file}`, from, to };
+}
+
+const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
+  [
+    "discovery decides: the founders are those that respond",
+    "volumes",
+    edit("next-step.ts", 'if (peer.kind === "unknown") return', "if (false) return"),
+    edit(
+      "next-step.ts",
+      "peer.name !== founder.name) {",
+      "peer.name !== founder.name) { continue;",
+    ),
+  ],
+  [
+    "a founder does not wait for a second round",
+    "volumes",
+    edit(
+      "member/self-managed/enter-cluster.ts",
+      "backoff.reset();",
+      "return { agreedStart: foundingStart(id, step.founders, options.newDigest) };",
+    ),
+  ],
+  [
+    "a discovered peer with data does not prevent a founding",
+    "volumes",
+    edit("member/self-managed/survey.ts", "await visitAll(urls);", ""),
+  ],
+  [
+    "a timeline in the archive does not prevent a founding",
+    "archive",
+    edit("next-step.ts", 'archive.kind === "empty"', 'archive.kind !== "own" || !archive.isClean'),
+  ],
+  [
+    "an empty disk keeps the ID of the old voter",
+    "volumes",
+    edit(
+      "member/self-managed/member-files.ts",
+      "return this.record({ id, founders: [] });",
+      "return this.record({ id: BigInt(Bun.hash(this.#options.name)), founders: [] });",
+    ),
+    edit(
+      "member/self-managed/managed-member.ts",
+      'known.clientUrls.length > 0 ? "started" : "added"',
+      '"added"',
+    ),
+    edit("next-step.ts", 'return { kind: "renew-id" };', 'return wait("an ID");'),
+  ],
+  [
+    "a learner reports that it is ready",
+    "volumes",
+    edit(
+      "member/self-managed/managed-member.ts",
+      "!node.raft.configuration.voters.includes(memberId) || this.#isLeaving",
+      "this.#isLeaving",
+    ),
+  ],
+  [
+    "a change may leave fewer healthy voters than a quorum",
+    "volumes",
+    edit(
+      "next-change.ts",
+      "return voters.filter(({ isHealthy }) => isHealthy).length >= quorumOf(voters.length);",
+      "return true;",
+    ),
+  ],
+  [
+    "a member that is merely down is removed",
+    "volumes",
+    edit(
+      "next-change.ts",
+      "if (!view.applicants.some((applicant) => isSamePlace(member, applicant)))",
+      "if (member.isHealthy)",
+    ),
+  ],
+  [
+    "a removed member learns of its removal only from the peers that it knows",
+    "volumes",
+    edit("leaderless-step.ts", 'caller === "removed"', "false"),
+  ],
+  [
+    "a member whose log was rolled back does not join again",
+    "volumes",
+    edit("server/member/member.ts", "onLostLog(error);", ""),
+  ],
+  [
+    "a member without a leader recovers the quorum by itself",
+    "volumes",
+    edit(
+      "member/self-managed/managed-member.ts",
+      "isLost && this.#files.hasRequest(RECOVERY_REQUEST)",
+      "isLost",
+    ),
+  ],
+  [
+    "a cluster wakes without a record of a clean stop",
+    "archive",
+    edit("clean-stop.ts", "return complete.some(", "return true || complete.some("),
+  ],
+  [
+    "one stop record is enough",
+    "archive",
+    edit("clean-stop.ts", ">= quorumOf(voters.length)", ">= 1"),
+  ],
+  [
+    "a stop is clean although a crashed leader may have committed more",
+    "archive",
+    edit("clean-stop.ts", "lastIndex <= archivedIndex ||", "true ||"),
+  ],
+  [
+    "a member starts again without withdrawing its stop record",
+    "archive",
+    edit("member/self-managed/sleep.ts", "await withdrawStop(archive, stored.record);", ""),
+  ],
+  [
+    "a wake after a crash keeps the revision",
+    "archive",
+    edit("member/self-managed/wake.ts", "keepsRevision: isClean", "keepsRevision: true"),
+  ],
+  [
+    "old members keep serving after a wake",
+    "archive",
+    edit(
+      "archive/timeline-writer.ts",
+      "wake !== null && !source.wasMember!(wake.memberId)",
+      "false",
+    ),
+  ],
+  [
+    "a shrink removes the lowest-numbered members",
+    "volumes",
+    edit("next-change.ts", ".sort(byName).slice(0, size)", ".sort(byName).slice(-size)"),
+  ],
+];
+
+export const managedMutants: readonly Incident[] = MUTANTS.map(([name, focus, ...edits], at) => ({
+  number: at + 1,
+  name,
+  focus,
+  edits,
+}));
