@@ -1,6 +1,13 @@
 /** `user`: manages users, their passwords and their roles. */
-import type { AuthUserGetResponse } from "../../api/index.ts";
-import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
+import { type AuthUserGetResponse, errUserAlreadyExist } from "../../api/index.ts";
+import {
+  badArguments,
+  boolFlag,
+  type Command,
+  ExitError,
+  type FlagSet,
+  stringFlag,
+} from "../args/index.ts";
 import type { CommandIo } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
 import { askPassword, readPasswordLine } from "./password-prompt.ts";
@@ -18,18 +25,19 @@ const add: Command<ControlContext> = {
     interactive,
     stringFlag("new-user-password", "the password of the new user"),
     boolFlag("no-password", "create a user who can log in only with a client certificate"),
+    boolFlag("if-not-exists", "succeed without a change if the user already exists"),
   ],
   async run(context, flags) {
     const word = onlyName(flags, "add");
     const { name, password } = await newUser(context.io, flags, word);
     const options = { no_password: flags.flag("no-password") };
-    await runAuthChange(
-      context,
-      flags,
-      "userAdd",
-      { name, password, options },
-      `User ${name} created\n`,
-    );
+    const request = { name, password, options };
+    try {
+      await runAuthChange(context, flags, "userAdd", request, `User ${name} created\n`);
+    } catch (error) {
+      const exists = error instanceof ExitError && error.message === errUserAlreadyExist.message;
+      if (!exists || !flags.flag("if-not-exists")) throw error;
+    }
   },
 };
 
