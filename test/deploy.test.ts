@@ -10,6 +10,7 @@ import { runs } from "../src/io/testing/test-seed.ts";
 import { makeConfig } from "../src/member/settings/config.ts";
 import { ConfigProblem } from "../src/member/settings/config-problem.ts";
 import { newDirectory, removeServerDirectories, start } from "./e2e/server-process.ts";
+import { hasSchemas, schemaError, schemasHint } from "./kubernetes/schemas.ts";
 import { complaints, describeWithProgram, testWithProgram } from "./other-program.ts";
 import { freePort } from "./reference-etcd.ts";
 
@@ -175,21 +176,9 @@ testWithProgram("logrotate", "logrotate", "logrotate takes its file", () => {
   expect(said).not.toContain("error:");
 });
 
-/** A package whose models carry the schemas of Kubernetes' API; it is large, so nobody has to have it. */
-const MODELS = "kubernetes-models";
-const hasModels = await import(MODELS).then(
-  () => true,
-  () => false,
-);
-const howTo = hasModels ? "" : ` (skipped: npm install --no-save ${MODELS})`;
-
-test.skipIf(!hasModels).each(MANIFESTS)(
-  `%s fits the schemas of Kubernetes${howTo}`,
+test.skipIf(!hasSchemas).each(MANIFESTS)(
+  `%s fits the schemas of Kubernetes${schemasHint}`,
   async (file) => {
-    for (const manifest of manifestsOf(file)) {
-      const { apiVersion, kind } = manifest;
-      const models = await import(`${MODELS}/${apiVersion}/${kind}`);
-      expect(() => new models[kind](manifest).validate()).not.toThrow();
-    }
+    for (const manifest of manifestsOf(file)) expect(await schemaError(manifest)).toBe("");
   },
 );

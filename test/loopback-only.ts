@@ -6,7 +6,7 @@ import { TEST_MS } from "./limits.ts";
 import { NO_METADATA_SERVICES } from "./no-metadata-services.ts";
 
 const UNSHARE = ["unshare", ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]), "--net"];
-const ENTER = [...UNSHARE, "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+export const ENTER = [...UNSHARE, "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
 function canIsolate() {
   return Bun.which("unshare") !== null && Bun.spawnSync([...ENTER, "true"]).exitCode === 0;

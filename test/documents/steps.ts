@@ -3,7 +3,7 @@ import type { CommandBlock } from "./command-blocks.ts";
 import type { Typing } from "./user-terminal.ts";
 
 /** Where the blocks run that need machines: `bun test/engines/…`. */
-export const ENGINES = { systemd: "systemd", kubernetes: "kubernetes" } as const;
+export const ENGINES = { systemd: "systemd", kubernetes: "kubernetes", chart: "chart" } as const;
 
 export interface Step extends Typing {
   /** What the reader has done by then. */
@@ -25,7 +25,7 @@ export interface Page {
   readonly steps?: Readonly<Record<string, Step>>;
 }
 
-const { systemd, kubernetes } = ENGINES;
+const { systemd, kubernetes, chart } = ENGINES;
 const containers = "needs a container engine";
 const archives = "needs a bucket; `test/archive` has stores of its own";
 const platforms = "needs an account; `test/deploy.test.ts` runs the commands of the files";
@@ -85,6 +85,7 @@ export const PAGES: Readonly<Record<string, Page>> = {
   "README.md": {
     steps: {
       "npm start": { until: /listens on/ },
+      "helm install": { elsewhere: chart },
       // In this terminal the member of the first block has a number, too.
       "kill %3": { with: { "%3": "%+" }, says: /^hello$/m },
     },
@@ -102,6 +103,9 @@ export const PAGES: Readonly<Record<string, Page>> = {
       "kubectl -n $namespace": { elsewhere: kubernetes },
       "id=$(kubectl": { elsewhere: kubernetes },
     },
+  },
+  "deploy/helm/cairn/README.md": {
+    steps: { "helm ": { elsewhere: chart }, "kubectl ": { elsewhere: chart } },
   },
   "deploy/cloud/README.md": {
     steps: {

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { allCommandBlocks } from "../documents/command-blocks.ts";
 import { ENGINES, stepOf } from "../documents/steps.ts";
 import { Checks, Pages } from "./machines.ts";
-import { nodes, startKubernetes } from "./nodes.ts";
+import { nodes, startKubernetes, stopKubernetes } from "./nodes.ts";
 import { unpackedRelease } from "./release.ts";
 
 const DEPLOY = "deploy/README.md";
@@ -74,9 +74,6 @@ try {
     if (pages.left().length > 0) throw new Error(pages.left().join("\n"));
   });
 } finally {
-  if (process.env.KEEP === undefined) {
-    for (const node of nodes) node.losePower();
-    for (const node of nodes) node.wipe();
-  }
+  stopKubernetes();
 }
 checks.end();

@@ -1,11 +1,13 @@
 /** Three machines that become the nodes of a Kubernetes by kubeadm, without a registry. */
-import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { base, Machine, prepareDebian, runOrThrow } from "./machines.ts";
 
 const files = join(import.meta.dir, "node");
 const layer = join(base, "node");
 const images = join(base, "images");
+/** A directory that every node has at /shared. */
+export const shared = join(base, "shared");
 const programs = join(base, "kube", "bin");
 /** A container is no machine that kubeadm would approve of. */
 const IGNORED = "--ignore-preflight-errors=SystemVerification,Swap,Mem,NumCPU,Hostname";
@@ -79,8 +81,15 @@ export function bootNode(node: Machine): void {
   node.boot({
     SYSTEMD_NSPAWN_API_VFS_WRITABLE: "network",
     LOWER: `${join(layer, "up")}:${join(base, "rootfs")}`,
-    EXTRA: `${NODE_ARGUMENTS} --bind=${containers}:/var/lib/containerd --bind-ro=${images}:/images`,
+    EXTRA: `${NODE_ARGUMENTS} --bind=${containers}:/var/lib/containerd --bind-ro=${images}:/images --bind=${shared}:/shared`,
   });
+}
+
+/** Removes the nodes, unless KEEP is set. */
+export function stopKubernetes(): void {
+  if (process.env.KEEP !== undefined) return;
+  for (const node of nodes) node.losePower();
+  for (const node of nodes) node.wipe();
 }
 
 /** Boots the nodes and has kubeadm make a cluster of them, whose store is etcd. */
@@ -89,6 +98,8 @@ export function startKubernetes(): void {
   fetchPrograms();
   prepareLayer();
   for (const node of nodes) node.wipe();
+  rmSync(shared, { recursive: true, force: true });
+  mkdirSync(shared);
   for (const [index, node] of nodes.entries()) {
     bootNode(node);
     for (const name of readdirSync(files)) cpSync(join(files, name), node.path(`opt/${name}`));

@@ -11,7 +11,7 @@ import { WAIT_MS } from "../limits.ts";
 import { freePort } from "../reference-etcd.ts";
 
 export const API_SERVER = "kube-apiserver";
-const TOKEN = "the-administrator";
+export const TOKEN = "the-administrator";
 const pollMilliseconds = 50;
 const logTailCharacters = 4000;
 /** An address for documents (RFC 5737), which nobody calls: the server refuses to advertise a loopback address. */
