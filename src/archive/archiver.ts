@@ -295,10 +295,17 @@ export class Archiver {
   #describeLoss(index: number): string | null {
     const { source, instance, archive } = this.#options;
     const { position, archivedRevision } = this.#writer;
-    // The replacement was reported when it happened, and a synced member that never served lost nothing.
-    if (this.#isTakenOver || (instance.isSynced && source.isAlone() && position === null))
-      return null;
     const { revision } = source.applied();
+    const first = archivedRevision > 0 ? `${Math.min(archivedRevision + 1, revision)} to` : "up to";
+    if (this.#isTakenOver) {
+      const isArchived =
+        source.lastWriteIndex() <= (position?.last.index ?? Number.POSITIVE_INFINITY);
+      return isArchived
+        ? null
+        : `revisions ${first} ${revision} were lost when this member was replaced`;
+    }
+    // A synced member that never served lost nothing.
+    if (instance.isSynced && source.isAlone() && position === null) return null;
     const cause = this.lastError === null ? "" : `: ${this.lastError.message}`;
     const { isRestorable } = this.#maintenance;
     const isBaseKnown = this.#isWriter() ? isRestorable === true : this.#isBaseSeen;
@@ -307,7 +314,6 @@ export class Archiver {
     }
     if (position !== null && (position.last.index >= index || this.#isSyncedAndComplete()))
       return null;
-    const first = archivedRevision > 0 ? `${Math.min(archivedRevision + 1, revision)} to` : "up to";
     return `revisions ${first} ${revision} may be missing in ${archive.store.url}${cause}`;
   }
 

@@ -59,18 +59,23 @@ async function orderTimelines(
   const all = surveyed.filter((survey) => survey !== null);
   const surveys = all.filter(({ moments }) => moments !== null);
   let searched = history;
+  /** Whether the moment belongs to a timeline that is no longer current. */
+  let isReplaced = false;
   if (moment.kind === "time" && switches.length > 1) {
     const { first, last } = switchesAround(switches, surveys, moment.wallMs);
     const kept = new Set(ancestries.slice(first, last + 1).flat());
-    if (first > 0) return [...kept].filter((name) => names.includes(name));
-    searched = history.filter((name) => kept.has(name));
+    isReplaced = first > 0;
+    searched = (isReplaced ? [...kept] : history).filter(
+      (name) => kept.has(name) && names.includes(name),
+    );
   }
   // Timelines of release 0.2.0 that began before the first current one hold the earlier times.
   const rootMs = all.find(({ timeline }) => timeline === history.at(-1))?.begunMs ?? 0;
   const earlier = surveys.filter(({ timeline, origin, begunMs }) => {
     return origin === "unknown" && begunMs < rootMs && !history.includes(timeline);
   });
-  searched = [...searched, ...earlier.sort(byRecency).map(({ timeline }) => timeline)];
+  if (!isReplaced)
+    searched = [...searched, ...earlier.sort(byRecency).map(({ timeline }) => timeline)];
   // An archive of release 0.2.0 has no current timeline.
   const chosen =
     history.length > 0 ? searched : surveys.toSorted(byRecency).map(({ timeline }) => timeline);
@@ -80,27 +85,51 @@ async function orderTimelines(
     rejectOverlap(first, surveys);
     return chosen;
   }
-  const rivals: string[] = [];
-  for (const [at, name] of names.entries()) {
+  // A restore by time takes the first timeline that reaches back so far.
+  const reaches = (name: string): TimelineSurvey | undefined =>
+    surveys.find(({ timeline, moments }) => {
+      return timeline === name && moment.kind === "time" && moments!.oldest.wallMs <= moment.wallMs;
+    });
+  const used = chosen.map(reaches).find((survey) => survey !== undefined) ?? first;
+  const lineage = ancestries.find((each) => each.includes(used.timeline)) ?? [used.timeline];
+  const copies = [...names.entries()].flatMap(([at, name]) => {
     const survey = surveyed[at] ?? null;
-    if (name === first.timeline || history.includes(name)) continue;
-    if (survey !== null && !mayContradict(survey, first, history, switches[0]!, moment)) continue;
-    const { change, isSuperseded } = await examineCopy(archive, name, ancestries[0]!);
+    if (name === used.timeline || history.includes(name)) return [];
+    const counts = survey === null || mayContradict(survey, used, history, switches[0]!, moment);
+    return counts ? [{ name, isReadable: survey !== null }] : [];
+  });
+  await checkCopies(archive, copies, used, lineage, lineage === ancestries[0], warn);
+  return chosen;
+}
+
+/** Throws ArchiveProblem if clients may have used one of the copies instead of `used`. */
+async function checkCopies(
+  archive: ArchiveFiles,
+  copies: readonly { readonly name: string; readonly isReadable: boolean }[],
+  used: TimelineSurvey,
+  lineage: readonly string[],
+  isCurrent: boolean,
+  warn: (message: string) => void,
+): Promise<void> {
+  const rivals: string[] = [];
+  for (const { name, isReadable } of copies) {
+    // The timeline that was promoted may be a restore of this copy, so the promotion says nothing about earlier times.
+    const { change, isSuperseded } = await examineCopy(archive, name, lineage, isCurrent);
     if (change === null) continue;
     const time = new Date(change.wallMs).toISOString();
-    const rival = `${name} (${survey === null ? "encrypted with another key, written" : "last changed"} ${time})`;
+    const rival = `${name} (${isReadable ? "last changed" : "encrypted with another key, written"} ${time})`;
     if (!isSuperseded) rivals.push(rival);
     else {
       warn(
-        `timeline ${rival} was never promoted, and its changes are not part of ${first.timeline}, which ` +
+        `timeline ${rival} was never promoted, and its changes are not part of ${used.timeline}, which ` +
           "clients have written to since",
       );
     }
   }
-  if (rivals.length === 0) return chosen;
-  const mark = first.timeline === history[0] ? "current, " : "";
+  if (rivals.length === 0) return;
+  const mark = isCurrent && used.timeline === lineage[0] ? "current, " : "";
   throw ambiguity([
-    `${first.timeline} (${mark}revision ${first.moments!.newest.revision})`,
+    `${used.timeline} (${mark}revision ${used.moments!.newest.revision})`,
     ...rivals,
   ]);
 }

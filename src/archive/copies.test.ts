@@ -198,3 +198,13 @@ test("the name of a pruned timeline is not used again", async () => {
   expect(recovery.timeline).not.toBe(drill.timeline);
   expect(recovery.member.takenOver).toBeNull();
 });
+
+test("a time at which an unpromoted recovery served is not taken from the timeline before", async () => {
+  const { files } = fixture.log;
+  const recovery = await Cluster.start(7, put());
+  const moment = { kind: "time", wallMs: fixture.clock.wallMs() };
+  await recovery.apply(EMPTY_BYTES);
+  await promoteTimeline(files, OPERATOR, (await Cluster.start(8)).timeline);
+  expect(await outcome()).toBe("chosen");
+  await expect(chooseTimelines(files, moment)).rejects.toThrow(recovery.timeline);
+});

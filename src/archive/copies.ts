@@ -22,11 +22,15 @@ export interface CopyState {
   readonly isRecorded: boolean;
 }
 
-/** `lineage` is the current timeline and those that it continues after gaps. */
+/**
+ * `lineage` is the current timeline and those that it continues after gaps. Unless `trustsPromotions` is set, changes
+ * count even if an operator has settled them.
+ */
 export async function examineCopy(
   archive: ArchiveFiles,
   copy: string,
   lineage: readonly string[],
+  trustsPromotions: boolean = true,
 ): Promise<CopyState> {
   const listing = await archive.listing(copy, "log", "merged");
   const number = lastNumberOf(listing);
@@ -37,7 +41,10 @@ export async function examineCopy(
       ? -1
       : Number.parseInt(latest.name.slice(verdictsOf(copy).length), 10);
   };
-  const settled = recordedUpTo("settled");
+  const settled = Math.max(
+    recordedUpTo("unchanged"),
+    trustsPromotions ? recordedUpTo("settled") : -1,
+  );
   const change =
     (await findLastChange(archive, listing, Math.max(settled, 0))) ??
     (settled < 0 ? await findEarlyChange(archive, copy) : null);
@@ -78,10 +85,13 @@ export async function recordVerdicts(archive: ArchiveFiles): Promise<void> {
   const lineage = (await unlessKeyIsMissing(gapAncestry(archive, switches[0].timeline))) ?? [];
   for (const copy of timelines) {
     if (lineage.includes(copy) || switches.some(({ timeline }) => timeline === copy)) continue;
-    const { change, isSuperseded, number, isRecorded } = await examineCopy(archive, copy, lineage);
-    if (isRecorded || (change !== null && !isSuperseded)) continue;
-    const verdict = change === null ? "settled" : "superseded";
-    await archive.store.create(verdictName(copy, number, verdict), EMPTY_BYTES);
+    for (const trustsPromotions of [false, true]) {
+      const state = await examineCopy(archive, copy, lineage, trustsPromotions);
+      if (state.isRecorded || (state.change !== null && !state.isSuperseded)) continue;
+      const harmless = trustsPromotions ? "settled" : "unchanged";
+      const verdict = state.isSuperseded ? "superseded" : harmless;
+      await archive.store.create(verdictName(copy, state.number, verdict), EMPTY_BYTES);
+    }
   }
 }
 

@@ -7,9 +7,11 @@ import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { SimClock } from "../io/testing/sim-clock.ts";
 import { RandomEntries } from "../server/testing/random-entries.ts";
 import { ArchiveFiles } from "./archive-files.ts";
+import { beginEpoch } from "./begin-epoch.ts";
 import { EncryptedStore } from "./encrypted-store.ts";
 import { openObjects } from "./envelope.ts";
 import { ArchivedLog, ArchivingMember, TEST_TOOLS } from "./testing/archived-log.ts";
+import { endOfTimeline } from "./timeline-end.ts";
 import { verifyTimeline } from "./verify.ts";
 
 const KEYS = [1, 2].map((seed) => {
@@ -102,4 +104,50 @@ test("nothing in an encrypted archive can be read, changed or swapped", async ()
     }
     store.objects.set(name, bytes);
   }
+});
+
+test.each([true, false])(
+  "a member notices a takeover that it cannot decrypt (idle: %p)",
+  async (isIdle) => {
+    const store = new FaultStore();
+    const log = new ArchivedLog(store);
+    log.files = filesOf(store, null);
+    const member = Object.assign(new ArchivingMember(log), {
+      isLeading: true,
+      isAloneInCluster: true,
+    });
+    const entries = new RandomEntries(new SeededRandom(1), 1);
+    const write = async (ms: number) => {
+      log.apply(entries.next());
+      member.appliedIndex = log.entries.length;
+      await log.advance(ms);
+    };
+    await write(5000);
+    const files = filesOf(store, keysOf(KEYS[0]!));
+    const end = await endOfTimeline(files, member.epoch!.timeline);
+    const successor = { id: "next", host: "next", isSynced: false };
+    await beginEpoch(files, successor, end, { keepsRevision: true, check: () => {} });
+    await (isIdle ? log.advance(35_000) : write(2000));
+    expect(member.takenOver).not.toBeNull();
+  },
+);
+
+test("a command writes with the key of an existing object, but keeps encrypted data encrypted", async () => {
+  const store = new FaultStore();
+  const data = new Uint8Array([1, 2, 3]);
+  const member = new EncryptedStore(store, keysOf(KEYS[0]!), TEST_TOOLS);
+  await member.create("encrypted", data);
+  await store.create("plain", data);
+  const command = new EncryptedStore(store, keysOf(...KEYS), TEST_TOOLS);
+  await command.useKeyOf("encrypted");
+  await command.create("a", data);
+  expect(await member.read("a")).toEqual(data);
+  await command.useKeyOf("plain");
+  await command.create("t/part/1", data);
+  await command.read("encrypted");
+  await command.create("t/part/2", data);
+  expect(["t/part/1", "t/part/2"].map((name) => store.objects.get(name)!.length === 3)).toEqual([
+    true,
+    false,
+  ]);
 });

@@ -8,7 +8,13 @@
  * Objects that were stored before there was a key stay readable.
  */
 import { utf8, utf8Text } from "../base/bytes.ts";
-import { type ObjectKeys, type ObjectStore, paced, type StoredObject } from "../io/index.ts";
+import {
+  type ObjectKey,
+  type ObjectKeys,
+  type ObjectStore,
+  paced,
+  type StoredObject,
+} from "../io/index.ts";
 import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
 import {
   type DigestTools,
@@ -28,6 +34,9 @@ export class EncryptedStore implements ObjectStore {
   readonly #store: ObjectStore;
   readonly #keys: ObjectKeys | null;
   readonly #tools: DigestTools;
+  /** Key of new objects: null for none, or undefined for the latest one. */
+  #chosenKey: ObjectKey | null | undefined;
+  #hasDecrypted = false;
 
   /** Without keys, objects are stored as they are, and encrypted ones cannot be read. */
   constructor(store: ObjectStore, keys: ObjectKeys | null, tools: DigestTools) {
@@ -37,9 +46,22 @@ export class EncryptedStore implements ObjectStore {
     this.#tools = tools;
   }
 
+  /**
+   * Encrypts new objects as an existing one is encrypted, or not at all. A command does this, because the members may
+   * lack the operator's latest key.
+   */
+  async useKeyOf(name: string): Promise<void> {
+    const bytes = this.#keys === null ? null : await this.#store.read(name);
+    if (bytes === null) return;
+    const isEncrypted = versionOf(bytes) === FormatVersion.encrypted;
+    this.#chosenKey = isEncrypted ? (await this.#open(name, bytes)).key : null;
+  }
+
   async create(name: string, bytes: Uint8Array): Promise<boolean> {
-    if (this.#keys === null) return this.#store.create(name, bytes);
-    const key = await this.#keys.newest();
+    // Data that was read from encrypted objects is never stored in the clear.
+    const isPlain = this.#chosenKey === null && !(this.#hasDecrypted && name.includes("/part/"));
+    if (this.#keys === null || isPlain) return this.#store.create(name, bytes);
+    const key = this.#chosenKey ?? (await this.#keys.newest());
     const body = [utf8(key.id), ...(await key.encrypt(bytes, utf8(name)))];
     const { encrypted } = FormatVersion;
     const object = await withHeader(this.#tools, encrypted, ObjectKind.encrypted, body);
@@ -64,6 +86,14 @@ export class EncryptedStore implements ObjectStore {
   }
 
   async #decrypt(name: string, bytes: Uint8Array): Promise<Uint8Array> {
+    const { key, body } = await this.#open(name, bytes);
+    this.#hasDecrypted = true;
+    const content = key.decrypt(body.subarray(ID_BYTES), utf8(name));
+    if (content !== null) return content;
+    throw new ArchiveProblem(`${name} is damaged: it was changed, or stored under another name`);
+  }
+
+  async #open(name: string, bytes: Uint8Array): Promise<{ key: ObjectKey; body: Uint8Array }> {
     const reading = readHeader(this.#tools, name, bytes, FormatVersion.encrypted);
     const { body, kind, length } = await paced(this.#tools, reading);
     const id = utf8Text(body.subarray(0, ID_BYTES));
@@ -73,9 +103,7 @@ export class EncryptedStore implements ObjectStore {
     const key = (await this.#keys?.find(id)) ?? null;
     if (key === null)
       throw new MissingKey(`${name} is encrypted with the key ${id}, ${this.#given()}`);
-    const content = key.decrypt(body.subarray(ID_BYTES), utf8(name));
-    if (content !== null) return content;
-    throw new ArchiveProblem(`${name} is damaged: it was changed, or stored under another name`);
+    return { key, body };
   }
 
   #given(): string {

@@ -112,8 +112,11 @@ export function proofName(timeline: string, wallMs: number): string {
   return `${proofsOf(timeline)}${digits(wallMs)}`;
 }
 
-/** `settled`: no changes, or an operator chose another timeline. `superseded`: the current one has later writes. */
-export type Verdict = "settled" | "superseded";
+/**
+ * `unchanged`: clients changed nothing. `settled`: an operator has chosen another timeline since the last change.
+ * `superseded`: the current timeline has later writes.
+ */
+export type Verdict = "unchanged" | "settled" | "superseded";
 
 export function verdictsOf(timeline: string): string {
   return `${timeline}/verdict/`;

@@ -12,7 +12,7 @@ import { ArchiveProblem, MissingObject } from "./archive-problem.ts";
 import type { Instance } from "./begin-epoch.ts";
 import { yieldName } from "./names.ts";
 import { TakenOver } from "./taken-over.ts";
-import { OWNERSHIP_LEASE_MS, type Position, readNextObject } from "./timeline-end.ts";
+import { OWNERSHIP_LEASE_MS, type Position, readAfterOwn } from "./timeline-end.ts";
 
 /** Maximum time that requests wait for a check if the lease is not strict. */
 const LENIENT_WAIT_MS = 1000;
@@ -213,8 +213,8 @@ export class Ownership {
     const number = position.number + 1;
     const isUnconfirmed = this.#deps.attemptedNumber() === number;
     const next =
-      (await readNextObject(archive, position)) ??
-      (isUnconfirmed ? await readNextObject(archive, { ...position, number }) : null);
+      (await readAfterOwn(archive, position)) ??
+      (isUnconfirmed ? await readAfterOwn(archive, { ...position, number }) : null);
     if (next === null) {
       if (sent.monotonicMs > this.#logChecked.monotonicMs) this.#logChecked = sent;
       return true;

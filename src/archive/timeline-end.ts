@@ -1,12 +1,13 @@
 /** Finds the end of an archived log, and creates the object after it. */
 import { paced } from "../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "./archive-files.ts";
-import { ArchiveProblem, isDamage, MissingObject } from "./archive-problem.ts";
+import { ArchiveProblem, isDamage, MissingKey, MissingObject } from "./archive-problem.ts";
 import { FormatVersion, ObjectKind, sealObject } from "./envelope.ts";
 import { encodeLogObject, type LogObject, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
-import { type LogFile, logName } from "./names.ts";
+import { type LogFile, logName, timelineObject } from "./names.ts";
 import { newestFile } from "./retention.ts";
+import { TakenOver } from "./taken-over.ts";
 
 /** Duration of the ownership lease of an instance that acknowledges only archived writes. */
 export const OWNERSHIP_LEASE_MS = 3000;
@@ -46,6 +47,12 @@ export async function endOfTimeline(archive: ArchiveFiles, timeline: string): Pr
   }
 }
 
+/** Returns the name of the object that the members of a timeline wrote last. */
+export async function latestObjectOf(archive: ArchiveFiles, timeline: string): Promise<string> {
+  const file = newestFile(await archive.listing(timeline, "log", "merged"));
+  return file?.name ?? timelineObject(timeline);
+}
+
 /** Like `endOfTimeline`, but returns null if there is no such timeline. */
 export async function findEnd(archive: ArchiveFiles, timeline: string): Promise<Position | null> {
   try {
@@ -67,6 +74,21 @@ export async function readNextObject(
   if (bytes === null) return null;
   const file = { name, first: number + 1, last: number + 1, bytes: bytes.length, modifiedMs: 0 };
   return lastObject(archive, file, bytes);
+}
+
+/**
+ * Like `readNextObject`, for a single member that owns the timeline. It can decrypt all of its own objects, so one with
+ * an unknown key is another instance's takeover. Throws TakenOver.
+ */
+export async function readAfterOwn(
+  archive: ArchiveFiles,
+  position: Position,
+): Promise<ReadLogObject | null> {
+  try {
+    return await readNextObject(archive, position);
+  } catch (error) {
+    throw error instanceof MissingKey ? new TakenOver(null) : error;
+  }
 }
 
 /** A merged file may unpack to far more than the memory limit, so only its last object is kept. */

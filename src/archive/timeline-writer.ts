@@ -27,6 +27,7 @@ import {
   findEnd,
   OWNERSHIP_LEASE_MS,
   type Position,
+  readAfterOwn,
   readNextObject,
   startOfTimeline,
 } from "./timeline-end.ts";
@@ -262,7 +263,9 @@ export class TimelineWriter {
 
   /** Continues after an object that another member or an earlier attempt created. */
   async #adoptNext(position: Position, mayBeAhead: boolean): Promise<boolean> {
-    const next = await readNextObject(this.#deps.archive, position);
+    const { archive, source } = this.#deps;
+    const read = this.isOwner && source.isAlone() ? readAfterOwn : readNextObject;
+    const next = await read(archive, position);
     if (next === null) {
       // It was merged and removed just now.
       this.position = null;
@@ -311,6 +314,8 @@ export class TimelineWriter {
     const isOwn = await this.#isOwn(timeline, begun);
     // Corruption in a timeline of other members must not keep this one from archiving.
     const end = await findEnd(archive, timeline).catch((error: unknown) => {
+      // The restart names the key, and finds out whether another instance has taken over with it.
+      if (isOwn && source.isAlone() && error instanceof MissingKey) throw new TakenOver(null, true);
       if (isOwn) throw error;
       damageOf(error);
       return null;

@@ -151,7 +151,8 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   if (end.takeover?.isPromotion === true) {
     const { message } = new TakenOver(end.takeover);
     throw new StartProblem(
-      `${message}. To make this member's data current again, run: cairn archive promote ` +
+      `${message}. To continue the current timeline, start with an empty data directory. To make this member's ` +
+        "data current again, run: cairn archive promote " +
         `${archive.store.url} --timeline ${own.timeline}`,
     );
   }

@@ -6,7 +6,9 @@ import {
   describeInterruptedSwitch,
   findEnd,
   type Instance,
+  latestObjectOf,
   listTimelines,
+  newestRevision,
   promoteTimeline,
   pruneTimeline,
   pruneTimelines,
@@ -164,13 +166,17 @@ export function pruneArchive(context: ArchiveContext, flags: FlagSet): Promise<v
 
 export function promoteArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
   const timeline = flags.text("timeline");
-  return withArchive(context, flags, async ({ files }, timelines) => {
+  return withArchive(context, flags, async ({ files, store }, timelines) => {
     const instance = commandInstance(files);
     const end = timelines.includes(timeline) ? await findEnd(files, timeline) : null;
+    if (end !== null) await store.useKeyOf(await latestObjectOf(files, timeline));
     const previous = await promoteTimeline(files, instance, timeline);
     const replaced = previous === null || previous === timeline ? "" : `, instead of ${previous}`;
     context.io.stdout.write(`${timeline} is the current timeline${replaced}\n`);
-    if (end === null || successorOf(end) === "") return;
+    if (end === null || successorOf(end) === "") {
+      if (replaced !== "") await warnOfLowerRevision(context, files, timeline, previous!);
+      return;
+    }
     context.io.stdout.write(
       "Its revision was raised, which a single member adopts at its next start. Restore a cluster of " +
         "several members from it: on their old disks they would repeat revisions.\n",
@@ -178,8 +184,32 @@ export function promoteArchive(context: ArchiveContext, flags: FlagSet): Promise
   });
 }
 
+async function warnOfLowerRevision(
+  { io }: ArchiveContext,
+  files: OpenedArchive["files"],
+  timeline: string,
+  previous: string,
+): Promise<void> {
+  const revisionOf = async (name: string): Promise<number> =>
+    newestRevision(await surveyArchive(files, [name]));
+  const [own, seen] = [await revisionOf(timeline), await revisionOf(previous)];
+  if (own >= seen) return;
+  io.stderr.write(
+    `Warning: ${timeline} is at revision ${own}, but clients of ${previous} have seen revision ${seen}. Restart ` +
+      "them, or restore this timeline once more and promote the result, which continues above both\n",
+  );
+}
+
+/** Makes a command write with the key that the members of the current timeline have. */
+async function useCurrentKey({ files, store }: OpenedArchive): Promise<void> {
+  const timeline = (await readCurrent(files))?.timeline || (await files.timelines()).at(-1);
+  if (timeline !== undefined) await store.useKeyOf(await latestObjectOf(files, timeline));
+}
+
 export function rollBackArchive(context: ArchiveContext, flags: FlagSet): Promise<void> {
-  return withArchive(context, flags, async ({ files }) => {
+  return withArchive(context, flags, async (opened) => {
+    const { files } = opened;
+    await useCurrentKey(opened);
     // Loaded late, because it needs most of a member's code.
     const { runRollback } = await import("./rollback.ts");
     await runRollback(context, flags, files, commandInstance(files));
