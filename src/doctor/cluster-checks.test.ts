@@ -308,6 +308,11 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["archive", /restore from the archive failed/, /archive verify URL/]],
     ],
     [
+      "a TLS file that could not be reloaded",
+      report({ hasUnusableTlsFiles: true }),
+      [["certificates", /would not start again/, /Replace it before a restart/]],
+    ],
+    [
       "an archive with missing objects",
       archive({ lacksObjects: true }),
       [["archive", /objects are missing/, /rules that expire/]],

@@ -405,15 +405,24 @@ function expiryFinding(expiry: Expiry, name: string, nowMs: number): Finding {
   return { severity: isOver ? "fault" : "risk", what, remedy: `${remedy} ${reload}` };
 }
 
+function unusableFilesFinding(name: string): Finding {
+  return {
+    severity: "fault",
+    what: `${name} would not start again, because one of its TLS files is unusable. It still uses the previous one.`,
+    remedy: `The log of ${name} names the file after "failed to reload TLS certificates". Replace it before a restart.`,
+  };
+}
+
 const certificates: ClusterCheck = {
   name: "certificates",
   question: "Are all certificates good for another month?",
   look: (facts) =>
-    reporting(facts).flatMap((member) =>
-      member.report.expiries
+    reporting(facts).flatMap((member) => [
+      ...(member.report.hasUnusableTlsFiles ? [unusableFilesFinding(nameOf(member))] : []),
+      ...member.report.expiries
         .filter(({ time }) => time - facts.nowMs / 1000 < EXPIRY_DAYS * DAY_SECONDS)
         .map((expiry) => expiryFinding(expiry, nameOf(member), facts.nowMs)),
-    ),
+    ]),
 };
 
 const clocks = each("clocks", "Do the clocks agree?", ({ clockAheadMs }, name) => {

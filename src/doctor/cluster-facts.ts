@@ -57,6 +57,8 @@ export interface MemberReport {
   readonly openFilesMax: number;
   /** Events that wait for clients. */
   readonly pendingEvents: number;
+  /** Whether the member runs with earlier TLS files, because it could not load the present ones. */
+  readonly hasUnusableTlsFiles: boolean;
   readonly expiries: readonly Expiry[];
   /** Null without an archive. */
   readonly archive: ArchiveReport | null;

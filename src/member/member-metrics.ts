@@ -16,7 +16,7 @@ import type { PeerTransport } from "../peer/index.ts";
 import type { MemberEdge } from "../server/index.ts";
 import type { Tracing } from "../tracing/index.ts";
 import { peerSamples } from "./peer-samples.ts";
-import { expiriesOf, type MemberCertificates } from "./prepare-tls.ts";
+import { expiriesOf, hasUnusableTlsFiles, type MemberCertificates } from "./prepare-tls.ts";
 import type { Config } from "./settings/flag-table.ts";
 
 export interface MemberMetrics {
@@ -56,6 +56,7 @@ export function memberMetrics(
         durations,
         probes,
         overdueListUses,
+        hasUnusableTlsFiles: () => hasUnusableTlsFiles(certificates),
         certificateExpiries: () => expiriesOf(certificates),
         endedConnections: ended.counts,
         tracedSpans: tracing,

@@ -175,3 +175,7 @@ export function expiriesOf(certificates: MemberCertificates): Expiry[] {
     })),
   );
 }
+
+export function hasUnusableTlsFiles({ client, peer }: MemberCertificates): boolean {
+  return client?.hasUnusableFiles === true || peer?.hasUnusableFiles === true;
+}

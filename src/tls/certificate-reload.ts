@@ -1,21 +1,17 @@
 /**
  * Watches the TLS files of one side (clients or peers), so that certificates, authorities and
  * revocation lists change without a restart. etcd reads them at every handshake; here their times
- * are checked once a second. New files are checked together. If they are unusable, the last good
- * ones stay in use.
+ * are checked once a second. If a new file is unusable, its last good content
+ * stays in use.
  */
 import { statSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { type Clock, every, type Logger, type Timer } from "../io/index.ts";
 import { clientOptionsOf, type DialingTls, outgoingProblem } from "./client-material.ts";
 import { endsOf } from "./key-pair.ts";
+import { ReloadedFiles } from "./reloaded-files.ts";
 import { type TlsFiles, tlsFileNames } from "./tls-files.ts";
-import {
-  type Expiring,
-  readTlsMaterial,
-  type TlsContextOptions,
-  type TlsMaterial,
-} from "./tls-options.ts";
+import type { Expiring, TlsContextOptions, TlsMaterial } from "./tls-options.ts";
 import { TrustedConnections } from "./trusted-connections.ts";
 import { serverRevocationProblem, verifiedChain } from "./verified-chain.ts";
 
@@ -44,7 +40,7 @@ export class CertificateReload implements DialingTls {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #users = new Set<Apply>();
-  #material: TlsMaterial;
+  readonly #reloaded: ReloadedFiles;
   #stamp: string;
   #timer: Timer | null = null;
   #ends: ReadonlyMap<Expiring, number> = new Map();
@@ -57,20 +53,25 @@ export class CertificateReload implements DialingTls {
     this.#clock = clock;
     this.#logger = logger;
     this.#stamp = stampOf(files);
-    this.#material = readTlsMaterial(files);
+    this.#reloaded = new ReloadedFiles(files);
     this.trusted = new TrustedConnections(clock);
-    this.trusted.update(this.#material);
+    this.trusted.update(this.material);
     this.#warn();
   }
 
   /** Last usable files. */
   get material(): TlsMaterial {
-    return this.#material;
+    return this.#reloaded.material;
+  }
+
+  /** True while a file could not be reloaded. The member would not start with it. */
+  get hasUnusableFiles(): boolean {
+    return this.#reloaded.problems.size > 0;
   }
 
   /** True if the revocation list should have been replaced. Its entries still count, as in etcd. */
   get isListOverdue(): boolean {
-    const { revocations } = this.#material;
+    const { revocations } = this.material;
     return revocations !== null && revocations.nextUpdateMs < this.#clock.wallMs();
   }
 
@@ -94,12 +95,12 @@ export class CertificateReload implements DialingTls {
 
   clientOptions(): TlsContextOptions {
     if (this.#timer === null) this.check();
-    return clientOptionsOf(this.#material, this.files);
+    return clientOptionsOf(this.material, this.files);
   }
 
   /** Also closes an admitted connection later, if its certificate is revoked or loses its CA. */
   admitOutgoing(socket: TLSSocket): string | null {
-    const problem = outgoingProblem(socket, this.files, this.#material);
+    const problem = outgoingProblem(socket, this.files, this.material);
     if (problem !== null || this.files.keepsOpenConnections) return problem;
     const close = (message: string): void => {
       this.#logger.warn(message, { "remote-addr": `${socket.remoteAddress}:${socket.remotePort}` });
@@ -123,26 +124,27 @@ export class CertificateReload implements DialingTls {
     const stamp = stampOf(this.files);
     if (stamp === this.#stamp) return;
     this.#stamp = stamp;
-    try {
-      this.#material = readTlsMaterial(this.files);
-    } catch (error) {
+    const previous = this.material;
+    this.#reloaded.reload();
+    const { material, problems } = this.#reloaded;
+    const fields = { "cert-file": this.files.certFile };
+    for (const error of new Set(problems.values())) {
       this.#logger.error("failed to reload TLS certificates, keeping the previous ones", {
-        "cert-file": this.files.certFile,
-        error: error instanceof Error ? error.message : String(error),
+        ...fields,
+        error,
       });
-      this.trusted.update(null);
-      return;
     }
-    this.trusted.update(this.#material);
-    for (const apply of this.#users) apply(this.#material);
-    this.#logger.info("reloaded TLS certificates", { "cert-file": this.files.certFile });
+    this.trusted.update(problems.has("authorities") ? null : material);
+    if (material === previous) return;
+    for (const apply of this.#users) apply(material);
+    if (problems.size === 0) this.#logger.info("reloaded TLS certificates", fields);
     this.#warn();
   }
 
   #warn(): void {
-    for (const warning of this.#material.warnings) this.#logger.warn(warning);
+    for (const warning of this.material.warnings) this.#logger.warn(warning);
     this.#saidExpired.clear();
-    this.#ends = endsThatMatter(this.#material);
+    this.#ends = endsThatMatter(this.material);
     this.#warnOfExpiry();
   }
 

@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
 import * as http2 from "node:http2";
 import { makeAuthority } from "../../test/certificates.ts";
 import { envelope, rangeMessage, rawCall } from "../../test/grpc-fixture.ts";
@@ -63,6 +64,22 @@ test("a certificate that is revoked ends its open connections, and no others", a
   await until(() => alice.isClosed);
   expect(bob.isClosed).toBe(false);
   expect(ended.counts.with("certificate_revoked").value).toBe(1);
+});
+
+test("a revocation takes effect while a new certificate lacks its key", async () => {
+  const { authority, client } = servers;
+  const crlFile = directory.write("waiting.crl", await authority.revoke(["77"]));
+  const certFile = directory.write("waiting.crt", readFileSync(servers.files.certFile, "utf8"));
+  const files = { ...servers.files, certFile, trustedCaFile: servers.ca, crlFile };
+  const { port } = await servers.start(files);
+  const reload = new CertificateReload(files, new BunClock(), silentLogger);
+  const alice = await connect(port);
+  directory.write("waiting.crt", (await authority.issue("localhost")).cert);
+  directory.write("waiting.crl", await authority.revoke(["77", client.serialNumber]));
+  await until(() => alice.isClosed);
+  await connect(port, await authority.issue("bob"));
+  reload.check();
+  expect(reload.hasUnusableFiles).toBe(true);
 });
 
 test.each([

@@ -48,9 +48,17 @@ export interface TlsMaterial {
   readonly warnings: readonly string[];
 }
 
+/** Files that are replaced independently of each other. */
+export type TlsPart = "server" | "client" | "authorities" | "revocations";
+
+/** Runs the function that reads a part. It may return an earlier result instead. */
+export type PartReader = <Value>(part: TlsPart, read: () => Value) => Value;
+
+const readNow: PartReader = (_part, read) => read();
+
 /** Reads and checks everything, and tries it with the TLS library. Throws TlsConfigError. */
-export function readTlsMaterial(files: TlsFiles): TlsMaterial {
-  const material = readTlsFiles(files);
+export function readTlsMaterial(files: TlsFiles, readPart: PartReader = readNow): TlsMaterial {
+  const material = readTlsFiles(files, readPart);
   try {
     createSecureContext({ ...material.context });
   } catch (error) {
@@ -62,7 +70,7 @@ export function readTlsMaterial(files: TlsFiles): TlsMaterial {
 
 const VERSIONS: readonly string[] = ["TLS1.2", "TLS1.3"];
 
-export function readTlsFiles(files: TlsFiles): TlsMaterial {
+export function readTlsFiles(files: TlsFiles, readPart: PartReader = readNow): TlsMaterial {
   const minVersion = files.minVersion ?? "TLS1.2";
   const maxVersion = files.maxVersion || "TLS1.3";
   const unknown = [minVersion, maxVersion].find((version) => !VERSIONS.includes(version));
@@ -84,11 +92,15 @@ export function readTlsFiles(files: TlsFiles): TlsMaterial {
   if ("error" in list) throw new TlsConfigError(list.error);
   const http2 = files.side === "peer" ? null : http2CipherProblem(suites);
   if (http2 !== null) throw new TlsConfigError(http2);
-  const { cert, key, warning } = readKeyPair(files, "server");
-  const identity = readKeyPair(files, "client");
-  const trustedCa = files.trustedCaFile ? readAuthorities(files) : null;
+  const { cert, key, warning } = readPart("server", () => readKeyPair(files, "server"));
+  const identity = readPart("client", () => readKeyPair(files, "client"));
+  const trustedCa = files.trustedCaFile
+    ? readPart("authorities", () => readAuthorities(files))
+    : null;
   const requestCert = trustedCa !== null || files.clientCertAuth === true;
-  const revocations = files.crlFile ? readRevocationList(files) : null;
+  const revocations = files.crlFile
+    ? readPart("revocations", () => readRevocationList(files))
+    : null;
   const expiries = new Map<Expiring, number>([["certificate", Math.min(...endsOf(cert))]]);
   if (files.clientCertFile) expiries.set("client_certificate", Math.min(...endsOf(identity.cert)));
   // While authorities are being replaced, old ones may expire if new ones are trusted.

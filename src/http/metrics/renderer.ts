@@ -20,6 +20,7 @@ export interface MetricsOptions {
   readonly probes: ProbeCounters;
   /** TLS connections that were checked by an overdue revocation list. */
   readonly overdueListUses: Counter;
+  readonly hasUnusableTlsFiles: () => boolean;
   readonly certificateExpiries: () => readonly Expiry[];
   /** Connections that the listeners ended, by cause. */
   readonly endedConnections: Labelled<Counter>;
@@ -45,6 +46,13 @@ export function createMetricsRenderer(options: MetricsOptions): () => Iterable<s
     help: "TLS connections judged by a revocation list that is overdue for its next update.",
     labelNames: [],
     collect: () => [{ labels: [], value: options.overdueListUses.value }],
+  });
+  registry.add({
+    name: "cairn_tls_reload_failed",
+    kind: "gauge",
+    help: "1 while a TLS file on the disk is unusable, and its previous content stays in use.",
+    labelNames: [],
+    collect: () => [{ labels: [], value: Number(options.hasUnusableTlsFiles()) }],
   });
   registry.add({
     name: "cairn_tls_expiration_timestamp_seconds",

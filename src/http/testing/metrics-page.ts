@@ -103,6 +103,7 @@ export function testMetrics() {
     durations,
     probes,
     overdueListUses,
+    hasUnusableTlsFiles: () => false,
     certificateExpiries: () => [{ side: "client", of: "certificate", time: 1800000000 }],
     endedConnections: new EndedConnections().counts,
     tracedSpans: null,

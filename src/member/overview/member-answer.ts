@@ -51,6 +51,7 @@ const FORM = z.object({
     openFiles: z.number(),
     openFilesMax: z.number(),
     pendingEvents: z.number(),
+    hasUnusableTlsFiles: z._default(z.boolean(), false),
     expiries: z.array(z.object({ side: z.string(), of: z.string(), time: z.number() })),
     archive: z.nullable(
       z.object({

@@ -6,7 +6,7 @@ import { type ArchiveReport, SYNCS_MIN } from "../../doctor/index.ts";
 import { processSample } from "../../io/bun/index.ts";
 import type { EdgeParts } from "../edge-parts.ts";
 import { peerSamples } from "../peer-samples.ts";
-import { expiriesOf } from "../prepare-tls.ts";
+import { expiriesOf, hasUnusableTlsFiles } from "../prepare-tls.ts";
 import { managementOf } from "./management-of.ts";
 import type { MemberAnswer } from "./member-answer.ts";
 import { isCutOff } from "./member-status.ts";
@@ -63,6 +63,7 @@ export function ownAnswer(
       openFiles: openFiles ?? 0,
       openFilesMax: openFilesMax ?? Number.MAX_SAFE_INTEGER,
       pendingEvents: sample.pendingEvents,
+      hasUnusableTlsFiles: hasUnusableTlsFiles(certificates),
       expiries: expiriesOf(certificates),
       archive: archive && archiveReportOf(archive),
       management: managementOf({ member, config }),

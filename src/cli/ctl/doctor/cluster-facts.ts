@@ -154,6 +154,7 @@ export function reportOf(
     openFiles: number("process_open_fds"),
     openFilesMax: number("process_max_fds", Number.POSITIVE_INFINITY),
     pendingEvents: number("etcd_debugging_mvcc_pending_events_total"),
+    hasUnusableTlsFiles: number("cairn_tls_reload_failed") === 1,
     expiries: status.expiries,
     archive: {
       lagSeconds: number("cairn_archive_lag_seconds"),
