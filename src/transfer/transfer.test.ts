@@ -43,6 +43,12 @@ test("a plan writes nothing, and existing keys are only replaced on request", as
   expect(store.dump()).toEqual({ "b/1": "x", "b/2": "y", "b/\xff": "\0\xfe" });
 });
 
+test("the revision of a preview must not be in the future", async () => {
+  const store = new MemoryStore().put({ "a/1": "x" });
+  const plan = planTransfer(store, transfer("move", "a/", "b/"), { revision: 999 });
+  await expect(plan).rejects.toThrow("revision 999 is in the future");
+});
+
 test("a destination inside the source is rejected, but keys can move up", async () => {
   const store = new MemoryStore().put({ "a/b/1": "x", "a/c/c/1": "y", "d/": "z" });
   for (const [from, to, message] of [

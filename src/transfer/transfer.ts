@@ -115,7 +115,14 @@ export async function planTransfer(
 ): Promise<Plan> {
   checkOverlap(transfer);
   const report = emptyReport();
-  const revision = options.revision || (await currentRevision(store, transfer));
+  const current = await currentRevision(store, transfer);
+  const revision = options.revision || current;
+  // An empty file has no key through which the revision can be read, and writes nothing.
+  if (revision > current && current > 0) {
+    throw new TransferError(
+      `revision ${revision} is in the future: the cluster is at revision ${current}`,
+    );
+  }
   const pass = { store, transfer, revision, limits: new Limits() };
   for await (const steps of stepsOf(pass, () => {})) {
     options.signal?.throwIfAborted();

@@ -5,6 +5,7 @@ import {
   type Plan,
   planTransfer,
   type Result,
+  type Selection,
   type Transfer,
   TransferError,
 } from "../../../transfer/index.ts";
@@ -69,6 +70,11 @@ export function keyFormatOf(flags: FlagSet): KeyFormat {
   return flags.flag("hex") ? hexText : keyText;
 }
 
+export function noKeyMatches({ key, isPrefix }: Selection, flags: FlagSet): ExitError {
+  const hint = isPrefix ? "" : " (--prefix selects all keys that begin with it)";
+  return new ExitError(ExitCode.error, `no key matches ${keyFormatOf(flags)(key)}${hint}`);
+}
+
 export async function runTransfer(
   session: Session,
   flags: FlagSet,
@@ -82,10 +88,7 @@ export async function runTransfer(
     revision: flags.number("rev"),
     onProgress: ({ total }) => printProgress(`checked ${keyCountText(total)}`),
   });
-  if (plan.total === 0 && transfer.kind !== "import") {
-    const hint = transfer.from.isPrefix ? "" : " (--prefix selects all keys that begin with it)";
-    throw new ExitError(ExitCode.error, `no key matches ${format(transfer.from.key)}${hint}`);
-  }
+  if (plan.total === 0 && transfer.kind !== "import") throw noKeyMatches(transfer.from, flags);
   const isBlocked = plan.counts.existing > 0 && !flags.flag("skip-existing");
   if (!isJson) stdout.write(planText(plan, format));
   if (isBlocked || !flags.flag("yes")) {

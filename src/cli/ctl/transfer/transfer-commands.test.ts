@@ -113,6 +113,7 @@ for (const [kind, describe] of [
       expect(await ctl(`export --prefix e/ ${path} --at 2`)).toMatch(/^1 .*compacted/);
       expect(readFileSync(path, "utf8")).toBe(content);
       symlinkSync(path, `${path}.link`);
+      expect(await ctl(`export e/ ${path}`)).toMatch(/^1 .*no key matches/);
       await ctl(`export e/0 ${path}.link`);
       expect(readFileSync(path, "utf8")).toContain('"later"');
       expect(readdirSync(member.directory).filter((name) => name.endsWith(".part"))).toEqual([]);

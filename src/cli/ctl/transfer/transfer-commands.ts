@@ -26,6 +26,7 @@ import {
   interruptibly,
   isJsonFormat,
   keyFormatOf,
+  noKeyMatches,
   progressPrinter,
   runTransfer,
   withTransferSession,
@@ -158,6 +159,7 @@ export const exportCommand: Command<ControlContext> = {
           state.revision,
         )) {
           signal?.throwIfAborted();
+          if (count === 0) throw noKeyMatches(selection, flags);
           yield text;
           summary = `exported ${keyCountText(count)} as of revision ${revision}`;
           printProgress(`read ${keyCountText(count)}`);
