@@ -26,6 +26,7 @@ test("says what a start would do", async () => {
 
 test.each([
   ["hearbeat-interval: 1", "unknown key hearbeat-interval is ignored: did you mean heartbeat-"],
+  ["socket-options: {}\nsocket-options: {}", "socket-options is ignored, because it is repeated"],
   ["cert-file: a", "unknown key cert-file is ignored: set cert-file in the section client-"],
   ["discovery-config: { client: { end: a } }", "unknown key discovery-config.client.end is"],
   ["heartbeat-interval: 10000", "--election-timeout[1000ms] should be at least as 5 times"],

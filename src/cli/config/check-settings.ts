@@ -15,7 +15,7 @@ import {
 } from "../../member/settings/index.ts";
 import { readTlsMaterial, TlsConfigError } from "../../tls/index.ts";
 import { nearestName } from "../args/nearest-name.ts";
-import { UNKNOWN_KEY } from "../member/config-file.ts";
+import { REPEATED_KEY, UNKNOWN_KEY } from "../member/config-file.ts";
 import { parseArguments } from "../member/parse-arguments.ts";
 import type { Environment } from "../member/read-environment.ts";
 import { settingsOf } from "../member/settings-of.ts";
@@ -63,7 +63,7 @@ function refused({ message, fields }: ConfigProblem, notices: readonly Notice[])
 const UNKNOWN_VARIABLE = "unrecognized environment variable";
 
 function isHint({ message }: Notice): boolean {
-  return message !== UNKNOWN_KEY && message !== UNKNOWN_VARIABLE;
+  return ![UNKNOWN_KEY, REPEATED_KEY, UNKNOWN_VARIABLE].includes(message);
 }
 
 /** Unknown keys and variables, which are usually typing mistakes. */
@@ -72,6 +72,9 @@ function mistakesIn(notices: readonly Notice[]): string[] {
     if (message === UNKNOWN_KEY) {
       const { key = "", line, hint = didYouMean(key) } = fields;
       return [`unknown key ${key} is ignored${hint === "" ? "" : `: ${hint}`} (line ${line})`];
+    }
+    if (message === REPEATED_KEY) {
+      return [`${fields.key} is ignored, because it is repeated later (line ${fields.line})`];
     }
     if (message !== UNKNOWN_VARIABLE) return [];
     const [variable = ""] = (fields["environment-variable"] ?? "").split("=");

@@ -123,6 +123,8 @@ const LITERAL_LISTS: ReadonlySet<string> = new Set([
 ]);
 
 export const UNKNOWN_KEY = "unknown key of the configuration file is ignored";
+export const REPEATED_KEY =
+  "key of the configuration file is ignored, because it is repeated later";
 
 /** The decoder puts this in place of bytes that are not UTF-8. */
 const UNREADABLE = "\ufffd";
@@ -166,6 +168,9 @@ export function readConfigFile(path: string): GivenFlags | ConfigProblem {
   const settings = document.value ?? {};
   if (typeof settings !== "object" || Array.isArray(settings)) {
     return wrongType(`${kindOf(settings)} into Go value of type embed.configYAML`);
+  }
+  for (const { key, line } of document.repeatedKeys()) {
+    warnOf(given, REPEATED_KEY, { key, line: String(line) });
   }
   return readKeys(given, document, settings as Record<string, unknown>) ?? given;
 }

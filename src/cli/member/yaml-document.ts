@@ -39,6 +39,19 @@ export class YamlDocument {
     return line;
   }
 
+  /** Returns the keys that are ignored because a later key in the same mapping has their name. */
+  repeatedKeys(node: unknown = this.#root, path: string = ""): { key: string; line: number }[] {
+    if (!isMap(node)) return [];
+    return node.items.flatMap((pair) => {
+      // Several merge keys all take effect.
+      if (!isScalar(pair.key) || typeof pair.key.value !== "string") return [];
+      const key = path + pair.key.value;
+      if (pairOf(node, pair.key.value) === pair)
+        return this.repeatedKeys(pair.value ?? null, `${key}.`);
+      return [{ key, line: this.#lineAt(pair.key.range?.[0] ?? 0) }];
+    });
+  }
+
   #lineAt(offset: number): number {
     return this.#lines.linePos(offset).line;
   }
