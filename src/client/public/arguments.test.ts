@@ -199,3 +199,12 @@ test.each([
   expect(error.message).toContain("kv.if(lock.fence");
   expect(seen).toEqual([]);
 });
+
+test("a write of the client itself in a branch is rejected, because it would ignore the conditions", async () => {
+  let write: Promise<unknown>;
+  await kv.if(always, () => {
+    write = kv.put("a", "b").catch((error) => error);
+    return [];
+  });
+  expect(await write).toBeInstanceOf(TypeError);
+});

@@ -170,6 +170,17 @@ export function idOf(lease: Lease | string | undefined): bigint {
   return leaseId(typeof lease === "string" ? lease : lease.id);
 }
 
+/** Number of branch functions that are running. They are synchronous. */
+let branchDepth = 0;
+
+/** Rejects a write of the client itself within a branch, which would ignore the conditions. */
+export function checkOutsideBranch(method: string): void {
+  if (branchDepth === 0) return;
+  throw new TypeError(
+    `kv.${method} in a branch of kv.if would ignore the conditions: use t.put or t.delete`,
+  );
+}
+
 type MakeBranch = (operations: Operations) => Branch;
 
 /** Runs the functions of both branches, and rejects writes that they create but do not return. */
@@ -178,7 +189,12 @@ export function branchesOf(scope: Scope, then: MakeBranch, otherwise?: MakeBranc
   const operations = new Operations(scope, unused);
   const branches = [then, otherwise ?? (() => [])].map((make) => {
     callback(make, "a branch of kv.if");
-    return make(operations) ?? [];
+    branchDepth++;
+    try {
+      return make(operations) ?? [];
+    } finally {
+      branchDepth--;
+    }
   });
   for (const operation of branches.flatMap(operationsOf)) {
     if (typeof operation?.resultOf !== "function") {

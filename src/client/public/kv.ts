@@ -16,6 +16,7 @@ import {
   branchesOf,
   type Comparison,
   type Condition,
+  checkOutsideBranch,
   compareRevision,
   comparesOf,
   compareValue,
@@ -132,6 +133,7 @@ export class Kv {
    * await kv.put("sessions/7", "ann", { ttl: "30m" });
    */
   async put(key: Key, value: Value, options?: PutOptions): Promise<PutResult> {
+    checkOutsideBranch("put");
     options = checkOptions("put", options, PUT_RULES);
     const { ifRevision, ttl, returnOld: prev_kv = false } = options;
     if (ttl !== undefined && options.lease !== undefined) {
@@ -162,6 +164,7 @@ export class Kv {
    * await kv.delete("greeting");
    */
   async delete(key: Key, options?: DeleteOptions): Promise<boolean> {
+    checkOutsideBranch("delete");
     options = checkOptions("delete", options, DELETE_RULES);
     const bytes = this.#scope.keyOf(key);
     const request = { key: bytes };
@@ -182,6 +185,7 @@ export class Kv {
    * await kv.deleteAll("sessions/");
    */
   async deleteAll(prefix: Key, options?: CallOptions): Promise<number> {
+    checkOutsideBranch("deleteAll");
     options = checkOptions("deleteAll", options, CALL_RULES);
     const range = this.#scope.rangeOf(prefix);
     return (await this.#scope.calls.deleteRange(range, this.#scope.optionsOf(options))).deleted;

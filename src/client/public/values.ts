@@ -27,12 +27,12 @@ interface JsonValue {
 }
 
 /**
- * Milliseconds, or a text such as `"500ms"`, `"10s"`, `"5m"` or `"1h"`.
+ * Milliseconds, or a text such as `"500ms"`, `"10s"`, `"5m"`, `"1h"` or `"7d"`.
  *
  * @example
  * await kv.lease("10s");
  */
-export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
+export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
 /** Encodes text as UTF-8. Half a surrogate pair would become U+FFFD, so that different keys would collide. */
 export function encodeText(text: string): Uint8Array {
@@ -126,10 +126,16 @@ export function keyBytesOf(key: Key): Uint8Array {
   return bytes;
 }
 
-const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const UNITS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
 
 export function millisecondsOf(duration: Duration): number {
-  const parts = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(String(duration));
+  const parts = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(duration));
   const ms = parts === null ? Number(duration) : Number(parts[1]) * UNITS[parts[2]!]!;
   if (parts === null && !["number", "bigint"].includes(typeof duration)) invalid(duration);
   if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) invalid(duration);
