@@ -172,6 +172,11 @@ export const exceptions: readonly Exception[] = [
     reason: "the fake timers of test frameworks replace the global functions",
   },
   {
+    path: /^src\/tls\/reloaded-files\.ts$/,
+    imports: /^node:util$/,
+    reason: "it compares the contents of files with the previous ones",
+  },
+  {
     path: /^src\/embed\//,
     imports: /^node:/,
     reason: "a program's side of its members: processes, ports and folders, in Node, Bun and Deno",
