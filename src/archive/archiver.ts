@@ -3,7 +3,7 @@
  * only check how far the archive is, and keep the log after that. For a single member, the archiver
  * also decides when it may acknowledge writes and serve reads.
  */
-import { Backoff, type Timer } from "../io/index.ts";
+import { Backoff, DiskError, type Timer } from "../io/index.ts";
 import { isArchiveError } from "./archive-problem.ts";
 import type { Acquired, Instance } from "./begin-epoch.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
@@ -55,6 +55,8 @@ export interface ArchiverOptions extends ProverParts {
   readonly onProgress: () => void;
   /** Must store the epoch durably before it returns. */
   readonly onEpoch: (epoch: Epoch) => void;
+  /** Called when the member's own disk has failed. The member must stop. */
+  readonly onDiskFailure: (error: DiskError) => void;
   /** Called once when another instance took this cluster over. The member must stop serving. */
   readonly onTakenOver: (error: TakenOver) => void;
 }
@@ -455,6 +457,11 @@ export class Archiver {
   /** Returns true for an error that a retry may overcome. Handles a takeover, and rethrows bugs. */
   #contain(error: unknown): error is Error {
     if (isArchiveError(error)) return true;
+    if (error instanceof DiskError) {
+      this.#finish();
+      this.#options.onDiskFailure(error);
+      return false;
+    }
     if (!(error instanceof TakenOver)) throw error;
     // The successor of a clean stop is no surprise.
     if (this.#isOver || this.#isSealed) return false;

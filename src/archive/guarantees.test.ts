@@ -1,6 +1,6 @@
 // The guarantees of the manual, each with the smallest history that would break it.
 import { beforeEach, expect, test } from "bun:test";
-import { ObjectStoreError } from "../io/index.ts";
+import { DiskError, ObjectStoreError } from "../io/index.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { beginEpoch } from "./begin-epoch.ts";
 import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
@@ -407,4 +407,17 @@ test("an archive that may not be listed does not count as restorable", async () 
   fixture.store.list = () => Promise.reject(new ObjectStoreError("403 AccessDenied"));
   await log.advance(310_000);
   expect(member.archiver.isRestorable()).toBe(false);
+});
+
+test("a failed write of the epoch is reported as a disk failure", async () => {
+  const failures: Error[] = [];
+  const member = new ArchivingMember(log, null, {
+    onEpoch: () => {
+      throw new DiskError("write", "archive.json", "EIO", "input/output error");
+    },
+    onDiskFailure: (error) => failures.push(error),
+  });
+  member.isLeading = true;
+  await writeEvery(2000, 2, member);
+  expect(failures).toHaveLength(1);
 });

@@ -14,7 +14,12 @@ const STOP_MS = 7000;
 const CHECKPOINT_MS = 1000;
 
 type Derived =
-  keyof ArchivedStart | "keepsNeedingArchive" | "onProgress" | "onEpoch" | "onTakenOver";
+  | keyof ArchivedStart
+  | "keepsNeedingArchive"
+  | "onProgress"
+  | "onEpoch"
+  | "onDiskFailure"
+  | "onTakenOver";
 
 export interface AttachOptions extends Omit<ArchiverOptions, Derived> {
   readonly feed: StateFeed;
@@ -22,8 +27,8 @@ export interface AttachOptions extends Omit<ArchiverOptions, Derived> {
   readonly disk: Disk;
   readonly memberDirectory: string;
   readonly isInMemory: boolean;
-  /** Ends the process of an instance that was replaced. */
-  readonly exit: (error: TakenOver) => void;
+  /** Ends the process of an instance that was replaced, or whose disk has failed. */
+  readonly exit: (error: Error) => void;
 }
 
 export interface AttachedArchiver {
@@ -63,6 +68,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
     onEpoch: (epoch) =>
       save(epoch, epoch.pendingToken === undefined ? keepsNeedingArchive : needsArchive),
+    onDiskFailure: options.exit,
     onTakenOver: (error) => {
       stepDown(options, error);
       if (options.isInMemory && !error.mayRestart) replaced.resolve();

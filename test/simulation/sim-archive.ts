@@ -95,7 +95,7 @@ export class SimArchive {
       restoreCopy: () => Promise.reject(new Error("there is no other process")),
       exit: (error) =>
         life.soon(() => {
-          throw new ProcessExit(`replaced: ${error.message}`);
+          throw new ProcessExit(`${error.name}: ${error.message}`);
         }),
     });
     void begin();

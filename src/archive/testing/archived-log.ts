@@ -129,6 +129,9 @@ export class ArchivingMember implements LogSource {
       onEpoch: (saved) => {
         this.epoch = saved;
       },
+      onDiskFailure: (error) => {
+        throw error;
+      },
       onTakenOver: (error) => {
         this.takenOver = error;
       },
