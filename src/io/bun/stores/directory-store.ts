@@ -14,6 +14,7 @@ import { dirname, join, resolve } from "node:path";
 import { type ObjectStore, ObjectStoreError, type StoredObject } from "../../object-store.ts";
 import { directoriesBetween } from "../bun-disk.ts";
 import { platformFiles, syncFile } from "../platform/own-platform.ts";
+import { MountWatch } from "./mount-watch.ts";
 
 /** Names of unfinished files, which a listing leaves out. */
 const UNFINISHED = /\.unfinished-[0-9a-f-]+$/;
@@ -25,11 +26,13 @@ export class DirectoryStore implements ObjectStore {
   readonly url: string;
   readonly isLocal = true;
   readonly #directory: string;
+  readonly #mount: MountWatch;
   /** Settles when the directories that earlier writes created are durable. */
   #lastMkdir: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string) {
     this.#directory = directory;
+    this.#mount = new MountWatch(directory);
     this.url = `file://${directory}`;
   }
 
@@ -128,7 +131,11 @@ export class DirectoryStore implements ObjectStore {
 
   async #call<Result>(what: string, name: string, run: () => Promise<Result>): Promise<Result> {
     try {
-      return await run();
+      // Nothing may be written to a bare mount point, and nothing that was read there may count.
+      await this.#mount.check();
+      const result = await run();
+      await this.#mount.check();
+      return result;
     } catch (error) {
       const code = codeOf(error) ?? "";
       const message = `${what} ${this.url}/${name}: ${(error as Error).message}`;
