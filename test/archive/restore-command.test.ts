@@ -65,6 +65,22 @@ test("--to-snapshot prints the bump that snapshot restore needs, and warns of un
   expect(readdirSync(`${place}/data`)).toEqual(["member"]);
 });
 
+test("several members get the same new cluster id, which their old disks do not have", async () => {
+  const urls = { a: "http://127.0.0.1:1", b: "http://127.0.0.1:2" };
+  const flagsOf = (name: string) => [
+    `--data-dir=${newDirectory()}`,
+    `--name=${name}`,
+    `--initial-advertise-peer-urls=${urls[name]}`,
+    `--initial-cluster=a=${urls.a},b=${urls.b}`,
+  ];
+  const idOf = ({ text }) => /"cluster-id": "(\w+)"/.exec(text)![1];
+  const snapshot = `${newDirectory()}/s.db`;
+  await restore(`--to-snapshot=${snapshot}`);
+  const old = idOf(await run("util", "snapshot", "restore", snapshot, ...flagsOf("a")));
+  const [a, b] = [idOf(await restore(...flagsOf("a"))), idOf(await restore(...flagsOf("b")))];
+  expect([a === b, a === old]).toEqual([true, false]);
+});
+
 test("a bump that repeats revisions causes a warning", async () => {
   const { text } = await restore(
     `--data-dir=${newDirectory()}`,

@@ -32,6 +32,8 @@ const EXPECTED_ERRORS = [
 export interface NewMember {
   readonly name: string;
   readonly cluster: InitialCluster;
+  /** Returns the same members with the ids of another token. */
+  readonly withToken: (token: string) => InitialCluster;
   readonly dataDirectory: string;
   readonly paths: MemberPaths;
 }
@@ -41,11 +43,13 @@ export async function newMemberOf(context: UtilityContext, flags: FlagSet): Prom
   const name = flags.text("name");
   const byName = await initialCluster(flags, name);
   const token = flags.text("initial-cluster-token");
-  const cluster = initialClusterOf(byName, token, context.newDigest);
+  const withToken = (each: string): InitialCluster =>
+    initialClusterOf(byName, each, context.newDigest);
   const dataDirectory = withoutEndSlash(flags.text("data-dir")) || `${name}.etcd`;
   const walDirectory = withoutEndSlash(flags.text("wal-dir"));
   refuseExisting(context, dataDirectory, walDirectory);
-  return { name, cluster, dataDirectory, paths: memberPaths(dataDirectory, walDirectory) };
+  const paths = memberPaths(dataDirectory, walDirectory);
+  return { name, cluster: withToken(token), withToken, dataDirectory, paths };
 }
 
 /** Logs to stderr as etcdutl does. */
@@ -58,12 +62,13 @@ export function restoreLogOf(context: UtilityContext): RestoreLog {
 
 /**
  * Creates the member's files, or none of them. `writeDatabase` fills the given file and returns the amount
- * by which its revision is raised. Throws ExitError.
+ * by which its revision is raised. `clusterOf` is called after that. Throws ExitError.
  */
 export function createMember(
   context: UtilityContext,
   member: NewMember,
   writeDatabase: (path: string) => Promise<number>,
+  clusterOf: () => InitialCluster = () => member.cluster,
 ): Promise<void> {
   const { disk, clock } = context;
   const { dataDirectory, paths } = member;
@@ -82,7 +87,8 @@ export function createMember(
     output.add(paths.memberDirectory, paths.walDirectory, `${paths.walDirectory}.tmp`);
     output.makeDirectory(parentDirectory(paths.walDirectory));
     const placeDatabase = (): void => disk.rename(path, paths.databasePath);
-    restoreMember({ ...member, disk, log: restoreLogOf(context), revisionBump, placeDatabase });
+    const log = restoreLogOf(context);
+    restoreMember({ ...member, cluster: clusterOf(), disk, log, revisionBump, placeDatabase });
   });
 }
 

@@ -1,6 +1,7 @@
 /** Runs `restore`: database of the moment first, then a snapshot or a member around it. */
 import {
   type ArchiveProblem,
+  clusterOf,
   indexPathOf,
   type Moment,
   newestRevision,
@@ -10,13 +11,20 @@ import {
   type TimelineSurvey,
 } from "../../../archive/index.ts";
 import { parentDirectory } from "../../../base/directory-path.ts";
+import type { InitialCluster } from "../../../cluster/index.ts";
 import type { OpenedArchive } from "../../../member/archive/index.ts";
 import { warnOfUnusedEndpoint } from "../../archive/access-flags.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { momentOf } from "./moment-of.ts";
-import { createMember, newMemberOf, restoreLogOf, writeRestored } from "./new-member.ts";
+import {
+  createMember,
+  type NewMember,
+  newMemberOf,
+  restoreLogOf,
+  writeRestored,
+} from "./new-member.ts";
 import { MEMBER_FLAG_NAMES } from "./restore-command.ts";
 import { handleSignals } from "./unfinished-output.ts";
 
@@ -94,10 +102,35 @@ async function restoreToMember(
   source: Source,
 ): Promise<void> {
   const member = await newMemberOf(context, flags);
-  await createMember(context, member, async (path) =>
-    bumpOf(context, flags, await restoreTo(context, source, path)),
+  let restored: RestoredWithSurveys;
+  const writeDatabase = async (path: string): Promise<number> => {
+    restored = await restoreTo(context, source, path);
+    return bumpOf(context, flags, restored);
+  };
+  await createMember(context, member, writeDatabase, () =>
+    restoredCluster(flags, member, restored),
   );
   restoreLogOf(context)("restored the member", [["data-dir", member.dataDirectory]]);
+}
+
+/**
+ * Several members get ids of their own, or a member that starts on its old disk would join them with another history.
+ * The ids depend only on the restored state, so they are the same on every machine. A single member keeps its id, by
+ * which it finds its timeline if it loses its disk.
+ */
+function restoredCluster(
+  flags: FlagSet,
+  { cluster, withToken }: NewMember,
+  { timeline, mark, surveys }: RestoredWithSurveys,
+): InitialCluster {
+  // A later timeline may be that of the first of these members.
+  const begunMs = surveys.find((survey) => survey.timeline === timeline)?.begunMs ?? 0;
+  const isUsed = surveys.some(
+    (survey) => survey.begunMs <= begunMs && clusterOf(survey.timeline) === cluster.clusterId,
+  );
+  const isNewToken = flags.changed("initial-cluster-token") && !isUsed;
+  if (cluster.members.length === 1 || isNewToken) return cluster;
+  return withToken(`${flags.text("initial-cluster-token")}/${timeline}/${mark.index}`);
 }
 
 /** Returns a bump that raises `revision` above every revision that clients of these timelines have seen. */
