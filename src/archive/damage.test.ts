@@ -1,11 +1,13 @@
 // Objects are gone or damaged. Whatever the others still hold must come back.
 import { beforeEach, expect, test } from "bun:test";
+import { concatBytes } from "../base/bytes.ts";
 import { BaseWriter } from "./base-writer.ts";
+import { mergedName } from "./names.ts";
 import { Pruner } from "./pruning.ts";
 import { surveyTimeline } from "./survey.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivingMember } from "./testing/archived-log.ts";
-import { endOfTimeline } from "./timeline-end.ts";
+import { appendObject, endOfTimeline } from "./timeline-end.ts";
 
 let fixture: ArchiveFixture;
 let member: ArchivingMember;
@@ -102,4 +104,21 @@ test("the database alone is a moment, whatever happened to the log after it", as
   const { logs } = await log.files.listing(timeline);
   for (const { name } of logs) store.objects.set(name, new Uint8Array(100));
   expect((await fixture.restore({ kind: "entry", index: 5 })).index).toBe(5);
+});
+
+test("a log object that contradicts a merged one is reported", async () => {
+  const { store, log } = fixture;
+  const previous = await endOfTimeline(log.files, timeline);
+  const append = async (instance: string) => {
+    const next = { ...previous, instance, entries: [], marks: [] };
+    return (await appendObject(log.files, previous, next))!.file;
+  };
+  const { name, last } = await append("original");
+  const before = (await log.files.listing(timeline)).logs.at(-2)!;
+  const both = concatBytes([before.name, name].map((each) => store.objects.get(each)!));
+  await store.create(mergedName(timeline, last - 1, last), both);
+  await fixture.archived();
+  store.objects.delete(name);
+  await append("replica");
+  await expect(fixture.archived()).rejects.toThrow("contradicts the log");
 });

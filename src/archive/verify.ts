@@ -1,4 +1,5 @@
 /** Reads every object of an archive and names what is damaged or missing. */
+import { crc32 } from "../base/crc32.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import type { StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
@@ -43,6 +44,8 @@ class Verification {
   readonly #problems = new Set<string>();
   /** Names of the parts and log files that were looked at. */
   readonly #seen = new Set<string>();
+  /** Checksums of the log objects that a restore uses, by their numbers. */
+  readonly #checksums = new Map<number, number>();
 
   constructor(archive: ArchiveFiles, timeline: string, onBytes: (bytes: number) => void) {
     this.#archive = archive;
@@ -120,6 +123,7 @@ class Verification {
         throw new ArchiveProblem(`log object ${number} does not continue the one before it`);
       }
       previousIndex = last.index;
+      this.#checksums.set(number, crc32(object.digest));
       this.#onBytes(entries.reduce((sum, { data }) => sum + data.length, 0));
     }
     // After damage, all of them are looked at one by one.
@@ -127,16 +131,25 @@ class Verification {
   }
 
   /** Checks objects that are merged already, or left over. They may be removed at any time. */
-  async #verifyOthers(files: readonly StoredObject[], wanted: number): Promise<void> {
+  async #verifyOthers(
+    files: readonly (StoredObject & { readonly first?: number })[],
+    wanted: number,
+  ): Promise<void> {
     const { store, tools } = this.#archive;
-    for (const { name } of files) {
+    for (const { name, first = Number.NaN } of files) {
       if (this.#seen.has(name)) continue;
       await this.#collect(async () => {
         const bytes = await store.read(name);
         if (bytes === null) return;
-        for await (const { kind } of openObjects(tools, name, bytes)) {
+        let number = first;
+        for await (const { kind, digest } of openObjects(tools, name, bytes)) {
           if (kind !== wanted)
             throw new ArchiveProblem(`${name} is damaged: it holds something else`);
+          const used = this.#checksums.get(number++);
+          if (used === undefined || used === crc32(digest)) continue;
+          throw new ArchiveProblem(
+            `${name} contradicts the log that a restore uses; another archive may have been copied over this one`,
+          );
         }
       });
     }
