@@ -62,7 +62,7 @@ const actions: Record<string, () => Promise<void>> = {
   sleep: async () => {
     await Promise.all(cluster.members.map((member) => member.terminate()));
     for (const member of cluster.members) member.wipe();
-    cluster.start(...cluster.founders, ...voters());
+    cluster.start(...new Set([...cluster.founders, ...voters()]));
   },
 };
 
