@@ -139,10 +139,11 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
       "--archive-sync is for a single member: with several, only this member waits for the archive, while it leads",
     );
   }
-  // One member cannot take over a cluster of several.
+  // One member cannot take over a cluster of several. A self-managed one grows faster than its database is written.
+  const isUnreadable = appliedIndex === Number.POSITIVE_INFINITY;
   const mayHavePeers =
     options.isSelfManaged === true &&
-    (memberCount === 0 || hasMembershipChange(options, appliedIndex));
+    (memberCount === 0 || isUnreadable || hasMembershipChange(options, appliedIndex));
   if (memberCount > 1 || mayHavePeers)
     return { ...asBefore, needsArchive: instance.isSynced, hasPeers: true };
   const end = await awaitArchive(start, findOwnEnd(archive, own));

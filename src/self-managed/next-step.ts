@@ -28,7 +28,7 @@ export interface Observation {
   /** Whether this member has set the data of a cluster aside. */
   readonly isFormer: boolean;
   readonly peers: Surveyed;
-  /** Must be read before `peers`, and after `recorded` was written. Null if it was not read. */
+  /** Must be read before `peers`, and if it is empty, after `recorded` was written. Null if it was not read. */
   readonly archive: ArchiveState | null;
   readonly mayWakeAfterCrash: boolean;
 }

@@ -18,7 +18,7 @@ import { foundersOf, identityOf, type PeerFinder, survey } from "./survey.ts";
 
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 500;
-const WAKE_RETRY_MS = 5000;
+const ARCHIVE_RETRY_MS = 5000;
 
 /** Options for the start of the member: its first log, or the state that it has restored. */
 export type Entered = Pick<MemberOptions, "agreedStart" | "takeEarlier">;
@@ -43,6 +43,8 @@ export class Entrance {
   readonly #files: MemberFiles;
   readonly #isFormer: boolean;
   #newcomer: Newcomer;
+  #archive: ArchiveState = { kind: "empty" };
+  #inspectedMs = 0;
   /** What this member is doing or waiting for. */
   activity = "looking for its peers";
 
@@ -68,8 +70,7 @@ export class Entrance {
     for (;;) {
       const { id, founders: recorded } = this.#newcomer;
       const self = identityOf(id, options);
-      let archive: ArchiveState | null = waker === null ? { kind: "empty" } : null;
-      if (waker !== null && needsArchive) archive = await waker.inspect(self);
+      const archive = needsArchive || waker === null ? await this.#inspectArchive(self) : null;
       const peers = await survey(finder, founders, { caller: self, isApplying: true });
       needsArchive = [...peers.values()].every(({ kind }) => kind === "empty") && !this.#isFormer;
       const isFormer = this.#isFormer;
@@ -100,7 +101,7 @@ export class Entrance {
           const woken = await waker!.wake(self);
           if (typeof woken !== "string") return woken;
           this.#report(`failed to restore the cluster, and will retry: ${woken}`);
-          await pause(options.clock, WAKE_RETRY_MS);
+          await pause(options.clock, ARCHIVE_RETRY_MS);
           break;
         }
         case "wait":
@@ -108,6 +109,18 @@ export class Entrance {
           await pause(options.clock, backoff.nextMs(PAUSE_MS_MAX));
       }
     }
+  }
+
+  /** Members may wait for hours, so a result is reused for a while, unless it would allow a founding. */
+  async #inspectArchive(self: Identity): Promise<ArchiveState> {
+    const { waker, options } = this.#parts;
+    if (waker === null) return { kind: "empty" };
+    const nowMs = options.clock.monotonicMs();
+    if (this.#archive.kind === "empty" || nowMs - this.#inspectedMs >= ARCHIVE_RETRY_MS) {
+      this.#inspectedMs = nowMs;
+      this.#archive = await waker.inspect(self);
+    }
+    return this.#archive;
   }
 
   /** A founder that is late begins with the founding log, so that it can campaign, too. */

@@ -1,4 +1,5 @@
 /** Deploys a cluster, acts on it while clients write, and checks after each action that it settles. */
+import { promoteTimeline } from "../../../src/archive/index.ts";
 import { RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
 import { CLUSTER_SIZE } from "../../../src/cluster/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
@@ -28,7 +29,7 @@ export class Operator {
   #thinkMs = 600;
   /** Whether the operator has accepted the loss of writes since the last check. */
   #mayLoseWrites = false;
-  /** A recovered cluster writes a timeline that an operator would have to promote before it sleeps. */
+  /** A recovered cluster writes a timeline that an operator has to promote. */
   #wasRecovered = false;
 
   constructor(stage: Stage, profile: Profile) {
@@ -65,7 +66,10 @@ export class Operator {
     if (this.#size === 5 && this.#site.profile.dns === "exact") {
       actions.push(["loss of three disks", async () => this.#loseThreeDisks()]);
     }
-    if (this.#site.bucket !== null && !this.#wasRecovered) {
+    if (this.#site.bucket !== null && this.#wasRecovered) {
+      return [["sleep after a recovery", () => this.#sleepAfterRecovery()]];
+    }
+    if (this.#site.bucket !== null) {
       actions.push(["clean sleep", () => this.#sleep(true)]);
       actions.push(["sleep with faults", () => this.#sleep(false)]);
       actions.push(["restart and crash", () => this.#restartAndCrash()]);
@@ -187,6 +191,20 @@ export class Operator {
     }
     await stopped;
     await this.#wake(isCalm);
+  }
+
+  /** The operator has forgotten the promotion. The members must not continue the timeline before the recovery. */
+  async #sleepAfterRecovery(): Promise<void> {
+    const site = this.#site;
+    const { files } = site.bucket!;
+    await this.#stage.sleep(5000);
+    await this.#stopAll();
+    for (const machine of site.machines) site.swapDisk(machine, null);
+    this.#deploy();
+    this.#wasRecovered = false;
+    if (await this.#until(() => site.serving().length > 0, 12_000)) return;
+    const instance = { id: "operator", host: "operator", isSynced: false };
+    await promoteTimeline(files, instance, (await files.timelines()).at(-1)!);
   }
 
   /** The records of the first stop must not vouch for the writes after it. */
