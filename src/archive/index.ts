@@ -41,7 +41,7 @@ export {
 export { rollBack } from "./rollback.ts";
 export {
   epochToWake,
-  findWake,
+  findLaterWake,
   hasToken,
   newStopName,
   readStops,

@@ -3,14 +3,21 @@ import { EMPTY_BYTES } from "../base/bytes.ts";
 import { encodeCbor } from "../base/cbor.ts";
 import type { StopRecord } from "../self-managed/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
+import { gapAncestry, readCurrent } from "./current-timeline.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
+import { timelineOf } from "./find-moment.ts";
 import type { Takeover } from "./log-object.ts";
 import { decode } from "./manifests.ts";
 import { stopsOf, tokenName } from "./names.ts";
-import { type Position, readNextObject } from "./timeline-end.ts";
+import { findEnd, type Position, readNextObject } from "./timeline-end.ts";
 
 const WITHDRAWN = ".withdrawn";
 const WAKE_TOKEN = /^wake (\d+) (\d+)$/;
+
+export interface Wake {
+  readonly memberId: bigint;
+  readonly takeover: Takeover;
+}
 
 /** Records that a cluster has the token with this digest. */
 export async function recordToken(
@@ -55,7 +62,10 @@ export async function withdrawStop({ store }: ArchiveFiles, name: string): Promi
   await store.create(`${name}${WITHDRAWN}`, EMPTY_BYTES);
 }
 
-/** Returns the records of an epoch that were not withdrawn. */
+/**
+ * Returns the records of an epoch that were not withdrawn. A leader may begin a timeline after a gap while the
+ * cluster stops, so the epoch includes its part before that gap.
+ */
 export async function readStops(
   archive: ArchiveFiles,
   timeline: string,
@@ -65,7 +75,10 @@ export async function readStops(
   const valid = names.filter(
     (name) => !name.endsWith(WITHDRAWN) && !names.includes(name + WITHDRAWN),
   );
-  return Promise.all(valid.map((name) => readStop(archive, name)));
+  const records = await Promise.all(valid.map((name) => readStop(archive, name)));
+  const begun = epoch === 0 ? await timelineOf(archive, timeline) : null;
+  if (begun?.origin !== "gap" || begun.parent >= timeline) return records;
+  return [...records, ...(await readStops(archive, begun.parent, begun.parentEpoch))];
 }
 
 async function readStop(archive: ArchiveFiles, name: string): Promise<StopRecord> {
@@ -112,7 +125,7 @@ export async function findWake(
   archive: ArchiveFiles,
   end: Position,
   epoch: number,
-): Promise<{ readonly memberId: bigint; readonly takeover: Takeover } | null> {
+): Promise<Wake | null> {
   if (end.epoch <= epoch) return null;
   const { takeovers } = await archive.listing(end.timeline, "takeover");
   for (const number of new Set([end.epoch, ...[...takeovers].sort((one, other) => other - one)])) {
@@ -121,6 +134,22 @@ export async function findWake(
       (await readNextObject(archive, { ...end, number: number - 1 })) ?? {};
     const waker = WAKE_TOKEN.exec(takeover?.token ?? "")?.[1];
     if (waker !== undefined) return { memberId: BigInt(waker), takeover: takeover! };
+  }
+  return null;
+}
+
+/** Like `findWake`, but also searches the timelines that continue this one after gaps. */
+export async function findLaterWake(
+  archive: ArchiveFiles,
+  timeline: string,
+  epoch: number,
+): Promise<Wake | null> {
+  const ancestry = await gapAncestry(archive, (await readCurrent(archive))?.timeline || timeline);
+  const later = ancestry.slice(0, Math.max(0, ancestry.indexOf(timeline)));
+  for (const name of [...later, timeline]) {
+    const end = await findEnd(archive, name);
+    const wake = end && (await findWake(archive, end, name === timeline ? epoch : 0));
+    if (wake !== null) return wake;
   }
   return null;
 }

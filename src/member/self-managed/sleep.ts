@@ -5,8 +5,7 @@
 import * as z from "zod/mini";
 import {
   type ArchiveFiles,
-  findEnd,
-  findWake,
+  findLaterWake,
   isArchiveError,
   newStopName,
   recordToken,
@@ -120,8 +119,7 @@ export async function resumeAfterStop(
   logger.info("withdrawing the record of the last stop; the archive must be reachable for that");
   await withdrawStop(archive, stored.record);
   const own = readEpoch(disk, memberDirectory);
-  const end = own && (await findEnd(archive, own.timeline));
-  const wake = end && (await findWake(archive, end, own!.epoch));
+  const wake = own && (await findLaterWake(archive, own.timeline, own.epoch));
   if (wake !== null) throw new ReplacedMember(new TakenOver(wake.takeover).message);
   removeFile(disk, memberDirectory, FILE);
 }

@@ -7,7 +7,7 @@ import * as z from "zod/mini";
 import { encodeSettingSetRequest } from "../../api/index.ts";
 import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
 import { CLUSTER_SIZE, hexId, type Membership } from "../../cluster/index.ts";
-import type { Timer } from "../../io/index.ts";
+import { pause, type Timer } from "../../io/index.ts";
 import { ENTRY_MEMBERSHIP } from "../../raft/index.ts";
 import {
   type Change,
@@ -35,6 +35,9 @@ const APPLICATION_MS = 3000;
 const APPLICANTS_MAX = 64;
 /** Maximum number of committed entries that a learner may lack when it is promoted. */
 const LAG_ENTRIES_MAX = 1000;
+/** Election timeouts for which a member that stops with its cluster waits for a leader. */
+const STOP_ELECTIONS = 3;
+const STOP_POLL_MS = 10;
 const READ_BYTES = 1 << 20;
 
 export interface ClusterManagerParts extends HandOverParts {
@@ -98,24 +101,38 @@ export class ClusterManager {
   }
 
   /**
-   * Returns whether the voters that keep running are fewer than a quorum. Each member calls `stop` before
+   * Returns whether this member leads, or fewer than a quorum keep running. Each member calls `stop` before
    * it checks, so if all of them stop, at least a quorum of them gets true.
    */
-  isLastStop(): Promise<boolean> {
-    const { promise, resolve } = Promise.withResolvers<boolean>();
-    const { node, reads, clock, electionTimeoutMs } = this.#parts;
-    this.#probe((probes) => {
-      const { voters } = node.raft.configuration;
-      const responding = voters.filter((id) => probes.has(id));
-      const running = responding.filter((id) => probes.get(id)?.isStopping !== true);
-      const quorum = quorumOf(voters.length);
-      const isLast = running.length < quorum;
-      if (!isLast || responding.length < quorum) return resolve(isLast);
-      // A leader that has just taken over needs this member to commit the entries of its predecessor.
-      clock.setTimer(electionTimeoutMs, () => resolve(true)).unref?.();
-      reads.wait(() => resolve(true));
-    });
-    return promise;
+  async isLastStop(): Promise<boolean> {
+    const { node } = this.#parts;
+    const probes = await new Promise<Probes>((resolve) => this.#probe(resolve));
+    const { voters } = node.raft.configuration;
+    const running = voters.filter((id) => probes.has(id) && probes.get(id)?.isStopping !== true);
+    // Only a leader's own record can show which of its entries were not committed.
+    if (running.length >= quorumOf(voters.length) && !node.isLeader()) return false;
+    await this.#awaitCommits();
+    return true;
+  }
+
+  /** Stays while the next leader may need this member to commit the entries of one that has stopped. */
+  async #awaitCommits(): Promise<void> {
+    const { node, reads, transport, clock, electionTimeoutMs } = this.#parts;
+    const untilMs = clock.monotonicMs() + STOP_ELECTIONS * electionTimeoutMs;
+    const isConnected = (id: bigint): boolean =>
+      id === node.memberId || !Number.isNaN(transport.activeSinceMs(id));
+    const { voters } = node.raft.configuration;
+    let read = "failed" as "failed" | "pending" | "done";
+    while (read !== "done" && clock.monotonicMs() < untilMs) {
+      if (voters.filter(isConnected).length < quorumOf(voters.length)) return;
+      if (read === "failed") {
+        read = "pending";
+        reads.wait((failure) => {
+          read = failure === null ? "done" : "failed";
+        });
+      }
+      await pause(clock, STOP_POLL_MS);
+    }
   }
 
   /** Describes this member's log. Returns null for a learner, and during a membership change. */

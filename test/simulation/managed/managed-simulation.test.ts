@@ -21,7 +21,7 @@ test("a self-managed cluster stays one cluster, keeps its writes and reaches its
   expect(checks).toBeGreaterThan(runs(16));
 });
 
-// A change of the simulation gives this seed another run.
+// A change of the simulation gives this seed another run, which may not cover the case any more.
 test("a learner that still knows a former leader does not prevent a recovery", () => {
   const run = runManagedSeed({ seed: 297 });
   expectNoViolation(run);
