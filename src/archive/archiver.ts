@@ -73,6 +73,9 @@ const ENTRIES_PER_CHECK = 10_000;
 /** Time between two checks of a follower, and between two checks of an idle writer. */
 const CHECK_MS = 30_000;
 
+/** Time for which a leader that stops waits for other members to archive the entries that it lacks. */
+const GAP_GRACE_MS = 2000;
+
 interface Stop {
   /** Last entry that may have been acknowledged. */
   readonly index: number;
@@ -498,8 +501,13 @@ export class Archiver {
   }
 
   async #acquire(): Promise<void> {
-    const { logger, archive, onProgress } = this.#options;
-    const isNew = await this.#writer.acquire();
+    const { logger, archive, source, clock, onProgress } = this.#options;
+    // Members that stop together all archive their logs, and a new timeline would need a whole base.
+    const isStopping = (): boolean =>
+      this.#stop !== null &&
+      !source.isAlone() &&
+      clock.monotonicMs() < this.#stop.startMs + GAP_GRACE_MS;
+    const isNew = await this.#writer.acquire(isStopping);
     if (this.#writer.position === null) return;
     const { timeline, number, last } = this.#writer.position;
     this.#maintenance.forget();

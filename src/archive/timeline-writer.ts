@@ -127,11 +127,14 @@ export class TimelineWriter {
     if (!this.#deps.source.isAlone()) this.#save(found.end, found.begun);
   }
 
-  /** Continues this member's timeline, or begins one. Returns true if it began one. Throws TakenOver. */
-  async acquire(): Promise<boolean> {
+  /**
+   * Continues this member's timeline, or begins one. Returns true if it began one. Throws TakenOver.
+   * While `othersMayWrite` returns true, it accepts a log that is ahead, and lets the others close a gap.
+   */
+  async acquire(othersMayWrite: () => boolean = () => false): Promise<boolean> {
     const { source, instance, onAcquired } = this.#deps;
     if (this.#mustFork) return this.#fork();
-    const found = await this.#search(false);
+    const found = await this.#search(othersMayWrite());
     if (found === null) return this.#begin("copy", null);
     const { begun, relation } = found;
     let { end } = found;
@@ -158,6 +161,7 @@ export class TimelineWriter {
       onAcquired(acquired, begun);
     }
     this.#save(end, begun);
+    if (relation !== "continues" && othersMayWrite()) throw new NoLeader("the log has a gap");
     if (relation !== "continues") return this.#begin("gap", end);
     this.position = end;
     return false;
