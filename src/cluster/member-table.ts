@@ -25,6 +25,11 @@ export class MemberTable {
     return this.#removed.has(id);
   }
 
+  /** Returns whether an id is that of a current or a removed member. */
+  hasHad(id: bigint): boolean {
+    return this.#members.has(id) || this.#removed.has(id);
+  }
+
   /** Returns the ids of all removed members. No id is used again. */
   removedIds(): bigint[] {
     return [...this.#removed];

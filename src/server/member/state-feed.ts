@@ -72,7 +72,7 @@ export class StateFeed {
     this.replay = replaySettingsOf(options);
     const { membership } = core.state;
     if (options.isSelfManaged === true) {
-      this.wasMember = (id) => membership.member(id) !== undefined || membership.isRemoved(id);
+      this.wasMember = (id) => membership.hasHad(id);
     }
     this.#log = new CommittedLog(core.node, options.disk, options.walDirectory);
     const segmentBytes = options.walSegmentBytes ?? DEFAULT_SEGMENT_BYTES;

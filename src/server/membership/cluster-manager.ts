@@ -229,8 +229,7 @@ export class ClusterManager {
     const { membership, clock } = this.#parts;
     const sinceMs = clock.monotonicMs() - APPLICATION_MS;
     for (const [name, { applicant, atMs }] of this.#applications) {
-      const isKnown = membership.member(applicant.id) || membership.isRemoved(applicant.id);
-      if (isKnown || atMs < sinceMs) this.#applications.delete(name);
+      if (membership.hasHad(applicant.id) || atMs < sinceMs) this.#applications.delete(name);
     }
     return [...this.#applications.values()].map(({ applicant }) => applicant);
   }

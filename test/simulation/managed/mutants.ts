@@ -132,6 +132,11 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     ),
   ],
   [
+    "members that were replaced by a wake record their stop in the new epoch",
+    "archive",
+    edit("member/self-managed/sleep.ts", "isReplaced = wake !== null &&", "isReplaced = false &&"),
+  ],
+  [
     "a shrink removes the lowest-numbered members",
     "volumes",
     edit("next-change.ts", ".sort(byName).slice(0, size)", ".sort(byName).slice(-size)"),

@@ -284,6 +284,7 @@ export class Operator {
     await this.#stage.sleep(3000);
     if (this.#site.serving().length > 0) this.#stage.report("two-clusters", "woken while it runs");
     await this.#wakeAfterCrash(this.#site);
+    if (this.#random.chance(0.4)) return this.#stopOldSiteAndCrash(old);
     const untilMs = this.#stage.nowMs + FENCE_MS;
     while (this.#stage.nowMs < untilMs) {
       for (const instance of old.serving()) await this.#ledger.write(instance);
@@ -295,6 +296,16 @@ export class Operator {
     }
     for (const machine of old.machines) machine.isDeployed = false;
     for (const instance of old.instances()) instance.kill();
+  }
+
+  /** The clean stop of the old members must not vouch for the writes of their successors. */
+  async #stopOldSiteAndCrash(old: Site): Promise<void> {
+    await this.#settle();
+    await this.#stage.sleep(2000);
+    for (const machine of old.machines) machine.isDeployed = false;
+    await Promise.all(old.instances().map((instance) => instance.stop()));
+    await this.#ledger.write(this.#site.serving()[0]!);
+    await this.#wake(false);
   }
 
   async #awaitBase(): Promise<void> {
