@@ -1,6 +1,7 @@
 // Arguments as plain JavaScript can pass them.
 
 import { afterAll, beforeEach, expect, spyOn, test } from "bun:test";
+import { z } from "zod";
 import { until } from "../../../test/until.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { FakeMember } from "../testing/fake-member.ts";
@@ -207,4 +208,17 @@ test("a write of the client itself in a branch is rejected, because it would ign
     return [];
   });
   expect(await write).toBeInstanceOf(TypeError);
+});
+
+test("an asynchronous schema may throw, and its time counts against the timeout", async () => {
+  const failing = z.number().refine(() => Promise.reject(new Error("lookup failed")));
+  await expect(kv.put("a", { json: 1, schema: failing })).rejects.toThrow("lookup failed");
+  const slow = z.number().refine(async () => {
+    for (const endMs = performance.now() + 3; performance.now() < endMs; );
+    return true;
+  });
+  const put = kv.put("a", { json: 1, schema: slow }, { timeout: 1 });
+  await expect(put).rejects.toMatchObject({ name: "TimeoutError" });
+  await kv.get("a");
+  expect(seen).toHaveLength(1);
 });

@@ -82,6 +82,11 @@ export function checkOptions<Options extends object>(
   const checked: Record<string, unknown> = {};
   for (const name in rules) {
     const value = given[name];
+    if (value === undefined && name === "ifRevision" && name in given) {
+      warnOnce(
+        '"ifRevision" is undefined, so the write is unconditional; 0 requires that the key does not exist',
+      );
+    }
     if (value === undefined || (value === null && rules[name] !== revisionOrNull)) continue;
     checked[name] = rules[name](value, name);
   }

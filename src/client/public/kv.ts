@@ -28,7 +28,7 @@ import {
   type ResultOf,
 } from "./conditions.ts";
 import type { Entry } from "./entry.ts";
-import { ConflictError } from "./errors.ts";
+import { ConflictError, TimeoutError } from "./errors.ts";
 import { getMany } from "./get-many.ts";
 import type {
   DeleteOptions,
@@ -142,16 +142,21 @@ export class Kv {
     // The caller's buffers are copied only if the request is not encoded before this call returns.
     const isDeferred = ttl !== undefined || hasSchema(value);
     const encode = isDeferred ? ownBytesOf : bytesOf;
+    const remaining = hasSchema(value) ? this.#scope.startDeadline(options) : null;
     const request = {
       key: isDeferred ? this.#scope.ownKeyOf(key) : this.#scope.keyOf(key),
       lease: idOf(options.lease),
       value: hasSchema(value) ? await validatedBytesOf(value) : encode(value),
       prev_kv,
     };
+    // The time of an asynchronous validation counts against the timeout.
+    const limits = remaining?.() ?? options;
+    if (remaining !== null && limits.timeout === 0)
+      throw new TimeoutError("the validation took too long");
     const answer = await (ttl === undefined
-      ? this.#send(request, ifRevision, options)
-      : writeWithTtl(this.#scope, ttl, options, (lease, remaining) =>
-          this.#send({ ...request, lease }, ifRevision, remaining),
+      ? this.#send(request, ifRevision, limits)
+      : writeWithTtl(this.#scope, ttl, limits, (lease, rest) =>
+          this.#send({ ...request, lease }, ifRevision, rest),
         ));
     const old = answer.prev_kv === undefined ? null : this.#scope.entryOf(answer.prev_kv);
     return { revision: answer.header!.revision, old };

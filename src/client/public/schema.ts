@@ -21,6 +21,12 @@ type Validation<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
+interface ZodSchema<Output> {
+  safeParseAsync(
+    value: unknown,
+  ): Promise<{ data: Output; error?: { issues: readonly SchemaIssue[] } }>;
+}
+
 /** Returns the schema's output for a JSON text. `subject` names the value in an error message. */
 export function parseSync<Output>(schema: Schema<Output>, text: string, subject: string): Output {
   const result = validate(schema, text);
@@ -38,12 +44,13 @@ export async function parseAsync<Output>(
   text: string,
   subject: string,
 ): Promise<Output> {
-  return outputOf(await validate(schema, text), subject);
+  return outputOf(await validate(schema, text, true), subject);
 }
 
 function validate<Output>(
   schema: Schema<Output>,
   text: string,
+  mayWait: boolean = false,
 ): Validation<Output> | Promise<Validation<Output>> {
   const standard = schema?.["~standard"];
   if (standard?.version !== 1 || typeof standard.validate !== "function") {
@@ -55,7 +62,10 @@ function validate<Output>(
   } catch {
     return { issues: [{ message: "it is not valid JSON" }] };
   }
-  return standard.validate(value);
+  // zod's standard function first tries without waiting, and leaves the rejection of a refinement unhandled.
+  const zod = schema as Partial<ZodSchema<Output>>;
+  if (!mayWait || typeof zod.safeParseAsync !== "function") return standard.validate(value);
+  return zod.safeParseAsync(value).then(({ data, error }) => error ?? { value: data });
 }
 
 const ISSUES_IN_MESSAGE_MAX = 3;
