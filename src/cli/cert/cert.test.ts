@@ -233,6 +233,13 @@ opensslTest.each([
   expect((await run(`verify ${root.signs} ${below.path}`)).stdout).toContain("refers to another");
 });
 
+opensslTest("a certificate of an intermediate authority comes with its chain", async () => {
+  foreign("root", null, CA);
+  await run(`issue client chained ${foreign("below", "root", CA).signs}`);
+  const path = pathOf("client-chained.crt");
+  openssl(`verify -no_check_time -CAfile root.crt -untrusted ${path} ${path}`);
+});
+
 opensslTest("a renewal that would change the issuer or the algorithm fails", async () => {
   const root = foreign("root", null, CA);
   const below = foreign("below", "root", CA);

@@ -84,7 +84,12 @@ export function keyPathOf(certificatePath: string): string {
 }
 
 /** Writes the certificate and its key. Writes neither if one of the files exists. */
-export function writePair(path: string, certificate: X509Certificate, key: KeyObject): void {
+export function writePair(
+  path: string,
+  certificate: X509Certificate,
+  key: KeyObject,
+  chain: readonly X509Certificate[] = [],
+): void {
   const keyPath = keyPathOf(path);
   for (const each of [path, keyPath]) {
     if (existsSync(each)) fail(`${each} exists and stays as it is`);
@@ -92,7 +97,7 @@ export function writePair(path: string, certificate: X509Certificate, key: KeyOb
   const directory = dirname(path);
   withFile("mkdir", directory, () => mkdirSync(directory, { recursive: true, mode: FOLDER_MODE }));
   withFile("open", keyPath, () => writeNewFile(keyPath, keyText(key)));
-  writeCertificates(path, [certificate]);
+  writeCertificates(path, [certificate, ...chain]);
 }
 
 export function writeCertificates(path: string, certificates: readonly X509Certificate[]): void {
@@ -107,4 +112,9 @@ export function oneLine(name: string): string {
 
 export function isIssuer(authority: X509Certificate, certificate: X509Certificate): boolean {
   return certificate.issuer === authority.subject && certificate.verify(authority.publicKey);
+}
+
+/** Returns the certificates that must follow one that this authority has issued: none for a root. */
+export function chainOf(flags: FlagSet, authority: X509Certificate): X509Certificate[] {
+  return isIssuer(authority, authority) ? [] : readCertificates(authorityPaths(flags).certificate);
 }

@@ -13,7 +13,13 @@ import {
   publicKeyOf,
 } from "../../tls/index.ts";
 import { badArguments, type Command, type FlagSet, stringFlag } from "../args/index.ts";
-import { authorityPaths, keyPathOf, readAuthority, writePair } from "./certificate-files.ts";
+import {
+  authorityPaths,
+  chainOf,
+  keyPathOf,
+  readAuthority,
+  writePair,
+} from "./certificate-files.ts";
 import type { CertificateContext } from "./context.ts";
 import { DAYS_FLAG, validityOf } from "./validity.ts";
 
@@ -98,7 +104,12 @@ export const issueCommand: Command<CertificateContext> = {
       ...validityOf(context, flags, authority.certificate),
     };
     const path = join(flags.text("dir"), `${word}-${name}.crt`);
-    writePair(path, issueCertificate(request, authority), key);
+    writePair(
+      path,
+      issueCertificate(request, authority),
+      key,
+      chainOf(flags, authority.certificate),
+    );
     sayPair(context, path);
   },
 };

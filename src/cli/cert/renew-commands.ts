@@ -7,6 +7,7 @@ import { type Issuer, reissueCertificate } from "../../tls/index.ts";
 import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import {
   authorityPaths,
+  chainOf,
   fail,
   isIssuer,
   oneLine,
@@ -109,8 +110,7 @@ function reissue(
         "use the tool that issued it, or `cairn cert fix` to sign it with SHA-256",
     );
   if (!hasNewIssuer) return [renewed, ...chain];
-  const isIntermediate = !isIssuer(authority.certificate, authority.certificate);
-  return [renewed, ...(isIntermediate ? readCertificates(authorityPaths(flags).certificate) : [])];
+  return [renewed, ...chainOf(flags, authority.certificate)];
 }
 
 /** Fails unless the user has asked to move the certificate to this authority, and that is possible. */
