@@ -1,8 +1,8 @@
 /** The files and streams that `export` writes and `import` reads. */
 import { mkdtempSync, rmSync } from "node:fs";
-import { type FileHandle, open, realpath, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { fileErrorText } from "../../../base/file-error-text.ts";
 import type { ImportFile } from "../../../transfer/index.ts";
 import { ExitCode, ExitError } from "../../args/index.ts";
@@ -11,16 +11,18 @@ import type { CommandInput } from "../../output/index.ts";
 const CHUNK_BYTES = 256 * 1024;
 /** Values may be secrets. */
 const OWNER_ONLY = 0o600;
+const LINKS_MAX = 40;
+const DESCRIPTOR = /^\/(?:dev|proc\/[^/]+)\/fd\/\d+$/;
 
 /** Writes a file, which only replaces an existing one when it is complete. */
 export async function writeWholeFile(path: string, texts: AsyncIterable<string>): Promise<void> {
   const existing = await stat(path).catch(() => null);
-  // A device or a named pipe must not be replaced.
-  const isInPlace = existing !== null && !existing.isFile();
   // A symbolic link stays, and the file that it points to is replaced.
-  const target = await realpath(path).catch(() => path);
+  const { target, isDescriptor } = await followLinks(path);
+  // A device or a named pipe must not be replaced, nor a file that the shell has opened for /dev/stdout.
+  const isInPlace = isDescriptor || (existing !== null && !existing.isFile());
   const written = isInPlace ? path : `${target}.${process.pid}.part`;
-  const file = await onFile("open", path, open(written, isInPlace ? "w" : "wx", OWNER_ONLY));
+  const file = await onFile("open", path, open(written, isInPlace ? "a" : "wx", OWNER_ONLY));
   try {
     for await (const text of texts) await onFile("write", path, file.writeFile(text));
     if (isInPlace) return;
@@ -30,6 +32,18 @@ export async function writeWholeFile(path: string, texts: AsyncIterable<string>)
     await file.close();
     if (!isInPlace) await rm(written, { force: true });
   }
+}
+
+/** Returns the path that a chain of links ends in, which need not exist, and whether it is an open descriptor. */
+async function followLinks(path: string): Promise<{ target: string; isDescriptor: boolean }> {
+  let target = resolve(path);
+  for (let count = 0; count < LINKS_MAX; count++) {
+    if (DESCRIPTOR.test(target)) return { target, isDescriptor: true };
+    const next = await readlink(target).catch(() => null);
+    if (next === null) break;
+    target = resolve(await realpath(dirname(target)), next);
+  }
+  return { target, isDescriptor: false };
 }
 
 /** Runs `work` with a file that can be read repeatedly. "-" stands for standard input. */

@@ -113,6 +113,9 @@ for (const [kind, describe] of [
       expect(await ctl(`export --prefix e/ ${path} --at 2`)).toMatch(/^1 .*compacted/);
       expect(readFileSync(path, "utf8")).toBe(content);
       symlinkSync(path, `${path}.link`);
+      symlinkSync(`${path}.later`, `${path}.dangling`);
+      await ctl(`export e/0 ${path}.dangling`);
+      expect(readFileSync(`${path}.later`, "utf8")).toContain('"count":1');
       expect(await ctl(`export e/ ${path}`)).toMatch(/^1 .*no key matches/);
       await ctl(`export e/0 ${path}.link`);
       expect(readFileSync(path, "utf8")).toContain('"later"');
