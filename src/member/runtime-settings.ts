@@ -33,6 +33,8 @@ const REQUEST_BYTES_MIN = 4096;
  */
 const REQUEST_BYTES_MAX = PEER_LIMITS.frameBytesMax / 2;
 
+/** An empty database is larger than this. */
+const QUOTA_BYTES_MIN = 16 * 1024;
 const NO_TXNS = "max-txn-ops must be at least 1 while members run; 0 would refuse all transactions";
 
 export function runtimeSettings(config: Config, log: Pick<RootLogger, "setLevel">): SettingsReader {
@@ -59,6 +61,10 @@ export function runtimeSettings(config: Config, log: Pick<RootLogger, "setLevel"
       // The flag accepts 0, like in etcd, but a running cluster would then refuse nearly every
       // transaction.
       if (values.has("max-txn-ops") && changed["max-txn-ops"] === 0) return NO_TXNS;
+      const quotaBytes = Number(changed["quota-backend-bytes"]);
+      if (values.has("quota-backend-bytes") && quotaBytes > 0 && quotaBytes < QUOTA_BYTES_MIN) {
+        return `a quota of ${quotaBytes} bytes would reject all writes; add a unit, as in 8GiB`;
+      }
       return limitsOf(changed as unknown as Config);
     },
   };

@@ -108,6 +108,13 @@ test("Proposer proposes the request as it is and gives its reply to who asked", 
   ]);
 });
 
+test("Proposer does not limit the size of a member's own attributes", () => {
+  const { entries, proposer } = setup();
+  const request = { key: utf8("k"), value: utf8("x".repeat(200)) };
+  proposer.propose(CommandKind.memberAttributesSet, encodePutRequest, request, newTestCall());
+  expect(entries.length).toBe(1);
+});
+
 test("Proposer refuses requests that are too large, and takes those that just fit", () => {
   const { entries, put } = setup();
   const fixed = 2 + 1 + 2; // tag and length of both fields, and the key

@@ -54,6 +54,12 @@ export interface ProposerParts {
   readonly times: Pick<RequestTimes, "command">;
 }
 
+const OWN_COMMANDS: readonly number[] = [
+  CommandKind.memberAttributesSet,
+  CommandKind.clusterVersionSet,
+  CommandKind.leaseCheckpoint,
+];
+
 export class Proposer {
   readonly #parts: ProposerParts;
   readonly #writer = new ProtoWriter(4096);
@@ -157,7 +163,8 @@ export class Proposer {
   #refusal(kind: number, requestBytes: number, isExpiry: boolean = false): EtcdError | null {
     const { node, loop, stateMachine, requestBytesMax, prefersRevocations } = this.#parts;
     if (this.#stopping) return errStopped;
-    if (requestBytes > requestBytesMax) return errRequestTooLarge;
+    // The member could not even start under a very low limit if that applied to its own commands.
+    if (requestBytes > requestBytesMax && !OWN_COMMANDS.includes(kind)) return errRequestTooLarge;
     const gap = node.commit() - stateMachine.appliedIndex();
     const isPreferred = prefersRevocations && kind === CommandKind.leaseRevoke;
     const gapMax = isPreferred ? REVOCATION_GAP_MAX : COMMIT_APPLY_GAP_MAX;
