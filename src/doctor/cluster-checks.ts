@@ -6,6 +6,7 @@ import { shellWord } from "../base/shell-word.ts";
 import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts";
 import { expiryDate, expiryName } from "./expiry-name.ts";
 import type { Check, Finding } from "./finding.ts";
+import { oneCluster } from "./one-cluster.ts";
 import { isSelfManaged, RECOVER_QUORUM, selfManagement } from "./self-managed-checks.ts";
 import { certificateRemedy } from "./unreachable.ts";
 
@@ -495,6 +496,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   quorum,
   alarms,
   memory,
+  oneCluster,
   members,
   selfManagement,
   size,

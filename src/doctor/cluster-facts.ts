@@ -83,7 +83,18 @@ export interface MemberFacts {
   readonly report: MemberReport | null;
 }
 
+/** The cluster as one endpoint reports it. */
+export interface EndpointView {
+  readonly endpoint: string;
+  readonly clusterId: bigint;
+  /** 0n while it knows none. */
+  readonly leader: bigint;
+  readonly memberIds: readonly bigint[];
+}
+
 export interface ClusterFacts {
+  /** Views of the given endpoints and of the members that respond; absent if they were not compared. */
+  readonly views?: readonly EndpointView[];
   readonly nowMs: number;
   readonly members: readonly MemberFacts[];
   /** Whether etcd runs the voters. It knows neither name nor client URL of a `cairn follow`. */

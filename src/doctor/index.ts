@@ -8,6 +8,7 @@ export {
 export {
   type ArchiveReport,
   type ClusterFacts,
+  type EndpointView,
   type MemberFacts,
   type MemberReport,
   type PrefixUse,
@@ -16,4 +17,4 @@ export {
 export { expiryDate, expiryName } from "./expiry-name.ts";
 export { type Check, type Finding, findingsOf, type NamedFinding } from "./finding.ts";
 export { clusterSummary } from "./summary.ts";
-export { certificateRemedy } from "./unreachable.ts";
+export { certificateRemedy, silenceRemedy } from "./unreachable.ts";

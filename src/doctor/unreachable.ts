@@ -1,3 +1,5 @@
+import { RECOVER_QUORUM } from "./self-managed-checks.ts";
+
 /** Returns how to solve a problem of certificates that keeps a member from answering; null for other problems. */
 export function certificateRemedy(problem: string): string | null {
   if (problem.includes("certificate has expired")) {
@@ -10,4 +12,14 @@ export function certificateRemedy(problem: string): string | null {
   return /reset by peer|EOF/.test(problem)
     ? "Its log says why it closed the connection. Whether your own certificate has expired: cairn cert show FILE"
     : null;
+}
+
+/** Returns advice for a member that may have restarted without a quorum; null unless a problem is a timeout. */
+export function silenceRemedy(problems: readonly string[]): string | null {
+  if (!problems.some((problem) => /deadline exceeded|timeout|timed out/.test(problem))) return null;
+  return (
+    "A member that has restarted does not respond until its cluster has a quorum, and logs that it has no " +
+    "leader. Start the other members then. Only if they are permanently lost and the cluster is " +
+    `self-managed, ${RECOVER_QUORUM}`
+  );
 }

@@ -7,6 +7,7 @@ import type { SpaceUse, StatusResponse, TopReport } from "../../../api/index.ts"
 import { hexId } from "../../../base/hex-id.ts";
 import {
   type ClusterFacts,
+  type EndpointView,
   type MemberFacts,
   type MemberReport,
   SYNCS_MIN,
@@ -26,6 +27,8 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
   const { client, bounded, context } = session;
   // The member list of a single member is enough, and available without a majority.
   const list = await client.cluster.memberList({ linearizable: false }, bounded);
+  const advertised = list.members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
+  const views = viewsOf(session, [...new Set([...session.endpoints, ...advertised])]);
   const members = await Promise.all(
     list.members.map(async ({ ID: id, name, isLearner, clientURLs }) => ({
       id,
@@ -45,6 +48,7 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
   if (alarms === null) unchecked.push("The alarms could not be read.");
   return {
     nowMs: context.clock.wallMs(),
+    views: await views,
     members,
     isOfEtcd: members.some(({ isLearner, isOfEtcd }) => !isLearner && isOfEtcd),
     alarms: alarms?.alarms ?? [],
@@ -54,6 +58,19 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     isAskedAnonymously: !client.options.tls?.cert,
     space: alive === undefined ? [] : await spaceOf(session, alive),
   };
+}
+
+/** Leaves out the endpoints that do not respond, and proxies that report no cluster ID. */
+async function viewsOf(session: Session, endpoints: readonly string[]): Promise<EndpointView[]> {
+  const viewOf = (endpoint: string): Promise<EndpointView> =>
+    onlyWith(session, endpoint, async ({ maintenance, cluster }) => {
+      const { header, leader } = await maintenance.status({}, session.bounded);
+      const list = await cluster.memberList({ linearizable: false }, session.bounded);
+      const memberIds = list.members.map(({ ID }) => ID);
+      return { endpoint, clusterId: header?.cluster_id ?? 0n, leader, memberIds };
+    });
+  const views = await Promise.all(endpoints.map((endpoint) => orNull(viewOf(endpoint))));
+  return views.filter((view) => view !== null).filter(({ clusterId }) => clusterId !== 0n);
 }
 
 /** Asks through the given endpoints, which may be the only way to the cluster from here. */

@@ -163,3 +163,28 @@ test.each([
   const page = JSON.stringify({ hasLeader: true, voters: 3, connectedVoters });
   expect(await doctorWithPage("/status", page, asLearner)).toStartWith(expected);
 });
+
+test.each([
+  ["another cluster ID", { header: { cluster_id: 8n } }, "belong to 2 different clusters"],
+  ["another leader and other members", { leader: 2n, ID: 2n }, "Two clusters run under one"],
+  ["only another leader", { leader: 2n }, "No problems"],
+  ["only other members", { ID: 2n }, "No problems"],
+])("the doctor compares an endpoint that reports %s", async (_, changes, expected) => {
+  const start = ({ header = { cluster_id: 7n }, leader = 1n, ID = 1n }) =>
+    FakeMember.start((_name, _request, call) => {
+      const clientURLs = [`http://${call.headers[":authority"]}`];
+      call.answer({ header, leader, members: [{ ID, name: "m1", clientURLs }] });
+    });
+  const fakes = [await start({}), await start(changes)];
+  const { stdout } = await runOurs({ args: ["doctor"] }, fakes.map((fake) => fake.endpoint).join());
+  for (const fake of fakes) await fake.stop();
+  expect(stdout).toContain(expected);
+});
+
+test("the doctor names the recovery if a member accepts connections but does not respond", async () => {
+  const silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
+  const args = ["doctor", "--dial-timeout=200ms", "--command-timeout=200ms"];
+  const { stdout } = await runOurs({ args }, `127.0.0.1:${silent.port}`);
+  silent.stop(true);
+  expect(stdout).toContain("cairn util recover-quorum");
+});

@@ -12,6 +12,7 @@ import {
   certificateRemedy,
   findingsOf,
   type NamedFinding,
+  silenceRemedy,
 } from "../../../doctor/index.ts";
 import { badArguments, type Command, ExitCode, ExitError, stringFlag } from "../../args/index.ts";
 import { plainLine } from "../../output/plain-line.ts";
@@ -76,12 +77,9 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
       if (quorum === null) return [login];
       return isLostAnswer(error) ? [quorum] : [quorum, login];
     }
-    return [
-      nobodyAnswers(
-        session.endpoints,
-        session.failures.get(session.endpoints[0]!) ?? errorText(error),
-      ),
-    ];
+    const { endpoints, failures } = session;
+    const problems = endpoints.map((endpoint) => failures.get(endpoint) ?? errorText(error));
+    return [nobodyAnswers(endpoints, problems)];
   }
 }
 
@@ -150,15 +148,20 @@ function loginFails(problem: string): NamedFinding {
   };
 }
 
-function nobodyAnswers(endpoints: readonly string[], problem: string): NamedFinding {
+function nobodyAnswers(endpoints: readonly string[], problems: readonly string[]): NamedFinding {
+  const groups = Map.groupBy(endpoints, (_, at) => problems[at]!);
+  const places = [...groups].map(([problem, group]) => `${group.join(", ")}: ${problem}`);
+  const general =
+    "The cluster may only be unreachable from here, so check --endpoints and the network first. If a " +
+    "member is not running, read the end of its log and check its files: cairn ctl doctor --data-dir=DIR";
+  const ofSilence = silenceRemedy(problems);
   return {
     check: "members",
     severity: "fault",
-    what: `No member answers at ${endpoints.join(", ")}: ${problem}.`,
+    what: `No member answers at ${places.join("; ")}.`,
     remedy:
-      certificateRemedy(problem) ??
-      "The cluster may only be unreachable from here, so check --endpoints and the network first. If a " +
-        "member is not running, read the end of its log and check its files: cairn ctl doctor --data-dir=DIR",
+      certificateRemedy(problems.join()) ??
+      (ofSilence === null ? general : `${general}. ${ofSilence}`),
   };
 }
 
