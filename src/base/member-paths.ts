@@ -29,3 +29,7 @@ export const FORMER_MEMBER = "member.removed";
 
 /** Empty file in the member's directory with which an operator requests the recovery of a quorum. */
 export const RECOVERY_REQUEST = "recover-quorum";
+
+/** Names that the member gives to that file to report its decision. */
+export const RECOVERY_ACCEPTED = "recover-quorum.accepted";
+export const RECOVERY_REJECTED = "recover-quorum.rejected";

@@ -20,7 +20,9 @@ test.each([
   [3, "m1 m2 m3", "", "settled"],
   [3, "m1 m2 m3!", "", "settled"],
   [3, "m1 m2 m3", "m4", "settled"],
-  [null, "m1 m2 m3", "", "set-size"],
+  [null, "m1 m2 m3", "", "set-size 3"],
+  [null, "m2 m3", "m1", "set-size 3"],
+  [null, "m1 m2 m3 m4", "", "set-size 4"],
   [null, "m1 m2- m3!", "m3", "waiting for m2, m3 to run with --self-managed"],
   [3, "m1 m2 m3!", "m3", "remove m3"],
   [3, "m1 m2 m3", "m3", "waiting for m3 to stop, because another process has its name or URL"],
@@ -42,9 +44,10 @@ test.each([
   const change = nextChange({
     leader: 1n,
     size,
+    founderCount: 3,
     members: members.split(" ").map(memberOf),
     applicants: (applicants.match(/\S+/g) ?? []).map((word, at) => memberOf(word, 100 + at)),
   });
-  const action = "member" in change ? `${change.kind} ${change.member.name}` : change.kind;
+  const action = `${change.kind} ${change.member?.name ?? change.size ?? ""}`.trim();
   expect(change.kind === "wait" ? change.activity : action).toBe(expected);
 });

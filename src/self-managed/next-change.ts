@@ -17,6 +17,8 @@ export interface LeaderView {
   readonly leader: bigint;
   /** Wanted number of voters; null until the cluster manages itself. */
   readonly size: number | null;
+  /** Number of members in the --initial-cluster of the leader. */
+  readonly founderCount: number;
   readonly members: readonly ManagedMember[];
   /** Processes without data that have recently applied. Their IDs are new to the cluster. */
   readonly applicants: readonly Identity[];
@@ -36,7 +38,7 @@ export function quorumOf(voterCount: number): number {
 
 export function nextChange(view: LeaderView): Change {
   const { size, members, applicants } = view;
-  if (size === null) return beginManaging(members);
+  if (size === null) return beginManaging(view);
   const newcomers = applicants.filter((each) => !members.some((old) => isSamePlace(old, each)));
   const wanted = new Set([...members, ...newcomers].sort(byName).slice(0, size));
   const kept = members.filter((member) => wanted.has(member)).sort(byName);
@@ -56,10 +58,11 @@ export function nextChange(view: LeaderView): Change {
 }
 
 /** Members that an operator still manages must not be replaced or removed. */
-function beginManaging(members: readonly ManagedMember[]): Change {
+function beginManaging({ members, founderCount }: LeaderView): Change {
   const others = members.filter(({ isManaged }) => !isManaged);
   if (others.length > 0) return wait(`${others.map(nameOf).join(", ")} to run with --self-managed`);
-  const size = members.length;
+  // A member that was removed during the switch must not take the place of another one when it returns.
+  const size = Math.max(members.length, founderCount);
   return { kind: "set-size", size, activity: `recording the size of ${size}` };
 }
 

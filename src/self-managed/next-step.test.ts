@@ -20,10 +20,23 @@ const running = (caller: string, hasLeader = true) => ({
 const peers = (changes: object): Partial<Observation> => ({
   peers: new Map(Object.entries({ u2: empty(2), u3: empty(3), ...changes })),
 });
+const rejected = peers({
+  u2: { kind: "unknown", error: "refused" },
+  u3: { kind: "unknown", error: "another token" },
+});
 const crashed = { archive: { kind: "own", isClean: false } };
 
 test.each([
   ["all founders agree", {}, "found"],
+  ["it has only just started", { hasListened: false, recorded: [] }, "to make contact"],
+  [
+    "it has only just started after a clean stop",
+    { hasListened: false, archive: { kind: "own", isClean: true } },
+    "wake",
+  ],
+  ["a founder is rejected", rejected, "u3 (another token)"],
+  ["a joiner is rejected", { ...rejected, founders: FOUNDERS.slice(1) }, "u3 (another token)"],
+  ["a former member is rejected", { ...rejected, isFormer: true }, "u3 (another token)"],
   ["the founders are not recorded yet", { recorded: [] }, "record"],
   ["a founder has a new ID", peers({ u3: { ...empty(3), id: 9n } }), "record"],
   [
@@ -62,6 +75,7 @@ test.each([
     founders: FOUNDERS,
     recorded: FOUNDERS,
     isFormer: false,
+    hasListened: true,
     archive: { kind: "empty" },
     mayWakeAfterCrash: false,
     ...peers({}),

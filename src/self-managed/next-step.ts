@@ -27,6 +27,8 @@ export interface Observation {
   readonly recorded: readonly Identity[];
   /** Whether this member has set the data of a cluster aside. */
   readonly isFormer: boolean;
+  /** Whether its peer port has been open long enough for members with data to make contact. */
+  readonly hasListened: boolean;
   readonly peers: Surveyed;
   /** Must be read before `peers`, and if it is empty, after `recorded` was written. Null if it was not read. */
   readonly archive: ArchiveState | null;
@@ -44,15 +46,21 @@ export type Step =
   | { readonly kind: "wake" };
 
 export function nextStep(observation: Observation): Step {
-  const { self, recorded, peers } = observation;
+  const { self, recorded, peers, archive } = observation;
   const running = runningPeers(peers);
   if (running.length > 0) return joinStep(running);
-  if (observation.isFormer) return wait(formerReason(self.name));
+  const failures = failuresOf(peers);
+  const detail = failures === "" ? "" : `; it has no response from ${failures}`;
+  if (observation.isFormer) return wait(formerReason(self.name) + detail);
   if (!observation.founders.some(({ name }) => name === self.name)) {
-    return wait("a running member, because this one is not a founder");
+    return wait(`a running member, because this one is not a founder${detail}`);
   }
+  if (failures !== "") return wait(`a response from ${failures}`);
   const founders = emptyFounders(observation);
   if (typeof founders === "string") return wait(founders);
+  // After a clean stop, no quorum of the previous members is running.
+  const isAsleep = archive?.kind === "own" && archive.isClean;
+  if (!observation.hasListened && !isAsleep) return wait("members with data to make contact");
   if (!isSameSet(founders, recorded)) return { kind: "record", founders };
   for (const peer of peers.values()) {
     const isFounder = peer.kind === "empty" && founders.some(({ id }) => id === peer.id);
@@ -80,10 +88,16 @@ function joinStep(running: readonly Running[]): Step {
   return wait(`the leader to add this member; ${detail}`);
 }
 
+/** Lists all peers that failed, so that one that is down does not hide one that rejects this member. */
+function failuresOf(peers: Surveyed): string {
+  return [...peers]
+    .flatMap(([place, peer]) => (peer.kind === "unknown" ? `${place} (${peer.error})` : []))
+    .join(", ");
+}
+
 /** Returns the founders with their IDs if all peers are empty, or else what to wait for. */
 function emptyFounders({ self, founders, peers }: Observation): Identity[] | string {
-  for (const [place, peer] of peers) {
-    if (peer.kind === "unknown") return `a response from ${place} (${peer.error})`;
+  for (const peer of peers.values()) {
     if (peer.kind === "former") return formerReason(peer.name);
   }
   const found: Identity[] = [];

@@ -1,7 +1,7 @@
 // Self-managed clusters of real processes. test/cluster/managed-faults.ts runs many more faults.
 
 import { afterEach, expect, test } from "bun:test";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../cairn-command.ts";
 import { ManagedCluster } from "../cluster/managed-cluster.ts";
@@ -95,17 +95,21 @@ describeLong("a self-managed cluster", () => {
     async () => {
       await found();
       const [survivor, ...lost] = cluster.founders;
-      await Promise.all(lost.map((member) => member.kill()));
+      const recover = () =>
+        cluster.run("util", ["recover-quorum", "--data-dir", survivor.dataDirectory]);
+      await Promise.all(cluster.founders.map((member) => member.kill()));
+      expect(await recover()).toEqual({
+        code: 1,
+        text: expect.stringContaining("no member is running"),
+      });
+      const request = join(survivor.dataDirectory, "member", "recover-quorum");
+      writeFileSync(request, "");
       for (const member of lost) member.wipe();
-      cluster.start(...lost);
+      cluster.start(...cluster.founders);
       await cluster.waitForReason(lost[0], "waiting for the cluster to elect a leader");
       await waitForDoctor("cairn util recover-quorum --data-dir DIR");
-      const { code } = await cluster.run("util", [
-        "recover-quorum",
-        "--data-dir",
-        survivor.dataDirectory,
-      ]);
-      expect(code).toBe(0);
+      expect([request, `${request}.accepted`].filter((path) => existsSync(path))).toEqual([]);
+      expect((await recover()).code).toBe(0);
       await cluster.waitUntilReady(...cluster.founders);
       await expectAllWrites(lost[0]);
     },

@@ -1,33 +1,84 @@
 /** `recover-quorum`: asks a running self-managed member to continue without the members that are lost. */
 import { withoutEndSlash } from "../../base/directory-path.ts";
-import { memberPaths, RECOVERY_REQUEST } from "../../base/member-paths.ts";
-import { DiskError } from "../../io/index.ts";
+import {
+  type MemberPaths,
+  memberPaths,
+  RECOVERY_ACCEPTED,
+  RECOVERY_REJECTED,
+  RECOVERY_REQUEST,
+} from "../../base/member-paths.ts";
+import { type Disk, DiskError, pause } from "../../io/index.ts";
 import { type Command, ExitCode, ExitError, stringFlag } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
+import { mayBeInUse } from "./snapshot-status-command.ts";
+
+const POLL_MS = 100;
+const DECISION_TIMEOUT_MS = 60_000;
 
 const LONG = `Run this for exactly one surviving member, and only if the missing members are permanently lost. The
 member keeps its data and removes all other members, which then join it as new ones. Writes that only
-the lost members had are lost. The member rejects the request if it or any of its peers has a leader.`;
+the lost members had are lost. The member rejects the request if it or any of its peers has a leader.
+The member must be running. The command waits for its decision, and fails unless it accepts.`;
 
 export const recoverQuorumCommand: Command<UtilityContext> = {
   name: "recover-quorum",
   short: "Lets a self-managed member continue after its cluster has permanently lost its quorum",
   long: LONG,
   flags: [{ ...stringFlag("data-dir", "the member's data directory"), required: true }],
-  async run({ disk, io }, flags) {
+  async run(context, flags) {
     const paths = memberPaths(withoutEndSlash(flags.text("data-dir")), "");
-    if (!disk.exists(paths.walDirectory)) {
-      throw new ExitError(ExitCode.error, `${paths.dataDirectory} has no data to recover from`);
-    }
+    let problem: string | null;
     try {
-      disk.open(`${paths.memberDirectory}/${RECOVERY_REQUEST}`, { create: true }).close();
+      problem = await requestRecovery(context, paths);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      throw new ExitError(ExitCode.error, error.message);
+      problem = error.message;
     }
-    io.stdout.write(
-      "Requested the recovery. A member that runs with --self-managed begins it within a few seconds, " +
-        "and logs the result.\n",
+    if (problem !== null) throw new ExitError(ExitCode.error, problem);
+    context.io.stdout.write(
+      "The member has accepted the request. It removes all other members and continues alone.\n",
     );
   },
 };
+
+/** Returns null if the member accepts the request, and otherwise the reason. Leaves no request behind. */
+export async function requestRecovery(
+  { disk, clock }: Pick<UtilityContext, "disk" | "clock">,
+  paths: MemberPaths,
+): Promise<string | null> {
+  if (!disk.exists(paths.walDirectory)) return `${paths.dataDirectory} has no data to recover from`;
+  if (!isRunning(disk, paths)) {
+    return `no member is running on ${paths.dataDirectory}; start it, and run this command again`;
+  }
+  const pathOf = (name: string): string => `${paths.memberDirectory}/${name}`;
+  const has = (name: string): boolean => disk.exists(pathOf(name));
+  for (const name of [RECOVERY_ACCEPTED, RECOVERY_REJECTED].filter(has)) disk.remove(pathOf(name));
+  disk.open(pathOf(RECOVERY_REQUEST), { create: true }).close();
+  const untilMs = clock.monotonicMs() + DECISION_TIMEOUT_MS;
+  while (has(RECOVERY_REQUEST) && isRunning(disk, paths) && clock.monotonicMs() < untilMs) {
+    await pause(clock, POLL_MS);
+  }
+  try {
+    disk.remove(pathOf(RECOVERY_REQUEST));
+  } catch (error) {
+    // The member renames the file when it decides, so it cannot accept a request that was withdrawn.
+    if (has(RECOVERY_REQUEST)) throw error;
+  }
+  if (has(RECOVERY_ACCEPTED)) return null;
+  if (has(RECOVERY_REJECTED))
+    return "the member rejected the request, because the cluster has a leader";
+  return (
+    "the member did not decide, so the request was withdrawn; check that it is running with " +
+    "--self-managed, and read its log"
+  );
+}
+
+function isRunning(disk: Disk, { databasePath }: MemberPaths): boolean {
+  if (!disk.exists(databasePath)) return false;
+  const file = disk.open(databasePath, { readOnly: true });
+  try {
+    return mayBeInUse(file);
+  } finally {
+    file.close();
+  }
+}

@@ -86,7 +86,7 @@ function readStatus(
   }
 }
 
-function mayBeInUse(file: DiskFile): boolean {
+export function mayBeInUse(file: DiskFile): boolean {
   try {
     return !file.tryLock();
   } catch (error) {

@@ -14,11 +14,19 @@ import {
   type MemberOptions,
 } from "../../server/index.ts";
 import { MemberFiles, type Newcomer } from "./member-files.ts";
-import { foundersOf, identityOf, type PeerFinder, survey } from "./survey.ts";
+import {
+  foundersOf,
+  identityOf,
+  LISTEN_MS,
+  type PeerFinder,
+  type SurveyRequest,
+  survey,
+} from "./survey.ts";
 
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 500;
 const ARCHIVE_RETRY_MS = 5000;
+const CONTACTS_MAX = 64;
 
 /** Options for the start of the member: its first log, or the state that it has restored. */
 export type Entered = Pick<MemberOptions, "agreedStart" | "takeEarlier">;
@@ -42,6 +50,8 @@ export class Entrance {
   readonly #parts: EntranceParts;
   readonly #files: MemberFiles;
   readonly #isFormer: boolean;
+  /** Peer URLs of the members with data that have contacted this one. All later surveys include them. */
+  readonly #contacts = new Set<string>();
   #newcomer: Newcomer;
   #archive: ArchiveState = { kind: "empty" };
   #inspectedMs = 0;
@@ -55,23 +65,31 @@ export class Entrance {
     this.#isFormer = this.#files.isFormer();
   }
 
-  /** Returns the response to a survey. */
-  state(): PeerState {
+  respond({ caller, isApplying }: SurveyRequest): PeerState {
+    if (!isApplying && this.#contacts.size < CONTACTS_MAX) {
+      for (const url of caller.peerUrls) this.#contacts.add(url);
+    }
     const { name } = this.#parts.options;
     return this.#isFormer ? { kind: "former", name } : { kind: "empty", name, ...this.#newcomer };
   }
 
+  /** Must be called once the peer port is open. */
   async enter(): Promise<Entered> {
     const { options, finder, waker, mayWakeAfterCrash } = this.#parts;
     const founders = foundersOf(options);
     const backoff = new Backoff(PAUSE_MS_MIN, options.random);
+    const listenedMs = options.clock.monotonicMs() + LISTEN_MS;
     // A slow archive must not delay a member that only has to join.
     let needsArchive = false;
     for (;;) {
       const { id, founders: recorded } = this.#newcomer;
       const self = identityOf(id, options);
       const archive = needsArchive || waker === null ? await this.#inspectArchive(self) : null;
-      const peers = await survey(finder, founders, { caller: self, isApplying: true });
+      const contacts = [...this.#contacts];
+      const known = [...founders, { peerUrls: contacts }];
+      const peers = await survey(finder, known, { caller: self, isApplying: true });
+      // A member that made contact during the survey may be missing from it.
+      if (this.#contacts.size > contacts.length) continue;
       needsArchive = [...peers.values()].every(({ kind }) => kind === "empty") && !this.#isFormer;
       const isFormer = this.#isFormer;
       const step = nextStep({
@@ -79,6 +97,7 @@ export class Entrance {
         founders,
         recorded,
         isFormer,
+        hasListened: options.clock.monotonicMs() >= listenedMs,
         peers,
         archive,
         mayWakeAfterCrash,

@@ -1,11 +1,23 @@
 /** Answers surveys for a running member, and decides when it must leave its cluster or recover it. */
-import { RECOVERY_REQUEST } from "../../base/member-paths.ts";
 import { pause } from "../../io/index.ts";
-import { leaderlessStep, type PeerState } from "../../self-managed/index.ts";
+import {
+  isSuperseded,
+  leaderlessStep,
+  type PeerState,
+  type Surveyed,
+} from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
 import { removedGraceMs } from "../running-member.ts";
 import { MemberFiles } from "./member-files.ts";
-import { foundersOf, identityOf, type PeerFinder, type SurveyRequest, survey } from "./survey.ts";
+import {
+  ANNOUNCE_MS,
+  foundersOf,
+  identityOf,
+  LISTEN_MS,
+  type PeerFinder,
+  type SurveyRequest,
+  survey,
+} from "./survey.ts";
 
 const CHECK_MS = 1000;
 const VOTER_POLL_MS = 20;
@@ -28,13 +40,27 @@ export class ManagedMember {
   readonly #parts: ManagedMemberParts;
   readonly #files: MemberFiles;
   readonly #outcome = Promise.withResolvers<Outcome>();
+  readonly #request: SurveyRequest;
+  /** Time before which the member must not serve as the only voter; null if its disk cannot be outdated. */
+  readonly #listenedMs: number | null;
+  /** Surveys of the unknown members that have announced themselves, by their ID. */
+  readonly #inquiries = new Map<bigint, Promise<void>>();
   #isLeaving = false;
 
   /** Must be called before the member starts. */
   constructor(parts: ManagedMemberParts) {
     this.#parts = parts;
-    this.#files = new MemberFiles(parts.member.options);
-    this.#files.forgetNewcomer();
+    const { options, memberId } = parts.member;
+    this.#files = new MemberFiles(options);
+    this.#request = { caller: identityOf(memberId, options), isApplying: false };
+    const isNew = this.#files.forgetNewcomer() || options.forceNewCluster === true;
+    this.#listenedMs = isNew ? null : options.clock.monotonicMs() + LISTEN_MS;
+    if (this.#files.discardRecoveryRequest()) {
+      options.logger.warn(
+        "discarded a request to recover the quorum that was made before this start",
+      );
+    }
+    this.#announce().catch(this.#outcome.reject);
     this.#watch().catch(this.#outcome.reject);
   }
 
@@ -42,10 +68,11 @@ export class ManagedMember {
     return this.#outcome.promise;
   }
 
-  respond({ caller, isApplying }: SurveyRequest): PeerState {
+  respond({ caller, isApplying, isAnnouncing }: SurveyRequest): PeerState {
     const { clusterId, state, edge } = this.#parts.member;
     const { membership } = state;
     if (isApplying) edge.manager!.noteApplicant(caller);
+    if (isAnnouncing && !membership.hasHad(caller.id)) this.#inquire(caller);
     const known = membership.member(caller.id);
     const role =
       known === undefined ? "unknown" : known.clientUrls.length > 0 ? "started" : "added";
@@ -62,7 +89,8 @@ export class ManagedMember {
   /** Lets the member manage the cluster whenever it leads. Resolves once it is a voter. */
   async admit(): Promise<void> {
     const { edge, node, options, memberId } = this.#parts.member;
-    edge.manager!.begin();
+    if (node.raft.configuration.voters.length === 1) await this.#checkSoleVoter();
+    if (!this.#isLeaving) edge.manager!.begin(foundersOf(options).length);
     while (!node.raft.configuration.voters.includes(memberId) || this.#isLeaving) {
       if (this.#parts.isStopping()) return Promise.withResolvers<void>().promise;
       await pause(options.clock, VOTER_POLL_MS);
@@ -89,39 +117,97 @@ export class ManagedMember {
     return node.leader() !== 0n && node.raft.configuration.voters.includes(memberId);
   }
 
+  /** Returns false if the member is leaving or stopping after the delay. */
+  async #isRunningAfter(delayMs: number): Promise<boolean> {
+    const { clock } = this.#parts.member.options;
+    await new Promise<void>((resolve) => clock.setTimer(delayMs, resolve).unref?.());
+    return !this.#isLeaving && !this.#parts.isStopping();
+  }
+
+  /** Keeps an empty or outdated disk at the URL of a member from becoming a second cluster. */
+  async #announce(): Promise<void> {
+    const { member, finder } = this.#parts;
+    const { options, state, memberId } = member;
+    const founders = foundersOf(options);
+    const request = { ...this.#request, isAnnouncing: true };
+    while (await this.#isRunningAfter(ANNOUNCE_MS)) {
+      const members = state.membership.members();
+      const missing = members.filter(
+        ({ id }) => id !== memberId && Number.isNaN(options.transport.activeSinceMs(id)),
+      );
+      // A founding needs all founders, so it is enough that one of them is a member.
+      const hasFounder = members.some(({ name }) => founders.some((each) => each.name === name));
+      const urls = [...missing, ...(hasFounder ? [] : founders)].flatMap(
+        ({ peerUrls }) => peerUrls,
+      );
+      for (const url of new Set(urls)) {
+        // A peer that does not respond must not delay the next announcement.
+        if (!request.caller.peerUrls.includes(url)) void finder.query(url, request);
+      }
+    }
+  }
+
+  /** A caller that this member has never heard of may belong to a later state of its cluster. */
+  #inquire({ id, peerUrls }: SurveyRequest["caller"]): void {
+    if (this.#inquiries.has(id)) return;
+    const inquiry = survey(this.#parts.finder, [{ peerUrls }], this.#request).then((peers) => {
+      this.#inquiries.delete(id);
+      this.#leaveIfSuperseded(peers);
+    });
+    this.#inquiries.set(id, inquiry.catch(this.#outcome.reject));
+  }
+
+  /** The only voter elects itself, so no peer would tell it that the cluster has grown and removed it. */
+  async #checkSoleVoter(): Promise<void> {
+    if (this.#listenedMs === null) return;
+    const { member, finder } = this.#parts;
+    const { options } = member;
+    this.#leaveIfSuperseded(await survey(finder, foundersOf(options), this.#request));
+    await pause(options.clock, Math.max(0, this.#listenedMs - options.clock.monotonicMs()));
+    await Promise.all(this.#inquiries.values());
+  }
+
+  #leaveIfSuperseded(peers: Surveyed): void {
+    if (this.#isLeaving || this.#parts.isStopping()) return;
+    const { clusterId, state } = this.#parts.member;
+    if (isSuperseded(clusterId, state.membership.removedIds(), peers)) {
+      this.leave("it was removed from the cluster");
+    }
+  }
+
   /** A member whose peers have all been replaced can learn of its removal only from a survey. */
   async #watch(): Promise<void> {
     const { member, finder, isStopping } = this.#parts;
-    const { options, state, memberId, clusterId } = member;
+    const { options, state, node, clusterId } = member;
     const { clock, logger, electionTimeoutMs } = options;
-    const request = { caller: identityOf(memberId, options), isApplying: false };
     let leaderSeenMs = clock.monotonicMs();
+    let wasLost = false;
     const rejectRecovery = (): void => {
-      if (!this.#files.takeRequest(RECOVERY_REQUEST)) return;
+      if (!this.#files.decideRecovery(false)) return;
       logger.warn("rejected the request to recover the quorum, because the cluster has a leader");
     };
-    for (;;) {
-      await new Promise<void>((resolve) => clock.setTimer(CHECK_MS, resolve).unref?.());
-      if (this.#isLeaving || isStopping()) return;
+    while (await this.#isRunningAfter(CHECK_MS)) {
       if (this.#hasLeader()) {
         leaderSeenMs = clock.monotonicMs();
+        wasLost = false;
         rejectRecovery();
         continue;
       }
       const known = [...foundersOf(options), ...state.membership.members()];
-      const peers = await survey(finder, known, request);
+      const peers = await survey(finder, known, this.#request);
       if (this.#isLeaving || isStopping()) return;
       const dueMs = leaderSeenMs + LEADERLESS_ELECTIONS * electionTimeoutMs;
       const isLost = !this.#hasLeader() && clock.monotonicMs() >= dueMs;
-      const step = leaderlessStep(
-        clusterId,
-        peers,
-        isLost && this.#files.hasRequest(RECOVERY_REQUEST),
-      );
+      if (isLost && !wasLost) {
+        logger.warn("the cluster has no leader; if it has lost its quorum, run: cairn ctl doctor", {
+          "raft-index": node.lastIndex(),
+        });
+      }
+      wasLost = isLost;
+      const step = leaderlessStep(clusterId, peers, isLost && this.#files.hasRecoveryRequest());
       if (step === "leave") return this.leave("it was removed from the cluster");
       if (step === "reject-recovery") rejectRecovery();
-      if (step === "recover") {
-        this.#files.takeRequest(RECOVERY_REQUEST);
+      if (step === "recover" && this.#files.decideRecovery(true)) {
         logger.warn("recovering the quorum at an operator's request; removing all other members");
         return this.#outcome.resolve({ kind: "recover" });
       }

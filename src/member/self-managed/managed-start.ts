@@ -151,7 +151,7 @@ export class ManagedStart {
       });
     const peer = {
       name: "peer",
-      upgrade: surveyHandler(config, clock, () => entrance.state()),
+      upgrade: surveyHandler(config, clock, (request) => entrance.respond(request)),
       memberHosts: () => peerHostsOf(config, null),
     };
     return [

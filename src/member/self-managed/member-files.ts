@@ -1,6 +1,12 @@
 /** Files of a self-managed member that has no log yet, or has given its log up. */
 import * as z from "zod/mini";
-import { FORMER_MEMBER, memberPaths } from "../../base/member-paths.ts";
+import {
+  FORMER_MEMBER,
+  memberPaths,
+  RECOVERY_ACCEPTED,
+  RECOVERY_REJECTED,
+  RECOVERY_REQUEST,
+} from "../../base/member-paths.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { readJsonFile, removeFile, writeJsonFile } from "../json-file.ts";
@@ -55,9 +61,12 @@ export class MemberFiles {
     return newcomer;
   }
 
-  /** Called once the log holds the ID. If the log is lost later, the ID is lost with it. */
-  forgetNewcomer(): void {
-    removeFile(this.#options.disk, this.#directory, FILE);
+  /**
+   * Called once the log holds the ID. If the log is lost later, the ID is lost with it. Returns whether this
+   * is the first start with the log.
+   */
+  forgetNewcomer(): boolean {
+    return removeFile(this.#options.disk, this.#directory, FILE);
   }
 
   /** Returns whether this data directory has files that were set aside. */
@@ -75,12 +84,26 @@ export class MemberFiles {
     logger.warn("set the data of this member aside; it will join as a new member", fields);
   }
 
-  /** Removes a file with which an operator has requested something. Returns false if there is none. */
-  takeRequest(name: string): boolean {
-    return removeFile(this.#options.disk, this.#directory, name);
+  hasRecoveryRequest(): boolean {
+    return this.#options.disk.exists(`${this.#directory}/${RECOVERY_REQUEST}`);
   }
 
-  hasRequest(name: string): boolean {
-    return this.#options.disk.exists(`${this.#directory}/${name}`);
+  /** Returns false if there is no request. */
+  discardRecoveryRequest(): boolean {
+    return removeFile(this.#options.disk, this.#directory, RECOVERY_REQUEST);
+  }
+
+  /** Reports the decision to the waiting command. Returns false if there is no request any more. */
+  decideRecovery(isAccepted: boolean): boolean {
+    if (!this.hasRecoveryRequest()) return false;
+    const { disk } = this.#options;
+    const decision = isAccepted ? RECOVERY_ACCEPTED : RECOVERY_REJECTED;
+    try {
+      disk.rename(`${this.#directory}/${RECOVERY_REQUEST}`, `${this.#directory}/${decision}`);
+    } catch (error) {
+      if (this.hasRecoveryRequest()) throw error;
+      return false;
+    }
+    return true;
   }
 }

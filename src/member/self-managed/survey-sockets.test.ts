@@ -1,6 +1,7 @@
 // Surveys over real sockets, with mutual TLS.
 
 import { afterEach, expect, test } from "bun:test";
+import { makeAuthority } from "../../../test/certificates.ts";
 import { Listener } from "../../http/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { Background, silentLogger } from "../../io/index.ts";
@@ -91,6 +92,12 @@ test.each([
     state: { kind: "unknown", error: expect.stringMatching(error) },
     seen: [],
   });
+});
+
+test("a caller whose certificate is not trusted is told so", async () => {
+  const { certFile, keyFile } = await identities.identity("stranger", await makeAuthority());
+  const caller = await configOf({ "peer-cert-file": certFile, "peer-key-file": keyFile });
+  expect((await query(caller)).state.error).toContain("certificate");
 });
 
 test("discovery returns URLs, SRV targets and the names that failed", async () => {

@@ -52,7 +52,7 @@ export function socketFinder(
         [SURVEY_FIELD, encode(request)],
         [TOKEN_FIELD, token],
       ]);
-      if ("error" in page) return { kind: "unknown", error: page.error };
+      if ("error" in page) return { kind: "unknown", error: withCertificateHint(url, page.error) };
       const state = page.status === 200 ? decode(page.body, SURVEY_RESPONSE) : null;
       const error =
         page.status === 403 || page.status === 412
@@ -96,6 +96,13 @@ export function surveyHandler(
       clock.setTimer(LINGER_MS, () => socket.destroy()).unref?.();
     },
   };
+}
+
+/** A peer that rejects the caller's certificate closes the connection without giving a reason. */
+function withCertificateHint(url: string, error: string): string {
+  return isSecureUrl(url) && /closed|reset|EOF|EPIPE|alert/i.test(error)
+    ? `${error}; it may not trust this member's peer certificate`
+    : error;
 }
 
 function proofOf(config: Config): string {

@@ -9,6 +9,11 @@ import type { MemberOptions } from "../../server/index.ts";
 import { MEMBER_URL_LENGTH_MAX, MEMBER_URLS_MAX } from "../../state-machine/index.ts";
 import { JSON_ID } from "../json-ids.ts";
 
+/** Interval at which a member with data announces itself to the members that it is not connected to. */
+export const ANNOUNCE_MS = 500;
+/** Time for which a member listens for announcements before it relies on having received none. */
+export const LISTEN_MS = 3 * ANNOUNCE_MS;
+
 const TEXT = z.string().check(z.maxLength(MEMBER_URL_LENGTH_MAX));
 export const IDENTITY = z.object({
   id: JSON_ID,
@@ -18,7 +23,7 @@ export const IDENTITY = z.object({
 
 /** The caller may become a member, so everything that the state machine requires is checked. */
 export const SURVEY_REQUEST = z
-  .object({ caller: IDENTITY, isApplying: z.boolean() })
+  .object({ caller: IDENTITY, isApplying: z.boolean(), isAnnouncing: z.optional(z.boolean()) })
   .check(
     z.refine(
       ({ caller: { id, name, peerUrls } }) =>
@@ -41,7 +46,10 @@ export const SURVEY_RESPONSE = z.discriminatedUnion("kind", [
 
 export interface SurveyRequest {
   readonly caller: Identity;
+  /** False if the caller has data. */
   readonly isApplying: boolean;
+  /** Whether the caller expects a member of its cluster at this URL, and has no connection to it. */
+  readonly isAnnouncing?: boolean | undefined;
 }
 
 /** Port to the network. Neither method rejects. */
@@ -63,7 +71,7 @@ export function identityOf(id: bigint, { name, initialPeerUrls }: MemberOptions)
 /** Queries the `known` peers, the discovered ones, and the members that any of them names. */
 export async function survey(
   finder: PeerFinder,
-  known: readonly Founder[],
+  known: readonly Pick<Founder, "peerUrls">[],
   request: SurveyRequest,
 ): Promise<Surveyed> {
   const states = new Map<string, PeerState>();

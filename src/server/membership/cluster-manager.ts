@@ -55,6 +55,7 @@ export class ClusterManager {
   /** Null before `begin`, and during a round. */
   #timer: Timer | null = null;
   #isStopping = false;
+  #founderCount = 0;
   #ledTerm = 0;
   /** No decision is made before this entry is applied. */
   #pendingIndex = 0;
@@ -82,7 +83,9 @@ export class ClusterManager {
     return this.#parts.node.isLeader() ? this.#activity : "";
   }
 
-  begin(): void {
+  /** `founderCount` is the number of members in --initial-cluster. */
+  begin(founderCount: number): void {
+    this.#founderCount = founderCount;
     this.#schedule(0);
   }
 
@@ -222,7 +225,13 @@ export class ClusterManager {
       };
     });
     const size = membership.settings.clusterSize();
-    return nextChange({ leader: node.memberId, size, members, applicants: this.#applicants() });
+    return nextChange({
+      leader: node.memberId,
+      size,
+      founderCount: this.#founderCount,
+      members,
+      applicants: this.#applicants(),
+    });
   }
 
   #applicants(): Identity[] {

@@ -99,7 +99,7 @@ export class Instance {
         waker,
         mayWakeAfterCrash: site.mayWakeAfterCrash,
       });
-      this.respond = () => entrance.state();
+      this.respond = (request) => entrance.respond(request);
       options = { ...options, ...(await entrance.enter()) };
       this.respond = () => null;
     }

@@ -6,11 +6,17 @@ function edit(file: string, from: string, to: string): Edit {
   return { file: file.includes("/") ? file : `self-managed/${file}`, from, to };
 }
 
+const IGNORE_CONTACTS = edit(
+  "member/self-managed/enter-cluster.ts",
+  "this.#contacts.add(url);",
+  ";",
+);
+
 const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "discovery decides: the founders are those that respond",
     "volumes",
-    edit("next-step.ts", 'if (peer.kind === "unknown") return', "if (false) return"),
+    edit("next-step.ts", 'if (failures !== "") return', "if (false) return"),
     edit(
       "next-step.ts",
       "peer.name !== founder.name) {",
@@ -30,6 +36,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "a discovered peer with data does not prevent a founding",
     "volumes",
     edit("member/self-managed/survey.ts", "await visitAll(urls);", ""),
+    IGNORE_CONTACTS,
   ],
   [
     "a timeline in the archive does not prevent a founding",
@@ -93,7 +100,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "volumes",
     edit(
       "member/self-managed/managed-member.ts",
-      "isLost && this.#files.hasRequest(RECOVERY_REQUEST)",
+      "isLost && this.#files.hasRecoveryRequest()",
       "isLost",
     ),
   ],
@@ -140,6 +147,12 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "a shrink removes the lowest-numbered members",
     "volumes",
     edit("next-change.ts", ".sort(byName).slice(0, size)", ".sort(byName).slice(-size)"),
+  ],
+  ["contact from a member with data does not prevent a founding", "volumes", IGNORE_CONTACTS],
+  [
+    "a removed member serves alone on a disk from when the size was 1",
+    "volumes",
+    edit("superseded.ts", 'peer.caller === "removed"', "false"),
   ],
 ];
 

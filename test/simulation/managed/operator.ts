@@ -63,8 +63,17 @@ export class Operator {
       actions.push(["rolling update without volumes", () => this.#rollingUpdate()]);
       actions.push(["rolled-back disk", () => this.#rollBack()]);
     }
+    if (this.#size > this.#site.profile.founderCount) {
+      actions.push([
+        "loss of the disks of all founders",
+        async () => this.#loseDisks(this.#site.profile.founderCount),
+      ]);
+    }
     if (this.#size === 5 && this.#site.profile.dns === "exact") {
-      actions.push(["loss of three disks", async () => this.#loseThreeDisks()]);
+      actions.push(["loss of three disks", async () => this.#loseDisks(3)]);
+    }
+    if (this.#size === 1 && this.#site.bucket === null) {
+      actions.push(["old disk of a single member", () => this.#returnSingleDisk()]);
     }
     if (this.#site.bucket !== null && this.#wasRecovered) {
       return [["sleep after a recovery", () => this.#sleepAfterRecovery()]];
@@ -161,9 +170,24 @@ export class Operator {
     await this.#stage.sleep(3000);
   }
 
-  #loseThreeDisks(): void {
+  /** The cluster grows and replaces its first member, which then starts on a disk on which it is alone. */
+  async #returnSingleDisk(): Promise<void> {
+    const site = this.#site;
+    const first = site.machines[0]!;
+    const copy = new SimDisk(first.instance!.process);
+    copyDirectory(first.instance!.disk, copy, DATA_DIRECTORY);
+    this.#size = 3;
+    this.#deploy();
+    await this.#settle();
+    site.swapDisk(first, null);
+    await this.#settle();
+    site.swapDisk(first, copy);
+    await this.#stage.sleep(3000);
+  }
+
+  #loseDisks(count: number): void {
     this.#faults.hasLostDisk = true;
-    for (const machine of this.#site.machines.slice(0, 3)) this.#site.swapDisk(machine, null);
+    for (const machine of this.#site.machines.slice(0, count)) this.#site.swapDisk(machine, null);
   }
 
   /** Stops all members under load, together or one after the other. */

@@ -1,0 +1,53 @@
+import { afterEach, beforeEach, expect, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { memberPaths } from "../../base/member-paths.ts";
+import { BunDisk } from "../../io/bun/index.ts";
+import { requestRecovery } from "./recover-quorum-command.ts";
+
+const disk = new BunDisk();
+let paths;
+let database;
+
+beforeEach(() => {
+  paths = memberPaths(mkdtempSync(join(tmpdir(), "cairn-recover-")), "");
+  disk.makeDirectory(paths.walDirectory);
+  disk.makeDirectory(paths.snapshotDirectory);
+  database = disk.open(paths.databasePath, { create: true });
+});
+
+afterEach(() => {
+  database.close();
+  rmSync(paths.dataDirectory, { recursive: true });
+});
+
+/** Calls `member` with the path of the request whenever the command waits. */
+async function request(member) {
+  const path = `${paths.memberDirectory}/recover-quorum`;
+  let nowMs = 0;
+  const clock = {
+    monotonicMs: () => nowMs,
+    setTimer(delayMs, fire) {
+      nowMs += delayMs;
+      member(path);
+      queueMicrotask(fire);
+      return { cancel() {} };
+    },
+  };
+  const problem = await requestRecovery({ disk, clock }, paths);
+  expect(disk.exists(path)).toBe(false);
+  return problem;
+}
+
+test("no request is left for a member that is not running", async () => {
+  expect(await request(() => {})).toContain("no member is running");
+});
+
+test("the command reports the decision on its own request", async () => {
+  database.tryLock();
+  expect(await request((path) => disk.rename(path, `${path}.accepted`))).toBeNull();
+  expect(await request((path) => disk.rename(path, `${path}.rejected`))).toContain("has a leader");
+  expect(await request((path) => disk.remove(path))).toContain("did not decide");
+  expect(await request(() => {})).toContain("withdrawn");
+});
