@@ -421,3 +421,28 @@ test("a failed write of the epoch is reported as a disk failure", async () => {
   await writeEvery(2000, 2, member);
   expect(failures).toHaveLength(1);
 });
+
+test("the times of writes that a synced member made without the archive are not guessed", async () => {
+  const { member } = await startAlone({ isSynced: true });
+  await stop(member);
+  fixture.write(member);
+  const wallMs = log.clock.wallMs() + 5000;
+  await log.advance(10_000);
+  class Returning extends ArchivingMember {
+    applied() {
+      return { ...super.applied(), index: log.entries.length };
+    }
+    termStart() {
+      return log.entries.length + 1;
+    }
+  }
+  const instance = { id: "returning", host: "member", isSynced: true };
+  const next = new Returning(log, member.epoch, { instance, needsArchive: true });
+  Object.assign(next, {
+    isLeading: true,
+    isAloneInCluster: true,
+    appliedIndex: log.entries.length,
+  });
+  await log.advance(10_000);
+  await expect(indexAt(wallMs)).rejects.toThrow("cannot be restored");
+});

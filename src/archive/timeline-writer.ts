@@ -103,6 +103,8 @@ export class TimelineWriter {
   readonly #deps: WriterDeps;
   #own: Epoch | null;
   #mustFork: boolean;
+  /** Last entry that the member had applied before this instance started. */
+  readonly #startIndex: number;
   /** Digest of the last object that this instance created. */
   #ownDigest: Uint8Array | null = null;
   /** Timelines that the latest search has compared with this member's log. */
@@ -113,6 +115,7 @@ export class TimelineWriter {
     this.#deps = deps;
     this.#own = own;
     this.#mustFork = deps.isForced;
+    this.#startIndex = deps.source.applied().index;
   }
 
   /**
@@ -244,7 +247,9 @@ export class TimelineWriter {
     // Another member may have learned of its entries later than this one did.
     let isOwnClock = position.digest === this.#ownDigest;
     // A write is not acknowledged before its object is stored, however long ago it was committed.
-    const isExact = instance.isSynced && position.isComplete;
+    // That does not hold for entries that this member applied earlier, without this archive.
+    const isExact =
+      instance.isSynced && position.isComplete && position.last.index >= this.#startIndex;
     const nowMs = archive.clock.wallMs();
     for (const { sinceMs, ...sampled } of marks) {
       const mark = isExact ? { ...sampled, wallMs: nowMs } : sampled;

@@ -3,6 +3,7 @@ import type { ArchiveFiles } from "../archive/index.ts";
 import { takeOnce } from "../base/once.ts";
 import { type MemberOptions, StartProblem } from "../server/index.ts";
 import { openArchiveAt } from "./archive/index.ts";
+import { readArchiveMount } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
 import { comparePlaces } from "./compare-places.ts";
 import { canRestoreCopy, removeCopy, restoreCopy } from "./restore-copy.ts";
@@ -26,14 +27,22 @@ export interface OpenedArchive {
 /** Opens the archive, and brings back from it what this member has lost. Throws StartProblem. */
 export async function openArchive(config: Config, options: MemberOptions): Promise<OpenedArchive> {
   const { clock, logger } = options;
-  const opened = await openArchiveAt(config, clock, logger);
+  const mount = await readArchiveMount(
+    options.disk,
+    `${options.dataDirectory}/member`,
+    config.archive,
+  );
+  const opened = await openArchiveAt(config, clock, logger, mount.expected);
   if (typeof opened === "string") throw new StartProblem(opened);
   const { files, keyId } = opened;
   if (keyId !== null) logger.info("encrypting the archive", { "key-id": keyId });
   const { earlier, ...found } = await takeOver(files, options, config["archive-sync"]);
   return {
     takeEarlier: takeOnce(earlier),
-    archive: (running, host) => archiveMember(config, files, running, found, host),
+    archive(running, host) {
+      mount.remember();
+      return archiveMember(config, files, running, found, host);
+    },
   };
 }
 

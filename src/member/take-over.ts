@@ -196,7 +196,7 @@ async function startWithoutLog(start: Start): Promise<ArchivedStart> {
   const { clusterId } = initialClusterOf(byName, clusterToken, newDigest);
   if (byName.size > 1) {
     // A founding member may start after the others have begun to archive.
-    if (options.remoteCluster === undefined) await rejectFullArchive(archive);
+    if (options.remoteCluster?.clusterId !== clusterId) await rejectFullArchive(archive, options);
     return asMember;
   }
   await archive.prepare();
@@ -221,10 +221,20 @@ async function startWithoutLog(start: Start): Promise<ArchivedStart> {
 }
 
 /** Members that have all lost their disks must not serve an empty cluster in the place of a full one. */
-async function rejectFullArchive(archive: ArchiveFiles): Promise<void> {
+async function rejectFullArchive(
+  archive: ArchiveFiles,
+  { remoteCluster }: MemberOptions,
+): Promise<void> {
   const timelines = await archive.timelines();
   if (timelines.length === 0) return;
   const { url } = archive.store;
+  if (remoteCluster !== undefined) {
+    throw new StartProblem(
+      `${url} has the data of a cluster, and the running members have another cluster id than this member would ` +
+        "found, as after a restore. To join them, remove and add this member, and start it with " +
+        "--initial-cluster-state=existing",
+    );
+  }
   throw new StartProblem(
     `${url} has the data of a cluster (${timelines.at(-1)}), but this member has none, and no other member is ` +
       `running. If the others have their data, start them first. If all disks are lost, restore each member: cairn ` +

@@ -78,7 +78,8 @@ test("several members get the same new cluster id, which their old disks do not 
   await restore(`--to-snapshot=${snapshot}`);
   const old = idOf(await run("util", "snapshot", "restore", snapshot, ...flagsOf("a")));
   const [a, b] = [idOf(await restore(...flagsOf("a"))), idOf(await restore(...flagsOf("b")))];
-  expect([a === b, a === old]).toEqual([true, false]);
+  const again = idOf(await restore(...flagsOf("a"), "--bump-revision=2000000000"));
+  expect([a === b, a === old, a === again]).toEqual([true, false, false]);
 });
 
 test("a bump that repeats revisions causes a warning", async () => {

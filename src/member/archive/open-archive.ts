@@ -30,8 +30,14 @@ export async function openArchiveAt(
   place: ArchivePlace,
   clock: Clock,
   logger: Logger,
+  expectedMountPoint?: string,
 ): Promise<OpenedArchive | string> {
-  const plain = openObjectStore(place.archive, place["archive-endpoint"]);
+  const plain = openObjectStore(
+    place.archive,
+    place["archive-endpoint"],
+    undefined,
+    expectedMountPoint,
+  );
   if (typeof plain === "string") return plain;
   const source = keySourceOf(place["archive-key-file"], place["archive-key-command"]);
   if (typeof source === "string") return source;

@@ -102,26 +102,27 @@ async function restoreToMember(
   source: Source,
 ): Promise<void> {
   const member = await newMemberOf(context, flags);
-  let restored: RestoredWithSurveys;
+  let { cluster } = member;
   const writeDatabase = async (path: string): Promise<number> => {
-    restored = await restoreTo(context, source, path);
-    return bumpOf(context, flags, restored);
+    const restored = await restoreTo(context, source, path);
+    const bump = bumpOf(context, flags, restored);
+    cluster = restoredCluster(flags, member, restored, bump);
+    return bump;
   };
-  await createMember(context, member, writeDatabase, () =>
-    restoredCluster(flags, member, restored),
-  );
+  await createMember(context, member, writeDatabase, () => cluster);
   restoreLogOf(context)("restored the member", [["data-dir", member.dataDirectory]]);
 }
 
 /**
  * Several members get ids of their own, or a member that starts on its old disk would join them with another history.
- * The ids depend only on the restored state, so they are the same on every machine. A single member keeps its id, by
- * which it finds its timeline if it loses its disk.
+ * The ids depend on the restored state and its new revision, which are the same on every machine. A single member
+ * keeps its id, by which it finds its timeline if it loses its disk.
  */
 function restoredCluster(
   flags: FlagSet,
   { cluster, withToken }: NewMember,
   { timeline, mark, surveys }: RestoredWithSurveys,
+  bump: number,
 ): InitialCluster {
   // A later timeline may be that of the first of these members.
   const begunMs = surveys.find((survey) => survey.timeline === timeline)?.begunMs ?? 0;
@@ -130,7 +131,7 @@ function restoredCluster(
   );
   const isNewToken = flags.changed("initial-cluster-token") && !isUsed;
   if (cluster.members.length === 1 || isNewToken) return cluster;
-  return withToken(`${flags.text("initial-cluster-token")}/${timeline}/${mark.index}`);
+  return withToken(`${flags.text("initial-cluster-token")}/${timeline}/${mark.index}/${bump}`);
 }
 
 /** Returns a bump that raises `revision` above every revision that clients of these timelines have seen. */

@@ -30,9 +30,10 @@ export class DirectoryStore implements ObjectStore {
   /** Settles when the directories that earlier writes created are durable. */
   #lastMkdir: Promise<unknown> = Promise.resolve();
 
-  constructor(directory: string) {
+  /** `expectedMountPoint` is where the file system of the directory was mounted earlier, if that is known. */
+  constructor(directory: string, expectedMountPoint?: string) {
     this.#directory = directory;
-    this.#mount = new MountWatch(directory);
+    this.#mount = new MountWatch(directory, expectedMountPoint);
     this.url = `file://${directory}`;
   }
 

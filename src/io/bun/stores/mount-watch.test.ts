@@ -31,3 +31,10 @@ test("a directory that was removed is created again", async () => {
   expect(await store.list("")).toEqual([]);
   expect(await store.create("a", BYTES)).toBe(true);
 });
+
+test("an empty directory is unreachable if its earlier mount point is gone", async () => {
+  const empty = new DirectoryStore(join(place, "other", "archive"), join(place, "other"));
+  await expect(empty.list("")).rejects.toThrow("mount that again");
+  const moved = new DirectoryStore(join(place, "share", "archive"), join(place, "share"));
+  expect(await moved.list("")).toHaveLength(1);
+});

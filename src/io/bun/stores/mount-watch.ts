@@ -16,15 +16,20 @@ export class MountWatch {
   /** A mount point cannot be removed. */
   #isMountPoint = false;
 
-  constructor(directory: string) {
-    this.#paths = [resolve(directory)];
-    for (let path = resolve(directory); dirname(path) !== path; path = dirname(path)) {
-      this.#paths.push(dirname(path));
-    }
+  /** Mount point that held the directory before this process started; "" once that is settled. */
+  #expected: string;
+
+  constructor(directory: string, expectedMountPoint: string = "") {
+    this.#paths = withAncestors(directory);
+    this.#expected = expectedMountPoint;
   }
 
   /** Throws an error with the code ESTALE while the file system is gone. */
   async check(): Promise<void> {
+    if (this.#expected !== "") {
+      if ((await mountPointOf(this.#paths[0]!)) !== this.#expected) await this.#failIfEmpty();
+      this.#expected = "";
+    }
     const known = this.#known;
     const own = await identityOf(this.#paths[0]!);
     if (known === null ? own === null : isSame(own, known[0]!)) return;
@@ -36,19 +41,20 @@ export class MountWatch {
         ? identity.dev !== known[0]!.dev
         : !isSame(identity, known[at] ?? null);
     });
-    // A network file system may have another device number each time it is mounted.
-    if (hasMoved && !(await this.#hasFiles())) {
-      const message =
-        "the directory is no longer on the file system that it was on; mount that again";
-      throw Object.assign(new Error(message), { code: "ESTALE" });
-    }
+    if (hasMoved) await this.#failIfEmpty();
     if (found[0] === null) return;
-    this.#isMountPoint = await isMountPoint(this.#paths[0]!);
+    this.#isMountPoint =
+      (await mountPointOf(this.#paths[0]!)) === (await realpath(this.#paths[0]!).catch(() => null));
     this.#known = found;
   }
 
-  async #hasFiles(): Promise<boolean> {
-    return (await readdir(this.#paths[0]!).catch(() => [])).length > 0;
+  /** A network file system may have another device number each time it is mounted, and an archive may be moved. */
+  async #failIfEmpty(): Promise<void> {
+    if ((await readdir(this.#paths[0]!).catch(() => [])).length > 0) return;
+    const message =
+      "the directory is empty and no longer on the file system that it was on; mount that again, or choose " +
+      "another directory for a new archive";
+    throw Object.assign(new Error(message), { code: "ESTALE" });
   }
 }
 
@@ -60,13 +66,25 @@ function isSame(one: Identity | null, other: Identity | null): boolean {
   return one !== null && one.dev === other?.dev && one.ino === other.ino;
 }
 
-/** Finds bind mounts on Linux, which have the device of their source. */
-async function isMountPoint(path: string): Promise<boolean> {
+/** Returns the innermost mount point that contains a path, or "" on systems other than Linux. */
+export async function mountPointOf(path: string): Promise<string> {
   const table = await readFile("/proc/self/mountinfo", "utf8").catch(() => "");
   // The table writes white space and backslashes as octal escapes.
-  const escaped = (await realpath(path).catch(() => path)).replace(
-    /[ \t\n\\]/g,
-    (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, "0")}`,
-  );
-  return table.split("\n").some((line) => line.split(" ")[4] === escaped);
+  const unescaped = (text: string): string =>
+    text.replace(/\\([0-7]{3})/g, (_, octal: string) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    );
+  const points = new Set(table.split("\n").map((line) => unescaped(line.split(" ")[4] ?? "")));
+  for (const each of withAncestors(path)) {
+    const real = await realpath(each).catch(() => null);
+    if (real !== null) return withAncestors(real).find((point) => points.has(point)) ?? "";
+  }
+  return "";
+}
+
+/** Returns a path and its ancestors, the innermost first. */
+function withAncestors(path: string): string[] {
+  const paths = [resolve(path)];
+  while (dirname(paths.at(-1)!) !== paths.at(-1)) paths.push(dirname(paths.at(-1)!));
+  return paths;
 }

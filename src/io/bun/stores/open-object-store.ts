@@ -16,9 +16,11 @@ export function openObjectStore(
   url: string,
   endpoint: string,
   environment: Environment = process.env,
+  expectedMountPoint?: string,
 ): StoreBackend | string {
   const directory = /^file:\/\/(\/.*)$/.exec(url)?.[1];
-  if (directory !== undefined) return new DirectoryStore(directory.replace(/(?<=.)\/+$/, ""));
+  if (directory !== undefined)
+    return new DirectoryStore(directory.replace(/(?<=.)\/+$/, ""), expectedMountPoint);
   const address = parseBucketAddress(url);
   if (address === null) {
     return `${url} is neither file:///directory nor a bucket (s3://, gs:// or azblob://bucket/prefix)`;
