@@ -55,7 +55,7 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
   [
     "three empty members start an empty cluster over a full archive",
     "cluster",
-    edit("member/take-over.ts", "await rejectFullArchive(archive);", ";"),
+    edit("member/take-over.ts", "await rejectFullArchive(archive, options);", ";"),
   ],
   [
     "a stop reports success although writes are not archived",
