@@ -23,6 +23,6 @@ test("a self-managed cluster stays one cluster, keeps its writes and reaches its
 
 // A change of the simulation gives this seed another run, which may not cover the case any more.
 test("a learner that still knows a former leader does not prevent a recovery", () => {
-  const run = runManagedSeed({ seed: 297 });
+  const run = runManagedSeed({ seed: 378 });
   expectNoViolation(run);
 });

@@ -11,6 +11,7 @@ const IGNORE_CONTACTS = edit(
   "this.#contacts.add(url);",
   ";",
 );
+const NEVER_SUPERSEDED = edit("superseded.ts", 'peer.caller === "removed"', "false");
 
 const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
@@ -89,6 +90,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "a removed member learns of its removal only from the peers that it knows",
     "volumes",
     edit("leaderless-step.ts", 'caller === "removed"', "false"),
+    NEVER_SUPERSEDED,
   ],
   [
     "a member whose log was rolled back does not join again",
@@ -103,6 +105,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
       "isLost && this.#files.hasRecoveryRequest()",
       "isLost",
     ),
+    edit("member/self-managed/managed-member.ts", " && this.#files.decideRecovery(true)", ""),
   ],
   [
     "a cluster wakes without a record of a clean stop",
@@ -149,11 +152,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     edit("next-change.ts", ".sort(byName).slice(0, size)", ".sort(byName).slice(-size)"),
   ],
   ["contact from a member with data does not prevent a founding", "volumes", IGNORE_CONTACTS],
-  [
-    "a removed member serves alone on a disk from when the size was 1",
-    "volumes",
-    edit("superseded.ts", 'peer.caller === "removed"', "false"),
-  ],
+  ["a removed member serves alone on a disk from when the size was 1", "volumes", NEVER_SUPERSEDED],
 ];
 
 export const managedMutants: readonly Incident[] = MUTANTS.map(([name, focus, ...edits], at) => ({
