@@ -59,6 +59,12 @@ export {
   type TimelineSurvey,
 } from "./survey.ts";
 export { TakenOver } from "./taken-over.ts";
-export { endOfTimeline, findEnd, latestObjectOf, type Position } from "./timeline-end.ts";
+export {
+  endOfTimeline,
+  findEnd,
+  latestObjectOf,
+  type Position,
+  readNextObject,
+} from "./timeline-end.ts";
 export { type Epoch, isSameEntry, isSameTimeline, isTakenOver } from "./timeline-writer.ts";
 export { verifyTimeline } from "./verify.ts";

@@ -18,6 +18,7 @@ import {
   isTakenOver,
   MissingKey,
   type Position,
+  readNextObject,
   type StartedTimeline,
   storedAge,
   successorOf,
@@ -158,6 +159,8 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     );
   }
   if (successorOf(end) !== "" || isTakenOver(own, end)) {
+    if (instance.isSynced && own.needsArchive === true)
+      await rejectOlderCopy(archive, end, appliedIndex);
     logger.warn("another instance took this cluster over");
     // The successor may have been replaced and pruned since.
     const clusterId = clusterOf(own.timeline);
@@ -178,6 +181,26 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   const hasRunSince = appliedIndex > end.last.index || hasLaterTerm(options, end);
   const idleMs = hasRunSince ? 0 : idleSince(end, clock.wallMs());
   return { ...asBefore, idleMs: idleMs > 0 ? Math.min(idleMs, await storedAge(archive, end)) : 0 };
+}
+
+/**
+ * A synced member applies only what is archived, so every successor has it. If one does not, this is an older copy of
+ * the member's archive, and taking its state would lose acknowledged writes.
+ */
+async function rejectOlderCopy(
+  archive: ArchiveFiles,
+  end: Position,
+  appliedIndex: number,
+): Promise<void> {
+  const takeover =
+    end.epoch === 0 ? null : await readNextObject(archive, { ...end, number: end.epoch - 1 });
+  const { index } = (takeover ?? end).last;
+  if (index === 0 || index >= appliedIndex || !Number.isFinite(appliedIndex)) return;
+  throw new StartProblem(
+    `${archive.store.url} lacks writes that this member has acknowledged, and another instance has continued it ` +
+      "without them. It may be an older copy of this member's archive. To keep the writes, start with the earlier " +
+      "address or an empty one. To discard them, start with an empty data directory",
+  );
 }
 
 /** Returns null if the archive does not have the member's timeline. */

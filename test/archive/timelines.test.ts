@@ -1,6 +1,6 @@
 // Operators roll back, promote and lose members, with the real programs.
 import { afterAll, expect } from "bun:test";
-import { readdirSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../cairn-command.ts";
 import { runProgram } from "../e2e/run-program.ts";
@@ -107,6 +107,24 @@ longTest("an instance that is replaced before it is ready responds to probes", a
   expect((await old.ended).signal).not.toBe("SIGKILL");
   await next.stop();
 });
+
+longTest(
+  "a synced member does not exchange its disk for an older copy of its archive",
+  async () => {
+    const place = newDirectory();
+    const flagsOf = (name: string) => [`--archive=file://${place}/${name}`, "--archive-sync"];
+    const disk = `--data-dir=${place}/data`;
+    await (await startMember(...flagsOf("old"), disk)).stop();
+    cpSync(`${place}/old`, `${place}/new`, { recursive: true });
+    await (await startMember(...flagsOf("new"), "--in-memory")).stop();
+    const production = await startMember(...flagsOf("old"), disk);
+    await production.put("acknowledged");
+    await production.stop();
+    await expect(startMember(...flagsOf("new"), disk)).rejects.toThrow(
+      "lacks writes that this member",
+    );
+  },
+);
 
 longTest("a stop that cannot archive exits with status 1 and names the revisions", async () => {
   const place = newDirectory();
