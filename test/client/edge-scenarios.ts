@@ -97,9 +97,9 @@ const scenarios = {
   },
 
   async "a short lease is renewed"(kv) {
-    const kept = await kv.lease("5s");
+    const kept = await kv.lease("8s");
     await kv.put("kept", "", { lease: kept });
-    const { revision } = await kv.put("clock", "", { ttl: "6s" });
+    const { revision } = await kv.put("clock", "", { ttl: "9s" });
     await kv.watch("clock", { after: revision }).next();
     check([kept.signal.aborted, (await kv.get("kept"))?.lease], [false, kept.id]);
   },
