@@ -8,6 +8,9 @@ export function certificateRemedy(problem: string): string | null {
       "needs no restart"
     );
   }
+  if (/certificate is (?:not )?valid for|doesn't contain any IP SANs/.test(problem)) {
+    return "Use an address that the certificate names, or issue a new one: cairn cert issue --host ADDRESS";
+  }
   // A member closes the connection of a client whose certificate it does not accept.
   return /reset by peer|EOF/.test(problem)
     ? "Its log says why it closed the connection. Whether your own certificate has expired: cairn cert show FILE"

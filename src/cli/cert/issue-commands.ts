@@ -72,7 +72,7 @@ export const issueCommand: Command<CertificateContext> = {
   short: "Creates a key and a certificate for a server, a peer, a client or a proxy",
   long:
     "Creates a key and a certificate. NAME is the common name; with authentication on, it is the user\n" +
-    "name of a client. Without --host, certificates of servers and peers are valid only for localhost.\n" +
+    "name of a client. Certificates of servers and peers are valid for localhost and for each --host.\n" +
     "The client certificate of a grpc-proxy has no common name, so that its clients do not act as one\n" +
     "user.",
   flags: [

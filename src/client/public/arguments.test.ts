@@ -76,6 +76,7 @@ test.each([
   () => kv.list("a", { limit: "ten" }),
   () => kv.watch("a", { snapshot: true, after: 3 }),
   () => kv.lock("a", { timeout: "1s" }),
+  () => connect("https://127.0.0.1:1", { tls: { ca: "certs/ca.crt" } }),
   () => kv.revision("a").is("seven"),
   () => kv.if(true, (t) => t.put("a", "b")),
   () => kv.if(always, (t) => void t.put("a", "b")),

@@ -65,7 +65,11 @@ export interface ConnectOptions extends KvOptions {
 function pem(value: unknown, name: string): string {
   if (Array.isArray(value)) return value.map((each) => pem(each, name)).join("\n");
   const bytes = binaryOf(value);
-  return bytes === null ? string(value, `tls.${name}`) : utf8Text(bytes);
+  const text = bytes === null ? string(value, `tls.${name}`) : utf8Text(bytes);
+  if (/^[^\n]+\.(?:crt|cer|pem|key)$/.test(text)) {
+    throw new TypeError(`tls.${name} takes the content of a file, not its path: use readFileSync`);
+  }
+  return text;
 }
 
 const TLS_RULES: Rules<TlsOptions> = {

@@ -134,7 +134,7 @@ async function apply(
   } catch (error) {
     const doubt = latest?.isInDoubt ? ", and its last transaction may have been applied" : "";
     context.io.stderr.write(
-      `the ${plan.transfer.kind} is incomplete${doubt}; running the command again continues it\n`,
+      `the ${plan.transfer.kind} is incomplete${doubt}; run it again to continue once the cause is removed\n`,
     );
     throw error;
   } finally {
