@@ -158,9 +158,9 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
         `${archive.store.url} --timeline ${own.timeline}`,
     );
   }
+  const wasSynced = instance.isSynced && own.needsArchive === true;
   if (successorOf(end) !== "" || isTakenOver(own, end)) {
-    if (instance.isSynced && own.needsArchive === true)
-      await rejectOlderCopy(archive, end, appliedIndex);
+    if (wasSynced) rejectOlderCopy(archive, await indexAtTakeover(archive, end), appliedIndex);
     logger.warn("another instance took this cluster over");
     // The successor may have been replaced and pruned since.
     const clusterId = clusterOf(own.timeline);
@@ -175,6 +175,7 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
     return restored;
   }
   if (!hasEntry(options, appliedIndex, end.last.index) || hasDiverged(start, end)) {
+    if (wasSynced) rejectOlderCopy(archive, end.last.index - 1, appliedIndex);
     logger.warn("the disk lacks writes that the archive has");
     return restore(start, own.timeline);
   }
@@ -183,19 +184,19 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   return { ...asBefore, idleMs: idleMs > 0 ? Math.min(idleMs, await storedAge(archive, end)) : 0 };
 }
 
-/**
- * A synced member applies only what is archived, so every successor has it. If one does not, this is an older copy of
- * the member's archive, and taking its state would lose acknowledged writes.
- */
-async function rejectOlderCopy(
-  archive: ArchiveFiles,
-  end: Position,
-  appliedIndex: number,
-): Promise<void> {
+/** Returns the last entry that the archive had when its latest instance took over. */
+async function indexAtTakeover(archive: ArchiveFiles, end: Position): Promise<number> {
   const takeover =
     end.epoch === 0 ? null : await readNextObject(archive, { ...end, number: end.epoch - 1 });
-  const { index } = (takeover ?? end).last;
-  if (index === 0 || index >= appliedIndex || !Number.isFinite(appliedIndex)) return;
+  return (takeover ?? end).last.index;
+}
+
+/**
+ * A synced member applies only what is archived. If the archive agrees with it only up to an earlier entry, it is an
+ * older copy of the member's archive, and taking its state would lose acknowledged writes.
+ */
+function rejectOlderCopy(archive: ArchiveFiles, agreedIndex: number, appliedIndex: number): void {
+  if (agreedIndex <= 0 || agreedIndex >= appliedIndex || !Number.isFinite(appliedIndex)) return;
   throw new StartProblem(
     `${archive.store.url} lacks writes that this member has acknowledged, and another instance has continued it ` +
       "without them. It may be an older copy of this member's archive. To keep the writes, start with the earlier " +
