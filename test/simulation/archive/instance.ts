@@ -2,7 +2,9 @@
  * One start of a member's process. This is the only file that wires the real member to its archive,
  * and it follows the order of src/member/start-member.ts and running-member.ts.
  */
+
 import type { ArchiveFiles } from "../../../src/archive/index.ts";
+import { initialClusterOf, parseInitialCluster } from "../../../src/cluster/index.ts";
 import type { Disk, LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
 import { type AttachedArchiver, attachArchiver } from "../../../src/member/attach-archiver.ts";
 import { type ArchivedStart, takeOver } from "../../../src/member/take-over.ts";
@@ -166,8 +168,10 @@ export class Instance {
     const { bucket, deployment, hasPeer } = this.options;
     const options = this.#memberOptions();
     const archive = bucket?.filesOf(this.process);
-    // The takeover only asks whether there is such a cluster.
-    const remote = hasPeer ? { remoteCluster: {} as never } : {};
+    // The takeover only needs the id of the cluster that a running peer reports.
+    const byName = parseInitialCluster(options.initialCluster);
+    const { clusterId } = initialClusterOf(byName, options.clusterToken, options.newDigest);
+    const remote = hasPeer ? { remoteCluster: { clusterId } as never } : {};
     const start =
       archive && (await takeOver(archive, { ...options, ...remote }, deployment.isSynced));
     if (!this.isUp) return;
