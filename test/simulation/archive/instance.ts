@@ -4,7 +4,10 @@
  */
 
 import type { ArchiveFiles } from "../../../src/archive/index.ts";
-import { initialClusterOf, parseInitialCluster } from "../../../src/cluster/index.ts";
+import {
+  initialClusterOf as foundCluster,
+  parseInitialCluster,
+} from "../../../src/cluster/index.ts";
 import type { Disk, LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
 import { type AttachedArchiver, attachArchiver } from "../../../src/member/attach-archiver.ts";
 import { type ArchivedStart, takeOver } from "../../../src/member/take-over.ts";
@@ -170,7 +173,7 @@ export class Instance {
     const archive = bucket?.filesOf(this.process);
     // The takeover only needs the id of the cluster that a running peer reports.
     const byName = parseInitialCluster(options.initialCluster);
-    const { clusterId } = initialClusterOf(byName, options.clusterToken, options.newDigest);
+    const { clusterId } = foundCluster(byName, options.clusterToken, options.newDigest);
     const remote = hasPeer ? { remoteCluster: { clusterId } as never } : {};
     const start =
       archive && (await takeOver(archive, { ...options, ...remote }, deployment.isSynced));
