@@ -13,6 +13,7 @@ import { PassingMemory } from "./passing-memory.ts";
 import { ReachWalk } from "./reachable.ts";
 import type { ReadTransaction } from "./read-transaction.ts";
 import { TreeDamage } from "./tree-damage.ts";
+import { UsageMap } from "./usage-map.ts";
 
 const PROBLEMS_MAX = 100;
 const META_PAGES = 2;
@@ -28,6 +29,8 @@ export class TreeCheck {
   readonly #memory = new PassingMemory();
   /** True if the free pages are stored in the file. */
   #freeKnown = false;
+  /** Null for a corrupt map as well, because opening the file then finds the free pages by a walk. */
+  #usageMap: UsageMap | null = null;
   #walk: ReachWalk | null = null;
   #nextPageId = META_PAGES;
 
@@ -75,12 +78,16 @@ export class TreeCheck {
 
   #readFreelist(): void {
     const { freelistPageId } = this.#read.meta;
-    if (freelistPageId === NO_FREELIST) return;
     const read = (length: number, position: number): Uint8Array => {
       const bytes = new Uint8Array(length);
       this.#read.readRaw(bytes, 0, length, position);
       return bytes;
     };
+    if (freelistPageId === NO_FREELIST) {
+      this.#usageMap = UsageMap.read(read, this.#read.meta);
+      for (const id of this.#usageMap?.pageIds() ?? []) this.#free.add(id);
+      return;
+    }
     const stored = decodeFreelist(read, this.#read.meta);
     if (typeof stored === "string") {
       this.#report(`page ${freelistPageId}: the freelist ${stored}`);
@@ -166,6 +173,9 @@ export class TreeCheck {
       const free = this.#free.has(id);
       if (used && free) this.#report(`page ${id}: both in use and free`);
       if (this.#freeKnown && !used && !free) this.#report(`page ${id}: neither in use nor free`);
+      if (this.#usageMap?.isUsed(id) === !used) {
+        this.#report(`page ${id}: ${used ? "both in use and free" : "neither in use nor free"}`);
+      }
       budget.spend(PAGE_ID_UNITS);
       if (budget.isSpent()) break;
     }

@@ -164,6 +164,12 @@ export class Freelist {
     return this.#free.copy(this.#pending);
   }
 
+  /** Clears the bits of the free and the pending pages in `target`, which has one bit for each page. */
+  clearListed(target: Int32Array): void {
+    this.#free.clearIn(target);
+    this.#pending.clearIn(target);
+  }
+
   #lowerHints(pageId: number): void {
     for (let n = 1; n <= HINTED_RUN_MAX; n++) {
       const from = Math.max(FIRST_PAGE, pageId - n + 1);

@@ -12,6 +12,7 @@
  *
  *   80 64 copy of bytes 16..79   144 4 CRC-32 of the freelist   148 4 CRC-32 of bytes 80..147
  *   152 16 label (optional)      168 4 CRC-32 of the label
+ *   172 12 root of the usage map (optional)   184 4 CRC-32 of bytes 80..143 and 172..183
  *
  * Without the copy, a flipped bit would look like a torn write and revert a durable commit.
  */
@@ -28,7 +29,7 @@ export const PAGE_BYTES_MAX = 65536;
 export const NO_FREELIST = -1;
 export const META_END = 80;
 /** End of the fields that cairn adds. */
-export const EXTENSION_END = 172;
+export const EXTENSION_END = 188;
 export const LABEL_BYTES = 16;
 
 /** Smallest number of pages: two metas and a root. */
@@ -40,6 +41,15 @@ const FREELIST_SUM_AT = 144;
 const EXTENSION_SUM_AT = 148;
 const LABEL_AT = 152;
 const LABEL_SUM_AT = 168;
+const USAGE_MAP_AT = 172;
+const USAGE_MAP_SUM_AT = 184;
+
+/** Location and checksum of the directory of a usage map. */
+export interface UsageMapRoot {
+  readonly pageId: number;
+  readonly partCount: number;
+  readonly checksum: number;
+}
 
 export interface Meta {
   pageBytes: number;
@@ -53,6 +63,8 @@ export interface Meta {
   transactionId: number;
   /** Identifies this file for its owner. It is no part of the data, so snapshots omit it. */
   label?: Uint8Array | undefined;
+  /** Present if a usage map is stored in place of the freelist. */
+  usageMap?: UsageMapRoot | undefined;
 }
 
 /** Like `decodeMeta`, but also uses the fields that cairn adds, if they are valid. */
@@ -73,6 +85,13 @@ export function decodeMetaPage(page: Uint8Array): Meta | string {
   // The checksum of zeros is not zero, so a page without a label fails this check.
   const label = new Uint8Array(page.subarray(LABEL_AT, LABEL_SUM_AT));
   if (view.getUint32(LABEL_SUM_AT, true) === crc32(label)) meta.label = label;
+  if (view.getUint32(USAGE_MAP_SUM_AT, true) === usageMapSum(page)) {
+    meta.usageMap = {
+      pageId: view.getUint32(USAGE_MAP_AT, true),
+      partCount: view.getUint32(USAGE_MAP_AT + 4, true),
+      checksum: view.getUint32(USAGE_MAP_AT + 8, true),
+    };
+  }
   return meta;
 }
 
@@ -150,7 +169,19 @@ export function encodeMetaPage(meta: Meta, pageId: number): Uint8Array {
     bytes.set(meta.label, LABEL_AT);
     view.setUint32(LABEL_SUM_AT, crc32(meta.label), true);
   }
+  if (meta.usageMap !== undefined) {
+    view.setUint32(USAGE_MAP_AT, meta.usageMap.pageId, true);
+    view.setUint32(USAGE_MAP_AT + 4, meta.usageMap.partCount, true);
+    view.setUint32(USAGE_MAP_AT + 8, meta.usageMap.checksum, true);
+    view.setUint32(USAGE_MAP_SUM_AT, usageMapSum(bytes), true);
+  }
   return bytes;
+}
+
+/** Covers the copy of bbolt's fields as well, which ties the map to this transaction. */
+function usageMapSum(page: Uint8Array): number {
+  const copySum = crc32(page.subarray(META_END, FREELIST_SUM_AT));
+  return crc32(page.subarray(USAGE_MAP_AT, USAGE_MAP_SUM_AT), copySum);
 }
 
 export function writeUint64(view: DataView, at: number, value: number): void {

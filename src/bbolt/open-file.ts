@@ -21,6 +21,7 @@ import type { PagedFile } from "./paged-file.ts";
 import { PassingMemory } from "./passing-memory.ts";
 import { ReachWalk } from "./reachable.ts";
 import { TreeDamage } from "./tree-damage.ts";
+import { UsageMap } from "./usage-map.ts";
 
 const FREELIST_PAGE = 2;
 const ROOT_PAGE = 3;
@@ -98,11 +99,19 @@ export function createEmpty(file: DiskFile, pageBytes: number, initialBytes: num
   if (initialBytes > FIRST_PAGES * pageBytes) file.preallocate(initialBytes);
 }
 
-/**
- * Fills the freelist. Returns the number of pages that the stored list takes, or 0 if none is stored
- * or it is corrupt. The free pages are then found by a walk over the tree.
- */
-export function* loadFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): Steps<number> {
+/** What a file stores about its free pages. */
+export interface StoredFreePages {
+  /** Number of pages that the freelist takes, or 0 if none is stored or it is corrupt. */
+  readonly freelistPageCount: number;
+  readonly usageMap: UsageMap | null;
+}
+
+/** Fills the freelist from the stored list, from the usage map, or else by a walk over the tree. */
+export function* loadFreelist(
+  paged: PagedFile,
+  meta: Meta,
+  freelist: Freelist,
+): Steps<StoredFreePages> {
   const read = (length: number, position: number): Uint8Array => {
     const bytes = new Uint8Array(length);
     paged.readRaw(bytes, 0, length, position);
@@ -110,15 +119,21 @@ export function* loadFreelist(paged: PagedFile, meta: Meta, freelist: Freelist):
   };
   const stored = meta.freelistPageId === NO_FREELIST ? "is not stored" : decodeFreelist(read, meta);
   if (typeof stored === "string") {
-    yield* rebuildFreelist(paged, meta, freelist);
-    return 0;
+    const usageMap = UsageMap.read(read, meta);
+    if (usageMap === null) yield* rebuildFreelist(paged, meta, freelist);
+    else {
+      const own = new PageBitmap();
+      for (const id of usageMap.pageIds()) own.add(id);
+      yield* freeUnused(meta, freelist, (id) => usageMap.isUsed(id) || own.has(id));
+    }
+    return { freelistPageCount: 0, usageMap };
   }
   for (const id of stored.ids) {
     if (!freelist.addFree(id)) {
       throw paged.damage(meta.freelistPageId, `the freelist contains page ${id} twice`);
     }
   }
-  return stored.pageCount;
+  return { freelistPageCount: stored.pageCount, usageMap: null };
 }
 
 /** Finds the free pages: all to which nothing refers. */
@@ -141,8 +156,12 @@ function* rebuildFreelist(paged: PagedFile, meta: Meta, freelist: Freelist): Ste
     meta.rootPageId,
   );
   while (!walk.step()) yield;
+  yield* freeUnused(meta, freelist, (id) => used.has(id));
+}
+
+function* freeUnused(meta: Meta, freelist: Freelist, isUsed: (id: number) => boolean): Steps<void> {
   for (let id = 2; id < meta.pageCount; id++) {
-    if (!used.has(id)) freelist.addFree(id);
+    if (!isUsed(id)) freelist.addFree(id);
     budget.spend(PAGE_ID_UNITS);
     if (budget.isSpent()) yield;
   }

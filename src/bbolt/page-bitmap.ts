@@ -52,6 +52,13 @@ export class PageBitmap {
     return copy;
   }
 
+  /** Clears the bits of this set's pages in `target`, which has one bit for each page. */
+  clearIn(target: Int32Array): void {
+    const words = this.#words;
+    const length = Math.min(words.length, target.length);
+    for (let i = 0; i < length; i++) target[i]! &= ~words[i]!;
+  }
+
   /** Returns the first page of the set at or after `from`, or -1. */
   next(from: number): number {
     let word = from >>> 5;

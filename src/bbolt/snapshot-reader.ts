@@ -1,8 +1,8 @@
 /**
  * Reads a copy of one state as a stream of bytes. Every page of the tree is verified before any of
  * its bytes are returned, so corruption does not spread to another member or to a backup. The meta
- * pages and the freelist are encoded from memory, and free pages are zeros. The read transaction
- * must stay open until the end.
+ * pages, the freelist and the usage map are encoded from memory, and free pages are zeros. The read
+ * transaction must stay open until the end.
  */
 import { assert } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
@@ -12,6 +12,7 @@ import type { PageBitmap } from "./page-bitmap.ts";
 import { verifyChecksum } from "./page-checksum.ts";
 import { headProblem, readPageHeader } from "./page-decode.ts";
 import type { ReadTransaction } from "./read-transaction.ts";
+import type { UsageMap } from "./usage-map.ts";
 
 const META_PAGES = 2;
 /** Bytes that are read from the file at once, unless a single run is longer. */
@@ -23,6 +24,8 @@ export class SnapshotReader {
   readonly #read: ReadTransaction;
   readonly #freePages: PageBitmap | null;
   readonly #freelistPageCount: number;
+  /** Pages of the usage map by ID. They are among the free pages. */
+  readonly #mapPages: ReadonlyMap<number, Uint8Array>;
   /** First pages of the windows found so far, in ascending order. No run spans two windows. */
   readonly #starts: number[] = [0];
   #buffer: Uint8Array | null = null;
@@ -35,7 +38,13 @@ export class SnapshotReader {
    * `free` has the pages that the state does not use, and must not change. It is null for a file
    * that was opened read-only, which cannot be copied.
    */
-  constructor(read: ReadTransaction, free: PageBitmap | null, freelistPageCount: number) {
+  constructor(
+    read: ReadTransaction,
+    free: PageBitmap | null,
+    freelistPageCount: number,
+    usageMap: UsageMap | null,
+  ) {
+    this.#mapPages = usageMap?.pages() ?? new Map();
     this.#read = read;
     this.#freePages = free;
     this.#freelistPageCount = freelistPageCount;
@@ -97,7 +106,12 @@ export class SnapshotReader {
     this.#window = new Uint8Array(0);
     this.#window = this.#windowFrom(first);
     this.#windowAt = first * pageBytes;
-    starts[index + 1] = first + this.#window.length / pageBytes;
+    const end = first + this.#window.length / pageBytes;
+    starts[index + 1] = end;
+    for (let pageId = first; pageId < end && this.#mapPages.size > 0; pageId++) {
+      const page = this.#mapPages.get(pageId);
+      if (page !== undefined) this.#window.set(page, (pageId - first) * pageBytes);
+    }
   }
 
   #windowFrom(first: number): Uint8Array {

@@ -292,8 +292,11 @@ class Twin {
   }
 }
 
-for (const freelistBytesMax of [1 << 20, 0]) {
-  const stored = freelistBytesMax > 0 ? "with a stored freelist" : "without one";
+for (const [stored, freelistBytesMax] of [
+  ["with a stored freelist", 1 << 20],
+  ["with a usage map", 0],
+  ["with a freelist and a usage map in turns", 1024],
+] as const) {
   test(`TreeFile does what maps do, ${stored}`, () => {
     fc.assert(
       fc.property(fc.array(actions, { maxLength: 60, size: "max" }), (list) => {

@@ -16,6 +16,7 @@ import { PagedFile } from "./paged-file.ts";
 import { ReadTransaction } from "./read-transaction.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 import type { TreeDamage } from "./tree-damage.ts";
+import type { UsageMap } from "./usage-map.ts";
 import { type WriterHost, WriteTransaction } from "./write-transaction.ts";
 
 export interface TreeFileOptions {
@@ -27,9 +28,8 @@ export interface TreeFileOptions {
   /** Length of a new file. */
   initialBytes?: number;
   /**
-   * Longest freelist that is stored, because it is written with every commit. Without one, free
-   * pages are found by a walk over the tree when the file is opened. The default is 256 KiB, for
-   * 128 MiB of free pages. 0 never stores it, as in etcd.
+   * Longest freelist that is stored, because it is written with every commit. A longer one is
+   * replaced by a usage map. The default is 256 KiB, for 128 MiB of free pages.
    */
   freelistBytesMax?: number;
 }
@@ -55,6 +55,7 @@ export class TreeFile {
   /** Pages that the durable state does not use, and the size of its stored freelist. */
   #durableFree = new PageBitmap();
   #durableFreelistPageCount = 0;
+  #durableUsageMap: UsageMap | null = null;
   /** Pages that the commits since the durable state have taken and dropped. */
   #pageChanges: PageChanges[] = [];
   /** State whose commit is running. */
@@ -75,7 +76,7 @@ export class TreeFile {
     return isUnfinishedCreation(file, DEFAULT_PAGE_BYTES);
   }
 
-  /** Opens a file in steps, because all pages are read if it stores no freelist. */
+  /** Opens a file in steps, because all pages are read if it does not store which ones are free. */
   static *openSteps(file: DiskFile, options: TreeFileOptions): Steps<TreeFile> {
     const pageBytes = options.pageBytes ?? DEFAULT_PAGE_BYTES;
     if (!options.readOnly) {
@@ -103,12 +104,16 @@ export class TreeFile {
   }
 
   *#loadFreelist(): Steps<void> {
-    const pageCount = yield* loadFreelist(this.#file, this.#meta, this.#freelist);
+    const stored = yield* loadFreelist(this.#file, this.#meta, this.#freelist);
+    const { freelistPageCount: pageCount, usageMap } = stored;
     // The pages of a corrupt list are free now.
     if (pageCount === 0) this.#meta.freelistPageId = NO_FREELIST;
     this.#host.freelistPageCount = pageCount;
     this.#durableFreelistPageCount = pageCount;
     this.#durableFree = this.#freelist.toBitmap();
+    this.#meta.usageMap = usageMap?.root;
+    this.#host.usageMap = usageMap;
+    this.#setDurableUsageMap(usageMap);
   }
 
   /** Sets the function that is called for all corruption that is found, before it is thrown. */
@@ -168,7 +173,7 @@ export class TreeFile {
   snapshotReader(read: ReadTransaction): SnapshotReader {
     assert(read.meta === this.#durable, "the durable state is copied");
     const free = this.#readOnly ? null : this.#durableFree.copy();
-    return new SnapshotReader(read, free, this.#durableFreelistPageCount);
+    return new SnapshotReader(read, free, this.#durableFreelistPageCount, this.#durableUsageMap);
   }
 
   /** Returns whether another commit would free more pages, or make the file shorter. */
@@ -223,6 +228,7 @@ export class TreeFile {
       file: this.#file,
       freelist: this.#freelist,
       freelistPageCount: 0,
+      usageMap: null,
       label: this.#meta.label,
       freelistBytesMax,
       releasableTransactionId: () => {
@@ -247,6 +253,7 @@ export class TreeFile {
     this.#pageChanges.push({ allocated, dropped });
     this.#freelist.settle(transaction.transactionId, dropped.slice());
     this.#host.freelistPageCount = transaction.freelistPageCount;
+    this.#host.usageMap = transaction.usageMap;
   }
 
   #committed(transaction: WriteTransaction, error: DiskError | null): void {
@@ -257,7 +264,7 @@ export class TreeFile {
     this.#committing = null;
   }
 
-  #becomeDurable({ meta, freelistPageCount }: WriteTransaction): void {
+  #becomeDurable({ meta, freelistPageCount, usageMap }: WriteTransaction): void {
     const free = this.#durableFree;
     for (const { allocated, dropped } of this.#pageChanges) {
       for (const { pageId, pageCount } of allocated) {
@@ -269,5 +276,12 @@ export class TreeFile {
     this.#pageChanges = [];
     this.#durable = meta;
     this.#durableFreelistPageCount = freelistPageCount;
+    this.#setDurableUsageMap(usageMap);
+  }
+
+  /** The map's own pages count as free for snapshots, which encode them from memory. */
+  #setDurableUsageMap(usageMap: UsageMap | null): void {
+    this.#durableUsageMap = usageMap;
+    for (const id of usageMap?.pageIds() ?? []) this.#durableFree.add(id);
   }
 }

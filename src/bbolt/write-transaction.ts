@@ -16,6 +16,7 @@ import type { PagedFile, Soon } from "./paged-file.ts";
 import type { TreeDamage } from "./tree-damage.ts";
 import { type CommitStage, TreeWriter, type WriterStore } from "./tree-writer.ts";
 import { UnwrittenPages } from "./unwritten-pages.ts";
+import { type MapPage, UsageMap } from "./usage-map.ts";
 
 /** Part of the TreeFile that a writer needs. */
 export interface WriterHost {
@@ -23,6 +24,8 @@ export interface WriterHost {
   readonly freelist: Freelist;
   /** Number of pages of the stored freelist; 0 if it is not stored. */
   freelistPageCount: number;
+  /** The usage map that was stored last, if its pages are still allocated. */
+  usageMap: UsageMap | null;
   /** Label for the meta pages of later commits. */
   label: Uint8Array | undefined;
   /** Longest freelist that is stored. See `TreeFileOptions`. */
@@ -60,6 +63,8 @@ export class WriteTransaction implements WriterStore {
   readonly #allocated: { pageId: number; pageCount: number }[] = [];
   /** Number of pages of the freelist from this transaction on. */
   freelistPageCount = 0;
+  /** The usage map from this transaction on. Known after `plan`. */
+  usageMap: UsageMap | null = null;
   /** Number of stored pages that were changed. The time that `plan` takes grows with it. */
   changedPages = 0;
   readonly #pages: UnwrittenPages;
@@ -120,6 +125,7 @@ export class WriteTransaction implements WriterStore {
     this.releasePages();
     const changed = this.#root.finish(true);
     const freelist = this.#planFreelist();
+    const mapPages = this.#planUsageMap(freelist !== null);
     const meta: Meta = {
       pageBytes: this.pageBytes,
       rootPageId: changed?.rootPageId ?? this.#base.rootPageId,
@@ -129,8 +135,9 @@ export class WriteTransaction implements WriterStore {
       pageCount: this.#pageCount,
       transactionId: this.transactionId,
       label: host.label,
+      usageMap: this.isProvisional ? undefined : this.usageMap?.root,
     };
-    const parts: { pageId: number; bytes: Uint8Array }[] = [...this.#pages.runs()];
+    const parts: { pageId: number; bytes: Uint8Array }[] = [...this.#pages.runs(), ...mapPages];
     if (freelist !== null) parts.push(freelist);
     this.#meta = meta;
     this.#plan = {
@@ -262,15 +269,30 @@ export class WriteTransaction implements WriterStore {
     }
     if (this.isProvisional) return null;
     this.#cutTail(); // before counting: what leaves the file need not be listed
-    const pageCount = freelistPageCount(freelist.freePages + freelist.pendingPages, this.pageBytes);
+    const { usageMap } = this.#host;
+    const listed = freelist.freePages + freelist.pendingPages + (usageMap?.pageCount ?? 0);
+    const pageCount = freelistPageCount(listed, this.pageBytes);
     if (pageCount * this.pageBytes > freelistBytesMax) {
       return null;
     }
+    usageMap?.free(this);
     const pageId = this.allocate(pageCount);
     this.freelistPageCount = pageCount;
     this.#cutTail();
     const free = freelist.toBitmap();
     return { pageId, bytes: encodeFreelistPage(free, pageId, pageCount, this.pageBytes) };
+  }
+
+  /** Returns the pages to write for the usage map, which takes the place of a long freelist. */
+  #planUsageMap(isFreelistStored: boolean): MapPage[] {
+    if (isFreelistStored) return [];
+    const { usageMap, freelist } = this.#host;
+    this.usageMap = usageMap;
+    if (this.isProvisional) return [];
+    const size = { pageBytes: this.pageBytes, pageCount: this.#pageCount };
+    const { map, changed } = UsageMap.plan(usageMap, freelist, this, size);
+    this.usageMap = map;
+    return changed;
   }
 
   /** Lowers the high-water mark if the last pages are free. */

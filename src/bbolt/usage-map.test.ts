@@ -1,0 +1,143 @@
+import { expect, test } from "bun:test";
+import { budget } from "../base/budget.ts";
+import { utf8 } from "../base/bytes.ts";
+import { TailMove, TreeCheck, TreeFile } from "./index.ts";
+import { MemoryFile } from "./testing/memory-file.ts";
+
+const PAGE_BYTES = 1024;
+const options = { pageCacheBytes: 1 << 18, pageBytes: PAGE_BYTES, freelistBytesMax: PAGE_BYTES };
+const ROWS = 7000;
+
+class CountingFile extends MemoryFile {
+  readBytes = 0;
+
+  override readAt(buffer, offset, length, position) {
+    this.readBytes += length;
+    return super.readAt(buffer, offset, length, position);
+  }
+}
+
+const keyOf = (n) => utf8(`${n}`.padStart(6, "0"));
+
+function change(tree, edit, isProvisional = false) {
+  const write = tree.beginWrite();
+  edit(write.root().createBucketIfMissing(utf8("key")));
+  if (isProvisional) write.makeProvisional();
+  const plan = write.plan();
+  write.commitNow();
+  return plan;
+}
+
+/** Returns a file whose map has several parts, and in which the first half of the rows is deleted. */
+function halfEmptyFile() {
+  const file = new MemoryFile();
+  const tree = TreeFile.open(file, options);
+  change(tree, (bucket) => {
+    for (let n = 0; n < ROWS; n++) bucket.put(keyOf(n), new Uint8Array(4000).fill(n));
+  });
+  change(tree, (bucket) => {
+    for (let n = 0; n < ROWS / 2; n++) bucket.delete(keyOf(n));
+  });
+  return { file, tree };
+}
+
+function reopen(content) {
+  const file = new CountingFile(content);
+  const tree = TreeFile.open(file, options);
+  return { tree, readPages: file.readBytes / PAGE_BYTES };
+}
+
+function problemsOf(tree) {
+  const read = tree.beginRead();
+  const problems = new TreeCheck(read).run();
+  read.close();
+  return problems;
+}
+
+function usageMapOf(tree) {
+  const read = tree.beginRead();
+  read.close();
+  return read.meta.usageMap;
+}
+
+test("a file with a long freelist opens without reading its tree", () => {
+  const { file, tree } = halfEmptyFile();
+  expect(usageMapOf(tree).partCount).toBeGreaterThan(3);
+  const again = reopen(file.content());
+  expect(again.readPages).toBeLessThan(10);
+  expect(again.tree.freeBytes()).toBe(tree.freeBytes());
+  change(again.tree, (bucket) => bucket.put(keyOf(0), new Uint8Array(100_000)));
+  expect(problemsOf(again.tree)).toEqual([]);
+});
+
+test("a snapshot of that file opens without reading its tree as well", () => {
+  const { tree } = halfEmptyFile();
+  const read = tree.beginRead();
+  const snapshot = tree.snapshotReader(read);
+  for (let n = 0; n < 3; n++) change(tree, (bucket) => bucket.delete(keyOf(ROWS - 1 - 10 * n)));
+  const content = new Uint8Array(snapshot.totalBytes);
+  snapshot.read(content);
+  const again = reopen(content);
+  expect(again.readPages).toBeLessThan(10);
+  expect(problemsOf(again.tree)).toEqual([]);
+});
+
+test("a commit writes only the parts of the map that changed", () => {
+  const { tree } = halfEmptyFile();
+  const put = (bucket) => bucket.put(keyOf(0), utf8("small"));
+  for (let n = 0; n < 3; n++) change(tree, put);
+  const buffers = change(tree, put).runs.flatMap((run) => run.buffers);
+  // Tree pages start with their own ID, and the rest are one part and the directory.
+  const treePages = buffers.filter((bytes) => bytes[8] === 1 || bytes[8] === 2).length;
+  expect(buffers.length - treePages).toBeLessThanOrEqual(2);
+});
+
+test("a corrupt map is replaced after a walk over the tree", () => {
+  const { file, tree } = halfEmptyFile();
+  const directoryAt = usageMapOf(tree).pageId * PAGE_BYTES;
+  const partAt = new DataView(file.content().buffer).getUint32(directoryAt, true) * PAGE_BYTES;
+  for (const at of [directoryAt + 9, partAt + 100]) {
+    const content = file.content();
+    content[at] ^= 4;
+    const again = reopen(content);
+    expect(again.readPages).toBeGreaterThan(ROWS);
+    change(again.tree, (bucket) => bucket.put(keyOf(0), new Uint8Array(100_000)));
+    expect(usageMapOf(again.tree)).toBeDefined();
+    expect(problemsOf(again.tree)).toEqual([]);
+  }
+});
+
+test("provisional commits keep the durable map intact, and the next commit includes them", () => {
+  const { file, tree } = halfEmptyFile();
+  for (let round = 0; round < 3; round++) {
+    change(
+      tree,
+      (bucket) => {
+        for (let n = 0; n < 500; n++) bucket.put(keyOf(ROWS - n), new Uint8Array(3000));
+      },
+      true,
+    );
+  }
+  for (const isCommitted of [false, true]) {
+    if (isCommitted) change(tree, () => {});
+    const again = reopen(file.content());
+    expect(again.readPages).toBeLessThan(10);
+    expect(problemsOf(again.tree)).toEqual([]);
+  }
+});
+
+test("the map does not keep a defragmented file from shrinking", () => {
+  const { tree } = halfEmptyFile();
+  change(tree, () => {});
+  const usedPages = (tree.sizeBytes() - tree.freeBytes()) / PAGE_BYTES;
+  const move = new TailMove(usedPages + 60);
+  for (let isDone = false; !isDone; ) {
+    const write = tree.beginWrite();
+    budget.renew();
+    isDone = move.step(write);
+    write.commitNow();
+  }
+  for (let n = 0; n < 3; n++) change(tree, () => {});
+  expect(tree.sizeBytes() / PAGE_BYTES).toBeLessThan(usedPages * 1.05);
+  expect(problemsOf(tree)).toEqual([]);
+});
