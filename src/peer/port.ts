@@ -48,6 +48,7 @@ export interface SnapshotSink {
   readonly receivedBytes: number;
   /** CRC-32C of these bytes. */
   readonly checksum: number;
+  /** The chunk is valid only during the call. */
   write(chunk: Uint8Array): void;
   /**
    * Called when all bytes are here. The sink makes them durable, gives the message to raft, and

@@ -16,7 +16,13 @@ import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { Dialing } from "../connection/peer-socket.ts";
 import type { SnapshotSource, SnapshotTransfer } from "../port.ts";
-import { FRAME_ACKNOWLEDGE, FRAME_REFUSE, FRAME_RESULT, FRAME_RESUME } from "../wire/frame.ts";
+import {
+  FRAME_ACKNOWLEDGE,
+  FRAME_REFUSE,
+  FRAME_RESULT,
+  FRAME_RESUME,
+  FrameWriter,
+} from "../wire/frame.ts";
 import {
   beginFrame,
   chunkFrame,
@@ -49,6 +55,8 @@ export class SnapshotSending implements ConnectionOwner {
   readonly #backoff: Backoff;
   /** Checksum of all bytes before each chunk that was read. */
   readonly #checksums: number[] = [0];
+  /** One buffer for each chunk of the window. A buffer is reused once its chunk is acknowledged. */
+  readonly #writers: FrameWriter[] = [];
   #connection: PeerConnection | null = null;
   #dialing: Dialing | null = null;
   #timer: Timer | null = null;
@@ -237,7 +245,7 @@ export class SnapshotSending implements ConnectionOwner {
       budget.renew();
       this.#sendChunk(length);
       // On a slow disk, reading a whole window would block the member.
-      if (budget.isSpent() && !this.#isEnded) this.#pause(0);
+      if (budget.isSpent() && !this.#isEnded) this.#yieldTurn();
     }
     if (this.#connection === null || !this.#isAgreed || this.#hasSentEnd) return;
     if (this.#acknowledged < sizeBytes) return;
@@ -249,6 +257,17 @@ export class SnapshotSending implements ConnectionOwner {
 
   #pause(waitMs: number): void {
     this.#paceTimer = this.#services.options.clock.setTimer(waitMs, () => {
+      this.#paceTimer = null;
+      this.#sendMore();
+    });
+  }
+
+  /** Continues in the next turn. A timer would leave the thread idle for a millisecond after each chunk. */
+  #yieldTurn(): void {
+    const pause: Timer = { cancel: () => {} };
+    this.#paceTimer = pause;
+    this.#services.options.clock.soon(() => {
+      if (this.#paceTimer !== pause) return;
       this.#paceTimer = null;
       this.#sendMore();
     });
@@ -276,8 +295,12 @@ export class SnapshotSending implements ConnectionOwner {
   }
 
   #readChunk(offset: number, length: number): string | { frame: Uint8Array; data: Uint8Array } {
+    const { snapshotChunkBytes, snapshotWindowChunks } = this.#services.options.limits;
+    const slot = (offset / snapshotChunkBytes) % snapshotWindowChunks;
+    this.#writers[slot] ??= new FrameWriter();
+    const fill = (space: Uint8Array): number => this.#source.read(offset, space);
     try {
-      const chunk = chunkFrame(offset, length, (space) => this.#source.read(offset, space));
+      const chunk = chunkFrame(offset, length, fill, this.#writers[slot]);
       return chunk ?? "the snapshot was truncated during the transfer";
     } catch (error) {
       if (error instanceof DiskError) return error.message;

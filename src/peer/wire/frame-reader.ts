@@ -5,19 +5,22 @@
  * costs at most `PREALLOCATED_BYTES_MAX`.
  */
 import { crc32c } from "../../base/crc32c.ts";
-import { bodyBytesMaxOf, FRAME_HEADER_BYTES, headerCheck } from "./frame.ts";
+import { bodyBytesMaxOf, FRAME_CHUNK, FRAME_HEADER_BYTES, headerCheck } from "./frame.ts";
 
 /** The buffers of longer frames grow in steps, as their bytes arrive. */
 const PREALLOCATED_BYTES_MAX = 2 * 1024 * 1024;
 
-/** Gets each frame. Returns null, or why the connection must end. */
+/**
+ * Gets each frame. Returns null, or why the connection must end. The body of a snapshot chunk is
+ * valid only during the call.
+ */
 export type OnFrame = (kind: number, body: Uint8Array) => string | null;
 
 export class FrameReader {
   readonly #bodyBytesMax: number;
   readonly #onFrame: OnFrame;
   readonly #hasHeaderChecks: boolean;
-  /** The bytes of a frame that is not complete. Empty between frames. */
+  /** The bytes of a frame that is not complete. Between frames, empty or left from a snapshot chunk. */
   #partial: Uint8Array = new Uint8Array(0);
   #partialLength = 0;
 
@@ -69,7 +72,8 @@ export class FrameReader {
     this.#keep(chunk, at, end);
     if (this.#partialLength < frameBytes) return end;
     const whole = this.#partial;
-    this.#partial = new Uint8Array(0);
+    // Entries refer to their frame, but a chunk is written to a file at once, and many more follow.
+    if (whole[8] !== FRAME_CHUNK) this.#partial = new Uint8Array(0);
     this.#partialLength = 0;
     this.#problem = this.#deliver(whole, 0, frameBytes);
     return this.#problem === null ? end : -1;

@@ -67,14 +67,15 @@ export function readOffset(body: Uint8Array): number | null {
 
 /**
  * Makes the frame of a chunk. `fill` writes the data into the frame itself, so that nothing is
- * copied, and returns how many bytes it wrote.
+ * copied, and returns how many bytes it wrote. The frame overwrites what `writer` holds.
  */
 export function chunkFrame(
   offset: number,
   length: number,
   fill: (space: Uint8Array) => number,
+  writer: FrameWriter = new FrameWriter(32 + length),
 ): { frame: Uint8Array; data: Uint8Array } | null {
-  const writer = new FrameWriter(32 + length);
+  writer.length = 0;
   writer.begin(FRAME_CHUNK);
   writer.uint53(offset);
   const data = writer.space(length);
