@@ -385,7 +385,8 @@ export class Store implements PinnableChangeSource {
     const written = (reached: number) => {
       this.#checkpointRevision = reached;
     };
-    return new CheckpointWriter({ core: this.#core, sink, since, revision, written });
+    const isCompacting = this.isCompacting();
+    return new CheckpointWriter({ core: this.#core, sink, since, revision, isCompacting, written });
   }
 
   /** Returns the newest revision that is durable with all before it. */

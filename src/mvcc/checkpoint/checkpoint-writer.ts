@@ -38,6 +38,8 @@ export interface CheckpointWriterParts {
   /** 0 for all keys. */
   readonly since: number;
   readonly revision: number;
+  /** True if a compaction may still remove keys that this checkpoint contains. */
+  readonly isCompacting: boolean;
   /** Called at the end, with the revision. */
   readonly written: (revision: number) => void;
 }
@@ -50,6 +52,7 @@ export class CheckpointWriter {
   readonly #isNewKnown: boolean;
   readonly #core: StoreCore;
   readonly #compactRevision: number;
+  readonly #isCompacting: boolean;
   readonly #sink: CheckpointSink;
   readonly #written: (revision: number) => void;
   /** Block for all keys; in a delta for changed ones. */
@@ -71,7 +74,7 @@ export class CheckpointWriter {
   #olderCountAt = 0;
   #isOver = false;
 
-  constructor({ core, sink, since, revision, written }: CheckpointWriterParts) {
+  constructor({ core, sink, since, revision, isCompacting, written }: CheckpointWriterParts) {
     assert(since === 0 || since >= core.compactRevision, "a delta follows the last compaction");
     this.#since = since;
     this.#isNewKnown = since > 0 && core.checkpointCompacted === core.compactRevision;
@@ -79,6 +82,7 @@ export class CheckpointWriter {
     this.#newKeys = since > 0 ? new BlockWriter("new") : this.#block;
     this.#changed = since > 0 ? core.index.changedAfter(since) : null;
     this.#core = core;
+    this.#isCompacting = isCompacting;
     this.#sink = sink;
     this.#written = written;
     assert(revision <= core.revision && revision >= core.compactRevision, "a readable revision");
@@ -103,7 +107,9 @@ export class CheckpointWriter {
     }
     if (!this.#steps.next().done) return "more";
     this.#isOver = true;
-    if (this.#since === 0) this.#core.checkpointCompacted = this.#compactRevision;
+    if (this.#since === 0) {
+      this.#core.checkpointCompacted = this.#isCompacting ? Number.NaN : this.#compactRevision;
+    }
     this.#written(this.revision);
     return "done";
   }

@@ -186,6 +186,31 @@ test("Checkpointer writes the whole index where a compaction or a missing file a
   expect(disk.contents("index.cairn").length).toBeGreaterThan(first - 5000);
 });
 
+test("Checkpointer keeps the checkpoint usable during a compaction to the latest revision", () => {
+  const { disk, advance, store, database, put, reopen } = setUp();
+  const restartRevision = () => {
+    const checkpoint = CheckpointFile.open(disk, "index.cairn");
+    return Store.open({ database: reopen(), checkpoint, onChanges: () => {} }).checkpointRevision();
+  };
+  put(50_000, 20_000);
+  advance(2000);
+  const transaction = store.beginTransaction();
+  transaction.deleteRange(utf8("key 1"), utf8("key 2"));
+  transaction.end();
+  put(1, 1);
+  store.scheduleCompaction(store.revision());
+  put(1, 1);
+  advance(2000);
+  expect(store.isCompacting()).toBe(true);
+  expect(restartRevision()).toBe(store.revision());
+  // The sweep now removes deleted keys that the checkpoint contains, and clients create them again.
+  while (store.isCompacting()) store.compactionStep(10_000);
+  database.commitNow();
+  put(3000, 20_000);
+  advance(2000);
+  expect(restartRevision()).toBe(store.revision());
+});
+
 test("Checkpointer begins anew at a stop where one was half written", () => {
   const { disk, advance, store, database, checkpointer, put } = setUp();
   advance(FIRST_MS);

@@ -105,7 +105,6 @@ export class Checkpointer {
    */
   #isDue(changesMin: number): boolean {
     const { store } = this.#parts;
-    if (store.isCompacting()) return false;
     const last = store.checkpointRevision();
     const isUseless = last > 0 && last < store.compactRevision();
     // Without a checkpoint, the store is new or was replaced by a received one, whose count starts
@@ -207,7 +206,6 @@ export class Checkpointer {
   stop(): void {
     if (this.#stopped) return;
     this.end();
-    if (this.#parts.store.isCompacting()) return;
     const after = this.#continued(Number.POSITIVE_INFINITY, APPENDED_PART_AT_STOP);
     const isTooLong = after === null && this.#written !== null;
     if (!isTooLong && !this.#isDue(CHANGES_AT_STOP)) return;
