@@ -4,6 +4,7 @@ import { encodeCbor } from "../base/cbor.ts";
 import { type Clock, type ObjectStore, paced, type StoredObject } from "../io/index.ts";
 import { ArchiveProblem, MissingObject, UnsuitableStore } from "./archive-problem.ts";
 import {
+  checkObjects,
   digestOf,
   ObjectKind,
   type ObjectTools,
@@ -132,6 +133,13 @@ export class ArchiveFiles {
     if (equalBytes(digestOf(this.tools, base.salt, part), digest)) return part;
     const name = partName(timeline, base.mark.index, digest);
     throw new ArchiveProblem(`${name} is corrupt: it belongs to another copy of the database`);
+  }
+
+  /** Reads the bytes of a log file and verifies their checksums, without unpacking them. */
+  async checkedLog({ name, first, last }: LogFile): Promise<Uint8Array> {
+    const bytes = await this.read(name);
+    await paced(this.tools, checkObjects(this.tools, name, bytes, last - first + 1));
+    return bytes;
   }
 
   /** Reads all log objects in one file. */

@@ -142,10 +142,7 @@ export class Archiver {
       sizes,
       position,
       isOwner: () => this.#writer.isOwner && source.isAlone(),
-      requireObject: () => {
-        this.#isObjectRequired = true;
-        this.#wake();
-      },
+      requireObject: () => this.#requireObject(),
       onOvertaken: () => {
         this.#hasFollowed = true;
       },
@@ -204,8 +201,12 @@ export class Archiver {
 
   /** Writes the next log object without waiting for the interval or a retry, even if it is empty. */
   requestObject(): void {
-    this.#isObjectRequired = true;
     this.#retryAtMs = 0;
+    this.#requireObject();
+  }
+
+  #requireObject(): void {
+    this.#isObjectRequired = true;
     this.#wake();
   }
 

@@ -14,7 +14,8 @@ import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
 import { recordVerdicts } from "./copies.ts";
 import { CURRENT, timelineObject } from "./names.ts";
 import { promoteTimeline } from "./promote.ts";
-import { removeTimeline } from "./pruning.ts";
+import { pruneTimeline } from "./prune-archive.ts";
+import { discardTimeline } from "./removal.ts";
 import { restoreDatabase } from "./restore-database.ts";
 import { rollBack } from "./rollback.ts";
 import { maySucceed } from "./succession.ts";
@@ -353,7 +354,7 @@ test("the name of a pruned timeline is not used again", async () => {
   await promoteTimeline(files, OPERATOR, drill.timeline);
   await promoteTimeline(files, OPERATOR, production.timeline);
   await Promise.all([drill.member.archiver.stop(0), fixture.log.advance(1000)]);
-  await removeTimeline(files, drill.timeline);
+  await discardTimeline(files, drill.timeline);
   const recovery = await Cluster.start(8, put());
   await recovery.apply(put());
   expect(recovery.timeline).not.toBe(drill.timeline);
@@ -368,7 +369,7 @@ test("a time at which a removed timeline was current is not taken from another o
   const moment = { kind: "time", wallMs: fixture.clock.wallMs() };
   await Promise.all([drill.member.archiver.stop(0), fixture.log.advance(3000)]);
   await promoteTimeline(files, OPERATOR, production.timeline);
-  await removeTimeline(files, drill.timeline);
+  await discardTimeline(files, drill.timeline);
   await expect(chooseTimelines(files, moment)).rejects.toThrow(
     `${drill.timeline} was current then`,
   );
@@ -382,4 +383,40 @@ test("a time at which an unpromoted recovery served is not taken from the timeli
   await promoteTimeline(files, OPERATOR, (await Cluster.start(8)).timeline);
   expect(await outcome()).toBe("chosen");
   await expect(chooseTimelines(files, moment)).rejects.toThrow(recovery.timeline);
+});
+
+test.each([false, true])(
+  "a named timeline is removed only if the current one is intact (corrupt: %p)",
+  async (isCorrupt) => {
+    const { files } = fixture.log;
+    const recovery = await Cluster.start(7, put());
+    await promoteTimeline(files, OPERATOR, recovery.timeline);
+    await Promise.all([production.member.archiver.stop(0), fixture.log.advance(3000)]);
+    const [{ name }] = (await files.listing(recovery.timeline)).parts;
+    if (isCorrupt) fixture.store.objects.get(name)[60] ^= 1;
+    const warnings = [];
+    await pruneTimeline(files, production.timeline, fixture.clock.wallMs(), (text) =>
+      warnings.push(text),
+    );
+    expect((await files.timelines()).includes(production.timeline)).toBe(isCorrupt);
+    expect(warnings).toEqual(isCorrupt ? [expect.stringContaining(name)] : []);
+  },
+);
+
+test("a rollback that fails does not remove its timeline if somebody has promoted it", async () => {
+  await addVoter(1n);
+  const { store, log } = fixture;
+  const create = store.create.bind(store);
+  store.create = async (name, bytes) => {
+    const isCreated = await create(name, bytes);
+    if (name.includes("-0002/log/")) {
+      store.create = create;
+      await promoteTimeline(log.files, OPERATOR, name.split("/")[0]);
+    }
+    return isCreated;
+  };
+  const moment = { kind: "entry", index: 4 };
+  const options = { disk: new FaultDisk(), path: "db", moment, timeline: "", onProgress: () => {} };
+  await expect(rollBack(log.files, OPERATOR, options)).rejects.toThrow("current timeline changed");
+  expect(await log.files.timelines()).toHaveLength(2);
 });

@@ -3,6 +3,7 @@ import { beforeEach, expect, test } from "bun:test";
 import { concatBytes } from "../base/bytes.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { mergedName } from "./names.ts";
+import { PeriodicPruner } from "./periodic-pruner.ts";
 import { Pruner } from "./pruning.ts";
 import { surveyTimeline } from "./survey.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
@@ -149,4 +150,44 @@ test("a log object that contradicts a merged one is reported", async () => {
   store.objects.delete(name);
   await append("replica");
   await expect(fixture.archived()).rejects.toThrow("conflicts with the rest of the archived log");
+});
+
+test.each([
+  ["nothing", null, 2],
+  ["the base that stays", "parts", 3],
+  ["the log after the base that stays", "logs", 3],
+])(
+  "a redundant base is removed only if it can be replaced (corrupt: %s)",
+  async (_, kind, count) => {
+    const { log, store } = fixture;
+    await Promise.all([member.archiver.stop(0), log.advance(1000)]);
+    await new BaseWriter(log.files, member, log.clock).write(
+      await endOfTimeline(log.files, timeline),
+    );
+    const listing = await log.files.listing(timeline);
+    const corrupt = kind === "parts" ? listing.parts[0] : listing.logs[2];
+    if (kind !== null) damage(new RegExp(corrupt.name));
+    await log.advance(7_200_000);
+    const deps = { archive: log.files, clock: log.clock, logger: log.logger, retentionMs: 0 };
+    await new PeriodicPruner(deps, () => {}).pruneIfDue(timeline);
+    expect(await store.list(`${timeline}/base/`)).toHaveLength(count);
+    expect((await fixture.restore({ kind: "entry", index: 7 })).index).toBe(7);
+  },
+);
+
+test("small log objects stay if the merged object is corrupt, and a new base is written", async () => {
+  const { log, store } = fixture;
+  const create = store.create.bind(store);
+  let corrupt = "";
+  store.create = (name, bytes) => {
+    if (corrupt === "" && /merged\/.*-0*1\d$/.test(name)) corrupt = name;
+    return create(name, name === corrupt ? bytes.slice(0, 100) : bytes);
+  };
+  for (let i = 0; i < 40; i++) {
+    fixture.write(member);
+    await log.advance(2000);
+  }
+  expect((await fixture.restore({ kind: "newest" })).index).toBe(50);
+  store.objects.delete(corrupt);
+  expect(await fixture.archived()).toBe(50);
 });

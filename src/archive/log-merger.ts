@@ -2,7 +2,6 @@
 import { paced } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { isDamage, MissingObject } from "./archive-problem.ts";
-import { checkObjects } from "./envelope.ts";
 import { logAfter } from "./log-files.ts";
 import { type Listing, type LogFile, mergedName } from "./names.ts";
 import { mergeable } from "./retention.ts";
@@ -127,11 +126,8 @@ export class LogMerger {
 
   /** The small files are removed later, so nothing may be missing in the large one. */
   async #readIntact(file: LogFile): Promise<Uint8Array> {
-    const { tools } = this.#archive;
     try {
-      const bytes = await this.#archive.read(file.name);
-      await paced(tools, checkObjects(tools, file.name, bytes, file.last - file.first + 1));
-      return bytes;
+      return await this.#archive.checkedLog(file);
     } catch (error) {
       if (!isDamage(error) || error instanceof MissingObject) throw error;
       this.#corrupt.add(file.name);

@@ -16,7 +16,7 @@ import type { LogSource } from "./log-source.ts";
 import type { Timeline } from "./manifests.ts";
 import { type BaseFile, clusterOf, type Listing, type LogFile, partsOf } from "./names.ts";
 import { PeriodicPruner, type PrunerDeps } from "./periodic-pruner.ts";
-import { removeLogs } from "./pruning.ts";
+import { removeRedundant } from "./removal.ts";
 import { findMissing } from "./restorability.ts";
 import { newestFile, replaced } from "./retention.ts";
 import { maySucceed } from "./succession.ts";
@@ -266,8 +266,23 @@ export class Maintenance {
     }
     this.#merger.releaseBoundary();
     await this.#merger.merge(this.#mergeCount());
-    await removeLogs(archive, listing, replaced(listing));
+    await this.#removeMerged(
+      timeline,
+      listing,
+      missing === null ? (newest?.logNumber ?? 0) : end.number,
+    );
     await this.#pruner.pruneIfDue(timeline);
+  }
+
+  /** Removes the log files that larger ones contain. The latest state needs the log after object `neededAfter`. */
+  async #removeMerged(timeline: string, listing: Listing, neededAfter: number): Promise<void> {
+    const { archive, logger } = this.#deps;
+    for (const redundancy of replaced(listing)) {
+      const error = await removeRedundant(archive, timeline, listing, redundancy);
+      if (typeof error === "number") continue;
+      logger.warn("keeping small log objects, because their merged object is corrupt", { error });
+      if (redundancy.replacement.logs[0]!.last > neededAfter) this.noteCorruption(error);
+    }
   }
 
   /** Returns whether this member still writes a timeline whose listing ends with this number. */

@@ -4,6 +4,7 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import { CLOCK_SKEW_MS_MAX } from "./clock-steps.ts";
 import { currentInstant, type Instant } from "./ownership.ts";
 import { basesOf, Pruner } from "./pruning.ts";
+import { removeRedundant } from "./removal.ts";
 import { cautiousCutoff, crowded } from "./retention.ts";
 
 /** Maximum time between two runs, each of which reads all manifests. */
@@ -48,9 +49,15 @@ export class PeriodicPruner {
     }
     const listing = await archive.listing(timeline);
     const bases = await basesOf(archive, timeline, listing);
-    const redundant = crowded(listing, bases, now.wallMs);
-    for (const name of redundant) await archive.store.remove(name);
-    let count = redundant.length;
+    let count = 0;
+    for (const redundancy of crowded(listing, bases, now.wallMs)) {
+      const removed = await removeRedundant(archive, timeline, listing, redundancy);
+      if (typeof removed === "number") count += removed;
+      else
+        logger.warn("keeping redundant bases, because an older object is corrupt", {
+          error: removed,
+        });
+    }
     if (retentionMs > 0) {
       // The timestamps of a directory may come from this machine's clock, too.
       const timesMs = bases.map(({ mark }) => mark.wallMs);

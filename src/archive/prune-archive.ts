@@ -6,8 +6,8 @@ import { readCurrent, readSwitches } from "./current-timeline.ts";
 import { WriterState } from "./log-object.ts";
 import { clusterOf } from "./names.ts";
 import { promoteTimeline } from "./promote.ts";
-import { type CorruptionListener, Pruner, removeTimeline } from "./pruning.ts";
-import { surveyArchive, surveyTimeline } from "./survey.ts";
+import { type CorruptionListener, Pruner } from "./pruning.ts";
+import { surveyArchive } from "./survey.ts";
 import { findEnd } from "./timeline-end.ts";
 
 export interface Pruned {
@@ -28,7 +28,8 @@ export async function pruneTimelines(
   const promoted = await findSuccessor(archive, pruner, retentionMs);
   let count = 0;
   if (promoted !== null) {
-    count += await removeTimeline(archive, (await promoteTimeline(archive, instance, promoted))!);
+    const previous = await promoteTimeline(archive, instance, promoted);
+    count += await pruner.remove([previous!], promoted);
   }
   const current = await readCurrent(archive);
   if (current?.timeline) count += await pruner.pruneOthers(current.timeline);
@@ -56,9 +57,8 @@ export async function pruneTimeline(
   const pruner = new Pruner(archive, cutoffMs, archive.clock.wallMs() - cutoffMs, onCorruption);
   const current = await readCurrent(archive);
   const isKept = !current?.timeline || current.timeline === timeline || timelines.length === 1;
-  const isLast = isKept || (await surveyTimeline(archive, current!.timeline)).missing !== null;
-  if (isLast || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
-  return removeTimeline(archive, timeline);
+  if (isKept || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
+  return pruner.remove([timeline], current.timeline);
 }
 
 /**

@@ -5,18 +5,16 @@
 import type { ArchiveFiles } from "./archive-files.ts";
 import { unlessKeyIsMissing } from "./archive-problem.ts";
 import { readTimeFilter } from "./clock-steps.ts";
-import { examineCopy, recordVerdicts } from "./copies.ts";
+import { examineCopy } from "./copies.ts";
 import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
-import { clusterOf, type Listing, type LogFile, takeoverName, timelineObject } from "./names.ts";
+import { clusterOf, type Listing, timelineObject } from "./names.ts";
+import { removeRedundant, removeTimelines } from "./removal.ts";
 import { hasAllParts } from "./restorability.ts";
 import { outdated } from "./retention.ts";
 import { readStoreTime } from "./store-time.ts";
 import { surveyTimeline } from "./survey.ts";
-import { findBaseCorruption, findCorruption } from "./verify.ts";
-
-const REMOVALS_AT_ONCE = 8;
 
 /**
  * Called when a corrupt object keeps older ones from being removed.
@@ -30,7 +28,6 @@ export class Pruner {
   readonly #retentionMs: number;
   readonly #onCorruption: CorruptionListener;
   #storeNowMs: number | null = null;
-  #hasRecorded = false;
   /** Time by which the store's clock is ahead of the caller's; 0 if it was not read. */
   skewMs = 0;
 
@@ -62,16 +59,9 @@ export class Pruner {
     }
     for (const oldest of candidates) {
       const old = outdated(listing, bases, oldest);
-      if (old.bases.length + old.logs.length === 0) return 0;
-      // The older objects are the fallback for this base, so they go only after it has been read.
-      const problem = await findBaseCorruption(archive, timeline, oldest);
-      if (problem !== null) {
-        this.#onCorruption(problem, oldest === bases.at(-1) ? timeline : null);
-        continue;
-      }
-      if (old.logs.length > 0) await this.#recordVerdicts();
-      for (const name of old.bases) await archive.store.remove(name);
-      return old.bases.length + (await removeLogs(archive, listing, old.logs));
+      const removed = await removeRedundant(archive, timeline, listing, old);
+      if (typeof removed === "number") return removed;
+      this.#onCorruption(removed, oldest === bases.at(-1) ? timeline : null);
     }
     return 0;
   }
@@ -88,8 +78,8 @@ export class Pruner {
     if (others.length === 0 || (await surveyTimeline(archive, own)).missing !== null) return 0;
     const ancestry = await gapAncestry(archive, own);
     const isCurrent = switches[0]?.timeline === own;
+    const expired: string[] = [];
     let count = 0;
-    let isOwnIntact = false;
     for (const timeline of others) {
       const at = switches.findIndex((each) => each.timeline === timeline);
       const isReplaced = at > 0 && isCurrent;
@@ -103,19 +93,18 @@ export class Pruner {
         continue;
       // Its last state is the answer for all times until it was replaced.
       const endedMs = Math.max(end.wallMs, at > 0 ? switches[at - 1]!.wallMs : 0);
-      const isOver = await this.#isOld(endedMs, end.modifiedMs);
-      if (isOver) {
-        const problem = isOwnIntact ? null : await findCorruption(archive, own);
-        if (problem !== null) {
-          this.#onCorruption(problem, null);
-          return count;
-        }
-        isOwnIntact = true;
-        await this.#recordVerdicts();
-      }
-      count += isOver ? await removeTimeline(archive, timeline) : await this.trim(timeline);
+      if (await this.#isOld(endedMs, end.modifiedMs)) expired.push(timeline);
+      else count += await this.trim(timeline);
     }
-    return count;
+    return count + (await this.remove(expired, own));
+  }
+
+  /** Removes whole timelines, if the latest state of `replacement` is intact. Returns the number of removed objects. */
+  async remove(timelines: readonly string[], replacement: string): Promise<number> {
+    const removed = await removeTimelines(this.#archive, timelines, replacement);
+    if (typeof removed === "number") return removed;
+    this.#onCorruption(removed, null);
+    return 0;
   }
 
   async #mayBeUsed(copy: string, endMs: number, latest: CurrentTimeline): Promise<boolean> {
@@ -123,11 +112,6 @@ export class Pruner {
     // The latest change of the current timeline may have been a member's own, after a gap.
     const isRestored = (await timelineOf(this.#archive, copy))?.origin === "copy";
     return isRestored && (await examineCopy(this.#archive, copy, [])).change !== null;
-  }
-
-  async #recordVerdicts(): Promise<void> {
-    if (!this.#hasRecorded) await recordVerdicts(this.#archive);
-    this.#hasRecorded = true;
   }
 
   /** Returns whether the last write to a timeline is older than the retention. */
@@ -174,38 +158,6 @@ async function withLeftovers(
     if (hasEntries || parts.length > 0) names.push(timeline);
   }
   return names;
-}
-
-/** Removes a timeline except for its takeovers. Returns the number of removed objects. */
-export async function removeTimeline(archive: ArchiveFiles, timeline: string): Promise<number> {
-  const { store } = archive;
-  const listing = await archive.listing(timeline);
-  const logs = [...listing.logs, ...listing.merged];
-  const kept = new Set([...listing.takeovers].map((number) => takeoverName(timeline, number)));
-  for (const { name } of logs) kept.add(name);
-  // Manifests sort before parts, so no base is left without its parts.
-  const others = (await store.list(`${timeline}/`)).filter(({ name }) => !kept.has(name));
-  for (const { name } of others) await store.remove(name);
-  const count = await removeLogs(archive, listing, logs);
-  await store.remove(timelineObject(timeline));
-  return others.length + count + 1;
-}
-
-/**
- * Removes log objects, but not takeovers: an instance that was replaced may still find its way back
- * after a long time, and must find them.
- */
-export async function removeLogs(
-  archive: ArchiveFiles,
-  { takeovers }: Listing,
-  files: readonly LogFile[],
-): Promise<number> {
-  const removable = files.filter(({ first, last }) => first !== last || !takeovers.has(first));
-  for (let at = 0; at < removable.length; at += REMOVALS_AT_ONCE) {
-    const batch = removable.slice(at, at + REMOVALS_AT_ONCE);
-    await Promise.all(batch.map(({ name }) => archive.store.remove(name)));
-  }
-  return removable.length;
 }
 
 /** Reads the manifests of all bases, oldest first. Damaged ones are left out, and go when they are too old. */

@@ -50,7 +50,7 @@ test("crowded keeps one base an hour, and all of the last hour", () => {
   const bases = minutes.map((minute) => base(minute + 1, minute * 60_000, 1));
   const listing = listingOf(bases.map(({ mark }) => baseName(TIMELINE, mark.index)));
   const gone = [21, 51, 111].map((index) => baseName(TIMELINE, index));
-  expect(crowded(listing, bases, 180 * 60_000)).toEqual(gone);
+  expect(crowded(listing, bases, 180 * 60_000).flatMap((each) => each.bases)).toEqual(gone);
 });
 
 test("crowded keeps the bases on both sides of a clock step", () => {
@@ -58,7 +58,7 @@ test("crowded keeps the bases on both sides of a clock step", () => {
   const names = bases.map(({ mark }) => baseName(TIMELINE, mark.index));
   const listing = listingOf([...names, clockStepName(TIMELINE, 25, 2000, 1000)]);
   const gone = [11, 41].map((index) => baseName(TIMELINE, index));
-  expect(crowded(listing, bases, 180 * 60_000)).toEqual(gone);
+  expect(crowded(listing, bases, 180 * 60_000).flatMap((each) => each.bases)).toEqual(gone);
 });
 
 test("outdated keeps the log of a newer base that another leader began earlier", () => {
@@ -73,7 +73,7 @@ test("outdated keeps the log of a newer base that another leader began earlier",
 
 test("outdated never names the end of the log, which tells where it goes on", () => {
   const listing = listingOf([baseName(TIMELINE, 10), logName(TIMELINE, 1)]);
-  expect(outdated(listing, [base(10, 1000, 1)], base(10, 1000, 1))).toEqual({
+  expect(outdated(listing, [base(10, 1000, 1)], base(10, 1000, 1))).toMatchObject({
     bases: [],
     logs: [],
   });
@@ -98,7 +98,9 @@ test("a log of small objects stays a few files, and each byte is rewritten a few
 test("replaced finds what a larger file contains, but keeps the last single objects", () => {
   const names = Array.from({ length: 15 }, (_, i) => logName(TIMELINE, i + 1));
   const merged = [mergedName(TIMELINE, 1, 6), mergedName(TIMELINE, 1, 12)];
-  const found = replaced(listingOf([...names, ...merged])).map(({ name }) => name);
+  const found = replaced(listingOf([...names, ...merged])).flatMap(({ logs }) =>
+    logs.map(({ name }) => name),
+  );
   expect(found).toEqual([merged[0]!, ...names.slice(0, 5)]);
 });
 

@@ -1,7 +1,7 @@
 /** Decides what an archive no longer needs. Pure functions over its listing. */
 import { logAfter } from "./log-files.ts";
 import type { Base } from "./manifests.ts";
-import type { Listing, LogFile } from "./names.ts";
+import type { BaseFile, Listing, LogFile } from "./names.ts";
 
 const HOUR_MS = 3_600_000;
 /** The last objects of a log stay under their own names, so that a listing always shows its end. */
@@ -14,17 +14,25 @@ const OPEN_FILE_BYTES = 64 << 10;
 const MERGE_RATIO = 4;
 const MERGED_FILES_MAX = 1000;
 
-export interface Outdated {
+/** Objects of a timeline that must be intact before others are removed. */
+export interface Replacement {
+  readonly base: Base | null;
+  readonly logs: readonly LogFile[];
+}
+
+export interface Redundancy {
   /**
    * Manifests and parts in the order in which they can be removed, so that no base is left without
    * parts.
    */
   readonly bases: readonly string[];
   readonly logs: readonly LogFile[];
+  readonly replacement: Replacement;
 }
 
 /** Returns what no state since the base `oldest` needs. `bases` are those of the listing. */
-export function outdated(listing: Listing, bases: readonly Base[], { mark }: Base): Outdated {
+export function outdated(listing: Listing, bases: readonly Base[], oldest: Base): Redundancy {
+  const { mark } = oldest;
   // Two leaders can write bases at a time. Then the newer base can need more of the log.
   const kept = bases.filter((base) => base.mark.index >= mark.index);
   const logNumber = Math.min(...kept.map((base) => base.logNumber));
@@ -38,6 +46,8 @@ export function outdated(listing: Listing, bases: readonly Base[], { mark }: Bas
     logs: [...listing.logs, ...listing.merged].filter((file) => {
       return file.last <= logNumber && file !== newest;
     }),
+    // The older bases need the same log after this one, so they could not make up for it.
+    replacement: { base: oldest, logs: [] },
   };
 }
 
@@ -70,8 +80,8 @@ export function cautiousCutoff(
  * The log must lead from each to the next. Bases on either side of a clock step stay, because the
  * timestamps of the log between them may be of no use. `bases` are those of the listing.
  */
-export function crowded(listing: Listing, bases: readonly Base[], nowMs: number): string[] {
-  const gone = new Set<number>();
+export function crowded(listing: Listing, bases: readonly Base[], nowMs: number): Redundancy[] {
+  const groups = new Map<Base, Base[]>();
   let kept: Base | null = null;
   let isLogIntact = false;
   for (const [at, base] of bases.slice(0, -1).entries()) {
@@ -82,13 +92,22 @@ export function crowded(listing: Listing, bases: readonly Base[], nowMs: number)
     );
     if (kept !== null && mark.wallMs - kept.mark.wallMs < HOUR_MS && !isNearStep) {
       isLogIntact ||= logAfter(listing, kept.logNumber).gap === null;
-      if (isLogIntact) gone.add(mark.index);
+      if (isLogIntact) {
+        groups.set(kept, [...(groups.get(kept) ?? []), base]);
+        continue;
+      }
     }
-    if (!gone.has(mark.index)) kept = base;
+    kept = base;
   }
-  // Manifests go first, so that no base is there in part.
-  const files = [...listing.bases, ...listing.parts].filter(({ index }) => gone.has(index));
-  return files.map(({ name }) => name);
+  return [...groups].map(([base, gone]) => {
+    const isGone = ({ index }: BaseFile): boolean => gone.some(({ mark }) => mark.index === index);
+    // A restore from one of the removed bases would have read the later log objects as well.
+    const last = Math.max(...gone.map(({ logNumber }) => logNumber));
+    const logs = logAfter(listing, base.logNumber).files.filter(({ first }) => first <= last);
+    // Manifests go first, so that no base is there in part.
+    const names = [...listing.bases, ...listing.parts].filter(isGone).map(({ name }) => name);
+    return { bases: names, logs: [], replacement: { base, logs } };
+  });
 }
 
 /** Returns the file with the end of the log. */
@@ -133,16 +152,21 @@ export function mergeable(
   return [];
 }
 
-/** Returns the files whose content is in a larger one, too. */
-export function replaced(listing: Listing): LogFile[] {
+/** Returns the files whose content is in a larger one, too, grouped by that larger file. */
+export function replaced(listing: Listing): Redundancy[] {
   const end = newestFile(listing)?.last ?? 0;
   const files = [...listing.merged, ...listing.logs].sort((one, other) => {
     return one.first - other.first || other.last - one.last;
   });
-  let covered = 0;
-  return files.filter(({ first, last }) => {
-    const isCovered = last <= covered;
-    covered = Math.max(covered, last);
-    return isCovered && (first < last || last <= end - KEPT_SINGLE_OBJECTS);
-  });
+  const groups: { larger: LogFile; logs: LogFile[] }[] = [];
+  for (const file of files) {
+    const group = groups.at(-1);
+    if (group === undefined || file.last > group.larger.last)
+      groups.push({ larger: file, logs: [] });
+    else if (file.first < file.last || file.last <= end - KEPT_SINGLE_OBJECTS)
+      group.logs.push(file);
+  }
+  return groups
+    .filter(({ logs }) => logs.length > 0)
+    .map(({ larger, logs }) => ({ bases: [], logs, replacement: { base: null, logs: [larger] } }));
 }

@@ -15,7 +15,7 @@ import { type Mark, WriterState } from "./log-object.ts";
 import type { Timeline } from "./manifests.ts";
 import { clusterOf, timelinesOf } from "./names.ts";
 import { promoteTimeline, safeRevision } from "./promote.ts";
-import { removeTimeline } from "./pruning.ts";
+import { discardTimeline } from "./removal.ts";
 import {
   indexPathOf,
   type Restored,
@@ -82,7 +82,7 @@ export async function rollBack(
     if ((await readCurrent(archive))?.number !== switchNumber)
       throw overtaken("the current timeline");
   } catch (error) {
-    await removeTimeline(archive, timeline).catch(() => {});
+    await discardTimeline(archive, timeline).catch(() => {});
     throw error;
   }
   await promoteTimeline(archive, instance, timeline, false);

@@ -3,7 +3,7 @@ import { crc32 } from "../base/crc32.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import type { StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
-import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
+import { ArchiveProblem, MissingKey, MissingMoment } from "./archive-problem.ts";
 import { decodeSwitchObject } from "./current-timeline.ts";
 import { ObjectKind, openObjects } from "./envelope.ts";
 import { damageOf, type FoundMoment, findMoment, hasDatabase } from "./find-moment.ts";
@@ -11,6 +11,7 @@ import { type LogFiles, logAfter, readLog } from "./log-files.ts";
 import type { Base } from "./manifests.ts";
 import { CURRENT, clusterOf, partName, timelinesOf } from "./names.ts";
 import { readProofs } from "./proof.ts";
+import type { Replacement } from "./retention.ts";
 
 const READS_AT_ONCE = 8;
 
@@ -23,31 +24,28 @@ export async function verifyTimeline(
   return new Verification(archive, timeline, onBytes).run();
 }
 
-/** Reads the objects that the latest state of a timeline needs. Returns what is wrong with them, or null. */
+/**
+ * Reads some objects of a timeline, by default those that its latest state needs. Returns the first problem, or null
+ * if they are intact.
+ */
 export async function findCorruption(
   archive: ArchiveFiles,
   timeline: string,
+  objects?: Replacement,
 ): Promise<string | null> {
+  const verification = (): Verification => new Verification(archive, timeline, () => {});
+  if (objects !== undefined) return (await verification().runOn(objects))[0] ?? null;
   let first: string | null = null;
-  for await (const found of findMoment(archive, { kind: "newest" }, [timeline])) {
-    const [problem] = await new Verification(archive, timeline, () => {}).runFrom(found);
-    if (problem === undefined) return null;
-    first ??= problem;
+  try {
+    for await (const found of findMoment(archive, { kind: "newest" }, [timeline])) {
+      const [problem] = await verification().runFrom(found);
+      if (problem === undefined) return null;
+      first ??= problem;
+    }
+  } catch (error) {
+    first ??= (error instanceof MissingMoment ? error : damageOf(error)).message;
   }
   return first;
-}
-
-/** Reads the parts of a base one at a time, to save a member's memory. Returns the first problem, or null. */
-export async function findBaseCorruption(
-  archive: ArchiveFiles,
-  timeline: string,
-  base: Base,
-): Promise<string | null> {
-  for (const digest of [...base.digests, ...base.index.digests]) {
-    const part = await archive.checkedPart(timeline, base, digest).catch(damageOf);
-    if (part instanceof ArchiveProblem) return part.message;
-  }
-  return null;
 }
 
 class Verification {
@@ -105,6 +103,13 @@ class Verification {
     return [...this.#problems];
   }
 
+  /** Reads one object at a time, to save a member's memory. */
+  async runOn({ base, logs }: Replacement): Promise<string[]> {
+    if (base !== null) await this.#verifyBase(base, 1);
+    for (const file of logs) await this.#collect(() => this.#archive.checkedLog(file));
+    return [...this.#problems];
+  }
+
   async #collect(check: () => Promise<unknown>): Promise<void> {
     try {
       await check();
@@ -115,11 +120,11 @@ class Verification {
     }
   }
 
-  async #verifyBase(base: Base): Promise<void> {
+  async #verifyBase(base: Base, readsAtOnce: number = READS_AT_ONCE): Promise<void> {
     const { index } = base.mark;
     const digests = [...base.digests, ...base.index.digests];
-    for (let at = 0; at < digests.length; at += READS_AT_ONCE) {
-      const checks = digests.slice(at, at + READS_AT_ONCE).map((digest) => {
+    for (let at = 0; at < digests.length; at += readsAtOnce) {
+      const checks = digests.slice(at, at + readsAtOnce).map((digest) => {
         this.#seen.add(partName(this.#timeline, index, digest));
         return this.#collect(async () => {
           this.#onBytes((await this.#archive.checkedPart(this.#timeline, base, digest)).length);
