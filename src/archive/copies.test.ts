@@ -281,7 +281,7 @@ test("a restore does not choose between the timelines of release 0.2.0", async (
   await Cluster.start(7, put());
   await forgetOrigins();
   await expect(chooseTimelines(files, { kind: "newest" })).rejects.toThrow("timeline is ambiguous");
-  expect(await chooseTimelines(files, beforeCopy)).toContain(production.timeline);
+  expect((await chooseTimelines(files, beforeCopy)).timelines).toContain(production.timeline);
 });
 
 test("only the first timeline of release 0.2.0 becomes current without a promotion", async () => {
@@ -328,8 +328,8 @@ test.each([
     await expect(chooseTimelines(files, moment)).rejects.toThrow(
       `pass --timeline ${production.timeline}`,
     );
-    const [timeline] = await chooseTimelines(files, { kind: "revision", revision: 5 });
-    expect(timeline).toBe(recovery.timeline);
+    const { timelines } = await chooseTimelines(files, { kind: "revision", revision: 5 });
+    expect(timelines).toEqual([recovery.timeline]);
   },
 );
 

@@ -8,7 +8,7 @@ import { beginEpoch, type Instance } from "./begin-epoch.ts";
 import { ObjectKind, openObject, sealObject } from "./envelope.ts";
 import { damageOf, timelineOf } from "./find-moment.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "./manifests.ts";
-import { CURRENT, clusterOf, currentName, nextTimeline, timelineObject } from "./names.ts";
+import { CURRENT, currentName, nextTimeline, timelineObject } from "./names.ts";
 import { findEnd, type Position } from "./timeline-end.ts";
 
 export interface CurrentTimeline extends TimelineSwitch {
@@ -123,27 +123,6 @@ export async function gapAncestry(archive: ArchiveFiles, timeline: string): Prom
     if (begun?.origin !== "gap" || ancestry.includes(begun.parent)) return ancestry;
     ancestry.push(begun.parent);
   }
-}
-
-/**
- * Returns the timelines that hold the history of a cluster, the latest first. `known` is the timeline
- * that the cluster writes, which tells a copy from the original with the same id.
- */
-export async function lineageOf(
-  archive: ArchiveFiles,
-  clusterId: bigint,
-  known: string = "",
-): Promise<string[]> {
-  const switches = await readSwitches(archive);
-  const timelines = await listTimelines(archive, switches[0]);
-  const exists = (name: string): boolean => timelines.includes(name);
-  const history = switches.map(({ timeline }) => timeline).filter(exists);
-  const ancestries = await Promise.all(history.map((name) => gapAncestry(archive, name)));
-  const lineage = [...new Set(ancestries.flat())].filter(exists);
-  if (exists(known) && !lineage.includes(known))
-    return (await gapAncestry(archive, known)).filter(exists);
-  if (lineage[0] !== undefined && clusterOf(lineage[0]) === clusterId) return lineage;
-  return timelines.filter((timeline) => clusterOf(timeline) === clusterId).reverse();
 }
 
 /**

@@ -349,7 +349,7 @@ test("a promotion that fails at its last step says so, and a restore does not ch
   await expect(fixture.restore({ kind: "newest" })).rejects.toThrow("was interrupted");
   fixture.store.create = create;
   await promoteTimeline(log.files, OPERATOR, timeline);
-  expect(await chooseTimelines(log.files, { kind: "newest" })).toEqual([timeline]);
+  expect((await chooseTimelines(log.files, { kind: "newest" })).timelines).toEqual([timeline]);
 });
 
 test("a timeline whose latest state cannot be restored is not promoted", async () => {

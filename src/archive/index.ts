@@ -14,10 +14,9 @@ export {
   type Claim,
   type Instance,
 } from "./begin-epoch.ts";
-export { timelineToContinue } from "./choose-timeline.ts";
+export { lineageOf, readRecords, surveyRecords, timelineToContinue } from "./choose-timeline.ts";
 export {
   describeInterruptedSwitch,
-  lineageOf,
   listTimelines,
   markCurrent,
   readCurrent,
@@ -27,10 +26,11 @@ export {
 export { EncryptedStore } from "./encrypted-store.ts";
 export type { ObjectTools } from "./envelope.ts";
 export { type Moment, timelineOf } from "./find-moment.ts";
-export { historyTimelines } from "./history-timelines.ts";
+export { locateOwn, ownTimelines } from "./locate-moment.ts";
 export { type Mark, WriterState } from "./log-object.ts";
 export type { DatabaseImage, LogSource, StateHash } from "./log-source.ts";
 export { clusterOf, timelinesOf } from "./names.ts";
+export { type Period, restorablePeriods } from "./periods.ts";
 export { PlaceCheck } from "./place-check.ts";
 export { promoteTimeline } from "./promote.ts";
 export { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
@@ -69,4 +69,4 @@ export {
   readNextObject,
 } from "./timeline-end.ts";
 export { type Epoch, isSameEntry, isSameTimeline, isTakenOver } from "./timeline-writer.ts";
-export { verifyTimeline } from "./verify.ts";
+export { verifyRecords, verifyTimeline } from "./verify.ts";

@@ -4,12 +4,14 @@
  */
 import type { ArchiveFiles } from "./archive-files.ts";
 import { unlessKeyIsMissing } from "./archive-problem.ts";
+import { readRecords } from "./choose-timeline.ts";
 import { readTimeFilter } from "./clock-steps.ts";
 import { examineCopy } from "./copies.ts";
-import { type CurrentTimeline, gapAncestry, readSwitches } from "./current-timeline.ts";
+import { type CurrentTimeline, readSwitches } from "./current-timeline.ts";
 import { timelineOf, wholeBase } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
 import { clusterOf, type Listing, timelineObject } from "./names.ts";
+import { ancestryOf, tenuresOf } from "./periods.ts";
 import { removeRedundant, removeTimelines } from "./removal.ts";
 import { hasAllParts } from "./restorability.ts";
 import { outdated } from "./retention.ts";
@@ -76,14 +78,17 @@ export class Pruner {
     const others = (await withLeftovers(archive, switches)).filter((timeline) => timeline !== own);
     // The others may be all that is left.
     if (others.length === 0 || (await surveyTimeline(archive, own)).missing !== null) return 0;
-    const ancestry = await gapAncestry(archive, own);
-    const isCurrent = switches[0]?.timeline === own;
+    const records = await readRecords(archive);
+    const tenures = tenuresOf(records);
+    const ancestry = ancestryOf(records, own);
+    const current = records.switches[0]?.timeline;
+    const isCurrent = current === own;
     const expired: string[] = [];
     let count = 0;
     for (const timeline of others) {
-      const at = switches.findIndex((each) => each.timeline === timeline);
+      const at = tenures.findIndex(({ lineage }) => lineage.includes(timeline));
       const isReplaced = at > 0 && isCurrent;
-      const isAncestor = at !== 0 && ancestry.includes(timeline);
+      const isAncestor = timeline !== current && ancestry.includes(timeline);
       const isCopy = isCurrent && at < 0 && clusterOf(timeline) === clusterOf(own);
       if (!isReplaced && !isAncestor && !isCopy) continue;
       const end = await unlessKeyIsMissing(this.#endOf(timeline));
@@ -92,7 +97,10 @@ export class Pruner {
       if (isCopy && !isAncestor && (await this.#mayBeUsed(timeline, end.wallMs, switches[0]!)))
         continue;
       // Its last state is the answer for all times until it was replaced.
-      const endedMs = Math.max(end.wallMs, at > 0 ? switches[at - 1]!.wallMs : 0);
+      const successor = tenures
+        .slice(0, Math.max(at, 0))
+        .findLast(({ lineage }) => lineage.length > 0);
+      const endedMs = Math.max(end.wallMs, successor?.fromMs ?? 0);
       if (await this.#isOld(endedMs, end.modifiedMs)) expired.push(timeline);
       else count += await this.trim(timeline);
     }

@@ -1,7 +1,12 @@
 // Restores by time around steps of the clock and changes of the current timeline.
 import { beforeEach, expect, mock, test } from "bun:test";
+import { encodePutRequest } from "../api/index.ts";
+import { utf8 } from "../base/bytes.ts";
 import { DiskError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
+import { ENTRY_COMMAND } from "../raft/index.ts";
+import { CommandKind } from "../state/machine/index.ts";
+import { commandOf } from "../state/machine/testing/machine-fixture.ts";
 import { MissingMoment } from "./archive-problem.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { promoteTimeline } from "./promote.ts";
@@ -131,10 +136,18 @@ test("a promoted copy does not answer for the time before its promotion", async 
   const production = member.epoch!.timeline;
   const options = { isLeading: true, isAloneInCluster: true, clusterId: 6n };
   const copy = Object.assign(new ArchivingMember(log), options);
-  await write(4, copy);
+  await write(2, copy);
+  const data = commandOf(CommandKind.put, 1, encodePutRequest, { key: utf8("k") });
+  log.apply = (entry) => {
+    delete log.apply;
+    log.apply({ ...entry, kind: ENTRY_COMMAND, data });
+  };
+  await write(2, copy);
   const { timeline } = copy.epoch!;
   await promoteTimeline(log.files, { id: "operator", host: "laptop", isSynced: false }, timeline);
   await write(2, copy);
-  expect((await restoreAt(log.moments[6]!.wallMs + 1001)).timeline).toBe(production);
+  expect((await restoreAt(log.moments[5]!.wallMs + 1001)).timeline).toBe(production);
+  // Production has a later entry, but it changes no key, so the clients may have moved to the copy.
+  await expect(restoreAt(log.moments[6]!.wallMs + 1001)).rejects.toThrow("--timeline");
   expect((await restoreAt(log.moments[8]!.wallMs + 1001)).timeline).toBe(timeline);
 });

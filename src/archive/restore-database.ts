@@ -18,7 +18,6 @@ import type { Mark } from "./log-object.ts";
 import type { Base, ReplaySettings, StoredFile, Timeline } from "./manifests.ts";
 import type { Listing } from "./names.ts";
 import { replayLog } from "./replay-log.ts";
-import { surveyArchive } from "./survey.ts";
 import { endAfter, type Position } from "./timeline-end.ts";
 
 const FETCHES_AT_ONCE = 8;
@@ -83,10 +82,11 @@ export async function restoreDatabase(
 ): Promise<Restored> {
   const { disk, path, moment, onProgress, takeOver, pageCacheBytes } = options;
   const caveats: string[] = [];
-  const timelines =
+  const located =
     options.timeline === ""
       ? await chooseTimelines(archive, moment, (message) => caveats.push(message))
-      : [options.timeline].flat();
+      : null;
+  const timelines = located?.timelines ?? [options.timeline].flat();
   const { timeline, base, log, begun, isTrusted } = await fetchBase(archive, timelines, options);
   const indexPath = indexPathOf(path);
   const hasIndex = disk.exists(indexPath);
@@ -137,30 +137,10 @@ export async function restoreDatabase(
       `the archive does not contain revision ${moment.revision}: it ends at revision ${mark.revision}`,
     );
   }
-  if (moment.kind === "revision" && mark.revision < moment.revision && options.timeline === "") {
-    await rejectRevisionOfOthers(archive, timeline, moment.revision);
-  }
+  located?.confirm?.({ mark, isReached, caveat });
   if (caveat !== null) caveats.push(caveat);
   const { replay } = base;
   return { timeline, mark, replay, caveat: caveats.join("; ") || null, isReached, state };
-}
-
-/** A timeline that is promoted again skips the revisions of those that had replaced it. */
-async function rejectRevisionOfOthers(
-  archive: ArchiveFiles,
-  skipping: string,
-  revision: number,
-): Promise<void> {
-  const others = (await surveyArchive(archive)).filter(({ timeline, moments }) => {
-    if (timeline === skipping || moments === null) return false;
-    return moments.oldest.revision <= revision && revision <= moments.newest.revision;
-  });
-  if (others.length === 0) return;
-  const names = others.map(({ timeline }) => timeline).join(" or ");
-  throw new MissingMoment(
-    `timeline ${skipping} skipped revision ${revision}, which ` +
-      `may belong to ${names}; choose the timeline with --timeline`,
-  );
 }
 
 /** Fetches the newest base before the moment. If it is damaged, an older one with a longer log does as well. */

@@ -4,12 +4,14 @@ import { NewerFormat } from "../base/newer-format.ts";
 import type { StoredObject } from "../io/index.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import { ArchiveProblem, MissingKey, MissingMoment } from "./archive-problem.ts";
-import { decodeSwitchObject } from "./current-timeline.ts";
+import { readRecords, surveyRecords } from "./choose-timeline.ts";
+import { decodeSwitchObject, describeInterruptedSwitch } from "./current-timeline.ts";
 import { ObjectKind, openObjects } from "./envelope.ts";
 import { damageOf, type FoundMoment, findMoment, hasDatabase } from "./find-moment.ts";
 import { type LogFiles, logAfter, readLog } from "./log-files.ts";
 import type { Base } from "./manifests.ts";
-import { CURRENT, clusterOf, partName, timelinesOf } from "./names.ts";
+import { CURRENT, clusterOf, partName, timelineObject, timelinesOf } from "./names.ts";
+import { restorablePeriods, tenuresOf } from "./periods.ts";
 import { readProofs } from "./proof.ts";
 import type { Replacement } from "./retention.ts";
 
@@ -22,6 +24,30 @@ export async function verifyTimeline(
   onBytes: (bytes: number) => void,
 ): Promise<string[]> {
   return new Verification(archive, timeline, onBytes).run();
+}
+
+/**
+ * Checks the records of promotions and rollbacks, and that the timelines they name can be restored. Returns one text
+ * for each problem. `verifyTimeline` checks the latest record and the objects of the listed timelines.
+ */
+export async function verifyRecords(archive: ArchiveFiles): Promise<string[]> {
+  const records = await surveyRecords(archive, await readRecords(archive));
+  const { switches, timelines } = records;
+  // A lost record stops being a problem once retention has passed its time.
+  const problems = restorablePeriods(records)
+    .filter(({ kind, timelines: names }) => kind === "unknown" && names.length === 0)
+    .map(({ reason }) => reason!);
+  const named = switches.map(({ timeline }) => timeline);
+  for (const name of new Set(tenuresOf(records).flatMap(({ lineage }) => lineage))) {
+    const isRestorable = await hasDatabase(archive, name);
+    // Pruning removes the first object of a timeline after its bases.
+    if (isRestorable && !timelines.has(name)) problems.push(`${timelineObject(name)} is missing`);
+    else if (!isRestorable && timelines.has(name) && named.includes(name)) {
+      problems.push(`timeline ${name} was marked as current, but has no copy of the database`);
+    }
+  }
+  const interrupted = named[0] ? await describeInterruptedSwitch(archive, named[0]) : null;
+  return interrupted === null ? problems : [...problems, interrupted];
 }
 
 /**

@@ -9,15 +9,20 @@ import {
   latestObjectOf,
   listTimelines,
   newestRevision,
+  type Period,
   promoteTimeline,
   pruneTimeline,
   pruneTimelines,
   readCurrent,
+  readRecords,
   readSwitches,
+  restorablePeriods,
   successorOf,
   surveyArchive,
+  surveyRecords,
   surveyTimeline,
   type TimelineSurvey,
+  verifyRecords,
   verifyTimeline,
 } from "../../archive/index.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
@@ -69,6 +74,10 @@ export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<vo
       io.stdout.write(`${name} is encrypted with a key that was not provided\n`);
     }
     if (timelines.length > 1) io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
+    if (timelines.length > 1 && current !== null) {
+      const periods = restorablePeriods(await surveyRecords(files, await readRecords(files)));
+      if (periods.length > 1) io.stdout.write(periods.reverse().map(periodText).join(""));
+    }
     const interrupted =
       current?.timeline && (await describeInterruptedSwitch(files, current.timeline));
     if (interrupted) io.stdout.write(`${interrupted}\n`);
@@ -87,6 +96,12 @@ export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<vo
 
 function timeText(wallMs: number | undefined): string {
   return wallMs === undefined ? "-" : new Date(wallMs).toISOString().replace(/\.\d+/, "");
+}
+
+/** Says which timeline a restore uses for the times in a period. */
+function periodText({ timelines, fromMs, untilMs, reason }: Period, at: number): string {
+  const start = at === 0 ? `before ${timeText(untilMs)}` : `from ${timeText(fromMs)}`;
+  return `${start}: ${reason ?? `timeline ${timelines.join(" or ")}`}\n`;
 }
 
 /** Describes the last restores that the member tried by itself. */
@@ -137,6 +152,10 @@ export function verifyArchive(context: ArchiveContext, flags: FlagSet): Promise<
       for (const name of plain) {
         if (name.startsWith(timeline)) io.stdout.write(`${name} is not encrypted\n`);
       }
+    }
+    for (const problem of await verifyRecords(files)) {
+      problemCount++;
+      io.stdout.write(`${problem}\n`);
     }
     if (problemCount > 0) throw new ExitError(ExitCode.error, `${problemCount} problems found`);
   });

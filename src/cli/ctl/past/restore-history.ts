@@ -2,10 +2,13 @@
 import {
   type ArchiveFiles,
   ArchiveProblem,
-  historyTimelines,
+  locateOwn,
   MissingMoment,
+  ownTimelines,
   type RestoreOptions,
+  readRecords,
   restoreDatabase,
+  surveyRecords,
 } from "../../../archive/index.ts";
 import type { ArchivePlace } from "./moment.ts";
 
@@ -35,21 +38,23 @@ export async function restoreHistory(
         "Retry once the member has connected to the archive, or choose a timeline with --timeline",
     );
   }
-  const { lineage, rivals, hasOthers } = await historyTimelines(
-    files,
-    clusterId,
-    ownTimeline ?? "",
-  );
+  const known = await readRecords(files);
+  const { lineage, rivals } = ownTimelines(known, clusterId, ownTimeline ?? "");
   if (!isChosen) rejectUnclearLineage(files.store.url, lineage, rivals);
+  const needsTimes = !isChosen && moment.kind === "time" && known.switches.length > 1;
+  const records = needsTimes ? await surveyRecords(files, known) : known;
+  const located = isChosen ? null : locateOwn(records, lineage, moment);
+  const hasOthers = known.timelines.size > lineage.length;
   const missing = (message: string): MissingMoment =>
     new MissingMoment(hasOthers && !isChosen ? `${message}. ${OTHER_TIMELINES}` : message);
 
   const restored = await restoreDatabase(files, {
     ...options,
-    timeline: isChosen ? options.timeline : lineage,
+    timeline: located?.timelines ?? options.timeline,
   }).catch((error: unknown) => {
     throw error instanceof MissingMoment ? missing(error.message) : error;
   });
+  located?.confirm?.(restored);
   const { timeline, mark, isReached, caveat } = restored;
   // A list of changes may start at any revision, but a read of keys needs exactly the one that it names.
   if (moment.kind === "revision" && mark.revision < moment.revision && keepsHistory !== true) {

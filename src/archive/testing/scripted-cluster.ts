@@ -1,0 +1,129 @@
+/** A single member whose every write is archived at once, for tests that create many timelines. */
+import { encodePutRequest } from "../../api/index.ts";
+import { EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { ENTRY_COMMAND, ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
+import { CommandKind, encodeMembershipEntry } from "../../state/machine/index.ts";
+import { commandOf, MachineFixture } from "../../state/machine/testing/machine-fixture.ts";
+import type { ArchiveFiles } from "../archive-files.ts";
+import { BaseWriter } from "../base-writer.ts";
+import { unusedTimelineName } from "../current-timeline.ts";
+import type { Moment } from "../find-moment.ts";
+import type { TimelineOrigin } from "../manifests.ts";
+import { restoreDatabase } from "../restore-database.ts";
+import { appendObject, endOfTimeline } from "../timeline-end.ts";
+
+const CLUSTER_ID = 5n;
+const REPLAY = { leaseTtlSecondsMin: 2, previousEtcdVersion: 0 };
+
+export class ScriptedCluster {
+  timeline = "";
+  readonly machine: MachineFixture;
+  readonly #archive: ArchiveFiles;
+
+  constructor(archive: ArchiveFiles, disk: FaultDisk = new FaultDisk()) {
+    this.#archive = archive;
+    this.machine = new MachineFixture(disk);
+    if (this.machine.membership.count() > 0) return;
+    const member = {
+      id: 1n,
+      peerUrls: ["http://m:2380"],
+      name: "",
+      clientUrls: [],
+      isLearner: false,
+    };
+    const change = {
+      change: "add-voter",
+      member,
+      learnersMax: 1,
+      origin: 0,
+      requestId: 0,
+    } as const;
+    this.#apply(ENTRY_MEMBERSHIP, encodeMembershipEntry(change));
+  }
+
+  /** Starts from a state of a timeline, and continues that timeline unless `begin` is called. */
+  static async restore(
+    archive: ArchiveFiles,
+    timeline: string,
+    moment: Moment = { kind: "newest" },
+  ): Promise<ScriptedCluster> {
+    const disk = new FaultDisk();
+    await restoreDatabase(archive, { disk, path: "db", moment, timeline, onProgress: () => {} });
+    return Object.assign(new ScriptedCluster(archive, disk), { timeline });
+  }
+
+  /** Starts a new timeline with a base. */
+  async begin(origin: TimelineOrigin, hasChanges: boolean): Promise<void> {
+    const archive = this.#archive;
+    const { database, store, machine } = this.machine;
+    const parent = origin === "gap" ? this.timeline : "";
+    this.timeline = await unusedTimelineName(
+      archive,
+      CLUSTER_ID,
+      (await archive.timelines()).at(-1) ?? "",
+    );
+    const index = machine.appliedIndex();
+    const start = { index, term: 1, digest: EMPTY_BYTES };
+    const identity = {
+      clusterId: CLUSTER_ID,
+      id: archive.randomId(),
+      creator: "member",
+      parent,
+      parentEpoch: 0,
+    };
+    const begun = {
+      wallMs: archive.clock.wallMs(),
+      start,
+      replay: null,
+      isComplete: false,
+      origin,
+      hasChanges,
+    };
+    await archive.createTimeline(this.timeline, { ...identity, ...begun });
+    database.commitNow();
+    const source = {
+      replay: REPLAY,
+      applied: () => ({ index, revision: store.revision() }),
+      openIndex: () => null,
+      openDatabase: async () => database.openSnapshot(),
+    };
+    await new BaseWriter(archive, source, archive.clock).write(
+      await endOfTimeline(archive, this.timeline),
+    );
+  }
+
+  /** Writes a key without archiving it. */
+  putLocally(key: string): Entry {
+    return this.#apply(
+      ENTRY_COMMAND,
+      commandOf(CommandKind.put, 1, encodePutRequest, { key: utf8(key) }),
+    );
+  }
+
+  async put(key: string): Promise<void> {
+    const archive = this.#archive;
+    const entry = this.putLocally(key);
+    const { index } = entry;
+    const end = await endOfTimeline(archive, this.timeline);
+    const wallMs = archive.clock.wallMs();
+    await appendObject(archive, end, {
+      ...end,
+      last: { index, term: 1, digest: EMPTY_BYTES },
+      takeover: null,
+      isComplete: false,
+      instance: "member",
+      wallMs,
+      leaseMs: 0,
+      writeIndex: index,
+      entries: [entry],
+      marks: [{ wallMs, index, revision: this.machine.store.revision() }],
+    });
+  }
+
+  #apply(kind: Entry["kind"], data: Uint8Array): Entry {
+    const entry = { index: this.machine.machine.appliedIndex() + 1, term: 1, kind, data };
+    this.machine.apply(entry);
+    return entry;
+  }
+}
