@@ -35,6 +35,8 @@ export class BatchWriter<Item extends Write> {
   /** Whether the last transaction may have been applied although its writes were not reported. */
   isInDoubt = false;
   readonly limits = new Limits();
+  /** If set, it is called instead of `report` for a write that fits into no transaction, and the others continue. */
+  onTooLarge: ((write: Item) => void) | null = null;
   readonly #store: Store;
   readonly #report: (write: Item, outcome: WriteOutcome) => void;
   #pending: Item[] = [];
@@ -189,7 +191,10 @@ export class BatchWriter<Item extends Write> {
       this.limits.operationsMax = halfOf(operationsOf);
     } else if (failure !== "tooLarge") throw error;
     else if (batch.length > 1) this.limits.bytesMax = halfOf(bytesOf);
-    else {
+    else if (this.onTooLarge !== null) {
+      this.onTooLarge(batch[0]!);
+      return [];
+    } else {
       const name = quote(batch[0]!.key);
       throw new TransferError(
         `the key ${name} and its value exceed the maximum request size (--max-request-bytes)`,

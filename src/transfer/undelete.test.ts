@@ -37,3 +37,15 @@ test("an aborted undelete stops after the current transaction and reports its pr
   expect(written).toEqual([128, 128]);
   expect(Object.keys(store.dump())).toHaveLength(128);
 });
+
+test("a value that is too large for a transaction is reported after the other keys are written", async () => {
+  const store = new MemoryStore();
+  store.bytesMax = 100;
+  async function* writes() {
+    for await (const write of deletedKeys(["a", "large", "z"])) {
+      yield latin1Text(write.key) === "large" ? { ...write, value: new Uint8Array(101) } : write;
+    }
+  }
+  await expect(undelete(store, writes(), {})).rejects.toThrow(/^1 key was not written.*"large"/);
+  expect(store.dump()).toEqual({ a: "old", z: "old" });
+});

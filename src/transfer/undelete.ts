@@ -1,6 +1,10 @@
 /** Writes earlier values of keys back, for `cairn ctl undelete` and the console. */
 import { BatchWriter, type Write } from "./batch-writer.ts";
-import type { Store } from "./store.ts";
+import { quote } from "./bytes.ts";
+import { type Store, TransferError } from "./store.ts";
+
+/** Maximum number of keys that an error names. */
+const NAMED_KEYS_MAX = 10;
 
 /** A key is skipped if it was modified after it was read ("conflicts"), or if its lease has ended ("expired"). */
 export type UndeleteOutcome = "written" | "conflicts" | "expired";
@@ -22,7 +26,10 @@ export interface UndeleteOptions {
   readonly onProgress?: (progress: UndeleteProgress) => void;
 }
 
-/** Writes the keys in as few transactions as the cluster's limits allow. */
+/**
+ * Writes the keys in as few transactions as the cluster's limits allow. If some keys fit into no transaction, it
+ * throws TransferError after it has written the others.
+ */
 export async function undelete(
   store: Store,
   writes: AsyncIterable<Write>,
@@ -34,6 +41,10 @@ export async function undelete(
     counts[outcome]++;
     onKey?.(key, outcome, counts[outcome]);
   });
+  const tooLarge = { count: 0, names: [] as string[] };
+  writer.onTooLarge = ({ key }) => {
+    if (++tooLarge.count <= NAMED_KEYS_MAX) tooLarge.names.push(quote(key));
+  };
   const progress = (): UndeleteProgress => {
     const { transactions, revision, isInDoubt } = writer;
     return { ...counts, transactions, revision, isInDoubt };
@@ -47,7 +58,14 @@ export async function undelete(
     }
     await writer.flush(signal);
     signal?.throwIfAborted();
-    return progress();
+    if (tooLarge.count === 0) return progress();
+    const { count, names } = tooLarge;
+    throw new TransferError(
+      `${count === 1 ? "1 key was" : `${count} keys were`} not written, because the value and the check for ` +
+        "concurrent writes together exceed the maximum request size (--max-request-bytes): " +
+        `${names.join(", ")}${count > names.length ? ", ..." : ""}. Keys written: ${counts.written}. ` +
+        'Read a skipped value with "get --at", and write it with "put"',
+    );
   } finally {
     onProgress?.(progress());
   }
