@@ -3,7 +3,7 @@ import { errCompacted } from "../../../api/index.ts";
 import { ArchiveFixture } from "../../../archive/testing/archive-fixture.ts";
 import { ArchivingMember } from "../../../archive/testing/archived-log.ts";
 import { FaultDisk } from "../../../io/testing/fault-disk.ts";
-import { archivePlace } from "./past-state.ts";
+import { archivePlace, lookUp } from "./past-state.ts";
 import { restoreHistory } from "./restore-history.ts";
 
 function place(archive, memberEndpoint, ownEndpoint = "") {
@@ -51,4 +51,14 @@ test.each([
   await expect(restoreHistory(fixture.log.files, 5n, place, options)).rejects.toThrow(
     "has compacted its history",
   );
+});
+
+test.each([
+  [{ revision: 2e9, compact_revision: 2e9, has_archive: true }, 0],
+  [{ revision: 2e9 + 1, compact_revision: 2e9, has_archive: true }, 2e9 + 1],
+  [{ revision: 2e9, compact_revision: 2e9, has_archive: false }, 2e9],
+  [{ revision: 7, compact_revision: 7, has_archive: true }, 7],
+])("the time of a raised revision is left to the archive: %j", async (response, revision) => {
+  const session = { client: { history: { revisionAt: async () => response } } };
+  expect(await lookUp(session, 1000)).toMatchObject({ revision });
 });

@@ -19,6 +19,8 @@ import type { ArchivedState } from "./archived-state.ts";
 import { type ArchivePlace, isNewest, type Moment } from "./moment.ts";
 
 const ZERO = Uint8Array.of(0);
+/** A restore, a rollback and a repeated promotion raise the revision by at least this much. */
+const RAISED_REVISION_MIN = 1_000_000_000;
 
 export class PastState {
   /** The newest revision at the moment. */
@@ -168,14 +170,22 @@ export function knownPast(
     .catch((error: unknown) => (isUnknownCall(error) ? null : Promise.reject(error)));
 }
 
-/** Finds the newest revision at a time. */
+/** Finds the newest revision at a time. The revision is 0 if only the archive can know it. */
 export async function lookUp(
   { client, bounded }: Session,
   wallMs: number,
   serializable = false,
 ): Promise<RevisionAtResponse> {
   try {
-    return await client.history.revisionAt(revisionAtRequest(wallMs, serializable), bounded);
+    const answer = await client.history.revisionAt(
+      revisionAtRequest(wallMs, serializable),
+      bounded,
+    );
+    // A member does not know when its revision was raised, so it also returns the raised revision for the
+    // times at which another timeline served.
+    const { revision, compact_revision, has_archive } = answer;
+    const mayBeRaised = revision === compact_revision && revision >= RAISED_REVISION_MIN;
+    return mayBeRaised && has_archive ? { ...answer, revision: 0 } : answer;
   } catch (error) {
     if (!isUnknownCall(error)) throw error;
     const text = "etcd does not record the time of writes, so specify a revision instead of a time";
