@@ -140,7 +140,10 @@ function locateNumber(
   if (tenures.length === 0 || (found < 0 && unmarked.length === 0)) return null;
   if (found < 0) rejectUnmarkedRivals(unmarked, moment);
   const lineage = tenures[found]?.lineage ?? unmarked.map(({ timeline }) => timeline);
-  const [used] = lineage;
+  const used =
+    factsOf(lineage).find((facts) => reachesBack(facts, moment))?.timeline ?? lineage[0]!;
+  // An ancestor that was promoted again after the gap has revisions of its own.
+  const continuing = lineage.slice(0, lineage.indexOf(used) + 1);
   const wanted =
     moment.kind === "revision" ? `revision ${moment.revision}` : `entry ${moment.index}`;
   const first = tenures.findLastIndex((tenure) => tenure.lineage.includes(lineage.at(-1)!));
@@ -149,7 +152,9 @@ function locateNumber(
     .map(({ lineage: [name] }) => (name ? `${name} (removed)` : "an unknown timeline"));
   // Release 0.2.0 did not record whether a timeline continues another one.
   const isRival = (facts: TimelineFacts): boolean =>
-    facts.origin !== "unknown" && !lineage.includes(facts.timeline) && mayHaveUsed(facts, moment);
+    facts.origin !== "unknown" &&
+    !continuing.includes(facts.timeline) &&
+    mayHaveUsed(facts, moment);
   const rivalsAmong = (names: readonly string[]): string =>
     [
       ...factsOf(names)

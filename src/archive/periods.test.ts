@@ -66,6 +66,8 @@ class World {
   readonly store = new FaultStore(this.clock);
   readonly files = new ArchiveFiles(this.store, TEST_TOOLS, this.clock);
   readonly served: Served[] = [];
+  /** For each timeline that began after a gap, the timelines that it continues. */
+  readonly ancestors = new Map<string, string[]>();
   readonly #random: SeededRandom;
   readonly #former = new Set<string>();
   production = new ScriptedCluster(this.files);
@@ -179,6 +181,7 @@ class World {
     this.#serve(true, true);
     const parent = this.production.timeline;
     await this.production.begin("gap", true);
+    this.ancestors.set(this.production.timeline, [parent, ...(this.ancestors.get(parent) ?? [])]);
     await retireTimeline(this.files, OPERATOR, parent, {
       successor: this.production.timeline,
       isPromotion: false,
@@ -245,6 +248,7 @@ async function checkHistory(seed: number, actions: readonly (typeof ALL)[number]
     if (world.pick([true, true, false])) await world.write();
   }
   const { served, production } = world;
+  const lineage = [production.timeline, ...(world.ancestors.get(production.timeline) ?? [])];
   const wrong: string[] = [];
   const check = async (
     moment: Moment,
@@ -276,7 +280,7 @@ async function checkHistory(seed: number, actions: readonly (typeof ALL)[number]
     if (!state.isWrite || state.isLost) continue;
     // If a revision was reused, that of the current timeline counts, and otherwise the latest one.
     const same = served.filter(({ revision, isLost }) => revision === state.revision && !isLost);
-    const current = same.filter(({ timeline }) => timeline === production.timeline);
+    const current = same.filter(({ timeline }) => lineage.includes(timeline));
     await check(
       { kind: "revision", revision: state.revision },
       current.length > 0 ? current : same.slice(-1),
@@ -290,6 +294,11 @@ async function checkHistory(seed: number, actions: readonly (typeof ALL)[number]
 test("a restore returns what served at a time or a revision, or refuses", async () => {
   for (let seed = testSeed; seed < testSeed + SEEDS; seed++) await checkHistory(seed, ALL);
 });
+
+test.each([5, 13, 104, 144])(
+  "a rare order of gaps, removals and repeated promotions (seed %d)",
+  (seed) => checkHistory(seed, ALL),
+);
 
 test("a restore does not refuse after rollbacks and promotions of restored clusters", async () => {
   const actions = PLAIN.filter((action) => action !== "repromote");

@@ -96,7 +96,9 @@ export function tenuresOf(records: Records): Tenure[] {
     const [previous] = tenures;
     const head = previous?.lineage[0] ?? "";
     // A timeline that is promoted again has writes from after the gap, so its end no longer shows where the gap is.
-    const isReused = switches.some((each) => each.number > number && each.timeline === head);
+    const isReused =
+      switches.some((each) => each.number > number && each.timeline === head) ||
+      tenures.some((tenure) => tenure.lineage.includes(timeline));
     const isContinued = timeline === head || (lineage.includes(head) && !isReused);
     if (isContinued) tenures[0] = { lineage, fromMs: previous!.fromMs, loss };
     else tenures.unshift({ lineage, fromMs: previous === undefined ? -Infinity : wallMs, loss });
