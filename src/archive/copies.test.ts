@@ -120,6 +120,15 @@ test.each([
   expect(await outcome()).toBe("refused");
 });
 
+test("a restored cluster notices within seconds that it was promoted", async () => {
+  const copy = await Cluster.start(7, put());
+  await copy.log.advance(40_000);
+  expect(copy.member.archiver.isCurrent()).toBe(false);
+  await promoteTimeline(fixture.log.files, OPERATOR, copy.timeline);
+  await copy.log.advance(4000);
+  expect(copy.member.archiver.isCurrent()).toBe(true);
+});
+
 test("a promotion settles the changes so far, and no later ones", async () => {
   const copy = await Cluster.start(7, put());
   await promoteTimeline(fixture.log.files, OPERATOR, production.timeline);

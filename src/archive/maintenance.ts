@@ -24,8 +24,13 @@ import { TakenOver } from "./taken-over.ts";
 import { OWNERSHIP_LEASE_MS, type Position } from "./timeline-end.ts";
 
 const AUDIT_MS = 300_000;
-/** Time between two audits while an operator may promote the timeline at any time. */
-const PROMOTION_CHECK_MS = 30_000;
+/**
+ * Time between two audits while the timeline is not current. An operator promotes it soon after a
+ * recovery and waits for the result, but a test copy stays in this state, so the time grows.
+ */
+const PROMOTION_CHECK_MS_MIN = 2000;
+const PROMOTION_CHECK_MS_MAX = 30_000;
+const PROMOTION_CHECK_GROWTH = 1.01;
 /** Delay of the first audit after a restore, which has just read everything. */
 const FIRST_AUDIT_MS = 5000;
 /** Audits while the log objects for a merge are written. */
@@ -82,6 +87,7 @@ export class Maintenance {
   /** Log object before which only an audit merges, so that a start does not read its files twice. */
   #mergeFromNumber = 0;
   #retryAtMs = 0;
+  #promotionCheckMs = PROMOTION_CHECK_MS_MIN;
   /** Describes a corrupt object that the latest state needs, until a later base has been written. */
   #corruption: string | null = null;
 
@@ -168,6 +174,7 @@ export class Maintenance {
     this.#begun = null;
     this.#corruption = null;
     this.#mergeFromNumber = 0;
+    this.#promotionCheckMs = PROMOTION_CHECK_MS_MIN;
     this.forget();
   }
 
@@ -374,7 +381,11 @@ export class Maintenance {
       });
     }
     this.isCurrent = isCurrent;
-    if (!isCurrent) this.#auditDueMs = archive.clock.monotonicMs() + PROMOTION_CHECK_MS;
+    if (!isCurrent) {
+      const delayMs = Math.min(this.#promotionCheckMs, PROMOTION_CHECK_MS_MAX);
+      this.#auditDueMs = archive.clock.monotonicMs() + delayMs;
+      this.#promotionCheckMs = delayMs * PROMOTION_CHECK_GROWTH;
+    }
     onChange();
   }
 }

@@ -34,7 +34,7 @@ const archiveOfEach = each(
       const remedy =
         "Unless this cluster is a test copy, run: cairn archive promote URL " +
         "--timeline NAME (the name is in the member's log). " +
-        "If you have just done so, check again in 30 seconds.";
+        "If you have just done so, wait a few seconds and check again.";
       return { severity: "fault", what, remedy };
     }
     if (hasProofFailed) {
