@@ -102,7 +102,7 @@ const OPERATOR_PAGES: Pages = {
 mkdir /tmp/ssl`,
     steps: {
       // A local directory stands for that of the member.
-      scp: { with: { scp: "cp", "root@10.0.0.1:/etc/etcd/ssl": "/tmp/ssl" } },
+      "for n in": { with: { scp: "cp", "root@10.0.0.$n:/etc/etcd/ssl": "/tmp/ssl" } },
       "cairn ctl endpoint status": { says: /"certificate for members" : "20/ },
     },
   },
