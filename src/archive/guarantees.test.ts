@@ -1,6 +1,7 @@
 // The guarantees of the manual, each with the smallest history that would break it.
 import { beforeEach, expect, test } from "bun:test";
 import { DiskError, ObjectStoreError } from "../io/index.ts";
+import { FaultDisk } from "../io/testing/fault-disk.ts";
 import { BaseWriter } from "./base-writer.ts";
 import { beginEpoch } from "./begin-epoch.ts";
 import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
@@ -9,6 +10,7 @@ import { logAfter } from "./log-files.ts";
 import { logName } from "./names.ts";
 import { promoteTimeline } from "./promote.ts";
 import { Pruner } from "./pruning.ts";
+import { restoreDatabase } from "./restore-database.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
 import { appendObject, endOfTimeline } from "./timeline-end.ts";
@@ -169,6 +171,23 @@ test("a successor neither waits nor skips revisions after a clean stop", async (
   expect(await stop(member)).toBeNull();
   const { exclusiveMs, end } = await fixture.takeOver(timeline, true);
   expect([exclusiveMs, end.takeover!.revisionBump]).toEqual([log.clock.monotonicMs(), 0]);
+});
+
+test("a restore of a revision that a takeover skipped warns about it", async () => {
+  const { member, timeline } = await startAlone({ isSynced: false });
+  await writeEvery(1000, 5, member);
+  await log.advance(3000);
+  const revision = member.applied().revision;
+  await fixture.takeOver(timeline);
+  const restore = (wanted) => {
+    const moment = { kind: "revision", revision: wanted };
+    const options = { disk: new FaultDisk(), path: "db", moment, timeline, onProgress: () => {} };
+    return restoreDatabase(log.files, options);
+  };
+  expect((await restore(revision)).caveat).toBeNull();
+  const { mark, caveat } = await restore(revision + 2);
+  expect(mark.revision).toBe(revision);
+  expect(caveat).toContain(`skipped revision ${revision + 2}`);
 });
 
 test("a clone of the disk replaces the running instance", async () => {

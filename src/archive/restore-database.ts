@@ -139,6 +139,12 @@ export async function restoreDatabase(
   }
   located?.confirm?.({ mark, isReached, caveat });
   if (caveat !== null) caveats.push(caveat);
+  if (moment.kind === "revision" && mark.revision < moment.revision && !options.keepsHistory) {
+    caveats.push(
+      `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +
+        `restored revision ${mark.revision}, which is the last one before it`,
+    );
+  }
   const { replay } = base;
   return { timeline, mark, replay, caveat: caveats.join("; ") || null, isReached, state };
 }
