@@ -186,8 +186,10 @@ function verdictAt({ timelines }: Records, runs: readonly Run[], wallMs: number)
   const isRollback = ({ debut = "" }: Run): boolean => timelines.get(debut)?.origin === "rollback";
   // A restored cluster serves before it is promoted, whereas a rollback has no member yet.
   const started = runs.slice(0, at).filter((each) => each.startMs <= wallMs && !isRollback(each));
+  // A successor that seems to have started before this cluster had a wrong clock.
+  const earliestMs = Math.max(run.fromMs, run.startMs < Infinity ? run.startMs : -Infinity);
   const isHandedOver =
-    started.length > 0 && started[0] === next && next!.startMs >= run.fromMs && run.endMs <= wallMs;
+    started.length > 0 && started[0] === next && next!.startMs >= earliestMs && run.endMs <= wallMs;
   if (isHandedOver && next!.loss === null) return verdict("served", null, next);
   if (run.loss !== null) return verdict("removed", run.loss);
   if (next === undefined) return verdict("served", null);
