@@ -101,6 +101,8 @@ function timeText(wallMs: number | undefined): string {
 /** Says which timeline a restore uses for the times in a period. */
 function periodText({ timelines, fromMs, untilMs, reason }: Period, at: number): string {
   const start = at === 0 ? `before ${timeText(untilMs)}` : `from ${timeText(fromMs)}`;
+  // Times are shown to the second, so a shorter period would seem to contradict the next one.
+  if (at > 0 && untilMs < Infinity && timeText(fromMs) === timeText(untilMs)) return "";
   return `${start}: ${reason ?? `timeline ${timelines.join(" or ")}`}\n`;
 }
 

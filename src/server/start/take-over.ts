@@ -155,7 +155,7 @@ async function takeOver(
   disk.syncDirectory(parentDirectory(walDirectory));
   await finishExchange(options, places);
   logger.info(
-    "took over the etcd data directory; etcd's write-ahead log is kept until you release it",
+    "took over the etcd data directory; keeping etcd's write-ahead log until you run release-etcd-files",
     {
       "kept-log": aside,
       "release-with": "cairn util release-etcd-files",
