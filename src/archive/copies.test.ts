@@ -380,7 +380,7 @@ test("a time at which a removed timeline was current is not taken from another o
   await promoteTimeline(files, OPERATOR, production.timeline);
   await discardTimeline(files, drill.timeline);
   await expect(chooseTimelines(files, moment)).rejects.toThrow(
-    `${drill.timeline} was current then`,
+    `${drill.timeline} was current, but has been removed`,
   );
 });
 

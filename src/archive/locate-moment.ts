@@ -277,7 +277,7 @@ export function locateOwn(records: Records, lineage: readonly string[], moment: 
   }
   const [other] = period.timelines;
   throw unproven(
-    `timeline ${other} was current at that time, not this cluster's timeline ${lineage[0]}`,
+    `timeline ${other} was current at that time, but this cluster uses timeline ${lineage[0]}`,
     other,
   );
 }

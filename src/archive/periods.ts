@@ -83,7 +83,7 @@ export function tenuresOf(records: Records): Tenure[] {
     // With only one timeline, a lost record leaves nothing to choose from.
     if ((timeline === "" || number > expected) && timelines.size > 1) {
       const state = number > expected ? "missing" : "corrupt";
-      const loss = `${currentName(expected)} is ${state}, so it is not known which timeline was current`;
+      const loss = `the promotion record ${currentName(expected)} is ${state}, so the timeline in use is unknown`;
       // The lost change may have come right after the previous one.
       tenures.unshift({ lineage: [], fromMs: tenures[0]?.fromMs ?? -Infinity, loss });
     }
@@ -92,7 +92,7 @@ export function tenuresOf(records: Records): Tenure[] {
     const lineage = ancestryOf(records, timeline);
     const loss = timelines.has(timeline)
       ? null
-      : `timeline ${timeline} was current then, and has been removed`;
+      : `timeline ${timeline} was current, but has been removed`;
     const [previous] = tenures;
     const head = previous?.lineage[0] ?? "";
     // A timeline that is promoted again has writes from after the gap, so its end no longer shows where the gap is.
@@ -197,7 +197,7 @@ function verdictAt({ timelines }: Records, runs: readonly Run[], wallMs: number)
     const names = others.map(({ lineage }) => lineage[0]).join(" or ");
     return verdict(
       "ambiguous",
-      `timeline ${run.lineage[0]} was current, but clients may already have used ${names}`,
+      `timeline ${run.lineage[0]} was current, but clients may already have switched to timeline ${names}`,
     );
   };
   if (started.length > 0) return ambiguous(started);

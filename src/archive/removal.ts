@@ -54,7 +54,7 @@ export async function discardTimeline(archive: ArchiveFiles, timeline: string): 
   const { store } = archive;
   // Reading the replacement may have taken minutes.
   if ((await readCurrent(archive))?.timeline === timeline) {
-    throw new ArchiveProblem(`timeline ${timeline} has become current, so it was not removed`);
+    throw new ArchiveProblem(`timeline ${timeline} was not removed, because it is now current`);
   }
   const listing = await archive.listing(timeline);
   const logs = [...listing.logs, ...listing.merged];

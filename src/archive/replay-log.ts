@@ -297,7 +297,7 @@ class Replay {
         const time = new Date(this.mark.wallMs).toISOString();
         this.caveat =
           `this timeline was interrupted after ${time}, by a crash or by another timeline; ` +
-          "any writes from the interruption are missing";
+          "any writes between then and the requested time are missing";
       }
       this.isDone = true;
       return true;

@@ -21,10 +21,10 @@ function isRollback(takeover: Takeover | null): boolean {
 }
 
 function describeTakeover(takeover: Takeover | null): string {
-  if (takeover === null) return "another instance took over this cluster from the archive";
+  if (takeover === null) return "the archive shows that another instance took over this cluster";
   const { host, successor, wallMs } = takeover;
   const time = new Date(wallMs).toISOString();
   return successor === ""
-    ? `${host} took over this cluster from the archive at ${time}`
+    ? `the archive shows that ${host} took over this cluster at ${time}`
     : `${host} made ${successor} the current timeline of the archive at ${time}`;
 }

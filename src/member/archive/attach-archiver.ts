@@ -97,7 +97,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     onForeignLeader(leader) {
       const message =
         `this member runs as a single-member cluster, but member ${hexId(leader)} leads another cluster ` +
-        "with the same ID that includes this member";
+        "with the same ID, and that cluster includes this member";
       feed.reject(new EtcdError(GrpcCode.Unavailable, `etcdserver: ${message}`));
       options.exit(new ForkedHistory(message));
     },

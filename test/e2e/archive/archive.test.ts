@@ -130,7 +130,7 @@ test("a member with an empty disk goes on from the archive, and the one before e
   // The first one learns of it before its next write if it was idle for long enough, or else right after it.
   await run(...cairnCommand("ctl"), `--endpoints=${first.endpoint}`, "put", "key", "lost");
   expect((await first.member.ended).code).toBe(1);
-  expect(first.member.log()).toContain("took over this cluster from the archive");
+  expect(first.member.log()).toContain("took over this cluster at");
   expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
   second.member.signal("SIGTERM");
   await second.member.ended;
