@@ -287,8 +287,11 @@ export class Maintenance {
     for (const redundancy of replaced(listing)) {
       const error = await removeRedundant(archive, timeline, listing, redundancy);
       if (typeof error === "number") continue;
+      // Another leader may have merged the object again since the listing. The next audit finds a real loss.
+      const merged = redundancy.replacement.logs[0]!;
+      if ((await archive.store.list(merged.name)).length === 0) continue;
       logger.warn("keeping small log objects, because their merged object is corrupt", { error });
-      if (redundancy.replacement.logs[0]!.last > neededAfter) this.noteCorruption(error);
+      if (merged.last > neededAfter) this.noteCorruption(error);
     }
   }
 

@@ -36,4 +36,5 @@ test.each([
   ["a clock that jumps ahead does not date synced writes into the past", 8699, undefined],
   ["a part that arrives after its timeline was removed is pruned, too", 1326, undefined],
   ["a timeline that began under a fast clock does not vouch for later clocks", 3660, undefined],
+  ["a merged object that another leader has replaced is not reported as corrupt", 3629, undefined],
 ] as const)("%s", (_, seed, focus) => expectNoViolation(runArchiveSeed({ seed, focus })));
