@@ -239,9 +239,15 @@ export class RestoreChecks {
     const earlier = instances
       .flatMap(clockErrorsOf)
       .filter(({ toMs, offsetMs }) => toMs < write.beginMs && write.beginMs <= toMs + offsetMs);
+    // A write with a wrong time is dated by the next timestamp, which a second wrong clock may make too early.
+    const later = (errorsOf(write).length > 0 ? instances : [])
+      .flatMap(clockErrorsOf)
+      .filter(
+        ({ fromMs, offsetMs }) => write.beginMs < fromMs && fromMs + offsetMs < write.beginMs,
+      );
     const isHidden = (error: ClockError): boolean =>
       !witnesses.some((other) => isContradicted(error, other) && errorsOf(other).length === 0);
-    return ![...errorsOf(write), ...earlier].some(isHidden);
+    return ![...errorsOf(write), ...earlier, ...later].some(isHidden);
   }
 
   async #checkFailure(atMs: number, moment: Moment, problem: ArchiveProblem): Promise<void> {
