@@ -238,6 +238,18 @@ test("a stop retries, and names the revisions that it could not archive", async 
   expect(await stop(next)).toMatch(/^revisions .* may be missing from .*503/);
 });
 
+test("a follower that stops reports a timeline without a base", async () => {
+  const leader = Object.assign(new ArchivingMember(log), { isLeading: true });
+  await writeEvery(5000, 1, leader);
+  const { timeline } = leader.epoch!;
+  expect(await stop(leader)).toBeNull();
+  const follower = new ArchivingMember(log, leader.epoch);
+  await writeEvery(100, 1, follower);
+  for (const { name } of (await log.files.listing(timeline)).bases)
+    fixture.store.objects.delete(name);
+  expect(await stop(follower)).toContain("no complete copy of the database");
+});
+
 test("a follower that stops archives what its leader has not", async () => {
   const [leader, follower] = [new ArchivingMember(log), new ArchivingMember(log)];
   leader.isLeading = true;
