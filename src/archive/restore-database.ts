@@ -142,7 +142,7 @@ export async function restoreDatabase(
   if (moment.kind === "revision" && mark.revision < moment.revision && !options.keepsHistory) {
     caveats.push(
       `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +
-        `restored revision ${mark.revision}, which is the last one before it`,
+        `the closest earlier revision, ${mark.revision}, was restored instead`,
     );
   }
   const { replay } = base;
