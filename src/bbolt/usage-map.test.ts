@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { budget } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
+import { crc32 } from "../base/crc32.ts";
 import { TailMove, TreeCheck, TreeFile } from "./index.ts";
+import { encodeMetaPage } from "./meta.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 
 const PAGE_BYTES = 1024;
@@ -28,15 +30,15 @@ function change(tree, edit, isProvisional = false) {
   return plan;
 }
 
-/** Returns a file whose map has several parts, and in which the first half of the rows is deleted. */
-function halfEmptyFile() {
+/** Returns a file whose map has several parts, and in which a range of the rows is deleted. */
+function fileWithFreePages(from = 0, to = ROWS / 2) {
   const file = new MemoryFile();
   const tree = TreeFile.open(file, options);
   change(tree, (bucket) => {
     for (let n = 0; n < ROWS; n++) bucket.put(keyOf(n), new Uint8Array(4000).fill(n));
   });
   change(tree, (bucket) => {
-    for (let n = 0; n < ROWS / 2; n++) bucket.delete(keyOf(n));
+    for (let n = from; n < to; n++) bucket.delete(keyOf(n));
   });
   return { file, tree };
 }
@@ -61,7 +63,7 @@ function usageMapOf(tree) {
 }
 
 test("a file with a long freelist opens without reading its tree", () => {
-  const { file, tree } = halfEmptyFile();
+  const { file, tree } = fileWithFreePages();
   expect(usageMapOf(tree).partCount).toBeGreaterThan(3);
   const again = reopen(file.content());
   expect(again.readPages).toBeLessThan(10);
@@ -71,7 +73,7 @@ test("a file with a long freelist opens without reading its tree", () => {
 });
 
 test("a snapshot of that file opens without reading its tree as well", () => {
-  const { tree } = halfEmptyFile();
+  const { tree } = fileWithFreePages();
   const read = tree.beginRead();
   const snapshot = tree.snapshotReader(read);
   for (let n = 0; n < 3; n++) change(tree, (bucket) => bucket.delete(keyOf(ROWS - 1 - 10 * n)));
@@ -83,7 +85,7 @@ test("a snapshot of that file opens without reading its tree as well", () => {
 });
 
 test("a commit writes only the parts of the map that changed", () => {
-  const { tree } = halfEmptyFile();
+  const { tree } = fileWithFreePages();
   const put = (bucket) => bucket.put(keyOf(0), utf8("small"));
   for (let n = 0; n < 3; n++) change(tree, put);
   const buffers = change(tree, put).runs.flatMap((run) => run.buffers);
@@ -93,7 +95,7 @@ test("a commit writes only the parts of the map that changed", () => {
 });
 
 test("a corrupt map is replaced after a walk over the tree", () => {
-  const { file, tree } = halfEmptyFile();
+  const { file, tree } = fileWithFreePages();
   const directoryAt = usageMapOf(tree).pageId * PAGE_BYTES;
   const partAt = new DataView(file.content().buffer).getUint32(directoryAt, true) * PAGE_BYTES;
   for (const at of [directoryAt + 9, partAt + 100]) {
@@ -107,8 +109,26 @@ test("a corrupt map is replaced after a walk over the tree", () => {
   }
 });
 
+test("the check reports a map that has valid checksums but disagrees with the tree", () => {
+  const { file, tree } = fileWithFreePages();
+  const read = tree.beginRead();
+  const { meta } = read;
+  const content = file.content();
+  const pageAt = (pageId) => content.subarray(pageId * PAGE_BYTES, (pageId + 1) * PAGE_BYTES);
+  const directory = pageAt(meta.usageMap.pageId);
+  const entries = new DataView(content.buffer, directory.byteOffset);
+  const part = pageAt(entries.getUint32(0, true));
+  // Page 800 held a row that is now deleted.
+  part[100] |= 1;
+  entries.setUint32(4, crc32(part), true);
+  const usageMap = { ...meta.usageMap, checksum: crc32(directory) };
+  const slot = meta.transactionId % 2;
+  pageAt(slot).set(encodeMetaPage({ ...meta, usageMap }, slot));
+  expect(problemsOf(reopen(content).tree)).toEqual(["page 800: neither in use nor free"]);
+});
+
 test("provisional commits keep the durable map intact, and the next commit includes them", () => {
-  const { file, tree } = halfEmptyFile();
+  const { file, tree } = fileWithFreePages();
   for (let round = 0; round < 3; round++) {
     change(
       tree,
@@ -126,8 +146,21 @@ test("provisional commits keep the durable map intact, and the next commit inclu
   }
 });
 
-test("the map does not keep a defragmented file from shrinking", () => {
-  const { tree } = halfEmptyFile();
+test("a part of the map that has not changed leaves the end of the file once lower pages are free", () => {
+  const { file, tree } = fileWithFreePages(ROWS * 0.75, ROWS);
+  const lastPartPageId = () => {
+    const { pageId, partCount } = usageMapOf(tree);
+    const entries = new Uint32Array(file.content().buffer, pageId * PAGE_BYTES, partCount * 2);
+    return Math.max(...entries.filter((_, at) => at % 2 === 0));
+  };
+  const tailPageId = (tree.sizeBytes() / PAGE_BYTES) * 0.9;
+  expect(lastPartPageId()).toBeGreaterThan(tailPageId);
+  change(tree, () => {});
+  expect(lastPartPageId()).toBeLessThan(tailPageId);
+});
+
+test("a file with a map shrinks in a defragmentation", () => {
+  const { tree } = fileWithFreePages();
   change(tree, () => {});
   const usedPages = (tree.sizeBytes() - tree.freeBytes()) / PAGE_BYTES;
   const move = new TailMove(usedPages + 60);
