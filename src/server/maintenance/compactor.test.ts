@@ -140,3 +140,24 @@ test.each([
   }
   expect(starts[2] - starts[1]).toBe(pauseMs);
 });
+
+test.each([
+  ["a member with a few writes", { puts: 1, quotaBytes: 1 << 30 }, 12],
+  ["a member without writes", { puts: 0, quotaBytes: 1 << 30 }, 0],
+  ["a member near its quota", { puts: 1, quotaBytes: 1000 }, 0],
+])("the pause after 3 ms within a batch on %s", (_, { puts, quotaBytes }, pauseMs) => {
+  const { clock, store, compactor } = setup(2000, false, quotaBytes);
+  const step = store.compactionStep.bind(store);
+  const now = clock.monotonicMs.bind(clock);
+  const starts = [];
+  clock.monotonicMs = () => now() + 3 * starts.length;
+  store.compactionStep = () => {
+    starts.push(now());
+    if (puts > 0) putKey(store, "other");
+    return step(100);
+  };
+  store.scheduleCompaction(1001);
+  compactor.wake();
+  clock.advance(200);
+  expect([starts[2] - starts[1], compactor.removedRows]).toEqual([pauseMs, 999]);
+});

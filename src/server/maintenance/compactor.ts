@@ -2,7 +2,8 @@
  * Removes compacted rows in the background, logs it, and answers callers who wait for it. It pauses
  * after each batch of rows, as etcd does. All members sweep at the same time, and members that
  * share processors would otherwise delay all puts until the sweep is over. While clients write at a
- * high rate, the pauses are longer, unless the member needs the space soon.
+ * high rate, the pauses are longer, unless the member needs the space soon. Beside any writes, the
+ * sweep also pauses within a batch, because a batch of large values takes 30 ms or more.
  */
 import type { CompactionResponseInit, MemberInstruments, UnaryCall } from "../../api/index.ts";
 import type { Database } from "../../database/index.ts";
@@ -20,6 +21,10 @@ const BUSY_REVISIONS_PER_MS = 0.5;
 /** Length of a pause on a busy member, as a multiple of the time that the batch took. */
 const BUSY_PAUSE_FACTOR = 20;
 const BUSY_PAUSE_MS_MAX = 1000;
+/** Time after which the sweep pauses within a batch if clients are writing. */
+const WORK_MS_MAX = 2;
+/** Length of such a pause on a member that is not busy, as a multiple of the time before it. */
+const SHORT_PAUSE_FACTOR = 4;
 
 export interface CompactorParts {
   readonly store: Store;
@@ -58,7 +63,7 @@ export class Compactor {
   #longestStepMs = 0;
   /** Rows left until the next pause. */
   #batchRowsLeft = 0;
-  /** Time that the steps of the current batch have taken. */
+  /** Time that the steps since the last pause have taken. */
   #batchMs = 0;
   /** Time and revision at the start of the last pause. */
   #pausedAtMs = 0;
@@ -145,17 +150,26 @@ export class Compactor {
       clock.setTimer(PINNED_RETRY_MS, () => background.add(this.#task));
       return false;
     }
-    if (this.#batchRowsLeft > 0) return true;
-    this.#batchRowsLeft = pace.batchRows;
+    const isBatchDone = this.#batchRowsLeft <= 0;
+    if (isBatchDone) this.#batchRowsLeft = pace.batchRows;
+    else if (!this.#shouldYieldToWrites()) return true;
     // A pause protects no puts while all of them are rejected, and only this sweep can end that.
     if (memory.isFull()) return true;
-    clock.setTimer(this.#beginPause(), () => background.add(this.#task));
+    const shortPauseMs = Math.min(this.#batchMs * SHORT_PAUSE_FACTOR, BUSY_PAUSE_MS_MAX);
+    const pauseMs = this.#beginPause(isBatchDone ? pace.restMs : shortPauseMs);
+    clock.setTimer(pauseMs, () => background.add(this.#task));
     return false;
   }
 
-  /** Ends a batch and returns the length of the pause after it. */
-  #beginPause(): number {
-    const { store, clock, pace } = this.#parts;
+  #shouldYieldToWrites(): boolean {
+    const { store, pace } = this.#parts;
+    if (this.#batchMs < WORK_MS_MAX || !Number.isFinite(pace.batchRows)) return false;
+    return store.revision() > this.#pausedAtRevision && !this.#isUrgent();
+  }
+
+  /** Returns the length of the pause that begins now, which is at least `restMs`. */
+  #beginPause(restMs: number): number {
+    const { store, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
     const revisions = store.revision() - this.#pausedAtRevision;
     const isBusy = revisions > (nowMs - this.#pausedAtMs) * BUSY_REVISIONS_PER_MS;
@@ -163,7 +177,7 @@ export class Compactor {
     this.#batchMs = 0;
     this.#pausedAtMs = nowMs;
     this.#pausedAtRevision = store.revision();
-    return isBusy && !this.#isUrgent() ? Math.max(pace.restMs, busyPauseMs) : pace.restMs;
+    return isBusy && !this.#isUrgent() ? Math.max(restMs, busyPauseMs) : restMs;
   }
 
   /** Returns whether compactions are falling behind, or the member is short of space or memory. */
