@@ -45,6 +45,7 @@ export class PagedFile implements PageSource {
   #unwritten: UnwrittenPages | null = null;
   #sizeBytes: number;
   #failure: Error | null = null;
+  /** True while another thread syncs or truncates the file. */
   #isSyncing = false;
   /** Closes an abandoned file once its running sync has finished. */
   #afterSync: (() => void) | null = null;
@@ -221,7 +222,7 @@ export class PagedFile implements PageSource {
       let turnBytes = 0;
       while (next < steps.length) {
         const step = steps[next]!;
-        if (step.kind !== "sync") {
+        if (step.kind === "grow" || step.kind === "write") {
           const bytes = stepBytes(step);
           if (soon !== null && turnBytes > 0 && turnBytes + bytes > STEP_BYTES_MAX) {
             soon(proceed);
@@ -237,19 +238,23 @@ export class PagedFile implements PageSource {
           continue;
         }
         next++;
-        if (syncs++ === 0) written();
+        if (step.kind === "sync" && syncs++ === 0) written();
         this.#isSyncing = true;
-        this.#file.sync((error) => {
-          this.#isSyncing = false;
-          if (this.#afterSync !== null) this.#afterSync();
-          else if (error !== null) {
-            this.#failure = error;
-            done(error);
-          } else proceed();
-        });
+        if (step.kind === "truncate") {
+          this.#sizeBytes = step.sizeBytes;
+          this.#file.truncateInBackground(step.sizeBytes, resume);
+        } else this.#file.sync(resume);
         return;
       }
       done(null);
+    };
+    const resume = (error: DiskError | null): void => {
+      this.#isSyncing = false;
+      if (this.#afterSync !== null) this.#afterSync();
+      else if (error !== null) {
+        this.#failure = error;
+        done(error);
+      } else proceed();
     };
     proceed();
   }

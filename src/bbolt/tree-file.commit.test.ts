@@ -116,6 +116,35 @@ test("TreeFile gives the free tail of the file back", () => {
   expect(readValue(TreeFile.open(new MemoryFile(file.content()), options))).toBe("b");
 });
 
+test.each([
+  ["succeeds", null],
+  ["fails", new Error("EIO")],
+])("a commit ends when its truncation on another thread %s", (_, outcome) => {
+  const file = new MemoryFile();
+  const tree = TreeFile.open(file, options);
+  commitValue(tree, "x".repeat(6 << 20));
+  const truncations = [];
+  const truncate = file.truncate.bind(file);
+  file.truncate = () => expect.unreachable("a truncation blocked the serving thread");
+  file.truncateInBackground = (sizeBytes, done) => {
+    truncate(sizeBytes);
+    truncations.push(done);
+  };
+  const results = [];
+  let commits = 0;
+  while (truncations.length === 0 && commits < 5) {
+    const write = tree.beginWrite();
+    const bucket = write.root().bucket(name);
+    bucket.put(utf8("k"), utf8(String(++commits)));
+    write.commit((error) => results.push(error));
+    while (file.waiting.length > 0) file.completeSync();
+  }
+  expect([results.length, readValue(tree)]).toEqual([commits - 1, String(commits - 1)]);
+  truncations[0](outcome);
+  expect(results.slice(commits - 1)).toEqual([outcome]);
+  expect(readValue(TreeFile.open(new MemoryFile(file.content()), options))).toBe(String(commits));
+});
+
 test("TreeFile takes no more than its pages need where the disk is nearly full", () => {
   const disk = new FaultDisk();
   const tree = TreeFile.open(disk.open("/db", { create: true }), options);

@@ -18,12 +18,11 @@ export interface Disk {
   rename(from: string, to: string): void;
   /** Exchanges two names in one step. Returns false if the system cannot. */
   exchange(one: string, other: string): boolean;
-  remove(path: string): void;
   /**
-   * Removes a large file on another thread, because that takes milliseconds. Errors are not
-   * reported.
+   * Removes the name at once. The space of a large file is freed shortly afterwards on another
+   * thread, as is that of a file that `rename` replaces.
    */
-  removeLater(path: string): void;
+  remove(path: string): void;
   /** Makes changes of a directory durable: new names, renames and removals. */
   syncDirectory(path: string): void;
 }
@@ -54,6 +53,11 @@ export interface DiskFile {
   syncNow(): void;
   sizeBytes(): number;
   truncate(sizeBytes: number): void;
+  /**
+   * Truncates on another thread, because freeing many blocks is slow. The file must not be written
+   * or closed until `done` is called.
+   */
+  truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void;
   /**
    * Allocates the bytes [0, sizeBytes), so that later syncs write no metadata. If there is no room,
    * the file keeps its size.

@@ -1,5 +1,6 @@
 /** Disk in memory, for a member without files. */
 import { parentDirectory } from "../base/directory-path.ts";
+import { attempt } from "./attempt.ts";
 import { ChunkedBytes } from "./chunked-bytes.ts";
 import { type Disk, DiskError, type DiskFile, type OpenOptions } from "./disk.ts";
 
@@ -80,10 +81,6 @@ export class MemoryDisk implements Disk {
     for (const each of [path, ...this.#below(path)]) this.#nodes.delete(each);
   }
 
-  removeLater(path: string): void {
-    this.#nodes.delete(path);
-  }
-
   syncDirectory(path: string): void {
     if (!this.isDirectory(path)) refuse("sync", path, "ENOENT");
   }
@@ -133,6 +130,10 @@ export class MemoryFile implements DiskFile {
 
   truncate(sizeBytes: number): void {
     this.#writable().resize(sizeBytes);
+  }
+
+  truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
+    done(attempt(() => this.truncate(sizeBytes)));
   }
 
   preallocate(sizeBytes: number): void {

@@ -128,7 +128,8 @@ test("a start removes the next segment that the process before prepared, and one
     effect: { kind: "fail", code: "EIO" },
   });
   full.reopen();
-  expect(names()).toEqual(["unused.tmp"]);
+  expect(names()).toEqual(["next.tmp"]);
+  full.disk.open(`${DIRECTORY}/unused.tmp`, { create: true }).close();
   expect(full.reopen().entries.length).toBe(50);
   expect(names()).toEqual([]);
 });

@@ -80,17 +80,12 @@ function recoverFrom(
   return { recovered, segments, chain, currentBytes: replay.segmentBytes };
 }
 
-/**
- * Removes a prepared segment that never became part of the log. It may be large, so the start does
- * not wait until its space is free.
- */
+/** Removes prepared segments that never became part of the log. */
 function dropPrepared(disk: Disk, directory: string): void {
-  const unused = `${directory}/${UNUSED_FILE}`;
-  attempt(() => {
-    const prepared = `${directory}/${PREPARED_FILE}`;
-    if (disk.exists(prepared)) disk.rename(prepared, unused);
-    if (disk.exists(unused)) disk.removeLater(unused);
-  });
+  for (const name of [PREPARED_FILE, UNUSED_FILE]) {
+    const path = `${directory}/${name}`;
+    if (disk.exists(path)) attempt(() => disk.remove(path));
+  }
 }
 
 /**

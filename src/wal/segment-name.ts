@@ -12,7 +12,7 @@ export interface SegmentName {
 
 export const PREPARED_FILE = "next.tmp";
 
-/** Prepared segment from before the start, which is being removed. */
+/** A prepared segment that an earlier release renamed in order to remove it. */
 export const UNUSED_FILE = "unused.tmp";
 
 const PATTERN = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;

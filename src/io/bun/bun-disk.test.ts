@@ -33,13 +33,12 @@ test("BunDisk gives more buffers than one system call takes in order", () => {
   file.close();
 });
 
-test("BunDisk removes a large file while others go on", async () => {
-  const disk = new BunDisk();
-  const path = join(directory, "large");
-  disk.open(path, { create: true }).close();
-  disk.removeLater(path);
-  disk.removeLater(join(directory, "missing"));
-  while (disk.exists(path)) await Bun.sleep(1);
+test("BunDisk truncates on another thread", async () => {
+  const file = new BunDisk().open(join(directory, "shrinking"), { create: true });
+  file.preallocate(5_000_000);
+  expect(await new Promise((resolve) => file.truncateInBackground(10, resolve))).toBeNull();
+  expect(file.sizeBytes()).toBe(10);
+  file.close();
 });
 
 test("BunDisk errors name the operation, the path and the system's code", () => {

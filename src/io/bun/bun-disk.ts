@@ -7,6 +7,7 @@ import { dirname, resolve, toNamespacedPath } from "node:path";
 import { budget } from "../../base/budget.ts";
 import type { Disk, DiskFile, OpenOptions } from "../disk.ts";
 import { DiskError } from "../disk.ts";
+import { closeWithoutWaiting, truncateInSteps, unlinkWithoutWaiting } from "./free-space.ts";
 import { libc } from "./libc.ts";
 import { platformFiles } from "./platform/own-platform.ts";
 
@@ -122,7 +123,7 @@ export class BunDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    attempt("rename", from, () => platformFiles.rename(from, to));
+    attempt("rename", from, () => unlinkWithoutWaiting(to, () => platformFiles.rename(from, to)));
   }
 
   exchange(one: string, other: string): boolean {
@@ -130,11 +131,9 @@ export class BunDisk implements Disk {
   }
 
   remove(path: string): void {
-    attempt("remove", path, () => fs.rmSync(path, { recursive: true }));
-  }
-
-  removeLater(path: string): void {
-    fs.unlink(path, () => {});
+    attempt("remove", path, () =>
+      unlinkWithoutWaiting(path, () => fs.rmSync(path, { recursive: true })),
+    );
   }
 
   syncDirectory(path: string): void {
@@ -245,6 +244,16 @@ class BunDiskFile implements DiskFile {
     attempt("truncate", this.path, () => fs.ftruncateSync(this.#descriptor, sizeBytes));
   }
 
+  truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
+    const finish = (cause: Error | null): void => {
+      done(cause ? wrap("truncate", this.path, cause) : null);
+    };
+    fs.fstat(this.#descriptor, (cause, stats) => {
+      if (cause) finish(cause);
+      else truncateInSteps(this.#descriptor, stats.size, sizeBytes, finish);
+    });
+  }
+
   preallocate(sizeBytes: number): void {
     const present = this.sizeBytes();
     if (present >= sizeBytes) return;
@@ -288,6 +297,6 @@ class BunDiskFile implements DiskFile {
   }
 
   close(): void {
-    attempt("close", this.path, () => fs.closeSync(this.#descriptor));
+    attempt("close", this.path, () => closeWithoutWaiting(this.#descriptor));
   }
 }

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { libc } from "./libc.ts";
@@ -25,4 +25,13 @@ onLinux("sendDatagram says when nobody is there", () => {
   expect(libc()?.sendDatagram(join(directory, "missing"), data)).toBe(false);
   expect(libc()?.sendDatagram("", data)).toBe(false);
   expect(libc()?.sendDatagram("x".repeat(200), data)).toBe(false);
+});
+
+onLinux("isOnlyDescriptor notices another descriptor of the same file", () => {
+  const path = join(directory, "shared");
+  const [one, other] = [openSync(path, "w+"), openSync(path, "r")];
+  expect(libc().isOnlyDescriptor(one)).toBe(false);
+  closeSync(other);
+  expect(libc().isOnlyDescriptor(one)).toBe(true);
+  closeSync(one);
 });

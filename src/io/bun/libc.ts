@@ -6,6 +6,8 @@ export interface Libc {
   fallocate(descriptor: number, offset: number, lengthBytes: number): number;
   /** Exchanges two names in one step. Returns false if the system or the file system cannot. */
   exchange(one: string, other: string): boolean;
+  /** Returns true only if the file is not open anywhere else, in this process or another. */
+  isOnlyDescriptor(descriptor: number): boolean;
   /**
    * Sends one datagram to a unix socket. A path with a leading @ is a name without a file. Returns
    * false if it failed.
@@ -15,6 +17,7 @@ export interface Libc {
 
 const SYMBOLS = {
   posix_fallocate: { args: ["i32", "i64", "i64"], returns: "i32" },
+  fcntl: { args: ["i32", "i32", "i64"], returns: "i32" },
   socket: { args: ["i32", "i32", "i32"], returns: "i32" },
   sendto: { args: ["i32", "ptr", "u64", "i32", "ptr", "u32"], returns: "i64" },
   close: { args: ["i32"], returns: "i32" },
@@ -27,6 +30,12 @@ const NAMES = ["libc.so.6", "libc.musl-x86_64.so.1", "libc.musl-aarch64.so.1"];
 const RENAMEAT2: Readonly<Record<string, number>> = { x64: 316, arm64: 276 };
 const FROM_WORKING_DIRECTORY = -100;
 const RENAME_EXCHANGE = 2;
+
+const F_SETSIG = 10;
+const F_SETLEASE = 1024;
+const F_WRLCK = 1;
+const F_UNLCK = 2;
+const SIGURG = 23;
 
 const UNIX_DOMAIN = 1;
 const DATAGRAM_CLOSED_ON_EXEC = 2 | 0o2000000;
@@ -48,6 +57,7 @@ function load(): Libc | null {
         fallocate: (descriptor, offset, lengthBytes) =>
           library.symbols.posix_fallocate(descriptor, offset, lengthBytes),
         exchange: (one, other) => exchange(library, one, other),
+        isOnlyDescriptor: (descriptor) => isOnlyDescriptor(library, descriptor),
         sendDatagram: (socketPath, data) => sendDatagram(library, socketPath, data),
       };
     } catch {
@@ -63,6 +73,15 @@ function exchange(library: Library<typeof SYMBOLS>, one: string, other: string):
   const [from, to] = [one, other].map((path) => new TextEncoder().encode(`${path}\0`));
   const here = FROM_WORKING_DIRECTORY;
   return Number(library.symbols.syscall(number, here, from!, here, to!, RENAME_EXCHANGE)) === 0;
+}
+
+/** The kernel grants a write lease only if the file has no other open descriptors (see fcntl(2)). */
+function isOnlyDescriptor(library: Library<typeof SYMBOLS>, descriptor: number): boolean {
+  const { fcntl } = library.symbols;
+  // Opening a leased file signals the holder. The default, SIGIO, would end this process.
+  if (fcntl(descriptor, F_SETSIG, SIGURG) !== 0) return false;
+  if (fcntl(descriptor, F_SETLEASE, F_WRLCK) !== 0) return false;
+  return fcntl(descriptor, F_SETLEASE, F_UNLCK) === 0;
 }
 
 function sendDatagram(library: Library<typeof SYMBOLS>, path: string, data: Uint8Array): boolean {

@@ -7,7 +7,7 @@
  * operation the power goes (`crashAfter`), and with `crash(seed)` what is left.
  */
 import type { Disk, DiskFile, OpenOptions } from "../index.ts";
-import { attempt, DiskError } from "../index.ts";
+import { DiskError } from "../index.ts";
 import { FaultFile } from "./fault-file.ts";
 import { DirectoryInode, FileInode, type Inode, type NameChange } from "./fault-inode.ts";
 import { SeededRandom } from "./seeded-random.ts";
@@ -234,10 +234,6 @@ export class FaultDisk implements Disk {
     parent.entries.delete(name);
     this.#noteNames([parent], () => parent.durableEntries.delete(name));
     this.after();
-  }
-
-  removeLater(path: string): void {
-    attempt(() => this.remove(path));
   }
 
   syncDirectory(path: string): void {

@@ -1,6 +1,6 @@
 /** An open file of the fault disk. */
 import type { DiskFile } from "../index.ts";
-import { DiskError } from "../index.ts";
+import { attempt, DiskError } from "../index.ts";
 import type { FaultDisk } from "./fault-disk.ts";
 import type { FileInode, PendingChange } from "./fault-inode.ts";
 
@@ -74,6 +74,10 @@ export class FaultFile implements DiskFile {
     this.#use("truncate");
     this.#disk.before("truncate", this.path);
     this.#resize(sizeBytes);
+  }
+
+  truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
+    done(attempt(() => this.truncate(sizeBytes)));
   }
 
   preallocate(sizeBytes: number): void {

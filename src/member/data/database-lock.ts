@@ -27,7 +27,6 @@ export class DatabaseLock {
       rename: (from, to) => disk.rename(from, to),
       exchange: (one, other) => disk.exchange(one, other),
       remove: (path) => disk.remove(path),
-      removeLater: (path) => disk.removeLater(path),
       syncDirectory: (path) => disk.syncDirectory(path),
     };
   }

@@ -187,15 +187,23 @@ export const CASES: readonly StallCase[] = [
     run: ({ session }) =>
       call(session, "Lease/LeaseRevoke", message(encodeLeaseRevokeRequest, { ID: LEASE })),
   },
-  {
-    name: "compact all keys away",
-    prepare: (target) => deleteAll(false)(target).then(() => txn({ success: [PUT] })(target)),
-    async run(target) {
-      const request = { revision: await revisionOf(target), physical: true };
-      return call(target.session, "KV/Compact", message(encodeCompactionRequest, request));
-    },
-  },
+  { name: "compact all keys away", prepare: makeAllHistory, run: compactAll },
   { name: "hash", run: maintenance("HashKV", message(encodeHashKVRequest, {})) },
   { name: "snapshot", run: maintenance("Snapshot", EMPTY) },
   { name: "defragment", run: maintenance("Defragment", EMPTY) },
+  {
+    name: "defragment an emptied store",
+    prepare: (target) => makeAllHistory(target).then(() => compactAll(target)),
+    run: maintenance("Defragment", EMPTY),
+  },
 ];
+
+async function makeAllHistory(target) {
+  await deleteAll(false)(target);
+  return txn({ success: [PUT] })(target);
+}
+
+async function compactAll(target) {
+  const request = { revision: await revisionOf(target), physical: true };
+  return call(target.session, "KV/Compact", message(encodeCompactionRequest, request));
+}

@@ -1,0 +1,81 @@
+import { afterAll, expect, test } from "bun:test";
+import {
+  closeSync,
+  linkSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { BunDisk } from "./bun-disk.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "cairn-free-space-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+const disk = new BunDisk();
+const onLinux = test.skipIf(process.platform !== "linux");
+
+function create(name, sizeBytes = 2 << 20) {
+  const path = join(directory, name);
+  writeFileSync(path, new Uint8Array(sizeBytes).fill(1));
+  return path;
+}
+
+/** Returns the names of the files in the directory that this process has open. */
+function openFiles() {
+  const targets = readdirSync("/proc/self/fd").map((descriptor) => {
+    try {
+      return readlinkSync(`/proc/self/fd/${descriptor}`);
+    } catch {
+      return "";
+    }
+  });
+  const inside = targets.filter((target) => target.startsWith(directory));
+  return inside.map((target) => target.slice(directory.length + 1));
+}
+
+async function waitForOpenFiles(count) {
+  while (openFiles().length > count) await new Promise(setImmediate);
+}
+
+onLinux.each([
+  ["is removed", (path) => disk.remove(path)],
+  ["is replaced", (path) => disk.rename(create("replacement", 10), path)],
+  [
+    "is closed after its removal",
+    (path) => {
+      const file = disk.open(path);
+      rmSync(path);
+      file.close();
+    },
+  ],
+])("the space of a large file that %s is freed on another thread", async (_, release) => {
+  // Files are closed one at a time, so the second one is certain to be open until a later turn.
+  for (const path of [create("first"), create("second"), create("small", 10)]) release(path);
+  expect(openFiles().filter((name) => !name.startsWith("first"))).toEqual(["second (deleted)"]);
+  await waitForOpenFiles(0);
+});
+
+onLinux("a removed file stays whole for its readers and other names", async () => {
+  const reader = openSync(create("read"), "r");
+  const link = join(directory, "link");
+  linkSync(create("linked"), link);
+  const writer = disk.open(create("written"));
+  const copy = openSync(writer.path, "r");
+  for (const name of ["read", "linked", "written"]) disk.remove(join(directory, name));
+  writer.close();
+  await waitForOpenFiles(2);
+  const sizes = [reader, link, copy].map((file) => readFileSync(file).length);
+  expect(sizes).toEqual([2 << 20, 2 << 20, 2 << 20]);
+  for (const descriptor of [reader, copy]) closeSync(descriptor);
+});
+
+onLinux("a failed rename leaves its target intact", () => {
+  const path = create("target");
+  expect(() => disk.rename(join(directory, "missing"), path)).toThrow("no such file");
+  expect([openFiles(), Bun.file(path).size]).toEqual([[], 2 << 20]);
+});
