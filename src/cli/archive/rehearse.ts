@@ -4,7 +4,7 @@ import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { type ArchiveFiles, restoreDatabase } from "../../archive/index.ts";
 import { budget } from "../../base/budget.ts";
-import { BunDisk } from "../../io/bun/index.ts";
+import { BunDisk, waitForFreedSpace } from "../../io/bun/index.ts";
 import { type Clock, pause } from "../../io/index.ts";
 import { type KeyValueHash, KeyValueHashTask } from "../../mvcc/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
@@ -62,6 +62,8 @@ export async function rehearse(
         `compacted at ${Math.max(0, compactRevision)}\n`,
     );
   });
+  // Freeing the whole copy at once would delay the syncs of a member on the same disk.
+  await waitForFreedSpace();
 }
 
 async function hashOf(

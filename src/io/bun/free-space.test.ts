@@ -2,17 +2,20 @@ import { afterAll, expect, test } from "bun:test";
 import {
   closeSync,
   linkSync,
+  mkdirSync,
   mkdtempSync,
   openSync,
   readdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BunDisk } from "./bun-disk.ts";
+import { waitForFreedSpace } from "./free-space.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-free-space-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -38,10 +41,6 @@ function openFiles() {
   return inside.map((target) => target.slice(directory.length + 1));
 }
 
-async function waitForOpenFiles(count) {
-  while (openFiles().length > count) await new Promise(setImmediate);
-}
-
 onLinux.each([
   ["is removed", (path) => disk.remove(path)],
   ["is replaced", (path) => disk.rename(create("replacement", 10), path)],
@@ -57,7 +56,8 @@ onLinux.each([
   // Files are closed one at a time, so the second one is certain to be open until a later turn.
   for (const path of [create("first"), create("second"), create("small", 10)]) release(path);
   expect(openFiles().filter((name) => !name.startsWith("first"))).toEqual(["second (deleted)"]);
-  await waitForOpenFiles(0);
+  await waitForFreedSpace();
+  expect(openFiles()).toEqual([]);
 });
 
 onLinux("a removed file stays whole for its readers and other names", async () => {
@@ -68,7 +68,7 @@ onLinux("a removed file stays whole for its readers and other names", async () =
   const copy = openSync(writer.path, "r");
   for (const name of ["read", "linked", "written"]) disk.remove(join(directory, name));
   writer.close();
-  await waitForOpenFiles(2);
+  await waitForFreedSpace();
   const sizes = [reader, link, copy].map((file) => readFileSync(file).length);
   expect(sizes).toEqual([2 << 20, 2 << 20, 2 << 20]);
   for (const descriptor of [reader, copy]) closeSync(descriptor);
@@ -78,4 +78,15 @@ onLinux("a failed rename leaves its target intact", () => {
   const path = create("target");
   expect(() => disk.rename(join(directory, "missing"), path)).toThrow("no such file");
   expect([openFiles(), Bun.file(path).size]).toEqual([[], 2 << 20]);
+});
+
+onLinux("the large files of a removed directory are freed on another thread", async () => {
+  mkdirSync(join(directory, "copy", "snap"), { recursive: true });
+  for (const name of ["copy/snap/a", "copy/snap/b"]) create(name);
+  symlinkSync(create("outside"), join(directory, "copy", "link"));
+  disk.remove(join(directory, "copy"));
+  expect(disk.exists(join(directory, "copy"))).toBe(false);
+  expect(openFiles().length).toBeGreaterThan(0);
+  await waitForFreedSpace();
+  expect([openFiles(), Bun.file(join(directory, "outside")).size]).toEqual([[], 2 << 20]);
 });

@@ -3,8 +3,12 @@
  * that truncates the file or drops the last reference to it. On a file system that is mounted with
  * `discard`, that call takes about a millisecond for each megabyte, and the syncs of other files wait
  * for it. Large files are therefore freed on another thread, and in small steps where that is safe.
+ *
+ * A file is truncated only after its last name is gone. The inode records both changes, so a power
+ * failure cannot bring the name back with a shorter file.
  */
 import * as fs from "node:fs";
+import { join } from "node:path";
 import { libc } from "./libc.ts";
 
 const STEP_BYTES: number = 2 << 20;
@@ -23,15 +27,24 @@ const IS_SUPPORTED: boolean = process.platform !== "win32";
 
 /** The first descriptor is being freed. The others wait, so that syncs still find a free thread. */
 const queue: number[] = [];
+let emptied: PromiseWithResolvers<void> | null = null;
 
-/** Runs an operation that deletes or replaces the file at `path`, if there is one. */
+/** Runs an operation that deletes or replaces the file or directory at `path`, if there is one. */
 export function unlinkWithoutWaiting(path: string, unlink: () => void): void {
-  const descriptor = openIfLarge(path);
+  const descriptors: number[] = [];
+  openLargeFiles(path, descriptors);
   try {
     unlink();
   } finally {
-    if (descriptor !== null) closeWithoutWaiting(descriptor);
+    for (const descriptor of descriptors) closeWithoutWaiting(descriptor);
   }
+}
+
+/** Resolves when all space is free. If the process exits earlier, the kernel frees the rest at once. */
+export async function waitForFreedSpace(): Promise<void> {
+  if (queue.length === 0) return;
+  emptied ??= Promise.withResolvers();
+  await emptied.promise;
 }
 
 /** Closes a descriptor, in the background if it refers to a large file that has been deleted. */
@@ -61,6 +74,10 @@ function closeNext(): void {
     fs.close(descriptor, () => {
       queue.shift();
       if (queue.length > 0) closeNext();
+      else {
+        emptied?.resolve();
+        emptied = null;
+      }
     });
   };
   const sizeBytes = measureUnreachableBytes(descriptor);
@@ -79,12 +96,16 @@ function measureUnreachableBytes(descriptor: number): number {
   }
 }
 
-/** Returns null after an error too, because the caller's own operation reports what is wrong. */
-function openIfLarge(path: string): number | null {
+/** Adds a descriptor for each large file at or below `path`. It does not follow symbolic links. */
+function openLargeFiles(path: string, descriptors: number[]): void {
+  if (descriptors.length >= QUEUED_MAX) return;
   try {
-    return isLarge(fs.lstatSync(path, { throwIfNoEntry: false })) ? fs.openSync(path, "r+") : null;
+    const stats = fs.lstatSync(path, { throwIfNoEntry: false });
+    if (isLarge(stats)) descriptors.push(fs.openSync(path, "r+"));
+    if (stats?.isDirectory() !== true) return;
+    for (const name of fs.readdirSync(path)) openLargeFiles(join(path, name), descriptors);
   } catch {
-    return null;
+    // The caller's own operation reports what is wrong.
   }
 }
 

@@ -4,6 +4,7 @@ export { BunDisk } from "./bun-disk.ts";
 export { BunPasswordHasher } from "./bun-password-hasher.ts";
 export { BunProcessMemory, discardCompiledCode } from "./bun-process-memory.ts";
 export { BunRandom } from "./bun-random.ts";
+export { waitForFreedSpace } from "./free-space.ts";
 export { KeyFileSigner } from "./key-file-signer.ts";
 export { KeyList, keySourceOf } from "./key-list.ts";
 export { libc } from "./libc.ts";

@@ -81,7 +81,7 @@ function archiveMember(
   const { member } = running;
   const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
   const canRestore = canRestoreCopy(config, program);
-  if (canRestore) removeCopy(config);
+  if (canRestore) removeCopy(disk, config);
   const feed = member.openFeed();
   const logger = log.named("archive");
   const { archiver, begin, replaced, stop } = attachArchiver({

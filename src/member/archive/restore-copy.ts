@@ -2,10 +2,11 @@
  * Restores a copy of the cluster from its archive, in another process, so that the member is not
  * disturbed. The copy takes at most a quarter of a core, and ends before disk or memory run out.
  */
-import { rmSync, statfsSync } from "node:fs";
+import { statfsSync } from "node:fs";
 import { freemem } from "node:os";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
+import type { Disk } from "../../io/index.ts";
 import type { Member } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 
@@ -35,8 +36,9 @@ function copyDirectory(config: Config): string {
 }
 
 /** Removes what a member leaves that is killed during a restore. */
-export function removeCopy(config: Config): void {
-  rmSync(copyDirectory(config), { recursive: true, force: true });
+export function removeCopy(disk: Disk, config: Config): void {
+  const directory = copyDirectory(config);
+  if (disk.exists(directory)) disk.remove(directory);
 }
 
 /** Returns the hash of the copy. Throws an error that tells people why there is none. */
@@ -44,7 +46,7 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
   const { config, member, program, timeline, state, signal } = request;
   const dataDirectory = config["data-dir"];
   const directory = copyDirectory(config);
-  removeCopy(config);
+  removeCopy(member.options.disk, config);
   const { database } = member.state.storage;
   checkDisk(dataDirectory, 2 * database.sizeBytes());
   checkMemory(member.options, COPY_BYTES + 2 * member.state.store.indexBytes());
@@ -84,7 +86,7 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
     );
   } finally {
     clearInterval(look);
-    removeCopy(config);
+    removeCopy(member.options.disk, config);
   }
 }
 

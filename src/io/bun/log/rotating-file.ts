@@ -4,6 +4,7 @@
  */
 import * as fs from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
+import { unlinkWithoutWaiting } from "../free-space.ts";
 import { platformFiles, syncFile } from "../platform/own-platform.ts";
 
 export interface LogRotation {
@@ -124,8 +125,7 @@ export class RotatingFile {
     for (const { name, time } of this.#backups()) {
       times.add(time);
       if ((backupsMax > 0 && times.size > backupsMax) || time < oldest) {
-        // Removing 100 MB takes a while, and nobody waits for it.
-        await fs.promises.rm(join(directory, name));
+        removeBackup(join(directory, name));
       } else if (isCompressed && !name.endsWith(COMPRESSED)) await compress(join(directory, name));
     }
   }
@@ -157,5 +157,9 @@ async function compress(path: string): Promise<void> {
   await syncFile(copy.fd).finally(() => copy.close());
   fs.renameSync(unfinished, path + COMPRESSED);
   await platformFiles.syncDirectoryAsync(dirname(path));
-  fs.rmSync(path);
+  removeBackup(path);
+}
+
+function removeBackup(path: string): void {
+  unlinkWithoutWaiting(path, () => fs.rmSync(path));
 }
