@@ -9,6 +9,7 @@ import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-pr
 import { longTest } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
+import { until } from "../../support/until.ts";
 
 const TEST_MS = 90_000;
 const NOSPACE = 1;
@@ -90,8 +91,13 @@ longTest(
     ]) {
       expect(texts).toContainEqual(expect.stringMatching(text));
     }
-    const overview = await fetch(`http://${first!.endpoint}/cluster`);
-    const { isWell, findings: seen } = (await overview.json()) as Overview;
+    let overview: Overview;
+    // The overview waits only briefly for each peer, so on a busy machine it may lack m2 at first.
+    await until(async () => {
+      overview = await (await fetch(`http://${first!.endpoint}/cluster`)).json();
+      return overview.findings.some(({ text }) => text.startsWith("m2 uses"));
+    });
+    const { isWell, findings: seen } = overview;
     expect(isWell).toBe(false);
     // A member finds the same as the doctor, who also waits for the one that is away.
     const comparable = (found: readonly string[]) =>
