@@ -217,7 +217,7 @@ fi
 say "installing member $name${address:+ at $address}"
 if [ $is_rejoin = yes ] && [ ${#old_data[@]} != 0 ]; then
   [ -n "$root" ] || systemctl stop etcd
-  suffix=old-$(date +%Y%m%d-%H%M%S)
+  suffix=old-$(date +%Y%m%d-%H%M%S)-$$
   for path in "${old_data[@]}"; do
     mv -T "$root$path" "$root$path.$suffix"
     say "moved the old data to $path.$suffix"

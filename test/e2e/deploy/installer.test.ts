@@ -48,9 +48,9 @@ function emptyMachine() {
   return {
     root,
     read: (...names: string[]) => readFileSync(path(...names), "utf8"),
-    install(args: readonly string[], stdin = "") {
+    install(args: readonly string[], stdin = "", env = process.env) {
       const cmd = [join(work, "deploy", "systemd", "install.sh"), ...args, "--root", root];
-      const run = Bun.spawnSync({ cmd, cwd: work, stdin: Buffer.from(stdin) });
+      const run = Bun.spawnSync({ cmd, cwd: work, env, stdin: Buffer.from(stdin) });
       return { code: run.exitCode, error: run.stderr.toString(), said: run.stdout.toString() };
     },
     settings(): Record<string, string> {
@@ -186,6 +186,23 @@ test.each(["var/lib/etcd/member", "srv/wal"])(
     expect(machine.settings().ETCD_INITIAL_CLUSTER).toStartWith("m2=");
   },
 );
+
+test("--move-old-data keeps the data that an earlier run moved in the same second", () => {
+  const machine = emptyMachine();
+  machine.install(["--join"], JOIN_LINES);
+  const programs = mkdtempSync(join(work, "programs-"));
+  writeFileSync(join(programs, "date"), "#!/bin/sh\necho 20260101-000000\n", { mode: 0o755 });
+  const env = { ...process.env, PATH: `${programs}:${process.env.PATH}` };
+  const member = join(machine.root, "var", "lib", "etcd", "member");
+  const moved = [REJOIN_LINES, JOIN_LINES].map((lines, round) => {
+    mkdirSync(member);
+    writeFileSync(join(member, `${round}.wal`), "");
+    const { error, said } = machine.install(["--join", "--move-old-data"], lines, env);
+    expect(error).toBe("");
+    return join(machine.root, /moved the old data to (\S+)/.exec(said)![1]!);
+  });
+  expect(moved.map((path) => readdirSync(path))).toEqual([["0.wal"], ["1.wal"]]);
+});
 
 test("--move-old-data leaves the data alone if the lines are for another machine", () => {
   const machine = emptyMachine();
