@@ -43,7 +43,12 @@ const scenarios = {
     const [a, b, missing] = await kv.getMany(["a", "b", "c"]);
     check([a.text(), b.bytes.length, b.bytes[255], missing], ["grüße", 300_000, 255, null]);
     check((await kv.put("b", "", { returnOld: true })).old.bytes.length, 300_000);
-    await Promise.all(count(120).map((at) => kv.put(`list/${1000 + at}`, { json: at })));
+    // A browser makes one handshake after another for its writes, so most keys go into one transaction.
+    const putItem = (writer, at) => writer.put(`list/${1000 + at}`, { json: at });
+    await Promise.all(count(10).map((at) => putItem(kv, at)));
+    await kv.transaction(async (t) => {
+      for (const at of count(120).slice(10)) putItem(t, at);
+    });
     const listed = [];
     for await (const entry of kv.list("list/")) listed.push(entry.json());
     check(listed, count(120));
