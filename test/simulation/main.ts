@@ -5,6 +5,7 @@
 
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { PowerCut } from "../../src/io/testing/fault-disk.ts";
 import { type RunResult, runSeed } from "./sim-run.ts";
 
 const REPORT_MS = 5000;
@@ -22,6 +23,11 @@ const { values } = parseArgs({
     keepGoing: { type: "boolean", default: false },
     verbose: { type: "boolean", default: false },
   },
+});
+
+// The disk has ended the simulated process already.
+process.on("unhandledRejection", (error) => {
+  if (!(error instanceof PowerCut)) throw error;
 });
 
 const totals = {

@@ -1,7 +1,7 @@
 // A whole member on a disk that loses power at any operation: every acknowledged write survives, nothing that was
 // not asked for appears, the revision never goes back, and a second restart finds the same state as the first.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import {
   decodeKeyValue,
   type PutResponseInit,
@@ -12,6 +12,7 @@ import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { newBunDigest } from "../../src/io/bun/index.ts";
 import { silentLogger } from "../../src/io/index.ts";
 import { FaultDisk, PowerCut } from "../../src/io/testing/fault-disk.ts";
+import { FaultFile } from "../../src/io/testing/fault-file.ts";
 import { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { SimClock } from "../../src/io/testing/sim-clock.ts";
 import { forEachSeed } from "../../src/io/testing/test-seed.ts";
@@ -251,4 +252,51 @@ function run(seed: number): void {
 
 test("a member loses no acknowledged write when the power goes", () => {
   forEachSeed(Number(process.env.CAIRN_SEEDS ?? 20), run);
+});
+
+test("a member loses no acknowledged write when the power fails during a defragmentation", () => {
+  forEachSeed(8, (seed) => {
+    const simulation = new Simulation(seed);
+    const { disk, random } = simulation;
+    simulation.start();
+    const { services, state } = simulation.member!;
+    const call = (send) => {
+      let isDone = false;
+      send(
+        simCall((_, error) => {
+          expect(error).toBeNull();
+          isDone = true;
+        }),
+      );
+      simulation.runUntil(() => isDone);
+    };
+    for (const size of [1_000_000, 1_000_000, 1_000_000, 1_000_000, 1]) {
+      call((each) => services.kv.put(putRequest(utf8("large"), new Uint8Array(size)), each));
+    }
+    call((each) => services.kv.compact({ revision: state.store.revision(), physical: true }, each));
+
+    // The power fails shortly before or after the file's truncation completes, while writes continue.
+    let isTruncating = false;
+    const { truncateInBackground } = FaultFile.prototype;
+    using truncate = spyOn(FaultFile.prototype, "truncateInBackground");
+    truncate.mockImplementation(function (...args) {
+      isTruncating = true;
+      truncateInBackground.apply(this, args);
+    });
+    services.maintenance.defragment(
+      {},
+      simCall(() => {}),
+    );
+    const turn = () => {
+      simulation.write();
+      simulation.turn();
+    };
+    for (let turns = 0; !isTruncating && turns < 10_000; turns++) turn();
+    expect(isTruncating).toBe(true);
+    expect(disk.outstandingSyncs).toBeGreaterThan(0);
+    for (let turns = random.below(12); turns > 0; turns--) turn();
+    simulation.crash();
+    expect(simulation.start()).toBe(true);
+    simulation.check(seed);
+  });
 });

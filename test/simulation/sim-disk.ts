@@ -44,8 +44,20 @@ export class SimDisk extends FaultDisk {
     else super.kill();
   }
 
-  override startSync(...sync: Parameters<FaultDisk["startSync"]>): void {
-    super.startSync(...sync);
+  /** A power failure also ends the process if it happens in an async function, which only rejects its promise. */
+  override after(): void {
+    try {
+      super.after();
+    } catch (error) {
+      this.#process.soon(() => {
+        throw error;
+      });
+      throw error;
+    }
+  }
+
+  override startInBackground(complete: () => void): void {
+    super.startInBackground(complete);
     const { world } = this.#process;
     const tookMs = 0.1 + this.#random.next() * this.syncMsMax;
     // One after the other: `step` completes the oldest.

@@ -1,4 +1,5 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, spyOn, test } from "bun:test";
+import * as fs from "node:fs";
 import {
   closeSync,
   linkSync,
@@ -58,6 +59,15 @@ onLinux.each([
   expect(openFiles().filter((name) => !name.startsWith("first"))).toEqual(["second (deleted)"]);
   await waitForFreedSpace();
   expect(openFiles()).toEqual([]);
+});
+
+const isOnExt4OrXfs = [0xef53, 0x58465342].includes(fs.statfsSync(directory).type);
+
+test.skipIf(!isOnExt4OrXfs)("a removed file shrinks in steps of 2 MiB", async () => {
+  using truncate = spyOn(fs, "ftruncate");
+  disk.remove(create("steps", 5 << 20));
+  await waitForFreedSpace();
+  expect(truncate.mock.calls.map(([, sizeBytes]) => sizeBytes)).toEqual([3 << 20, 1 << 20, 0]);
 });
 
 onLinux("a removed file stays whole for its readers and other names", async () => {

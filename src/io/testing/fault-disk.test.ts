@@ -85,6 +85,18 @@ test("a sync covers the writes before its call, not those before its completion"
   expect(lost).toBeGreaterThan(0);
 });
 
+test("a background truncation waits for its step, and a kill cancels it", () => {
+  const { disk, file } = diskWithFile();
+  disk.syncMode = "step";
+  file.writeAt(bytes(10, 1), 0, 10, 0);
+  const results = [];
+  for (const size of [6, 2]) file.truncateInBackground(size, (error) => results.push(error));
+  expect([results, file.sizeBytes()]).toEqual([[], 10]);
+  disk.step();
+  disk.kill();
+  expect([disk.step(), results, disk.contents("/d/f").length]).toEqual([false, [null], 6]);
+});
+
 test("a failed sync drops its writes for good; a second one pretends success", () => {
   const { disk, file } = diskWithFile();
   file.writeAt(bytes(10, 1), 0, 10, 0);

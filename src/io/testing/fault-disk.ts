@@ -55,7 +55,7 @@ interface OutstandingSync {
 }
 
 export class FaultDisk implements Disk {
-  /** Whether a sync completes within the call or when `step` is called. */
+  /** Whether a sync or a background truncation completes within the call or when `step` is called. */
   syncMode: "immediate" | "step" = "immediate";
   /** False makes it a file system that cannot exchange two names. */
   canExchange = true;
@@ -70,7 +70,7 @@ export class FaultDisk implements Disk {
   #root = new DirectoryInode();
   #nameChanges: NameChange[] = [];
   #faults: { fault: Fault; left: number }[] = [];
-  #outstanding: OutstandingSync[] = [];
+  #outstanding: (() => void)[] = [];
 
   inject(fault: Fault): void {
     this.#faults.push({ fault, left: fault.skip ?? 0 });
@@ -85,11 +85,11 @@ export class FaultDisk implements Disk {
     return this.#outstanding.length;
   }
 
-  /** Completes the oldest outstanding sync; false if there is none. */
+  /** Completes the oldest outstanding sync or truncation; false if there is none. */
   step(): boolean {
-    const sync = this.#outstanding.shift();
-    if (sync === undefined) return false;
-    this.#complete(sync);
+    const complete = this.#outstanding.shift();
+    if (complete === undefined) return false;
+    complete();
     return true;
   }
 
@@ -269,8 +269,13 @@ export class FaultDisk implements Disk {
   startSync(inode: FileInode, path: string, done: (error: DiskError | null) => void): void {
     const fault = this.#takeFault("sync", path);
     const sync = { inode, changes: inode.changeCount, path, fault, done };
-    if (this.syncMode === "step") this.#outstanding.push(sync);
-    else this.#complete(sync);
+    this.startInBackground(() => this.#complete(sync));
+  }
+
+  /** Starts an operation that a real disk runs on another thread. A crash or a kill cancels it. */
+  startInBackground(complete: () => void): void {
+    if (this.syncMode === "step") this.#outstanding.push(complete);
+    else complete();
   }
 
   /** Throws ENOSPC when growing by `growthBytes` exceeds the disk. */

@@ -77,7 +77,7 @@ export class FaultFile implements DiskFile {
   }
 
   truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
-    done(attempt(() => this.truncate(sizeBytes)));
+    this.#disk.startInBackground(() => done(attempt(() => this.truncate(sizeBytes))));
   }
 
   preallocate(sizeBytes: number): void {
