@@ -22,6 +22,7 @@ import {
   removeServerDirectories,
   start,
 } from "../../support/server-process.ts";
+import { until } from "../../support/until.ts";
 
 afterAll(removeServerDirectories);
 
@@ -286,4 +287,23 @@ longTest("an archive is encrypted, and read with the keys that wrote it alone", 
     0,
     expect.stringMatching(/\/base\/\d+ is not encrypted/),
   ]);
+});
+
+// The member starts its first restore test after a minute.
+longTest("a member tests the restore of its encrypted archive, and removes the copy", async () => {
+  const place = newDirectory();
+  const archive = `file://${join(place, "archive")}`;
+  const keyFile = join(place, "key");
+  writeFileSync(keyFile, `${Buffer.alloc(32, 1).toString("base64")}\n`, { mode: 0o600 });
+  const keyFlag = `--archive-key-file=${keyFile}`;
+  const data = join(place, "data");
+  const { endpoint, member } = await startMember(data, `--archive=${archive}`, keyFlag);
+  await etcdctl(endpoint, "put", "key", "value");
+  await until(() => member.log().includes("restore test"), 2 * WAIT_MS);
+  expect(member.log()).toMatch(/restore test passed.*"revision":2\b/);
+  expect(existsSync(join(data, "restored-copy"))).toBe(false);
+  const list = async () => (await run(...cairnCommand("archive"), "list", archive, keyFlag)).stdout;
+  await until(async () => (await list()).includes("restore test passed"));
+  member.signal("SIGTERM");
+  await member.ended;
 });
