@@ -136,10 +136,10 @@ export class ArchiveCheck {
     const { timeline } = random.pick(this.#surveys());
     const store = new FaultStore();
     for (const [name, bytes] of this.#archive.store.inner.objects) store.objects.set(name, bytes);
-    // Takeovers and clock changes are recorded in their names, and their contents are never read.
+    // Takeovers, requests to yield and clock changes are recorded in their names, and their contents are never read.
     const names = [...store.objects.keys()].filter(
       (name) =>
-        name === "archive" || (name.includes(timeline) && !/\/(takeover|clock)\//.test(name)),
+        name === "archive" || (name.includes(timeline) && !/\/(takeover|yield|clock)\//.test(name)),
     );
     const name = random.pick(names);
     const bytes = store.objects.get(name)!.slice();

@@ -13,6 +13,7 @@ import {
   restoreDatabase,
   rollBack,
 } from "../../../src/archive/index.ts";
+import { TIMELINES } from "../../../src/archive/names.ts";
 import { latin1Text } from "../../../src/base/bytes.ts";
 import { memberPaths } from "../../../src/base/member-paths.ts";
 import { restoreMember } from "../../../src/cli/util/restore/restore-member.ts";
@@ -46,7 +47,7 @@ const PATH = "db";
 /** The precision that a restore by time guarantees. */
 const PRECISION_MS = 1000;
 
-/** Restores without --timeline. If that is rejected as ambiguous, it names the current timeline. */
+/** Restores without --timeline. If that is rejected as ambiguous, it names the timelines of production. */
 export async function restore(
   files: ArchiveFiles,
   moment: Moment,
@@ -67,12 +68,17 @@ export async function restore(
     return { timeline, mark, caveat, keys, disk };
   } catch (error) {
     if (!(error instanceof ArchiveProblem)) throw error;
-    const current = error.message.includes("timeline is ambiguous")
-      ? await readCurrent(files)
-      : null;
-    if (current === null) return error;
-    return restore(files, moment, await lineageOf(files, clusterOf(current.timeline)));
+    if (!error.message.includes("timeline is ambiguous")) return error;
+    return restore(files, moment, await lineageOf(files, clusterOf(await productionOf(files))));
   }
+}
+
+/** Returns the current timeline, or the first one if an outage has kept production from marking it as current. */
+async function productionOf(files: ArchiveFiles): Promise<string> {
+  const current = await readCurrent(files);
+  if (current !== null) return current.timeline;
+  const objects = await files.store.list(TIMELINES);
+  return objects.sort((a, b) => a.modifiedMs - b.modifiedMs)[0]!.name.slice(TIMELINES.length);
 }
 
 /** Returns the disk that `cairn util restore` creates for a member. */
@@ -112,7 +118,7 @@ export async function rollBackTo(
       const isAmbiguous = String(error).includes("timeline is ambiguous");
       if (!isAmbiguous || attempt === 20) throw error;
       // Clients have written to a test copy, so the operator confirms which timeline is production.
-      await promote(files, (await readCurrent(files))!.timeline);
+      await promote(files, await productionOf(files));
     }
   }
 }
