@@ -234,3 +234,20 @@ test("no restore is tried before the first copy of the database is whole", async
   expect(member.archiver.proof()).toMatchObject({ hasFailed: false });
   expect(log.logger.messages().join()).not.toContain("restore test failed");
 });
+
+test("a failed restore test is retried after the interval if that is shorter than an hour", async () => {
+  const fixture = new ArchiveFixture();
+  const { log } = fixture;
+  let attempts = 0;
+  const member = new ArchivingMember(log, null, {
+    proofIntervalMs: 120_000,
+    restoreCopy: (timeline, { index }) =>
+      ++attempts === 1 ? Promise.reject(new Error("killed")) : log.restoreCopy(timeline, index),
+  });
+  member.isLeading = true;
+  fixture.write(member);
+  await log.advance(150_000);
+  expect([attempts, member.archiver.proof()?.hasFailed]).toEqual([1, true]);
+  await log.advance(100_000);
+  expect([attempts, member.archiver.proof()?.hasFailed]).toEqual([2, false]);
+});

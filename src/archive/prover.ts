@@ -88,15 +88,15 @@ export class Prover {
 
   async #run(timeline: string): Promise<void> {
     const { archive, clock, logger, proofIntervalMs } = this.#parts;
-    this.#dueMs = clock.monotonicMs() + RETRY_MS;
+    const retryMs = Math.min(RETRY_MS, proofIntervalMs);
+    this.#dueMs = clock.monotonicMs() + retryMs;
     try {
       if (this.#proofs === null) {
         this.#begunMs = (await archive.timeline(timeline)).wallMs;
         this.#proofs = await readProofs(archive, timeline);
       }
       const { newest } = this.#proofs;
-      const pauseMs =
-        newest?.problem === "" ? proofIntervalMs : Math.min(RETRY_MS, proofIntervalMs);
+      const pauseMs = newest?.problem === "" ? proofIntervalMs : retryMs;
       // A clock may have been ahead by years.
       const leftMs = newest === null ? 0 : pauseMs - Math.abs(clock.wallMs() - newest.wallMs);
       if (leftMs > 0) {
