@@ -207,4 +207,19 @@ export const guards: readonly Incident[] = [
       },
     ],
   },
+  {
+    number: 118,
+    name: "a newer term frees a follower from the leader's lease",
+    test: {
+      file: "src/raft/read-index.test.ts",
+      name: "a newer term heard by chance does not end the promise",
+    },
+    edits: [
+      {
+        file: "raft/raft-core.ts",
+        from: `if (readMode !== "lease" || this.leaderHeardTick === 0) return false;`,
+        to: "if (readMode !== undefined) return false;",
+      },
+    ],
+  },
 ];

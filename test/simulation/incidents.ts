@@ -11,7 +11,16 @@ export interface Incident {
   readonly transposed?: string;
   /** The kind of run that it needs; absent: any. */
   readonly focus?: string;
+  /** A test that must fail with the edits and pass without them. It is run instead of the simulator. */
+  readonly test?: NamedTest;
   readonly edits: readonly Edit[];
+}
+
+export interface NamedTest {
+  /** Path from the root of the repository. The test must run from source, not from the compiled executable. */
+  readonly file: string;
+  /** The name of the test, or a part of it, as it is written in the file. */
+  readonly name: string;
 }
 
 export const incidents: readonly Incident[] = [

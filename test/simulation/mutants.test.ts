@@ -9,13 +9,22 @@ import { guards } from "./guards.ts";
 import { incidents } from "./incidents.ts";
 import { managedMutants } from "./managed/mutants.ts";
 
+const mutants = [...incidents, ...guards, ...archiveMutants, ...managedMutants];
+
 test("every edit of a mutant matches the source exactly once", () => {
-  const edits = [...incidents, ...guards, ...archiveMutants, ...managedMutants].flatMap(
-    (it) => it.edits,
-  );
+  const edits = mutants.flatMap((it) => it.edits);
   const outdated = edits.filter(({ file, from }) => {
     return readFileSync(join(repositoryDirectory, "src", file), "utf8").split(from).length !== 2;
   });
   expect(edits.length).toBeGreaterThan(30);
   expect(outdated.map(({ file, from }) => `${file}: ${from}`)).toEqual([]);
+});
+
+test("every test that a mutant names exists", () => {
+  const tests = mutants.flatMap((it) => it.test ?? []);
+  const missing = tests.filter(({ file, name }) => {
+    return !readFileSync(join(repositoryDirectory, file), "utf8").includes(name);
+  });
+  expect(tests.length).toBeGreaterThan(0);
+  expect(missing).toEqual([]);
 });

@@ -1,4 +1,5 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
+// If a mutant names a test, that test is run instead and must fail.
 //   bun test/simulation/mutants.ts [--guards | --archive | --managed] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
@@ -6,7 +7,7 @@ import { parseArgs } from "node:util";
 import { ChangedSource } from "../../src/io/testing/changed-source.ts";
 import { archiveMutants } from "./archive/mutants.ts";
 import { guards } from "./guards.ts";
-import { type Incident, incidents } from "./incidents.ts";
+import { type Incident, incidents, type NamedTest } from "./incidents.ts";
 import { managedMutants } from "./managed/mutants.ts";
 
 const RUN_SECONDS_MAX = 900;
@@ -30,7 +31,7 @@ const { values } = parseArgs({
 
 const FOLDER = values.archive ? "archive/" : values.managed ? "managed/" : "";
 const MAIN = `test/simulation/${FOLDER}main.ts`;
-const source = new ChangedSource(["test/simulation"]);
+const source = new ChangedSource(["test"]);
 
 function simulate(seeds: string, seed: string, focus = values.focus): string {
   const run = Bun.spawnSync(
@@ -42,6 +43,32 @@ function simulate(seeds: string, seed: string, focus = values.focus): string {
     { cwd: source.directory },
   );
   return run.stdout.toString() + run.stderr.toString();
+}
+
+/** Runs a test. The result is "broken" if no test ran to its end, as when the source does not load. */
+function runTest({ file, name }: NamedTest): "passes" | "fails" | "broken" {
+  const run = Bun.spawnSync(
+    [
+      ...["timeout", `${RUN_SECONDS_MAX}`, process.execPath, "test", `./${file}`],
+      ...["--test-name-pattern", name.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")],
+    ],
+    { cwd: source.directory, env: { ...process.env, CAIRN_SHARE: "1", CAIRN_SEED: "1" } },
+  );
+  const lines = run.stderr.toString().split("\n");
+  if (lines.some((line) => line.startsWith("(fail)") && line.includes(name))) return "fails";
+  return run.exitCode === 0 && lines.some((line) => /^ *[1-9]\d* pass/.test(line))
+    ? "passes"
+    : "broken";
+}
+
+/** Prints a row of the table. Returns whether the test fails with the mutant and passes without it. */
+function checkTest(incident: Incident, test: NamedTest): boolean {
+  const mutated = source.with(incident.edits, () => runTest(test));
+  const original = runTest(test);
+  const isKilled = mutated === "fails" && original === "passes";
+  const result = isKilled ? "fails" : `**with the mutant: ${mutated}, without it: ${original}**`;
+  console.log(`| ${incident.number} | ${incident.name} | ${test.file} | ${result} |`);
+  return isKilled;
 }
 
 /** Prints a row of the table. Returns whether the incident was found. */
@@ -77,7 +104,8 @@ function main(): void {
   for (const incident of values.archive ? archiveMutants : others) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))
       continue;
-    if (!hunt(incident)) survivors++;
+    const isKilled = incident.test ? checkTest(incident, incident.test) : hunt(incident);
+    if (!isKilled) survivors++;
   }
   source.remove();
   process.exitCode = survivors === 0 ? 0 : 1;
