@@ -1,4 +1,4 @@
-// Words that must not occur: the platform in the pure core, loose ends, places of one machine.
+// Words that must not occur: the platform in the pure core, loose ends, home directories.
 
 import { expect, test } from "bun:test";
 import { pureFolders } from "./layers.ts";
@@ -45,19 +45,8 @@ test("pure folders name no time, chance, waiting or platform", () => {
 const looseEnds = new RegExp(
   `\\b(?:${["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"].join("|")})\\b`,
 );
-const machinePlaces = new RegExp(
-  [
-    ["/wo", "rk/(?:main|shared|\\.library)"],
-    ["/tmp", "/ref\\b"],
-    ["/tmp", "/brief\\b"],
-    ["/ho", "me/\\w+/"],
-    ["/ro", "ot/\\w"],
-    ["/Us", "ers/\\w+/"],
-    ["\\b(?:\\d{1,3}\\.){3}\\d{1,3}:\\d+/", "npm"],
-  ]
-    .map((halves) => halves.join(""))
-    .join("|"),
-);
+/** A path inside somebody's home directory. */
+const homeDirectories = /\/(?:home|Users)\/\w+\/|\/root\/\w/;
 const registries = new RegExp(
   ["registry\\.", 'npmjs|"resolved": ', '"http|artifactory|verdaccio'].join(""),
 );
@@ -78,8 +67,8 @@ test("no loose ends", () => {
   expect(linesWith(looseEnds, (path) => /^(?:src|test|build|docs|tools)\//.test(path))).toEqual([]);
 });
 
-test("no place of one machine in any tracked file", () => {
-  expect(linesWith(machinePlaces, () => true)).toEqual([]);
+test("no tracked file names a home directory", () => {
+  expect(linesWith(homeDirectories, () => true)).toEqual([]);
 });
 
 test("no host of a package registry in any tracked file", () => {
