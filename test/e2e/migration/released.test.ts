@@ -3,12 +3,14 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { cairnExists } from "../../support/cairn-command.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { isChosen } from "../../support/long-test.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { contentOf } from "../../support/released-content.ts";
+import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories, start } from "../../support/server-process.ts";
 
 const FIXTURES = join(repositoryDirectory, "test", "support", "fixtures", "released");
@@ -23,50 +25,93 @@ const ARCHIVED_PEER_URL = "http://127.0.0.1:24404";
 
 afterAll(removeServerDirectories);
 
-/** Returns the flags that open a store which was unpacked into `directory`. */
-function storeFlags(name, directory) {
-  if (basename(name) === "archive") {
-    const keyFile = join(directory, "keys");
-    writeFileSync(keyFile, `${ARCHIVE_KEY}\n`);
-    return [
-      `--data-dir=${join(directory, "data")}`,
-      `--archive=file://${join(directory, "archive")}`,
-      `--archive-key-file=${keyFile}`,
-      `--initial-advertise-peer-urls=${ARCHIVED_PEER_URL}`,
-      `--initial-cluster=m1=${ARCHIVED_PEER_URL}`,
-    ];
-  }
-  // The other two members are not there.
-  const alone = basename(name) === "one-of-three" ? ["--force-new-cluster"] : [];
-  return [`--data-dir=${directory}`, ...alone];
+/** Returns the flags for an archive that was unpacked into `directory`. */
+function archiveFlags(directory) {
+  const keyFile = join(directory, "keys");
+  writeFileSync(keyFile, `${ARCHIVE_KEY}\n`);
+  return [`--archive=file://${join(directory, "archive")}`, `--archive-key-file=${keyFile}`];
 }
 
-describe.skipIf(!cairnExists())("a store of a release opens whole", () => {
-  for (const name of STORES) {
-    test.concurrent.skipIf(!isChosen(name))(
-      name,
-      async () => {
-        const directory = newDirectory();
-        const packed = join(FIXTURES, `${name}.tar.gz`);
-        expect(Bun.spawnSync(["tar", "-C", directory, "-xzf", packed]).exitCode).toBe(0);
-        const endpoint = `127.0.0.1:${await freePort()}`;
-        const member = await start([
-          "--name=m1",
-          `--listen-client-urls=http://${endpoint}`,
-          `--advertise-client-urls=http://${endpoint}`,
-          `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
-          ...storeFlags(name, directory),
-        ]);
-        try {
-          const content = basename(name) === "archive" ? "archive-content.json" : "content.json";
-          const wanted = JSON.parse(readFileSync(join(FIXTURES, dirname(name), content), "utf8"));
-          expect(await contentOf(endpoint)).toEqual(wanted);
-        } finally {
-          member.signal("SIGTERM");
-          await member.ended;
-        }
-      },
-      TEST_MS,
+/** Starts a member, and returns what clients can see of its store. */
+async function readStore(...flags) {
+  const endpoint = `127.0.0.1:${await freePort()}`;
+  const member = await start([
+    "--name=m1",
+    `--listen-client-urls=http://${endpoint}`,
+    `--advertise-client-urls=http://${endpoint}`,
+    `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
+    ...flags,
+  ]);
+  try {
+    return await contentOf(endpoint);
+  } finally {
+    member.signal("SIGTERM");
+    await member.ended;
+  }
+}
+
+/** The check for each kind of fixture. `expected` reads one of the release's JSON files. */
+const CHECKS = {
+  async single(directory, expected) {
+    expect(await readStore(`--data-dir=${directory}`)).toEqual(expected("content"));
+  },
+
+  async "one-of-three"(directory, expected) {
+    // The other two members are not there.
+    const content = await readStore(`--data-dir=${directory}`, "--force-new-cluster");
+    expect(content).toEqual(expected("content"));
+  },
+
+  async archive(directory, expected) {
+    const content = await readStore(
+      `--data-dir=${join(directory, "data")}`,
+      `--initial-advertise-peer-urls=${ARCHIVED_PEER_URL}`,
+      `--initial-cluster=m1=${ARCHIVED_PEER_URL}`,
+      ...archiveFlags(directory),
     );
+    expect(content).toEqual(expected("archive-content"));
+  },
+
+  async asleep(directory, expected) {
+    const cluster = await ManagedCluster.create();
+    try {
+      cluster.flags.push("--initial-cluster-token=asleep", ...archiveFlags(directory));
+      cluster.start(...cluster.founders);
+      await cluster.waitUntilReady(...cluster.founders);
+      for (const { endpoint } of cluster.founders) {
+        expect(await contentOf(endpoint)).toEqual(expected("asleep-content"));
+      }
+    } finally {
+      await cluster.remove();
+    }
+  },
+
+  async timelines(directory, expected) {
+    const util = (...args) =>
+      runProgram({ cmd: [...cairnCommand("util"), ...args], limitMs: WAIT_MS });
+    const restores = expected("timelines-restores");
+    const found = [];
+    for (const [index, { flags }] of restores.entries()) {
+      const file = join(directory, `${index}.db`);
+      const from = `--from=file://${join(directory, "archive")}`;
+      const restored = await util("restore", from, `--to-snapshot=${file}`, ...flags);
+      expect(restored).toMatchObject({ code: 0 });
+      const { stdout } = await util("get", file, "stage");
+      found.push({ flags, stage: stdout.split("\n")[1] });
+    }
+    expect(found).toEqual(restores);
+  },
+};
+
+describe("a store of a release opens whole", () => {
+  for (const name of STORES) {
+    test.concurrent.skipIf(!isChosen(name))(name, async () => {
+      const directory = newDirectory();
+      const packed = join(FIXTURES, `${name}.tar.gz`);
+      expect(Bun.spawnSync(["tar", "-C", directory, "-xzf", packed]).exitCode).toBe(0);
+      const expected = (file) =>
+        JSON.parse(readFileSync(join(FIXTURES, dirname(name), `${file}.json`), "utf8"));
+      await CHECKS[basename(name)](directory, expected);
+    });
   }
 });
