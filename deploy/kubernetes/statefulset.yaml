@@ -69,7 +69,7 @@ spec:
                 matchLabels: { app: cairn }
       containers:
         - name: etcd
-          image: cairn:v0.3.0
+          image: cairn:v0.4.0
           command:
             - etcd
             - --name=$(POD)
