@@ -23,6 +23,7 @@ import type { OpenedArchive } from "./archive/archive-member.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
+import { retryingLookup } from "./cluster/resolved-url.ts";
 import { prepareDataDirectory } from "./data/data-directory.ts";
 import { CUT_OVER, FOLLOWS_ETCD, hasMark } from "./data/follow-mark.ts";
 import { noRepairs, type RepairHistory, type Restart, SelfRepair } from "./data/self-repair.ts";
@@ -280,7 +281,7 @@ async function checkStart(
 ): Promise<void> {
   log.info("configuring peer listeners", { "listen-peer-urls": config["listen-peer-urls"] });
   log.info("configuring client listeners", { "listen-client-urls": config["listen-client-urls"] });
-  unlessProblem(await initialPeerProblem(config));
+  unlessProblem(await initialPeerProblem(config, retryingLookup(new BunClock(), log)));
   unlessProblem(await checkBinds(config, sockets.length));
   if (config["in-memory"]) return;
   unlessProblem(prepareDataDirectory(config["data-dir"], log, config["initial-cluster-state"]));

@@ -128,6 +128,8 @@ export interface PeerTransport {
   ): void;
   /** The monotonic time in milliseconds at which the member was connected. NaN while it is not. */
   activeSinceMs(member: bigint): number;
+  /** Returns whether an attempt to connect to the member is still waiting for a response. */
+  isDialing?(member: bigint): boolean;
   /** The last measured round trip. NaN if it is not known. */
   roundTripMs(member: bigint): number;
   /**

@@ -31,6 +31,10 @@ export { type EtcdCluster, takeOverEtcd, takeoverPlaces } from "./start/take-ove
 export { refuseUnfinishedRepair, UNFINISHED_REPAIR_FILE } from "./start/unfinished-repair.ts";
 export { Member } from "./wiring/member.ts";
 export type { MemberEdge } from "./wiring/member-edge.ts";
-export type { EarlierState, MemberOptions } from "./wiring/member-options.ts";
+export {
+  type EarlierState,
+  type MemberOptions,
+  requestTimeoutMs,
+} from "./wiring/member-options.ts";
 export type { StateFeed } from "./wiring/state-feed.ts";
 export { replaySettingsOf } from "./wiring/state-feed.ts";

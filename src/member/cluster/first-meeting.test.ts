@@ -1,9 +1,13 @@
 import { expect, test } from "bun:test";
+import { pause } from "../../io/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
-import type { PeerPage, PeerPageFailure } from "../../peer/index.ts";
+import { timeUntilSettled } from "../../io/testing/settle.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import type { PeerPage } from "../../peer/index.ts";
 import { meetOthers } from "./first-meeting.ts";
 
 const DOWN = { error: "connection refused" };
+const SILENT = { error: "i/o timeout", delayMs: 10_000 };
 const page = (clientUrls: string): PeerPage => ({
   status: 200,
   headers: new Map([["x-etcd-cluster-id", "1"]]),
@@ -12,31 +16,39 @@ const page = (clientUrls: string): PeerPage => ({
 const NEW = page("");
 const KNOWN = page(',"clientURLs":["http://me:2379"]');
 
-/**
- * Runs a meeting and returns the number of rounds. Each round holds the answers of all other
- * members.
- */
-async function meet(...rounds: readonly (PeerPage | PeerPageFailure)[][]): Promise<number> {
-  let round = 0;
-  await meetOthers({
+/** Takes the responses of each other member, of which the last repeats. Returns the time taken. */
+function meet(...responses) {
+  const clock = new SimClock();
+  const meeting = meetOthers({
     self: 7n,
-    others: rounds[0]!.map((_, i) => [`${i}`]),
-    fetch: async (url) => rounds[round]![Number(url)]!,
-    pause: async () => void round++,
+    others: responses.map((_, i) => [`${i}`]),
+    fetch: async (url) => {
+      const response = responses[url].length > 1 ? responses[url].shift() : responses[url][0];
+      await pause(clock, response.delayMs ?? 0);
+      return response;
+    },
+    clock,
     logger: new RecordingLogger(),
   });
-  return round + 1;
+  return timeUntilSettled(clock, meeting);
 }
 
 test("a new member takes part when a majority has met", async () => {
-  expect(await meet([])).toBe(1);
-  expect(await meet([DOWN, NEW])).toBe(1);
-  expect(await meet([DOWN, DOWN], [DOWN, NEW])).toBe(2);
-  expect(await meet([DOWN, NEW, DOWN, DOWN], [DOWN, NEW, NEW, DOWN])).toBe(2);
+  expect(await meet()).toBe(0);
+  expect(await meet([DOWN], [NEW])).toBe(0);
+  expect(await meet([DOWN], [DOWN, NEW])).toBe(50);
+  expect(await meet([DOWN], [NEW], [DOWN, NEW], [DOWN])).toBe(50);
+  await expect(meet([DOWN], [NEW], [DOWN], [DOWN])).rejects.toThrow("never settles");
 });
 
-test("a member that one of the others knows from before does not take part", () => {
+test("an unreachable member delays the start by one timeout at most", async () => {
+  expect(await meet([SILENT], [DOWN, DOWN, NEW])).toBe(10_000);
+  expect(await meet([SILENT], [SILENT, NEW])).toBe(10_050);
+});
+
+test("a member that one of the others knows from before does not take part", async () => {
   const words = "member 7 has already been bootstrapped";
-  expect(meet([NEW, KNOWN])).rejects.toThrow(words);
-  expect(meet([DOWN, DOWN], [KNOWN, DOWN])).rejects.toThrow(words);
+  await expect(meet([NEW], [KNOWN])).rejects.toThrow(words);
+  await expect(meet([DOWN, KNOWN], [DOWN])).rejects.toThrow(words);
+  await expect(meet([NEW], [{ ...KNOWN, delayMs: 9000 }])).rejects.toThrow(words);
 });

@@ -7,16 +7,17 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { memberPaths } from "../../base/member-paths.ts";
-import type { Logger } from "../../io/index.ts";
+import { BunClock } from "../../io/bun/index.ts";
+import { type Clock, type Logger, pause } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
 import { alreadyBootstrapped, isIdentityFile } from "../../server/index.ts";
 import { type Member, parseInitialCluster } from "../../state/cluster/index.ts";
 import { LOCK_FILE, RESTART_POINT } from "../../wal/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
+import { startupTimeoutMs } from "./peer-timeouts.ts";
 import { readCluster } from "./remote-cluster.ts";
 
-const ASK_MS = 1000;
 /** First pause. Each further one is longer by this time. */
 const PAUSE_MS = 50;
 const PAUSE_MS_MAX = 1000;
@@ -28,30 +29,46 @@ export interface Meeting {
   /** URLs of each other member. */
   readonly others: readonly (readonly string[])[];
   readonly fetch: (url: string) => Promise<PeerPage | PeerPageFailure>;
-  readonly pause: (ms: number) => Promise<void>;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Waits until a majority, including this member, has answered. Throws StartProblem if one of them
- * knows this member.
+ * Waits until a quorum, including this member, has responded, and the first request to every other
+ * member has ended, because a slow member may be the only one that knows this one. Each member is
+ * polled separately, so that an unreachable one does not delay the retries of the others. Throws
+ * StartProblem if one of them knows this member.
  */
-export async function meetOthers({ self, others, fetch, pause, logger }: Meeting): Promise<void> {
-  const neededCount = Math.ceil(others.length / 2);
+export function meetOthers({ self, others, fetch, clock, logger }: Meeting): Promise<void> {
+  let neededCount = Math.ceil(others.length / 2);
+  const untried = new Set(others);
   const logged = new Set<string>();
-  for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(pauseMs + PAUSE_MS, PAUSE_MS_MAX)) {
-    const answers = await Promise.all(others.map((urls) => membersOf(urls, fetch)));
-    const lists = answers.filter((answer) => typeof answer !== "string");
-    const known = lists.flat().find(({ id, clientUrls }) => id === self && clientUrls.length > 0);
-    if (known !== undefined) throw alreadyBootstrapped(known);
-    if (lists.length >= neededCount) return;
-    for (const error of answers) {
-      if (typeof error !== "string" || logged.has(error) || logged.size === REASONS_MAX) continue;
-      logged.add(error);
-      logger.warn("waiting for the other members of the new cluster", { error });
-    }
-    await pause(pauseMs);
-  }
+  let isDone = false;
+  const logOnce = (error: string): void => {
+    if (logged.has(error) || logged.size === REASONS_MAX) return;
+    logged.add(error);
+    logger.warn("waiting for the other members of the new cluster", { error });
+  };
+  return new Promise<void>((resolve, reject) => {
+    const poll = async (urls: readonly string[]): Promise<void> => {
+      for (let pauseMs = PAUSE_MS; !isDone; pauseMs = Math.min(pauseMs + PAUSE_MS, PAUSE_MS_MAX)) {
+        const members = await membersOf(urls, fetch);
+        const hasFailed = typeof members === "string";
+        untried.delete(urls);
+        if (!hasFailed) {
+          const known = members.find(({ id, clientUrls }) => id === self && clientUrls.length > 0);
+          if (known !== undefined) throw alreadyBootstrapped(known);
+          neededCount--;
+        } else if (!isDone) logOnce(members);
+        if (neededCount <= 0 && untried.size === 0) resolve();
+        if (!hasFailed) return;
+        await pause(clock, pauseMs);
+      }
+    };
+    Promise.all(others.map(poll)).then(() => resolve(), reject);
+  }).finally(() => {
+    isDone = true;
+  });
 }
 
 /** Asks the URLs of a member in turn. Returns its member list, or the last error. */
@@ -87,8 +104,8 @@ export function meetingOf(config: Config, self: bigint, logger: Logger): Meeting
   return {
     self,
     others: byName.filter(([name]) => name !== config.name).map(([, urls]) => urls),
-    fetch: (url) => fetchPeerPage(url, "/members", tlsFiles, ASK_MS),
-    pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+    fetch: (url) => fetchPeerPage(url, "/members", tlsFiles, startupTimeoutMs(config)),
+    clock: new BunClock(),
     logger,
   };
 }

@@ -10,7 +10,7 @@ import { initialClusterText, parseInitialCluster } from "../../state/cluster/ind
 import { ConfigProblem } from "../settings/config-problem.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { parseFlagUrl } from "../settings/urls.ts";
-import { resolvedUrl } from "./resolved-url.ts";
+import { type HostLookup, lookUpOnce, resolveDifferences } from "./resolved-url.ts";
 
 /**
  * Returns this member's URLs as written in --initial-cluster, because the id is computed from that
@@ -21,7 +21,10 @@ export function ownInitialUrls(config: Config): readonly string[] {
   return urls === undefined ? config["initial-advertise-peer-urls"] : [...urls].sort();
 }
 
-export async function initialPeerProblem(config: Config): Promise<ConfigProblem | null> {
+export async function initialPeerProblem(
+  config: Config,
+  lookup: HostLookup = lookUpOnce,
+): Promise<ConfigProblem | null> {
   if (hasLog(config["wal-dir"])) return null;
   const byName = parseInitialCluster(config["initial-cluster"]);
   for (const url of [...byName.values()].flat()) {
@@ -35,7 +38,7 @@ export async function initialPeerProblem(config: Config): Promise<ConfigProblem 
   }
   const isJoining = config["initial-cluster-state"] === "existing" && !config["self-managed"];
   if (isJoining) return duplicateProblem(byName);
-  return newClusterProblem(name, byName, config["initial-advertise-peer-urls"]);
+  return newClusterProblem(name, byName, config["initial-advertise-peer-urls"], lookup);
 }
 
 /**
@@ -46,8 +49,9 @@ export async function newClusterProblem(
   name: string,
   byName: ReadonlyMap<string, readonly string[]>,
   advertised: readonly string[],
+  lookup: HostLookup = lookUpOnce,
 ): Promise<ConfigProblem | null> {
-  const own = await compare(name, [...byName.get(name)!].sort(), advertised);
+  const own = await compare(name, [...byName.get(name)!].sort(), advertised, lookup);
   return own ?? duplicateProblem(byName);
 }
 
@@ -61,15 +65,17 @@ async function compare(
   name: string,
   own: readonly string[],
   advertised: readonly string[],
+  lookup: HostLookup,
 ): Promise<ConfigProblem | null> {
   if (own.join() === advertised.join()) return null;
-  const resolvedOwn = (await Promise.all(own.map(resolvedUrl))).sort();
-  const resolvedAdvertised = (await Promise.all(advertised.map(resolvedUrl))).sort();
+  const { addresses, resolveError } = await resolveDifferences(own, advertised, lookup);
+  const resolvedOwn = own.map((url) => addresses.get(url) ?? url).sort();
+  const resolvedAdvertised = advertised.map((url) => addresses.get(url) ?? url).sort();
   if (resolvedOwn.join() === resolvedAdvertised.join()) return null;
   const at = resolvedOwn.findIndex((url, i) => url !== resolvedAdvertised[i]);
   const why =
     own.length === advertised.length
-      ? `resolved urls: "${resolvedAdvertised[at]}" != "${resolvedOwn[at]}"`
+      ? (resolveError ?? `resolved urls: "${resolvedAdvertised[at]}" != "${resolvedOwn[at]}"`)
       : `len(${goQuoteList(advertised)}) != len(${goQuoteList(own)})`;
   const missing = own.filter((url) => !advertised.includes(url));
   if (missing.length > 0) {

@@ -26,6 +26,8 @@ function ask(state: RemoteQuestion["state"], answers: Record<string, PeerPage | 
     state,
     ownUrls: ["http://127.0.0.1:47120"],
     otherUrls: ["http://127.0.0.1:47110", "http://127.0.0.1:47100"],
+    timeoutMs: 10_000,
+    lookup: async (host) => host,
     fetch: async (url, path, timeoutMs) => {
       asked.push(`${url.slice(-5)}${path} ${timeoutMs}`);
       return answers[`${url.slice(-5)}${path}`] ?? { error: "connection refused" };
@@ -43,8 +45,8 @@ test("askRemoteCluster asks one after the other until one answers, then all for 
   expect(asked).toEqual([
     "47100/members 10000",
     "47110/members 10000",
-    "47110/version 1000",
-    "47100/version 1000",
+    "47110/version 10000",
+    "47100/version 10000",
   ]);
   expect(cluster?.clusterId).toBe(0xc961db4cb2cf6f18n);
   expect(cluster?.members.map(({ id, name }) => [id, name])).toEqual([
@@ -54,7 +56,7 @@ test("askRemoteCluster asks one after the other until one answers, then all for 
   ]);
   expect([...cluster!.versions!]).toEqual([
     [3391600068722843137n, "3.5.0"],
-    [5261522835437705619n, null],
+    [5261522835437705619n, { error: "connection refused" }],
   ]);
   expect(warnings).toEqual([
     [
@@ -69,13 +71,20 @@ test("askRemoteCluster believes anybody who knows that this member ran before", 
   const lagging = { "47100/members": page(unnamed), "47100/version": page(VERSION) };
   const ownName = async (other: PeerPage) => {
     const { cluster, asked } = await ask("existing", { ...lagging, "47110/members": other });
-    expect(asked.filter((each) => each.endsWith("/members 1000"))).toContain("47110/members 1000");
+    expect(asked).toContain("47110/members 10000");
     return cluster!.members[0]!.name;
   };
   expect(await ownName(page(MEMBERS))).toBe("c");
   expect(await ownName(page(unnamed))).toBe("");
   expect(await ownName(page(MEMBERS, "abc"))).toBe("");
   expect(await ownName(page("", "", 404))).toBe("");
+  const { warnings } = await ask("existing", { ...lagging, "47110/members": { error: "timeout" } });
+  expect(warnings).toEqual([
+    [
+      "failed to check whether this member has run before",
+      { address: "http://127.0.0.1:47110/members", error: "timeout" },
+    ],
+  ]);
 });
 
 test.each([

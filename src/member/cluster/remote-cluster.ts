@@ -1,9 +1,10 @@
 /**
  * Asks running members about their cluster, once, before a member without a log starts. A member of
- * a new cluster waits a second and checks that nobody knows it; a joining member needs the answer
- * and waits ten seconds.
+ * a new cluster only probes whether anybody knows it, and repeats that check later (first-meeting.ts).
+ * A joining member needs the responses, so it waits longer.
  */
 
+import { BunClock } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
@@ -11,10 +12,9 @@ import type { EtcdMember, RemoteCluster } from "../../server/index.ts";
 import { decodeMember, type Member, parseInitialCluster } from "../../state/cluster/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
-import { resolvedUrl } from "./resolved-url.ts";
+import { PROBE_TIMEOUT_MS, startupTimeoutMs } from "./peer-timeouts.ts";
+import { type HostLookup, resolveDifferences, retryingLookup } from "./resolved-url.ts";
 
-const NEW_TIMEOUT_MS = 1000;
-const EXISTING_TIMEOUT_MS = 10_000;
 const OK = 200;
 
 export interface RemoteQuestion {
@@ -23,11 +23,14 @@ export interface RemoteQuestion {
   readonly ownUrls: readonly string[];
   /** URLs of all other members in the settings. */
   readonly otherUrls: readonly string[];
+  /** Timeout for each request of a joining member. */
+  readonly timeoutMs: number;
   readonly fetch: (
     url: string,
     path: string,
     timeoutMs: number,
   ) => Promise<PeerPage | PeerPageFailure>;
+  readonly lookup: HostLookup;
   readonly logger: Logger;
 }
 
@@ -39,37 +42,48 @@ export async function askRemoteCluster(
   question: RemoteQuestion,
 ): Promise<RemoteCluster | undefined> {
   const isJoining = question.state === "existing";
-  const found = await fetchMembers(question, isJoining ? EXISTING_TIMEOUT_MS : NEW_TIMEOUT_MS);
+  const timeoutMs = isJoining ? question.timeoutMs : PROBE_TIMEOUT_MS;
+  const found = await fetchMembers(question, timeoutMs);
   if (found === undefined) return undefined;
-  const answers = await fetchVersions(question, found.members);
+  const [answers, members] = await Promise.all([
+    fetchVersions(question, found.members, timeoutMs),
+    isJoining ? withOwnHistory(question, found) : found.members,
+  ]);
   const etcdMember = etcdAmong(answers);
   if (!isJoining || etcdMember !== undefined) return { ...found, etcdMember };
-  const all = [...found.members.flatMap((member) => member.peerUrls)];
-  const urls = [...new Set([...all, ...question.ownUrls, ...question.otherUrls])];
-  const pairs = await Promise.all(urls.map(async (url) => [url, await resolvedUrl(url)] as const));
-  const versions = new Map(
-    answers.map(({ member, version }) => [member, version?.cluster ?? null]),
+  const resolved = await resolveDifferences(
+    members.flatMap((member) => member.peerUrls),
+    [...question.ownUrls, ...question.otherUrls],
+    question.lookup,
   );
-  const members = await withOwnHistory(question, found);
-  return { ...found, members, versions, addresses: new Map(pairs) };
+  const versions = new Map(
+    answers.map(({ member, version }) => [member, "error" in version ? version : version.cluster]),
+  );
+  return { ...found, ...resolved, members, versions };
 }
 
 /**
  * Checks all members for signs that this member ran before, because the one that answered first may
- * have old data.
+ * have old data. A member that does not respond is skipped with a warning, because the cluster may
+ * need this member to regain its quorum.
  */
 async function withOwnHistory(
-  { fetch, ownUrls }: RemoteQuestion,
+  { fetch, ownUrls, timeoutMs, logger }: RemoteQuestion,
   { clusterId, members }: RemoteCluster,
 ): Promise<readonly Member[]> {
   const self = members.find(({ peerUrls }) => peerUrls.some((url) => ownUrls.includes(url)));
   if (self === undefined || self.name !== "") return members;
-  for (const url of members.filter((each) => each !== self).flatMap(({ peerUrls }) => peerUrls)) {
-    const page = await fetch(url, "/members", NEW_TIMEOUT_MS);
-    const cluster = "error" in page ? null : readCluster(page);
-    if (cluster === null || "problem" in cluster || cluster.clusterId !== clusterId) continue;
+  const urls = members.filter((each) => each !== self).flatMap(({ peerUrls }) => peerUrls);
+  const pages = await Promise.all(urls.map((url) => fetch(url, "/members", timeoutMs)));
+  for (const [at, page] of pages.entries()) {
+    const cluster = "error" in page ? page : readCluster(page);
+    if ("error" in cluster) {
+      const fields = { address: `${urls[at]}/members`, error: cluster.error };
+      logger.warn("failed to check whether this member has run before", fields);
+      continue;
+    }
     const known = cluster.members.find(({ id }) => id === self.id);
-    if (known === undefined || known.name === "") continue;
+    if (cluster.clusterId !== clusterId || known === undefined || known.name === "") continue;
     return members.map((each) => (each === self ? known : each));
   }
   return members;
@@ -155,8 +169,7 @@ function splitObjects(text: string): string[] | null {
 
 interface VersionAnswer {
   readonly member: bigint;
-  /** null when the member did not answer. */
-  readonly version: PeerVersion | null;
+  readonly version: PeerVersion | PeerPageFailure;
 }
 
 interface PeerVersion {
@@ -171,23 +184,30 @@ interface PeerVersion {
 function fetchVersions(
   { fetch, ownUrls }: RemoteQuestion,
   members: readonly Member[],
+  timeoutMs: number,
 ): Promise<VersionAnswer[]> {
   const others = members.filter(({ peerUrls }) => !peerUrls.some((url) => ownUrls.includes(url)));
   return Promise.all(
     others.map(async ({ id, peerUrls }) => ({
       member: id,
-      version: await fetchVersion(fetch, peerUrls),
+      version: await fetchVersion(fetch, peerUrls, timeoutMs),
     })),
   );
 }
 
+/** Returns the versions from the first URL that responds, or the last error. */
 export async function fetchVersion(
   fetch: RemoteQuestion["fetch"],
   urls: readonly string[],
-): Promise<PeerVersion | null> {
+  timeoutMs: number,
+): Promise<PeerVersion | PeerPageFailure> {
+  let error = "the member has no peer URL";
   for (const url of urls) {
-    const page = await fetch(url, "/version", NEW_TIMEOUT_MS);
-    if ("error" in page || page.status !== OK) continue;
+    const page = await fetch(url, "/version", timeoutMs);
+    if ("error" in page || page.status !== OK) {
+      error = "error" in page ? page.error : `GET ${url}/version: status ${page.status}`;
+      continue;
+    }
     const field = (name: string): string | undefined =>
       new RegExp(`"${name}"\\s*:\\s*"([^"]*)"`).exec(page.body)?.[1];
     return {
@@ -197,7 +217,7 @@ export async function fetchVersion(
       isCairn: field("cairn") !== undefined,
     };
   }
-  return null;
+  return { error };
 }
 
 /**
@@ -206,24 +226,41 @@ export async function fetchVersion(
  * proves nothing, because a proxy may have written it.
  */
 function etcdAmong(answers: readonly VersionAnswer[]): EtcdMember | undefined {
-  if (answers.some(({ version }) => version?.isCairn === true)) return undefined;
-  const found = answers.find(({ version }) => version !== null && version.server !== "")?.version;
-  return found == null ? undefined : { peerUrl: found.peerUrl, version: found.server };
+  const versions = answers.flatMap(({ version }) => ("error" in version ? [] : [version]));
+  if (versions.some(({ isCairn }) => isCairn)) return undefined;
+  const found = versions.find(({ server }) => server !== "");
+  return found && { peerUrl: found.peerUrl, version: found.server };
 }
 
 /** Asks the other members in the settings about their cluster. */
-export async function remoteClusterOf(
+export function remoteClusterOf(
   config: Config,
   log: RootLogger,
 ): Promise<RemoteCluster | undefined> {
+  return askRemoteCluster(remoteQuery(config, log));
+}
+
+/** Fetches only the member list, for a caller that cannot continue without it. */
+export function fetchMemberList(
+  config: Config,
+  log: RootLogger,
+): Promise<RemoteCluster | undefined> {
+  const query = remoteQuery(config, log);
+  return fetchMembers(query, query.timeoutMs);
+}
+
+function remoteQuery(config: Config, log: RootLogger): RemoteQuestion {
   const byName = parseInitialCluster(config["initial-cluster"]);
   const tlsFiles = tlsFilesOf(config, "peer");
   const others = [...byName].filter(([name]) => name !== config.name);
-  return askRemoteCluster({
+  const logger = log.named("etcdserver");
+  return {
     state: config["initial-cluster-state"],
     ownUrls: byName.get(config.name) ?? [],
     otherUrls: others.flatMap(([, urls]) => urls),
+    timeoutMs: startupTimeoutMs(config),
     fetch: (url, path, timeoutMs) => fetchPeerPage(url, path, tlsFiles, timeoutMs),
-    logger: log.named("etcdserver"),
-  });
+    lookup: retryingLookup(new BunClock(), logger),
+    logger,
+  };
 }

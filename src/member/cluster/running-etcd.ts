@@ -5,30 +5,37 @@
  */
 
 import { BunClock } from "../../io/bun/index.ts";
-import { type Logger, pause } from "../../io/index.ts";
+import { type Clock, type Logger, pause } from "../../io/index.ts";
 import { fetchPeerPage } from "../../peer/index.ts";
 import { type EtcdCluster, type EtcdMember, StartProblem } from "../../server/index.ts";
 import type { Member } from "../../state/cluster/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
+import { startupTimeoutMs } from "./peer-timeouts.ts";
 import { fetchVersion, type RemoteQuestion, readCluster } from "./remote-cluster.ts";
 
-const REQUEST_TIMEOUT_MS = 1000;
 const RETRY_MS = 1000;
 /**
- * Maximum number of attempts while a quorum may be running unnoticed. etcd rejects a new pod until
+ * Time for which the check is retried while a quorum may be running unnoticed. etcd rejects a new pod until
  * DNS returns its address, and Kubernetes caches DNS responses for 30 seconds.
  */
-const ATTEMPTS_MAX = 30;
+const RETRY_FOR_MS = 30_000;
 
 export interface PeerProbe {
   readonly fetch: RemoteQuestion["fetch"];
-  readonly pause: (ms: number) => Promise<void>;
+  readonly timeoutMs: number;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /** What runs at a member's URLs. Only a refused connection proves that the member is stopped. */
-type PeerState = EtcdMember | "cairn" | "stopped" | "unknown";
+type PeerState = EtcdMember | "cairn" | "stopped" | UnknownState;
+
+interface UnknownState {
+  readonly error: string;
+  /** Whether the member has returned this cluster's member list, but not its version. */
+  readonly isRunning: boolean;
+}
 
 /** Runs the check with the member's settings. A forced new cluster has no other members. */
 export async function checkEtcdPeers(
@@ -40,7 +47,8 @@ export async function checkEtcdPeers(
   const tlsFiles = tlsFilesOf(config, "peer");
   await checkEtcdStopped(cluster, {
     fetch: (url, path, timeoutMs) => fetchPeerPage(url, path, tlsFiles, timeoutMs),
-    pause: (ms) => pause(new BunClock(), ms),
+    timeoutMs: startupTimeoutMs(config),
+    clock: new BunClock(),
     logger,
   });
 }
@@ -50,42 +58,64 @@ export async function checkEtcdStopped(cluster: EtcdCluster, probe: PeerProbe): 
   const voters = cluster.members.filter(({ isLearner }) => !isLearner);
   const others = voters.filter(({ id }) => id !== cluster.memberId);
   const quorum = Math.floor(voters.length / 2) + 1;
+  const deadlineMs = probe.clock.monotonicMs() + RETRY_FOR_MS;
   for (let attempt = 1; others.length > 0; attempt++) {
     const states = await Promise.all(others.map((each) => stateOf(each, cluster, probe)));
     const cairnCount = states.filter((state) => state === "cairn").length;
     // If this member completes a quorum of cairn, converting it finishes a move that has begun.
     if (cairnCount > 0 && cairnCount + voters.length - others.length >= quorum) return;
-    const etcd = states.find((state) => typeof state === "object");
+    const etcd = states.find((state) => typeof state === "object" && "version" in state);
     if (etcd !== undefined) throw stillRunning(etcd);
-    const unknown = others.filter((_, at) => states[at] === "unknown");
-    if (unknown.length < Math.min(quorum, others.length)) return;
-    const fields = { "peer-urls": unknown.flatMap(({ peerUrls }) => peerUrls) };
-    if (attempt === ATTEMPTS_MAX) {
+    const unknown = states.filter(isUnknown);
+    const running = unknown.find(({ isRunning }) => isRunning);
+    if (running === undefined && unknown.length < Math.min(quorum, others.length)) return;
+    const fields = {
+      "peer-urls": others.flatMap(({ peerUrls }, at) => (isUnknown(states[at]!) ? peerUrls : [])),
+      error: unknown.map(({ error }) => error).join("; "),
+    };
+    if (probe.clock.monotonicMs() >= deadlineMs) {
+      if (running !== undefined) throw versionUnknown(running);
       probe.logger.warn("the other members are unreachable; assuming that etcd is stopped", fields);
       return;
     }
     if (attempt === 1) probe.logger.info("checking that the other members have stopped", fields);
-    await probe.pause(RETRY_MS);
+    await pause(probe.clock, RETRY_MS);
   }
+}
+
+function isUnknown(state: PeerState): state is UnknownState {
+  return typeof state === "object" && "error" in state;
 }
 
 async function stateOf(
   { peerUrls }: Member,
   { clusterId }: EtcdCluster,
-  { fetch }: PeerProbe,
+  { fetch, timeoutMs }: PeerProbe,
 ): Promise<PeerState> {
   let state: PeerState = "stopped";
   for (const url of peerUrls) {
-    const page = await fetch(url, "/members", REQUEST_TIMEOUT_MS);
+    const page = await fetch(url, "/members", timeoutMs);
     if ("error" in page && page.error.endsWith("connection refused")) continue;
     const found = "error" in page ? page : readCluster(page);
-    if ("clusterId" in found && found.clusterId !== clusterId) continue;
-    const version = "clusterId" in found ? await fetchVersion(fetch, [url]) : null;
-    if (version?.isCairn) return "cairn";
-    if (version?.server) return { peerUrl: url, version: version.server };
-    state = "unknown";
+    if ("error" in found) {
+      state = { error: found.error, isRunning: false };
+      continue;
+    }
+    if (found.clusterId !== clusterId) continue;
+    const version = await fetchVersion(fetch, [url], timeoutMs);
+    if ("error" in version) return { error: version.error, isRunning: true };
+    if (version.isCairn) return "cairn";
+    if (version.server !== "") return { peerUrl: url, version: version.server };
+    state = { error: `GET ${url}/version: the response has no version`, isRunning: false };
   }
   return state;
+}
+
+function versionUnknown({ error }: UnknownState): StartProblem {
+  return new StartProblem(
+    `cannot check whether a running member still runs etcd: ${error}. ` +
+      "The data directory was not converted",
+  );
 }
 
 function stillRunning({ peerUrl, version }: EtcdMember): StartProblem {

@@ -26,7 +26,7 @@ import {
 } from "../../server/index.ts";
 import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
 import { logLockPath, verifyLog, type WalReport } from "../../wal/index.ts";
-import { remoteClusterOf } from "../cluster/remote-cluster.ts";
+import { fetchMemberList } from "../cluster/remote-cluster.ts";
 import type { PeerSide } from "../network/peer-side.ts";
 import type { MemberHost, RunningMember } from "../running-member.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -295,7 +295,7 @@ export class SelfRepair {
     const { config, host, options } = this.#parts;
     const hasOthers = parseInitialCluster(config["initial-cluster"]).size > 1;
     for (let attempt = 0; hasOthers && attempt < MEMBER_LIST_ATTEMPTS; attempt++) {
-      const remote = await remoteClusterOf(config, host.log);
+      const remote = await fetchMemberList(config, host.log);
       if (remote !== undefined) return remote.clusterId === clusterId ? remote.members : [];
       await pause(options.clock, 1000);
     }

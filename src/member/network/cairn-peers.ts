@@ -10,6 +10,7 @@ import { logShare, StartProblem } from "../../server/index.ts";
 import type { CertificateReload } from "../../tls/index.ts";
 import { liftFence } from "../archive/lift-fence.ts";
 import { meetingOf, meetOthers, removeBeginning } from "../cluster/first-meeting.ts";
+import { dialTimeoutMs } from "../cluster/peer-timeouts.ts";
 import { runningCluster } from "../cluster/prepare-cluster.ts";
 import { checkEtcdPeers } from "../cluster/running-etcd.ts";
 import { FOLLOWS_ETCD, hasMark, removeMark } from "../data/follow-mark.ts";
@@ -97,6 +98,6 @@ function peerTransport(
     },
     peerTls,
     localAddress: setsAddress ? localAddressOf(peerUrls, log) : undefined,
-    limits: { silentChecksMax, frameBytesMax, bulkBytesMax },
+    limits: { dialTimeoutMs: dialTimeoutMs(config), silentChecksMax, frameBytesMax, bulkBytesMax },
   });
 }

@@ -34,8 +34,12 @@ import type { MemberCertificates } from "./prepare-tls.ts";
  * connections must not use up the file descriptors for clients.
  */
 export const PEER_CONNECTIONS_MAX = 1000;
-/** Members send their first headers immediately, so a short timeout is enough. */
-export const PEER_HEADER_TIMEOUT_MS = 10_000;
+const PEER_HEADER_TIMEOUT_MS_MIN = 10_000;
+
+/** Members send their first headers immediately, so the timeout is much shorter than for clients. */
+export function peerHeaderTimeoutMs(config: Config): number {
+  return Math.max(PEER_HEADER_TIMEOUT_MS_MIN, config["raft-read-timeout"]);
+}
 
 export interface Edges {
   readonly certificates: MemberCertificates;
@@ -158,7 +162,7 @@ export function makeListeners(
         name: "peer",
         memberHosts: () => peerHostsOf(config, member),
         connectionsMax: Math.min(connectionsMax, PEER_CONNECTIONS_MAX),
-        headerTimeoutMs: PEER_HEADER_TIMEOUT_MS,
+        headerTimeoutMs: peerHeaderTimeoutMs(config),
       }),
     ),
     metrics: config["listen-metrics-urls"].map((url) =>

@@ -11,7 +11,7 @@ import { Background } from "../../io/index.ts";
 import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { openArchiveAt } from "../archive/index.ts";
 import { hostAfter, type RepairHistory, type Restart } from "../data/self-repair.ts";
-import { PEER_CONNECTIONS_MAX, PEER_HEADER_TIMEOUT_MS, peerHostsOf } from "../network/listeners.ts";
+import { PEER_CONNECTIONS_MAX, peerHeaderTimeoutMs, peerHostsOf } from "../network/listeners.ts";
 import type { PeerSide } from "../network/peer-side.ts";
 import type { PreparedTls } from "../network/prepare-tls.ts";
 import type { MemberHost, RunningMember } from "../running-member.ts";
@@ -153,7 +153,7 @@ export class ManagedStart {
         logger: this.#host.log.named("http/listener"),
         reusePort: config["socket-reuse-port"],
         connectionsMax: PEER_CONNECTIONS_MAX,
-        headerTimeoutMs: PEER_HEADER_TIMEOUT_MS,
+        headerTimeoutMs: peerHeaderTimeoutMs(config),
         ...(certificates[side] === undefined ? {} : { tls: certificates[side] }),
         ...extra,
       });

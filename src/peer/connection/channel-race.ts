@@ -4,8 +4,9 @@
  * another attempt starts after `dialIntervalMs`, and the first attempt continues beside it. The first
  * channel that opens wins, and all other attempts are cancelled.
  *
- * Each next attempt waits twice as long as the one before. A member that is too busy to answer would
- * otherwise get more and more connections, and have to accept all those that were cancelled first.
+ * Each next attempt waits twice as long as the one before, up to `dialIntervalMsMax`. A member that is
+ * too busy to answer would otherwise get more and more connections, and have to accept all those that
+ * were cancelled first.
  *
  * Invariants: at most `dialsMax` attempts are under way; `done` is called once, in a later turn,
  * unless the race is cancelled; the race ends after `dialTimeoutMs` at the latest.
@@ -66,8 +67,6 @@ export class ChannelRace implements Dialing {
   hurry(): void {
     const { clock, limits } = this.#services.options;
     if (this.#isOver) return;
-    // On a slow line only the first attempt has time to succeed, so a younger one makes room.
-    if (this.#attempts.length >= limits.dialsMax) this.#attempts.splice(1, 1)[0]?.dialing?.cancel();
     const newestMs = this.#attempts.at(-1)?.startedMs ?? Number.NEGATIVE_INFINITY;
     const ageMs = clock.monotonicMs() - newestMs;
     this.#timer?.cancel();
@@ -82,7 +81,9 @@ export class ChannelRace implements Dialing {
   }
 
   #dial(): void {
-    const { clock, dial } = this.#services.options;
+    const { clock, dial, limits } = this.#services.options;
+    // On a slow line only the first attempt has time to succeed, so a younger one makes room.
+    if (this.#attempts.length >= limits.dialsMax) this.#attempts.splice(1, 1)[0]?.dialing?.cancel();
     const { member, channel, urls, firstUrlIndex } = this.#target;
     const attempt: Attempt = { startedMs: clock.monotonicMs(), dialing: null };
     this.#attempts.push(attempt);
@@ -95,7 +96,6 @@ export class ChannelRace implements Dialing {
     });
   }
 
-  /** Starts the next attempt after `delayMs`, and the one after it `nextDelayMs` later. */
   /** Starts another attempt after `delayMs`, and then continues the backoff at `nextStep`. */
   #wait(delayMs: number, nextStep: number): void {
     const { clock, limits } = this.#services.options;
@@ -105,8 +105,8 @@ export class ChannelRace implements Dialing {
         this.#end(new ChannelFailure(`dial ${urls}: i/o timeout`, "broken"));
         return;
       }
-      if (this.#attempts.length < limits.dialsMax) this.#dial();
-      const nextDelayMs = backoffDelayMs(nextStep, limits.dialIntervalMs, limits.dialTimeoutMs);
+      this.#dial();
+      const nextDelayMs = backoffDelayMs(nextStep, limits.dialIntervalMs, limits.dialIntervalMsMax);
       this.#wait(nextDelayMs, nextStep + 1);
     });
   }

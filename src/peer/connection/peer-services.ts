@@ -27,6 +27,8 @@ export interface PeerLimits {
    * long.
    */
   readonly dialIntervalMs: number;
+  /** Maximum time between two attempts. */
+  readonly dialIntervalMsMax: number;
   /** Most attempts to reach one member at once. */
   readonly dialsMax: number;
   /** The first pause between dials. Each next one is twice as long. */
@@ -58,8 +60,9 @@ export const PEER_LIMITS: PeerLimits = {
   bulkBytesMax: 72 * 1024 * 1024,
   urgentMessagesMax: 4096,
   requestsMax: 1024,
-  dialTimeoutMs: 3000,
+  dialTimeoutMs: 17_000,
   dialIntervalMs: 300,
+  dialIntervalMsMax: 1200,
   dialsMax: 4,
   backoffMsMin: 50,
   backoffMsMax: 1000,

@@ -83,6 +83,10 @@ export class PeerLink implements ConnectionOwner {
     return this.#connection !== null;
   }
 
+  get isDialing(): boolean {
+    return this.#dialing !== null;
+  }
+
   /** Time since which the member is connected, or NaN. */
   get activeSinceMs(): number {
     return this.#activeSinceMs;

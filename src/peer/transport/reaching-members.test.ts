@@ -56,6 +56,17 @@ describe("a dial that hangs", () => {
     expect(texts(b, "peer became inactive (message send to peer failed)")).toEqual([]);
   });
 
+  test("is given as long as etcd allows for connecting and for the response", async () => {
+    const network = new SimNetwork();
+    // The connection takes 3.4 s, and so does the response to the upgrade request.
+    network.latencyMs = 1700;
+    const [a, b] = pair(network);
+    a.knows(b);
+    expect(a.transport.isDialing(b.id)).toBe(true);
+    expect(await network.until(() => a.isConnectedTo(b))).toBe(6800);
+    expect(a.transport.isDialing(b.id)).toBe(false);
+  });
+
   test("does not delay the answer to a member that dials", async () => {
     const network = new SimNetwork();
     const [a, b] = pair(network);

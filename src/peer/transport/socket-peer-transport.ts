@@ -212,6 +212,10 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return this.#table.get(member)?.activeSinceMs ?? Number.NaN;
   }
 
+  isDialing(member: bigint): boolean {
+    return this.#table.get(member)?.isDialing ?? false;
+  }
+
   roundTripMs(member: bigint): number {
     return this.#table.get(member)?.roundTripMs ?? Number.NaN;
   }

@@ -209,6 +209,15 @@ test("initialCheck goes on where nobody can be asked, and waits a moment for tho
   expect(runInitial(late, 2)).toBe("2 found data inconsistency with peers");
 });
 
+test("initialCheck waits for a member that is slow to accept the connection", () => {
+  const cluster = newCluster(2, 2, INITIAL);
+  Object.assign(cluster.member(1), { isReachable: false, isSlow: true });
+  cluster.clock.setTimer(4500, () => {
+    cluster.member(1).isReachable = true;
+  });
+  expect(runInitial(cluster, 2)).toBe("2 found data inconsistency with peers");
+});
+
 test("start runs the checks at their intervals until stop", () => {
   const checks = { initial: false, periodMs: 60_000, compactionPeriodMs: 20_000 };
   const cluster = newCluster(0, 3, checks);

@@ -29,7 +29,7 @@ import {
   initialVerdict,
   periodicVerdict,
 } from "./corruption-verdict.ts";
-import { HASH_TIMEOUT_MS, type MemberAnswer, type MemberHashes } from "./member-hashes.ts";
+import type { MemberAnswer, MemberHashes } from "./member-hashes.ts";
 
 export interface CorruptionChecks {
   /** Checks the data once before this member serves clients (feature InitialCorruptCheck). */
@@ -52,7 +52,7 @@ export interface CorruptionCheckerParts {
   readonly memberId: bigint;
 }
 
-/** Longest wait of the initial check for connections to other members. */
+/** Time for which the initial check waits for members that refuse connections. */
 const CONNECT_PATIENCE_MS = 2000;
 
 export class CorruptionChecker {
@@ -99,7 +99,7 @@ export class CorruptionChecker {
       return;
     }
     const id = { "local-member-id": hexId(memberId) };
-    const timeout = `${HASH_TIMEOUT_MS / 1000}s`;
+    const timeout = `${hashes.timeoutMs / 1000}s`;
     logger.info("starting initial corruption check", { ...id, timeout });
     hashes.compute(store.revision(), (own) => {
       if (typeof own === "string") {
@@ -146,13 +146,13 @@ export class CorruptionChecker {
 
   /** Compares the newest compaction that all members hashed, if this member leads. */
   compactionCheck(done: () => void): void {
-    const { store, node, logger, memberId } = this.#parts;
+    const { hashes, store, node, logger, memberId } = this.#parts;
     if (!node.isLeader()) {
       done();
       return;
     }
     const id = { "local-member-id": hexId(memberId) };
-    logger.info("starting compact hash check", { ...id, timeout: `${HASH_TIMEOUT_MS / 1000}s` });
+    logger.info("starting compact hash check", { ...id, timeout: `${hashes.timeoutMs / 1000}s` });
     const unchecked = store
       .compactionHashes()
       .filter((hash) => hash.hashRevision > this.#checkedRevision);

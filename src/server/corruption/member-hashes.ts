@@ -32,7 +32,7 @@ const WAITING_MAX = 16;
  * Longest time for a hash, in milliseconds, because large stores take long. A dead member is
  * noticed much earlier, by its connection.
  */
-export const HASH_TIMEOUT_MS = 30_000;
+const HASH_TIMEOUT_MS_MIN = 30_000;
 /** Pause before a member that is not connected is asked again. */
 const RETRY_MS = 100;
 
@@ -58,9 +58,11 @@ export interface MemberHashesParts {
   readonly peerRequests: PeerRequests;
   readonly clock: Clock;
   readonly memberId: bigint;
+  readonly requestTimeoutMs: number;
 }
 
 export class MemberHashes {
+  readonly timeoutMs: number;
   readonly #parts: MemberHashesParts;
   readonly #jobs: Job[] = [];
   #running: KeyValueHashTask | null = null;
@@ -68,6 +70,7 @@ export class MemberHashes {
 
   constructor(parts: MemberHashesParts) {
     this.#parts = parts;
+    this.timeoutMs = Math.max(HASH_TIMEOUT_MS_MIN, parts.requestTimeoutMs);
     parts.peerRequests.register(HASH_KV, (_from, body, respond) => {
       const question = decodeHashQuestion(body);
       if (question === null) respond({ status: STATUS_UNKNOWN_REQUEST, body: new Uint8Array(0) });
@@ -89,7 +92,8 @@ export class MemberHashes {
 
   /**
    * Asks all other members at once, learners too. `done` gets their answers in the order of their
-   * ids. Members that are not connected are tried for `patienceMs`.
+   * ids. Members that are not connected are tried for `patienceMs`, and for a request timeout longer
+   * while a connection to them is being opened.
    */
   askAll(
     question: HashQuestion,
@@ -128,11 +132,12 @@ export class MemberHashes {
     untilMs: number,
     done: (answer: HashAnswer | null) => void,
   ): void {
-    const { transport, clock } = this.#parts;
-    transport.request(member, HASH_KV, body, HASH_TIMEOUT_MS, (answer) => {
+    const { transport, clock, requestTimeoutMs } = this.#parts;
+    transport.request(member, HASH_KV, body, this.timeoutMs, (answer) => {
       if (this.#stopped) return;
+      const extraMs = transport.isDialing?.(member) ? requestTimeoutMs : 0;
       if (answer !== null) done(decodeHashAnswer(answer));
-      else if (clock.monotonicMs() >= untilMs) done(null);
+      else if (clock.monotonicMs() >= untilMs + extraMs) done(null);
       else clock.setTimer(RETRY_MS, () => this.#ask(member, body, untilMs, done));
     });
   }

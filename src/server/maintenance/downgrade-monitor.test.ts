@@ -44,7 +44,8 @@ test("the downgrade ends when the last member runs the version, and not before",
     },
     proposer: { proposeAsLeader: () => ++ended > 0 },
     transport: {
-      request(id: bigint, _name: string, _body: Uint8Array, _ms: number, done: Answered) {
+      request(id: bigint, _name: string, _body: Uint8Array, timeoutMs: number, done: Answered) {
+        expect(timeoutMs).toBe(7000);
         const version = versions[String(id)]!;
         done(version === null ? null : { status: 0, body: utf8(version) });
       },
@@ -55,6 +56,7 @@ test("the downgrade ends when the last member runs the version, and not before",
     memberId: 1n,
     version: "3.7.1",
     intervalMs: 5000,
+    timeoutMs: 7000,
   } as unknown as DowngradeMonitorParts);
   monitor.start();
   clock.advance(5000);

@@ -28,6 +28,7 @@ export interface DowngradeMonitorParts {
   readonly version: string;
   /** Time between two checks; 0 for none. */
   readonly intervalMs: number;
+  readonly timeoutMs: number;
 }
 
 export class DowngradeMonitor {
@@ -51,14 +52,14 @@ export class DowngradeMonitor {
   }
 
   #look(): void {
-    const { node, membership, transport, memberId, version, intervalMs } = this.#parts;
+    const { node, membership, transport, memberId, version, timeoutMs } = this.#parts;
     const target = membership.downgradeTarget();
     if (target === "" || !node.isLeader() || !isOfLevel(version, target)) return;
     const others = membership.members().filter(({ id }) => id !== memberId);
     let left = others.length;
     if (left === 0) this.#end(target);
     for (const { id } of others) {
-      transport.request(id, QUESTION, new Uint8Array(0), intervalMs, (answer) => {
+      transport.request(id, QUESTION, new Uint8Array(0), timeoutMs, (answer) => {
         const isThere = answer?.status === 0 && isOfLevel(utf8Text(answer.body), target);
         if (isThere && --left === 0) this.#end(target);
       });

@@ -9,6 +9,7 @@ import { PeerRequests } from "./peer-requests.ts";
 function world(olderId: bigint | null) {
   const state = {
     olderId,
+    silentId: null as bigint | null,
     questions: 0,
     connectedMs: 1,
     newestCommand: undefined as number | undefined,
@@ -30,7 +31,8 @@ function world(olderId: bigint | null) {
       activeSinceMs: () => state.connectedMs,
       request: (to, name, body, _timeoutMs, done: (answer: PeerAnswer | null) => void) => {
         state.questions++;
-        (to === state.olderId ? older : peerRequests).handle(1n, name, body, done);
+        if (to === state.silentId) done(null);
+        else (to === state.olderId ? older : peerRequests).handle(1n, name, body, done);
       },
     },
     peerRequests,
@@ -63,6 +65,17 @@ test("a new command waits until the last member is upgraded", () => {
   expect(ask(NEWEST_COMMAND)).toBeNull();
   expect(commands.isKnownToAll(NEWEST_COMMAND)).toBe(true);
   expect(state.questions).toBe(3);
+});
+
+test("a connected member that does not respond is reported as a timeout, not as too old", () => {
+  const { state, ask } = world(null);
+  state.silentId = 2n;
+  const { code, message } = ask(NEWEST_COMMAND)!;
+  expect(code).toBe(14);
+  expect(message).toEndWith("the request to 2 timed out");
+  state.olderId = 3n;
+  state.connectedMs = 2;
+  expect(ask(NEWEST_COMMAND)!.message).toEndWith("start, upgrade or remove 3");
 });
 
 test("a member that connects anew is asked again, and one that is away is trusted", () => {

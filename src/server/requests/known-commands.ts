@@ -18,6 +18,7 @@ import type { PeerRequests } from "./peer-requests.ts";
 
 const QUESTION = "newest-command";
 const FAILED_PRECONDITION = 9;
+const UNAVAILABLE = 14;
 
 export interface KnownCommandsParts {
   readonly transport: Pick<PeerTransport, "request" | "activeSinceMs">;
@@ -56,22 +57,32 @@ export class KnownCommands {
   ask(kind: number, done: (problem: EtcdError | null) => void): void {
     const { transport, timeoutMs } = this.#parts;
     const asked = this.#unsure(kind);
+    const silent = new Set<bigint>();
     let left = asked.length;
     if (left === 0) done(null);
     for (const { id } of asked) {
       transport.request(id, QUESTION, new Uint8Array(0), timeoutMs, (answer) => {
         const newest = answer?.status === 0 ? (answer.body[0] ?? 0) : NEWEST_OLD_COMMAND;
-        if (answer !== null) {
-          this.#answers.set(id, { newest, sinceMs: transport.activeSinceMs(id) });
-        }
-        if (--left === 0) done(this.#problem(kind));
+        const sinceMs = transport.activeSinceMs(id);
+        if (answer !== null) this.#answers.set(id, { newest, sinceMs });
+        else if (!Number.isNaN(sinceMs)) silent.add(id);
+        if (--left === 0) done(this.#problem(kind, silent));
       });
     }
   }
 
-  #problem(kind: number): EtcdError | null {
-    const ids = this.#unsure(kind).map(({ id }) => hexId(id));
-    if (ids.length === 0) return null;
+  /** `silent` holds the members that are connected but have not responded in time. */
+  #problem(kind: number, silent: ReadonlySet<bigint>): EtcdError | null {
+    const unsure = this.#unsure(kind).map(({ id }) => id);
+    if (unsure.length === 0) return null;
+    const ids = unsure.filter((id) => !silent.has(id)).map(hexId);
+    if (ids.length === 0) {
+      return new EtcdError(
+        UNAVAILABLE,
+        `etcdserver: cannot check whether all members support ${COMMAND_NAMES[kind]}; ` +
+          `the request to ${unsure.map(hexId).join(", ")} timed out`,
+      );
+    }
     return new EtcdError(
       FAILED_PRECONDITION,
       `etcdserver: ${COMMAND_NAMES[kind]} requires all members to run a version ` +

@@ -12,12 +12,14 @@ export interface RemoteCluster {
   readonly clusterId: bigint;
   readonly members: readonly Member[];
   /**
-   * Cluster version reported by each of the other members, null for none. Absent if all are known
-   * to have this version.
+   * Cluster version reported by each of the other members, or the error of the request. Absent if
+   * all are known to have this version.
    */
-  readonly versions?: ReadonlyMap<bigint, string | null>;
+  readonly versions?: ReadonlyMap<bigint, string | { readonly error: string }>;
   /** The URLs with addresses instead of host names, for those where both differ. */
   readonly addresses?: ReadonlyMap<string, string>;
+  /** The error of a failed lookup of one of those host names. */
+  readonly resolveError?: string | undefined;
   /**
    * One of the members, if those that answered run the real etcd; absent if any of them runs cairn.
    */
@@ -111,7 +113,10 @@ export function idInExistingCluster(
     if (owner === null) {
       const urls = member.peerUrls.join(" ");
       const found = `no match found for existing member (${hexId(member.id)}, [${urls}])`;
-      refuseMatch(remote, `PeerURLs: ${found}, last resolver error (${problem})`);
+      refuseMatch(
+        remote,
+        `PeerURLs: ${found}, last resolver error (${remote.resolveError ?? problem})`,
+      );
     }
     if (owner === name) self = member.id;
   }
@@ -168,7 +173,7 @@ export function versionProblem(clusterVersion: string, ownVersion: string): Star
   );
 }
 
-/** Throws if the cluster's version is newer than this member's. */
+/** Throws if the cluster's version is newer than this member's, or if no member has reported it. */
 export function checkVersions(
   self: bigint,
   remote: RemoteCluster,
@@ -178,10 +183,12 @@ export function checkVersions(
   if (remote.versions === undefined) return;
   const own = parseVersion(ownVersion)!;
   let isAnyCompatible = false;
+  const errors: string[] = [];
   for (const [member, version] of remote.versions) {
     if (member === self) continue;
-    if (version === null) {
-      warn("failed to get version", { "remote-member-id": hexId(member) });
+    if (typeof version !== "string") {
+      warn("failed to get version", { "remote-member-id": hexId(member), error: version.error });
+      errors.push(version.error);
       continue;
     }
     const theirs = parseVersion(version);
@@ -205,7 +212,12 @@ export function checkVersions(
     }
     isAnyCompatible = true;
   }
-  if (!isAnyCompatible) throw new StartProblem("incompatible with current running cluster");
+  if (isAnyCompatible) return;
+  throw new StartProblem(
+    errors.length === 0
+      ? "incompatible with current running cluster"
+      : `cannot fetch the cluster version from peer urls: ${errors.join("; ")}`,
+  );
 }
 
 type Version = readonly [number, number];

@@ -189,7 +189,6 @@ test.each([
   ["4.0.0", "cluster version of remote member is not compatible; too high"],
   ["2.9.0", "cluster version of remote member is not compatible; too low"],
   ["not_decided", "failed to parse cluster version of remote member"],
-  [null, "failed to get version"],
 ])("firstStart does not join a cluster of version %p", (version, warning) => {
   const remoteCluster = { ...RUNNING, versions: new Map([[IDS.a, version]]) };
   expect(refusal({ initialClusterState: "existing", remoteCluster })).toEqual({
@@ -209,6 +208,25 @@ test.each([
   expect(message).toContain("has run before, but its write-ahead log is missing");
   expect(message).toContain("etcdctl member remove 2eff33e5f5eed9a0");
   expect(message).toContain(`--peer-urls=${URLS.c}`);
+});
+
+test("firstStart reports a version request that timed out with its cause", () => {
+  const error = `GET ${URLS.a}/version: i/o timeout`;
+  const remoteCluster = { ...RUNNING, versions: new Map([[IDS.a, { error }]]) };
+  expect(refusal({ initialClusterState: "existing", remoteCluster })).toEqual({
+    message: `cannot fetch the cluster version from peer urls: ${error}`,
+    warnings: ["failed to get version"],
+  });
+});
+
+test("firstStart reports a failed lookup instead of a mismatch of URLs", () => {
+  const resolveError = 'failed to resolve "http://b:47110" (lookup b: i/o timeout)';
+  const { message } = refusal({
+    initialClusterState: "existing",
+    initialCluster: THREE.replace(URLS.b, "http://b:47110"),
+    remoteCluster: { ...RUNNING, resolveError },
+  });
+  expect(message).toEndWith(`last resolver error (${resolveError})`);
 });
 
 test("firstStart does not join where no version is known", () => {

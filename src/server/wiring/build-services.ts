@@ -236,7 +236,7 @@ export function buildServices(
     transport,
     clock,
     logger,
-    timeoutMs: 5000 + electionTimeoutMs,
+    timeoutMs,
     wake,
   };
   const manager =

@@ -19,7 +19,7 @@ import { VersionLog } from "../membership/cluster-version.ts";
 import { memoryLogShare } from "../memory/memory-shares.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import type { CoreParts } from "./build-core.ts";
-import type { MemberOptions } from "./member-options.ts";
+import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import { checkpointPath } from "./member-state.ts";
 import type { PartList } from "./part-list.ts";
 
@@ -120,6 +120,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   parts.add(leaseExpiry);
   parts.add({ onApplied: () => leaseExpiry.wake() });
   const hashes = new MemberHashes({
+    requestTimeoutMs: requestTimeoutMs(options),
     store,
     committer,
     background,
@@ -154,6 +155,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   parts.add(new VersionLog(membership, logger));
   parts.add(
     new DowngradeMonitor({
+      timeoutMs: requestTimeoutMs(options),
       node,
       membership,
       proposer,

@@ -146,7 +146,7 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
  * Returns the longest time that a request may wait for the log: etcd's 5 seconds and two election
  * timeouts.
  */
-export function requestTimeoutMs(options: MemberOptions): number {
+export function requestTimeoutMs(options: Pick<MemberOptions, "electionTimeoutMs">): number {
   return 5000 + 2 * options.electionTimeoutMs;
 }
 

@@ -34,6 +34,8 @@ export class HashMember {
   readonly hashes: MemberHashes;
   readonly checker: CorruptionChecker;
   isReachable = true;
+  /** Whether connections to an unreachable member hang instead of being refused. */
+  isSlow = false;
   /** Called before a linearizable read is answered. */
   beforeRead: () => void = () => {};
 
@@ -57,6 +59,7 @@ export class HashMember {
     this.node.become(2, ids[0]!);
     this.background = new Background(clock);
     this.hashes = new MemberHashes({
+      requestTimeoutMs: 7000,
       store: this.store,
       committer: new DatabaseCommitter(this.database, clock, new MemberInstruments(), COMMITS),
       membership,
@@ -152,6 +155,7 @@ export class HashCluster {
         }
       });
     };
-    return { request } as unknown as PeerTransport;
+    const isDialing = (to: bigint) => this.member(Number(to)).isSlow;
+    return { request, isDialing } as unknown as PeerTransport;
   }
 }
