@@ -3,6 +3,7 @@
  * interfaces. A service answers a call exactly once, now or later, by a method of the call, so
  * there is no promise for each call.
  */
+import type { Steps } from "../base/budget.ts";
 import type { EtcdError } from "./errors.ts";
 import type { CallSpan } from "./tracing.ts";
 
@@ -65,9 +66,19 @@ export interface StreamCall<Response> {
    * Queues a part of an encoded message without copying it. `restBytes` is the size of the parts
    * that follow, and nothing else may be sent until it is 0. Parts end between top-level fields, and
    * all parts after the first continue the repeated field with which the first one ends. Absent if
-   * the transport only carries whole messages.
+   * the transport only carries whole messages. If the call has `measurePart`, `measuredBytes` must
+   * be the sum of its results for all parts of the message.
    */
-  readonly sendPart?: ((pieces: readonly Uint8Array[], restBytes: number) => boolean) | undefined;
+  readonly sendPart?:
+    | ((pieces: readonly Uint8Array[], restBytes: number, measuredBytes?: number) => boolean)
+    | undefined;
+  /**
+   * Returns the size of a part on the wire. Only present if the transport transcodes messages, and
+   * needs their size before the first part is sent.
+   */
+  readonly measurePart?:
+    | ((pieces: readonly Uint8Array[], isFirst: boolean) => Steps<number>)
+    | undefined;
   end(): void;
   fail(error: EtcdError): void;
   /** Calls the listener whenever a full queue has room again. */

@@ -4,6 +4,8 @@ export {
   encodeJsonError,
   encodeJsonErrorLine,
   encodeJsonLine,
+  measureJson,
+  measureJsonLine,
   type Section,
 } from "./json-encode.ts";
 export { JsonTextError } from "./json-text.ts";

@@ -7,6 +7,7 @@
  * No objects are created for the messages, and the text is produced in short parts, so a response
  * of any size costs little memory beyond its encoded form.
  */
+import { budget, type Steps } from "../../base/budget.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import { ENUM_VALUES } from "../generated/tables.ts";
 import {
@@ -47,6 +48,8 @@ const WHOLE: Section = { isFirst: true, isLast: true };
 const PART_LENGTH = 2048;
 /** Bytes that are converted to base64 at once. A multiple of three needs no padding. */
 const BASE64_BYTES = 3 * 8192;
+/** Budget units for measuring one character that is not base64. */
+const MEASURED_CHARACTER_UNITS = 1 / 64;
 
 const RESPONSE_STYLE: JsonStyle = { comma: ", ", quote: plainText, before: "", after: "" };
 const LINE_STYLE: JsonStyle = {
@@ -70,11 +73,42 @@ export function encodeJsonLine(
   return transcode(type, reader, LINE_STYLE, section);
 }
 
+/** Returns the size in bytes of the text that `encodeJson` produces. */
+export function measureJson(type: string, reader: PieceReader): Steps<number> {
+  return measure(type, reader, RESPONSE_STYLE, WHOLE);
+}
+
+/** Returns the size in bytes of the text that `encodeJsonLine` produces. */
+export function measureJsonLine(
+  type: string,
+  reader: PieceReader,
+  section: Section,
+): Steps<number> {
+  return measure(type, reader, LINE_STYLE, section);
+}
+
+function* measure(
+  type: string,
+  reader: PieceReader,
+  style: JsonStyle,
+  section: Section,
+): Steps<number> {
+  const size = { bytes: 0 };
+  for (const text of transcode(type, reader, style, section, size)) {
+    size.bytes += Buffer.byteLength(text);
+    budget.spend(text.length * MEASURED_CHARACTER_UNITS);
+    if (budget.isSpent()) yield;
+  }
+  return size.bytes;
+}
+
+/** If `omitted` is given, base64 is left out of the text, and its size is added there instead. */
 function* transcode(
   type: string,
   reader: PieceReader,
   style: JsonStyle,
   { isFirst, isLast }: Section,
+  omitted: { bytes: number } | null = null,
 ): Generator<string, void> {
   const outer: OpenMessage[] = [];
   const shape = shapeOf(type);
@@ -122,6 +156,10 @@ function* transcode(
         continue;
       }
       out += '"';
+      if (omitted !== null) {
+        omitted.bytes += 4 * Math.ceil(length / 3);
+        reader.discard(length);
+      }
       while (end - reader.position > BASE64_BYTES) {
         yield out + reader.take(BASE64_BYTES).toBase64();
         out = "";

@@ -79,7 +79,11 @@ export class PieceReader {
       "unsupported wire type: the API uses only varint and length-delimited fields",
     );
     const length = this.varint();
-    if (wireType === 0) return;
+    if (wireType === 2) this.discard(length);
+  }
+
+  /** Skips the next bytes. */
+  discard(length: number): void {
     for (let left = length; left > 0; ) left -= this.#part(left).length;
   }
 

@@ -11,6 +11,20 @@ export interface ConnectionInfo {
   readonly httpVersion: "1.1" | "2";
   /** Counts the bytes of this connection's unfinished requests. */
   readonly requests: ByteAccount;
+  /**
+   * Functions that end responses which would never end by themselves. The listener calls them
+   * repeatedly while it shuts down, until their handlers remove them.
+   */
+  readonly shutdownHooks?: Set<() => void>;
+}
+
+/** Lets a handler choose the chunks of an HTTP/1.1 body. */
+export interface ChunkSizes {
+  /**
+   * Sets the size of the next chunk, before its first byte is added to the body. A handler announces
+   * either all of its chunks or none.
+   */
+  announce(bytes: number): void;
 }
 
 /** Facts about a request that `Request` lacks. */
@@ -19,6 +33,8 @@ export interface RequestInfo extends ConnectionInfo {
   readonly target: string;
   /** Counts the bytes of this connection's unread responses. */
   readonly answers: ByteAccount;
+  /** Absent if the protocol has no chunks. */
+  readonly chunks?: ChunkSizes | undefined;
 }
 
 export type FetchHandler = (request: Request, info: RequestInfo) => Response | Promise<Response>;

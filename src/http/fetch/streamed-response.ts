@@ -61,15 +61,21 @@ export function* nextPart(texts: Iterator<string, void>): Steps<TextPart> {
   return { text, isLast: false };
 }
 
-/** Responds with a text. It has a length if it fits into one part, and is streamed otherwise. */
+/**
+ * Responds with a text. It has a length if it fits into one part and has at most `sizedLengthMax`
+ * characters, and is streamed otherwise.
+ */
 export async function textResponse(
   texts: Texts,
   headers: Record<string, string>,
   run: StepRunner,
+  sizedLengthMax: number = Number.POSITIVE_INFINITY,
 ): Promise<Response> {
   const iterator = texts[Symbol.iterator]();
   const first = await run(nextPart(iterator));
-  if (first.isLast) return sizedResponse(first.text, 200, headers);
+  if (first.isLast && first.text.length <= sizedLengthMax) {
+    return sizedResponse(first.text, 200, headers);
+  }
   async function* parts(): AsyncGenerator<string, void> {
     try {
       yield first.text;

@@ -35,7 +35,7 @@ import { HeldBytes } from "./held-bytes.ts";
 import { errorResponse, gatewayError } from "./http-status.ts";
 import { jsonBytesMax, readBody } from "./request-body.ts";
 import { JsonRequestStream } from "./request-stream.ts";
-import { JsonStreamCall, type StreamLimits } from "./stream-call.ts";
+import { JsonStreamCall, type StreamCallParts, type StreamLimits } from "./stream-call.ts";
 import { canceledResponse, JsonUnaryCall } from "./unary-call.ts";
 
 export interface GatewayOptions {
@@ -86,6 +86,9 @@ interface DecodedRequest {
   readonly byteCount: number;
 }
 
+/** Describes how the response to one request is sent. */
+type Output = Pick<StreamCallParts, "memory" | "chunks" | "shutdownHooks" | "heartbeatMs">;
+
 class GatewayMethod {
   readonly #row: MethodRow;
   readonly #handler: MethodHandler;
@@ -106,19 +109,17 @@ class GatewayMethod {
     const heartbeatMs = this.#row.serverStream ? heartbeatMsOf(info) : 0;
     if (heartbeatMs instanceof EtcdError) return errorResponse(heartbeatMs);
     const held = new HeldBytes(info.requests);
-    const memory = new ResponseMemory(info.answers, request.signal);
-    if (this.#row.clientStream)
-      return this.#startStream(request, context, held, memory, heartbeatMs);
+    const output: Output = {
+      memory: new ResponseMemory(info.answers, request.signal),
+      chunks: info.chunks,
+      shutdownHooks: this.#row.name === "Watch" ? info.shutdownHooks : undefined,
+      heartbeatMs,
+    };
+    if (this.#row.clientStream) return this.#startStream(request, context, held, output);
     try {
       const decoded = await this.#readMessage(request, context, held);
       if (decoded instanceof EtcdError) return errorResponse(decoded);
-      return this.#call(
-        request,
-        this.#traced(context, request.headers),
-        decoded,
-        memory,
-        heartbeatMs,
-      );
+      return this.#call(request, this.#traced(context, request.headers), decoded, output);
     } catch (error) {
       return canceledResponse(error);
     } finally {
@@ -167,8 +168,7 @@ class GatewayMethod {
     request: Request,
     context: CallContext,
     decoded: DecodedRequest,
-    memory: ResponseMemory,
-    heartbeatMs: number,
+    output: Output,
   ): Response | Promise<Response> {
     const { message } = decoded;
     const handler = this.#handler;
@@ -177,7 +177,7 @@ class GatewayMethod {
       this.#counter.start();
       this.#counter.receive();
       if (this.#row.serverStream) {
-        const call = this.#streamCall(context, memory, heartbeatMs, respond);
+        const call = this.#streamCall(context, output, respond);
         (handler as (request: unknown, call: StreamCall<unknown>) => void)(message, call);
         call.watch(this.#options.clock, request.signal);
         return;
@@ -186,7 +186,8 @@ class GatewayMethod {
       const call = new JsonUnaryCall(context, {
         row: this.#row,
         run: stepRunner(this.#options.background, request.signal),
-        memory,
+        memory: output.memory,
+        chunks: output.chunks,
         counter: this.#counter,
         respond,
         onAnswered: (...outcome) => this.#lookAtTime(startedMs, context, decoded, ...outcome),
@@ -201,8 +202,7 @@ class GatewayMethod {
     request: Request,
     context: CallContext,
     held: HeldBytes,
-    memory: ResponseMemory,
-    heartbeatMs: number,
+    output: Output,
   ): Response | Promise<Response> {
     const handler = this.#handler;
     if (handler instanceof EtcdError) return errorResponse(handler);
@@ -220,7 +220,7 @@ class GatewayMethod {
         refuse: (error) => call.refuse(error),
       });
       const traced = this.#traced(context, request.headers);
-      const call = this.#streamCall(traced, memory, heartbeatMs, respond, () => requests.stop());
+      const call = this.#streamCall(traced, output, respond, () => requests.stop());
       this.#counter.start();
       (handler as (requests: RequestStream<unknown>, call: StreamCall<unknown>) => void)(
         requests,
@@ -233,8 +233,7 @@ class GatewayMethod {
 
   #streamCall(
     context: CallContext,
-    memory: ResponseMemory,
-    heartbeatMs: number,
+    { memory, chunks, shutdownHooks, heartbeatMs }: Output,
     respond: (response: Response) => void,
     onEnded: () => void = () => {},
   ): JsonStreamCall {
@@ -245,6 +244,8 @@ class GatewayMethod {
       heartbeatMs,
       background: this.#options.background,
       memory,
+      chunks,
+      shutdownHooks,
       counter: this.#counter,
       respond,
       onEnded,

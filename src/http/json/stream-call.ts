@@ -8,20 +8,29 @@ import {
   type CallContext,
   EtcdError,
   encodedPieces,
+  errStopped,
   GrpcCode,
   type MethodRow,
   PieceReader,
   type StreamCall,
 } from "../../api/index.ts";
-import { encodeJsonErrorLine, encodeJsonLine, type Section } from "../../api/json/index.ts";
+import {
+  encodeJsonErrorLine,
+  encodeJsonLine,
+  measureJsonLine,
+  type Section,
+} from "../../api/json/index.ts";
 import { assert } from "../../base/assert.ts";
+import type { Steps } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { type Background, type Clock, every, type Timer } from "../../io/index.ts";
+import type { ChunkSizes } from "../fetch/fetch-handler.ts";
 import type { ResponseMemory } from "../fetch/response-memory.ts";
 import { nextPart } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
 import { CallEnd } from "./call-end.ts";
 import { httpStatus, JSON_CONTENT_TYPE } from "./http-status.ts";
+import { asOneChunk, UNMEASURED_BYTES_MAX } from "./message-chunks.ts";
 
 export interface StreamLimits {
   /** Size of the JSON that is rendered ahead of the client. */
@@ -38,6 +47,9 @@ export interface StreamCallParts {
   readonly heartbeatMs: number;
   readonly background: Background;
   readonly memory: ResponseMemory;
+  readonly chunks: ChunkSizes | undefined;
+  /** Absent if the stream should rather be cut off at shutdown, because it would look complete. */
+  readonly shutdownHooks: Set<() => void> | undefined;
   readonly counter: MethodCounter;
   readonly respond: (response: Response) => void;
   /** Called once when the call has ended. */
@@ -46,25 +58,33 @@ export interface StreamCallParts {
 
 interface Result extends Section {
   readonly pieces: readonly Uint8Array[];
+  /** Size of all sections of the line, without the text that closes it; see `measurePart`. */
+  readonly measuredBytes: number;
 }
 
 /** Memory that a waiting result takes besides its bytes. */
 const RESULT_BYTES = 128;
 const HEARTBEAT_LINE = "{}\n";
+const PADDING = " ".repeat(4096);
+const CLOSING: Section = { isFirst: false, isLast: true };
 
 export class JsonStreamCall implements StreamCall<unknown> {
   readonly context: CallContext;
   /** Memory of the results that have not been transcoded completely. */
   queuedBytes = 0;
+  readonly measurePart: StreamCall<unknown>["measurePart"];
   readonly #parts: StreamCallParts;
   readonly #end: CallEnd;
   #results: Result[] = [];
   /** True if the last result was a part of a message, and more of it follows. */
   #isWithinLine = false;
+  /** Number of bytes that the announced chunk of an incomplete line still lacks. */
+  #missingBytes = 0;
   /** Text of the results that are being transcoded, or null. */
   #texts: Generator<string, void> | null = null;
   /** Text after all results, which is set when the call ends. */
-  #lastLine: string | null = null;
+  #ending: Generator<string, void> | null = null;
+  #isShutDown = false;
   /** Null before the response has begun. */
   #controller: ReadableStreamDefaultController<Uint8Array> | null = null;
   #isRendering = false;
@@ -82,9 +102,13 @@ export class JsonStreamCall implements StreamCall<unknown> {
       (error) => this.fail(error),
       () => {
         this.#heartbeats?.cancel();
+        parts.shutdownHooks?.delete(this.#shutDown);
         parts.onEnded();
       },
     );
+    parts.shutdownHooks?.add(this.#shutDown);
+    this.measurePart =
+      parts.chunks && ((pieces, isFirst) => this.#measure(pieces, { isFirst, isLast: false }));
   }
 
   get aborted(): boolean {
@@ -99,7 +123,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
     return this.sendPart([bytes], 0);
   }
 
-  sendPart(pieces: readonly Uint8Array[], restBytes: number): boolean {
+  sendPart(pieces: readonly Uint8Array[], restBytes: number, measuredBytes = 0): boolean {
     const { limits, memory, counter } = this.#parts;
     if (this.#end.isReached) {
       assert(this.aborted, "result sent after the end of the call");
@@ -115,7 +139,8 @@ export class JsonStreamCall implements StreamCall<unknown> {
     for (const piece of pieces) bytes += piece.length;
     memory.add(bytes);
     this.queuedBytes += RESULT_BYTES + bytes;
-    this.#results.push({ pieces, isFirst: !this.#isWithinLine, isLast: restBytes === 0 });
+    const isFirst = !this.#isWithinLine;
+    this.#results.push({ pieces, isFirst, isLast: restBytes === 0, measuredBytes });
     this.#isWithinLine = restBytes > 0;
     // The service must not be called back before this call returns.
     this.#isFull = false;
@@ -136,7 +161,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
     if (this.#controller === null) {
       this.#open(httpStatus(error.code), { "Content-Type": JSON_CONTENT_TYPE });
     }
-    this.#finish(encodeJsonErrorLine(error.code, error.message));
+    this.#finish(this.#isShutDown ? "" : encodeJsonErrorLine(error.code, error.message));
   }
 
   onDrain(listener: () => void): void {
@@ -157,9 +182,32 @@ export class JsonStreamCall implements StreamCall<unknown> {
     this.#end.watch(clock, this.context.deadlineMs, signal);
   }
 
+  /**
+   * Ends the response between two lines. etcd sends an error line first, but that makes
+   * lua-resty-etcd abort, and clients resume a watch after any end.
+   */
+  readonly #shutDown = (): void => {
+    if (this.#isWithinLine) return;
+    this.#isShutDown = this.#controller !== null;
+    this.#end.abort(errStopped);
+  };
+
   #finish(lastLine: string): void {
-    this.#lastLine = this.#isWithinLine ? `\n${lastLine}` : lastLine;
+    this.#ending = this.#endingTexts(lastLine);
     this.#render();
+  }
+
+  /** Yields the end of an incomplete line, which must fill its announced chunk, and the last line. */
+  *#endingTexts(lastLine: string): Generator<string, void> {
+    if (this.#isWithinLine) {
+      for (let left = this.#missingBytes - 1; left > 0; left -= PADDING.length) {
+        yield PADDING.slice(0, left);
+      }
+      yield "\n";
+    }
+    if (lastLine === "") return;
+    this.#parts.chunks?.announce(Buffer.byteLength(lastLine));
+    yield lastLine;
   }
 
   #openForResults(): void {
@@ -180,7 +228,9 @@ export class JsonStreamCall implements StreamCall<unknown> {
   #beat(): void {
     const controller = this.#controller!;
     if (this.#texts !== null || this.#results.length > 0 || this.#isWithinLine) return;
-    if (controller.desiredSize! > 0) controller.enqueue(utf8(HEARTBEAT_LINE));
+    if (controller.desiredSize! <= 0) return;
+    this.#parts.chunks?.announce(HEARTBEAT_LINE.length);
+    controller.enqueue(utf8(HEARTBEAT_LINE));
   }
 
   #open(status: number, headers: Record<string, string>): void {
@@ -208,21 +258,19 @@ export class JsonStreamCall implements StreamCall<unknown> {
   #render(): void {
     const controller = this.#controller!;
     if (this.#isRendering || this.#isClosed) return;
-    if (this.#texts === null && this.#results.length === 0) {
-      if (this.#lastLine === null) return;
-      // This comes first, because `enqueue` may call this method again.
-      this.#isClosed = true;
-      if (this.#lastLine !== "") controller.enqueue(utf8(this.#lastLine));
-      controller.close();
-      return;
-    }
     if (controller.desiredSize! <= 0) return;
+    this.#texts ??= this.#results.length > 0 ? this.#lines() : this.#ending;
+    const texts = this.#texts;
+    if (texts === null) return;
     this.#isRendering = true;
-    this.#texts ??= this.#lines();
-    this.#parts.background.run(nextPart(this.#texts), ({ text, isLast }) => {
+    this.#parts.background.run(nextPart(texts), ({ text, isLast }) => {
       if (isLast) this.#texts = null;
       if (this.#isClosed) return;
       if (text !== "") controller.enqueue(utf8(text));
+      if (isLast && texts === this.#ending) {
+        this.#isClosed = true;
+        controller.close();
+      }
       this.#isRendering = false;
       this.#render();
       this.#tellDrain();
@@ -231,15 +279,42 @@ export class JsonStreamCall implements StreamCall<unknown> {
 
   /** Yields the text of the results that wait now. */
   *#lines(): Generator<string, void> {
-    const { row, memory } = this.#parts;
+    const { row, memory, chunks } = this.#parts;
     const results = this.#results.reverse();
     this.#results = [];
     while (results.length > 0) {
       const result = results.pop()!;
       const reader = new PieceReader(result.pieces);
-      yield* memory.releasing(reader, encodeJsonLine(row.responseType, reader, result));
+      const texts = memory.releasing(reader, encodeJsonLine(row.responseType, reader, result));
+      if (chunks === undefined) yield* texts;
+      else if (result.isFirst && result.isLast) {
+        const isSmall = reader.byteCount <= UNMEASURED_BYTES_MAX;
+        yield* asOneChunk(chunks, texts, isSmall ? null : this.#measure(result.pieces, result));
+      } else yield* this.#sectionOfChunk(chunks, result, texts);
       this.queuedBytes -= RESULT_BYTES + reader.byteCount;
     }
+  }
+
+  /** Yields one section of a line. The first section announces the chunk for all of them. */
+  *#sectionOfChunk(
+    chunks: ChunkSizes,
+    { isFirst, measuredBytes }: Result,
+    texts: Iterable<string, void>,
+  ): Generator<string, void> {
+    if (isFirst) {
+      assert(measuredBytes > 0, "a message in parts must be measured first");
+      const closing = encodeJsonLine(this.#parts.row.responseType, new PieceReader([]), CLOSING);
+      this.#missingBytes = measuredBytes + [...closing].join("").length;
+      chunks.announce(this.#missingBytes);
+    }
+    for (const text of texts) {
+      this.#missingBytes -= Buffer.byteLength(text);
+      yield text;
+    }
+  }
+
+  #measure(pieces: readonly Uint8Array[], section: Section): Steps<number> {
+    return measureJsonLine(this.#parts.row.responseType, new PieceReader(pieces), section);
   }
 
   #tellDrain(): void {

@@ -11,23 +11,32 @@ import {
   PieceReader,
   type UnaryCall,
 } from "../../api/index.ts";
-import { encodeJson } from "../../api/json/index.ts";
+import { encodeJson, measureJson } from "../../api/json/index.ts";
 import type { Clock } from "../../io/index.ts";
+import type { ChunkSizes } from "../fetch/fetch-handler.ts";
 import type { ResponseMemory } from "../fetch/response-memory.ts";
 import { type StepRunner, textResponse } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
 import { CallEnd } from "./call-end.ts";
 import { errorResponse, JSON_CONTENT_TYPE } from "./http-status.ts";
+import { asOneChunk, UNMEASURED_BYTES_MAX } from "./message-chunks.ts";
 
 const RESULT_HEADERS = {
   "Content-Type": JSON_CONTENT_TYPE,
   "Grpc-Metadata-Content-Type": "application/grpc",
 };
 
+/**
+ * Longest response that has a Content-Length if it could be a chunk, as in etcd. Net::Etcd reads a
+ * chunk as a whole, but parses a body of known length after its first read from the socket.
+ */
+const SIZED_LENGTH_MAX = 2048;
+
 export interface UnaryCallParts {
   readonly row: MethodRow;
   readonly run: StepRunner;
   readonly memory: ResponseMemory;
+  readonly chunks: ChunkSizes | undefined;
   readonly counter: MethodCounter;
   readonly respond: (response: Response | Promise<Response>) => void;
   /** Called with the response and its size, or the text of the error, when the service is done. */
@@ -50,8 +59,9 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
   }
 
   succeed(response: unknown): void {
-    const { row, run, memory, counter, respond, onAnswered } = this.#parts;
-    const reader = new PieceReader(encodedPieces(row.encodeResponse, response));
+    const { row, run, memory, chunks, counter, respond, onAnswered } = this.#parts;
+    const pieces = encodedPieces(row.encodeResponse, response);
+    const reader = new PieceReader(pieces);
     if (!this.#end.isReached && !memory.hold(reader.byteCount)) {
       // A write has taken effect, so its error must not deny that.
       this.fail(row.isRead ? errMemoryLimit : errTimeout);
@@ -61,7 +71,14 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
     if (!this.#end.reach(GrpcCode.OK)) return;
     counter.send();
     const texts = memory.releasing(reader, encodeJson(row.responseType, reader));
-    respond(textResponse(texts, RESULT_HEADERS, run).catch(canceledResponse));
+    if (chunks === undefined) {
+      respond(textResponse(texts, RESULT_HEADERS, run).catch(canceledResponse));
+      return;
+    }
+    const isSmall = reader.byteCount <= UNMEASURED_BYTES_MAX;
+    const size = isSmall ? null : measureJson(row.responseType, new PieceReader(pieces));
+    const chunk = asOneChunk(chunks, texts, size);
+    respond(textResponse(chunk, RESULT_HEADERS, run, SIZED_LENGTH_MAX).catch(canceledResponse));
   }
 
   fail(error: EtcdError): void {

@@ -6,6 +6,7 @@ import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { announcedBytes, isConnectionField } from "../fetch/fetch-handler.ts";
 import type { ByteAccount } from "../http2/index.ts";
+import type { ChunkFramer } from "./chunk-framer.ts";
 
 /** Longest piece that is joined with others, because joining copies it. */
 const JOINED_BYTES_MAX = 256 * 1024;
@@ -15,6 +16,7 @@ export async function sendAnswer(
   response: Response,
   headOnly: boolean,
   answers: ByteAccount,
+  chunks?: ChunkFramer,
 ): Promise<void> {
   const fields: string[] = [];
   response.headers.forEach((value, name) => {
@@ -25,11 +27,19 @@ export async function sendAnswer(
     outgoing.end();
     return;
   }
+  const writePiece = (piece: Uint8Array): boolean => {
+    if (!chunks?.isUsed || !outgoing.chunkedEncoding) return outgoing.write(piece);
+    // node:http must not frame these bytes again, but it still writes the final chunk.
+    outgoing.chunkedEncoding = false;
+    const accepted = outgoing.write(chunks.frame(piece));
+    outgoing.chunkedEncoding = true;
+    return accepted;
+  };
   const write = (piece: Uint8Array): boolean => {
     const { socket } = outgoing;
-    if (socket === null || piece.length > JOINED_BYTES_MAX) return outgoing.write(piece);
+    if (socket === null || piece.length > JOINED_BYTES_MAX) return writePiece(piece);
     socket.cork();
-    const accepted = outgoing.write(piece);
+    const accepted = writePiece(piece);
     socket.uncork();
     return accepted;
   };

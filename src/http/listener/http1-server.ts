@@ -22,6 +22,7 @@ import {
 import { sizedResponse } from "../fetch/sized-response.ts";
 import type { ByteAccount, KeepaliveOptions, OutputPool } from "../http2/index.ts";
 import { errorResponse } from "../json/index.ts";
+import { ChunkFramer } from "./chunk-framer.ts";
 import type { EndedConnections } from "./ended-connections.ts";
 import { sendAnswer } from "./http1-answer.ts";
 import { requestOf, targetOf } from "./http1-request.ts";
@@ -195,11 +196,13 @@ export class Http1Server {
       const info = this.#infos.get(incoming.socket)!;
       const answers = this.#accountOf(incoming.socket);
       const request = requestOf(incoming, info, signal, this.#services.background);
+      const chunks = incoming.httpVersion === "1.1" ? new ChunkFramer() : undefined;
       let response: Response;
       if (typeof request === "string") {
         response = sizedResponse(request, 400, TEXT);
       } else if (answers.allows(0)) {
-        response = await this.#fetch(request, { ...info, target: targetOf(incoming), answers });
+        const target = targetOf(incoming);
+        response = await this.#fetch(request, { ...info, target, answers, chunks });
       } else {
         response = errorResponse(errMemoryLimit);
       }
@@ -209,7 +212,7 @@ export class Http1Server {
         // The request may have taken effect, so the answer is a timeout.
         response = errorResponse(errTimeout);
       }
-      await sendAnswer(outgoing, response, incoming.method === "HEAD", answers);
+      await sendAnswer(outgoing, response, incoming.method === "HEAD", answers, chunks);
       // The unread rest of the request is discarded, because the connection would hang.
       if (incoming.readableEnded) return;
       const body = typeof request === "string" ? null : request.body;

@@ -106,6 +106,7 @@ export class Listener implements SessionServices {
   readonly #address: ListenAddress;
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Map<Socket, Http2Session>();
+  readonly #shutdownHooks = new Set<() => void>();
   /** Null until the first HTTP/1.1 connection, so that a start need not load node:http. */
   #http1: Http1Server | null = null;
   #server: Server | TlsServer | null = null;
@@ -216,6 +217,7 @@ export class Listener implements SessionServices {
     for (const session of this.#sessions.values()) session.drain();
     const endMs = this.clock.monotonicMs() + graceMs;
     while (this.#isBusy() && this.clock.monotonicMs() < endMs) {
+      for (const hook of this.#shutdownHooks) hook();
       await pause(this.clock, POLL_INTERVAL_MS);
     }
     for (const socket of [...this.#sockets]) socket.destroy();
@@ -358,6 +360,7 @@ export class Listener implements SessionServices {
       isTls: false,
       httpVersion: "1.1",
       requests: this.pool.requests.open(),
+      shutdownHooks: this.#shutdownHooks,
     });
   }
 
@@ -388,6 +391,7 @@ export class Listener implements SessionServices {
       isTls: true,
       httpVersion: "1.1",
       requests: this.pool.requests.open(),
+      shutdownHooks: this.#shutdownHooks,
     };
     this.#whenStarted(socket, () => {
       if (socket.alpnProtocol === "h2") this.#startHttp2(socket, info, null);

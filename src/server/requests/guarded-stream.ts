@@ -63,8 +63,12 @@ export class GuardedStream implements StreamCall<unknown> {
     return this.#call.sendPart === undefined ? undefined : this.#sendPart;
   }
 
-  #sendPart(pieces: readonly Uint8Array[], restBytes: number): boolean {
-    return this.#mayGoOn() && this.#call.sendPart!(pieces, restBytes);
+  #sendPart(pieces: readonly Uint8Array[], restBytes: number, measuredBytes?: number): boolean {
+    return this.#mayGoOn() && this.#call.sendPart!(pieces, restBytes, measuredBytes);
+  }
+
+  get measurePart(): StreamCall<unknown>["measurePart"] {
+    return this.#call.measurePart;
   }
 
   end(): void {

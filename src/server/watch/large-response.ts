@@ -6,7 +6,7 @@
  * them, and then to send them as fast as the client reads. Only if the transport cannot send a
  * message in parts is it built in memory, provided that the memory guard allows it.
  */
-import type { EtcdError } from "../../api/index.ts";
+import type { EtcdError, StreamCall } from "../../api/index.ts";
 import type { Steps } from "../../base/budget.ts";
 import type { EventPart, RevisionReader, Watcher } from "../../mvcc/watch/index.ts";
 import { FragmentPacker } from "./fragment-packer.ts";
@@ -23,8 +23,9 @@ const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 export interface ResponseOutput {
   /** Whether a message may be sent in several parts. */
   readonly takesParts: boolean;
-  /** Sends a message, or a part of one if `restBytes` more follow. */
-  sendEvents(pieces: readonly Uint8Array[], restBytes: number): void;
+  readonly measurePart?: StreamCall<unknown>["measurePart"];
+  /** Sends a message, or a part of one if `restBytes` more follow; see `StreamCall.sendPart`. */
+  sendEvents(pieces: readonly Uint8Array[], restBytes: number, measuredBytes?: number): void;
   /** Returns an error if there is no memory for this many more bytes of a response. */
   refuseMemory(bytes: number): EtcdError | null;
 }
@@ -89,12 +90,19 @@ export class LargeResponse {
 
   *#sendWhole(): Steps<LargeOutcome> {
     const kept = [this.#head];
+    const { measurePart } = this.#output;
     let byteCount = 0;
+    let measuredBytes = 0;
     for (;;) {
       const part = yield* this.#reader.next();
       if (part === "compacted") return part;
       if (part === "end") break;
       this.eventCount += part.eventCount;
+      if (measurePart !== undefined) {
+        const isFirst = byteCount === 0;
+        const pieces = isFirst ? [this.#head, ...part.pieces] : part.pieces;
+        measuredBytes += yield* measurePart(pieces, isFirst);
+      }
       byteCount += part.byteCount;
       if (byteCount <= KEPT_BYTES_MAX) kept.push(...part.pieces);
       else kept.length = 0;
@@ -105,17 +113,18 @@ export class LargeResponse {
       return "sent";
     }
     this.#reader.rewind();
-    return yield* this.#output.takesParts ? this.#stream(byteCount) : this.#build(byteCount);
+    if (!this.#output.takesParts) return yield* this.#build(byteCount);
+    return yield* this.#stream(byteCount, measuredBytes);
   }
 
-  *#stream(byteCount: number): Steps<LargeOutcome> {
+  *#stream(byteCount: number, measuredBytes: number): Steps<LargeOutcome> {
     for (let restBytes = byteCount; ; yield) {
       const part = yield* this.#readAgain(restBytes);
       if (part === null) return "compacted";
       restBytes -= part.byteCount;
       const pieces = this.hasBegun ? part.pieces : [this.#head, ...part.pieces];
       this.hasBegun = true;
-      this.#output.sendEvents(pieces, restBytes);
+      this.#output.sendEvents(pieces, restBytes, measuredBytes);
       if (restBytes === 0) return "sent";
     }
   }

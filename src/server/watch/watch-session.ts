@@ -290,9 +290,13 @@ export class WatchSession implements WatchSink, ResponseOutput {
     return this.#call.sendPart !== undefined;
   }
 
-  sendEvents(pieces: readonly Uint8Array[], restBytes: number): void {
+  get measurePart(): ResponseOutput["measurePart"] {
+    return this.#call.measurePart;
+  }
+
+  sendEvents(pieces: readonly Uint8Array[], restBytes: number, measuredBytes?: number): void {
     this.#eventBytes += byteCountOf(pieces);
-    this.#write(pieces, restBytes);
+    this.#write(pieces, restBytes, measuredBytes);
   }
 
   refuseMemory(bytes: number): EtcdError | null {
@@ -503,11 +507,11 @@ export class WatchSession implements WatchSink, ResponseOutput {
   }
 
   /** Sends a message, or a part of one if `restBytes` more follow. */
-  #write(pieces: readonly Uint8Array[], restBytes: number): void {
+  #write(pieces: readonly Uint8Array[], restBytes: number, measuredBytes?: number): void {
     const call = this.#call;
     budget.spend(pieces.length * PIECE_UNITS);
     budget.spendItem(byteCountOf(pieces));
-    if (call.sendPart !== undefined) this.#sent(call.sendPart(pieces, restBytes));
+    if (call.sendPart !== undefined) this.#sent(call.sendPart(pieces, restBytes, measuredBytes));
     else this.#sent(call.sendEncoded(pieces.length === 1 ? pieces[0]! : concatBytes(pieces)));
   }
 
