@@ -15,9 +15,10 @@ import type { Candidate } from "./roles.ts";
 
 export type CampaignKind = "pre-election" | "election" | "transfer";
 
-/** Starts a campaign unless this member must not lead now. */
+/** Starts a campaign, or its next phase, unless this member must not lead now. */
 export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal | null {
   if (core.role.kind === "leader") return "already-leader";
+  if (kind !== "transfer" && core.isBoundByLease()) return "lease-reads";
   if (!core.isPromotable()) return "not-a-voter";
   // A committed change that is not applied yet may have changed the majority (thesis 4.1; in etcd
   // too, a change takes effect when it is applied).
@@ -27,7 +28,7 @@ export function campaignIfAllowed(core: RaftCore, kind: CampaignKind): Refusal |
   return null;
 }
 
-export function campaign(core: RaftCore, kind: CampaignKind): void {
+function campaign(core: RaftCore, kind: CampaignKind): void {
   if (kind === "pre-election") {
     const role = core.becomePreCandidate();
     askForPreVotes(core, role);
@@ -79,7 +80,7 @@ export function countVote(core: RaftCore, role: Candidate, from: bigint, granted
     case "won":
       // In a failover, a voter that has not responded yet may be a better candidate (failover.ts).
       if (core.failoverVoters?.some((voter) => !role.votes.has(voter))) return;
-      if (role.kind === "pre-candidate") campaign(core, "election");
+      if (role.kind === "pre-candidate") campaignIfAllowed(core, "election");
       else beginLeading(core);
       return;
   }

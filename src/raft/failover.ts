@@ -8,7 +8,7 @@
  * one of them stays silent, a quorum is enough at the next tick.
  */
 import { isVoter } from "./conf-change.ts";
-import { askForPreVotes, campaign, campaignIfAllowed, requestPreVote } from "./election.ts";
+import { askForPreVotes, campaignIfAllowed, requestPreVote } from "./election.ts";
 import type { PreVote } from "./message.ts";
 import { majorityOf, voteResult } from "./quorum.ts";
 import type { RaftCore } from "./raft-core.ts";
@@ -35,15 +35,13 @@ export function memberDown(core: RaftCore, member: bigint, connected: readonly b
  * to wait for the old leader's lease to expire or for a membership change to be applied.
  */
 export function campaignInFailover(core: RaftCore): void {
-  if (!core.isBoundToLeader()) campaignIfAllowed(core, "pre-election");
+  campaignIfAllowed(core, "pre-election");
 }
 
 /** Starts the election if a quorum has granted its pre-vote, and otherwise repeats the pre-vote. */
 export function tickFailover(core: RaftCore, role: Candidate): void {
-  if (voteResult(core.configuration.voters, role.votes) === "won") {
-    campaign(core, "election");
-    return;
-  }
+  const isWon = voteResult(core.configuration.voters, role.votes) === "won";
+  if (isWon && campaignIfAllowed(core, "election") === null) return;
   // Old grants are discarded, because their senders may have heard from the leader since.
   role.votes.clear();
   role.votes.set(core.id, true);

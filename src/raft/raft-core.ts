@@ -77,8 +77,9 @@ export class RaftCore {
     this.forwardedReads = new ForwardedReads(1 + options.random(FIRST_READ_IDS));
     this.configuration = canonical(options.configuration);
     this.#noteOwnPlace();
-    // Before a restart, this member may have promised a leader not to elect another one.
-    if (options.readMode === "lease" && this.term > 0) this.leaderHeardTick = this.ticks;
+    // Before a restart, this member may have promised a leader not to elect another one. That
+    // holds in term 0 too, because a heartbeat is acknowledged before its term is durable.
+    if (this.term > 0 || !this.isSoleVoter()) this.leaderHeardTick = this.ticks;
     this.#drawPatience();
   }
 
@@ -238,9 +239,18 @@ export class RaftCore {
    * heard.
    */
   isBoundToLeader(): boolean {
-    const { checkQuorum, readMode, electionTimeoutTicks } = this.options;
+    const { checkQuorum, electionTimeoutTicks } = this.options;
     if (!checkQuorum) return false;
     if (this.leader !== 0n && this.electionElapsedTicks < electionTimeoutTicks) return true;
+    return this.isBoundByLease();
+  }
+
+  /**
+   * Returns whether a leader's lease may depend on this member. If so, the member must not vote for
+   * another member (`#answerVote`) or for itself (`campaignIfAllowed`), except in a transfer.
+   */
+  isBoundByLease(): boolean {
+    const { readMode, electionTimeoutTicks } = this.options;
     if (readMode !== "lease" || this.leaderHeardTick === 0) return false;
     return this.ticks - this.leaderHeardTick < electionTimeoutTicks;
   }
@@ -306,10 +316,11 @@ export class RaftCore {
   #answerVote(message: PreVote | Vote): void {
     const isPreVote = message.kind === "pre-vote";
     const isFree =
-      this.vote === message.from ||
-      (this.vote === 0n && this.leader === 0n) ||
-      (isPreVote && message.term > this.term);
-    const granted = isFree && this.log.isUpToDate(message.lastIndex, message.lastTerm);
+      (this.vote === 0n && this.leader === 0n) || (isPreVote && message.term > this.term);
+    // Any message may have moved this member to the candidate's term, so the lease is checked here.
+    const isBound = (isPreVote || !message.transfer) && this.isBoundByLease();
+    const mayVote = this.vote === message.from || (isFree && !isBound);
+    const granted = mayVote && this.log.isUpToDate(message.lastIndex, message.lastTerm);
     const header = { from: this.id, to: message.from, ...this.commitMark() };
     if (isPreVote) {
       const term = granted ? message.term : this.term;

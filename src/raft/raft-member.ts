@@ -82,7 +82,6 @@ export class RaftMember {
   /** Starts an election now instead of after the timeout. */
   campaign(): Refusal | null {
     const core = this.#core;
-    if (core.options.readMode === "lease" && core.isBoundToLeader()) return "lease-reads";
     return campaignIfAllowed(core, core.options.preVote ? "pre-election" : "election");
   }
 

@@ -350,7 +350,7 @@ describe("by lease", () => {
   test("a lease runs from when a heartbeat left, not from when its answer came", () => {
     const { cluster, leader } = leased();
     const { term } = leader.status;
-    const sentAt = 2;
+    const sentAt = 12;
     cluster.isolate(1);
     cluster.tickAll(7);
     leader.raft.step(heartbeatResponse({ from: 2, term, tick: sentAt }));
@@ -389,6 +389,55 @@ describe("by lease", () => {
     expect(one.status).toMatchObject({ term: 2, leader: 0n });
     one.raft.step(vote({ from: 3, term: 3 }));
     expect(ofKind(one.settle(), "vote-response")).toEqual([]);
+  });
+
+  test("a member that has entered the candidate's term does not vote during the lease", () => {
+    const { cluster, leader } = leased();
+    const [candidate, voter] = [cluster.at(2), cluster.at(3)];
+    // The leader pauses, and both followers start a pre-vote. The voter's messages are delayed.
+    candidate.tick(13);
+    const [request] = candidate.settle().filter(({ to }) => to === 3n);
+    voter.tick(16);
+    voter.raft.step(request!);
+    const delayed = voter.settle().filter(({ to }) => to === 2n);
+    expect(delayed.map(({ kind }) => kind)).toEqual(["pre-vote", "pre-vote-response"]);
+    // The leader continues, and the voter renews its lease.
+    leader.raft.missTicks(15);
+    leader.tick();
+    cluster.isolate(2);
+    cluster.settle();
+    expect(leader.raft.readableIndex()).toBe(1);
+    // The candidate's rejection of the pre-vote overtakes its vote request, which waits for the disk.
+    for (const message of delayed.toReversed()) candidate.raft.step(message);
+    cluster.isolate(1);
+    cluster.settle();
+    const received = cluster.trace.filter(({ to, term }) => to === 3n && term === 2);
+    expect(received.slice(0, 2).map(({ kind }) => kind)).toEqual(["pre-vote-response", "vote"]);
+    expect(voter.status).toMatchObject({ term: 2, vote: 0n });
+    expect(cluster.leaders()).toEqual([1n]);
+    cluster.tickAll(20);
+    expect(cluster.leaders()).toEqual([2n]);
+  });
+
+  test("a member keeps a promise that it made before its first term was durable", () => {
+    const one = new TestMember({ id: 1, readMode: "lease" });
+    const { hardState } = one;
+    one.isDiskSlow = true;
+    one.raft.step(heartbeat({ from: 2, term: 1, tick: 5 }));
+    expect(ofKind(one.settle(), "heartbeat-response")).toMatchObject([{ tick: 5 }]);
+    one.isDiskSlow = false;
+    one.restart({ hardState });
+    one.raft.step(vote({ from: 3, term: 2 }));
+    expect(one.settle()).toEqual([]);
+    expect(one.raft.campaign()).toBe("lease-reads");
+  });
+
+  test("a transfer elects its target although the followers are bound by the lease", () => {
+    const { cluster, leader } = leased();
+    leader.raft.transferLeadership(2n);
+    cluster.passes = ({ kind, to }) => kind !== "vote" || to !== 1n;
+    cluster.settle();
+    expect(cluster.leaders()).toEqual([2n]);
   });
 
   test("needs check-quorum", () => {

@@ -4,6 +4,11 @@
  */
 import type { Incident } from "./incidents.ts";
 
+const RAFT_SIMULATOR = {
+  file: "src/raft/random-cluster.test.ts",
+  name: "random clusters keep every promise",
+};
+
 export const guards: readonly Incident[] = [
   {
     number: 101,
@@ -219,6 +224,50 @@ export const guards: readonly Incident[] = [
         file: "raft/raft-core.ts",
         from: `if (readMode !== "lease" || this.leaderHeardTick === 0) return false;`,
         to: "if (readMode !== undefined) return false;",
+      },
+    ],
+  },
+  {
+    number: 119,
+    name: "a vote in the member's own term ignores the leader's lease",
+    test: {
+      file: "src/raft/read-index.test.ts",
+      name: "a member that has entered the candidate's term does not vote during the lease",
+    },
+    edits: [{ file: "raft/raft-core.ts", from: "(isFree && !isBound)", to: "isFree" }],
+  },
+  {
+    number: 120,
+    name: "a member that restarts in term 0 forgets the lease that it granted",
+    test: {
+      file: "src/raft/read-index.test.ts",
+      name: "a member keeps a promise that it made before its first term was durable",
+    },
+    edits: [
+      {
+        file: "raft/raft-core.ts",
+        from: "this.term > 0 || !this.isSoleVoter()",
+        to: "this.term > 0",
+      },
+    ],
+  },
+  {
+    number: 121,
+    name: "a leader keeps its lease during a transfer",
+    focus: "leaseReads",
+    rule: "stale-lease",
+    edits: [{ file: "raft/replication.ts", from: "leader.isLeaseForfeited = true;", to: "" }],
+  },
+  {
+    number: 122,
+    name: "a lease lasts for two election timeouts",
+    test: RAFT_SIMULATOR,
+    rule: "stale lease",
+    edits: [
+      {
+        file: "raft/leader.ts",
+        from: "/ (1 + clockDriftMax)) - 1;",
+        to: "/ (1 + clockDriftMax)) + 12;",
       },
     ],
   },

@@ -11,6 +11,8 @@ export interface Incident {
   readonly transposed?: string;
   /** The kind of run that it needs; absent: any. */
   readonly focus?: string;
+  /** The rule that the simulator must report first, or a text in the output of the test; absent: any. */
+  readonly rule?: string;
   /** A test that must fail with the edits and pass without them. It is run instead of the simulator. */
   readonly test?: NamedTest;
   readonly edits: readonly Edit[];

@@ -45,8 +45,8 @@ function simulate(seeds: string, seed: string, focus = values.focus): string {
   return run.stdout.toString() + run.stderr.toString();
 }
 
-/** Runs a test. The result is "broken" if no test ran to its end, as when the source does not load. */
-function runTest({ file, name }: NamedTest): "passes" | "fails" | "broken" {
+/** Runs a test. The result is "broken" if no test ran to its end, or if it failed without mentioning `rule`. */
+function runTest({ file, name }: NamedTest, rule = ""): "passes" | "fails" | "broken" {
   const run = Bun.spawnSync(
     [
       ...["timeout", `${RUN_SECONDS_MAX}`, process.execPath, "test", `./${file}`],
@@ -55,7 +55,9 @@ function runTest({ file, name }: NamedTest): "passes" | "fails" | "broken" {
     { cwd: source.directory, env: { ...process.env, CAIRN_SHARE: "1", CAIRN_SEED: "1" } },
   );
   const lines = run.stderr.toString().split("\n");
-  if (lines.some((line) => line.startsWith("(fail)") && line.includes(name))) return "fails";
+  if (lines.some((line) => line.startsWith("(fail)") && line.includes(name))) {
+    return run.stderr.includes(rule) ? "fails" : "broken";
+  }
   return run.exitCode === 0 && lines.some((line) => /^ *[1-9]\d* pass/.test(line))
     ? "passes"
     : "broken";
@@ -63,7 +65,7 @@ function runTest({ file, name }: NamedTest): "passes" | "fails" | "broken" {
 
 /** Prints a row of the table. Returns whether the test fails with the mutant and passes without it. */
 function checkTest(incident: Incident, test: NamedTest): boolean {
-  const mutated = source.with(incident.edits, () => runTest(test));
+  const mutated = source.with(incident.edits, () => runTest(test, incident.rule));
   const original = runTest(test);
   const isKilled = mutated === "fails" && original === "passes";
   const result = isKilled ? "fails" : `**with the mutant: ${mutated}, without it: ${original}**`;
@@ -81,6 +83,12 @@ function hunt(incident: Incident): boolean {
   const at = found === null ? "**not found**" : `seed ${found[1]}`;
   const by = found === null ? output.trim().split("\n").at(-1)!.slice(0, 200) : `${found[2]}`;
   const text = found?.[3]?.slice(0, 140) ?? "";
+  if (found !== null && by !== (incident.rule ?? by)) {
+    console.log(
+      `| ${incident.number} | ${incident.name} | ${at} | **${by}, not ${incident.rule}** | ${text} |`,
+    );
+    return false;
+  }
   if (found !== null && FOUND.test(simulate("1", found[1]!, focus))) {
     console.log(
       `| ${incident.number} | ${incident.name} | ${at} | **is found without it, too: ${by}** |`,
@@ -99,6 +107,7 @@ function main(): void {
     return;
   }
   let survivors = 0;
+  let count = 0;
   const ofCluster = values.guards ? guards : incidents;
   const others = values.managed ? managedMutants : ofCluster;
   for (const incident of values.archive ? archiveMutants : others) {
@@ -106,9 +115,11 @@ function main(): void {
       continue;
     const isKilled = incident.test ? checkTest(incident, incident.test) : hunt(incident);
     if (!isKilled) survivors++;
+    count++;
   }
   source.remove();
-  process.exitCode = survivors === 0 ? 0 : 1;
+  console.log(`${count} mutants, ${survivors} survivors`);
+  process.exitCode = count > 0 && survivors === 0 ? 0 : 1;
 }
 
 main();

@@ -1,4 +1,5 @@
 /** All members of a run, and what happens when one of them ends by itself. */
+import { drainMicrotasks } from "bun:jsc";
 import { AssertionError } from "../../src/base/assert.ts";
 import { TreeDamage } from "../../src/bbolt/index.ts";
 import { DiskError } from "../../src/io/index.ts";
@@ -32,6 +33,7 @@ export class SimCluster {
   keepDown = false;
   readonly #parts: ClusterParts;
   readonly #random: SeededRandom;
+  #latestLeaderTerm = 0;
 
   constructor(parts: ClusterParts, size: number) {
     this.#parts = parts;
@@ -39,6 +41,10 @@ export class SimCluster {
     const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
     const initialCluster = initialClusterOf(names);
     for (const name of names) this.#add(name, { kind: "new", initialCluster });
+    parts.world.afterEvent = () => {
+      if (parts.archive) drainMicrotasks();
+      this.#checkLeases();
+    };
   }
 
   /** Starts all, not at the same moment. */
@@ -115,6 +121,20 @@ export class SimCluster {
       if (!isAtRest(member)) return `${name} has writes that are not in its file`;
     }
     return null;
+  }
+
+  /** No leader may read without asking a quorum once a leader of a later term was elected. */
+  #checkLeases(): void {
+    const term = this.leader()?.member?.node.term() ?? 0;
+    this.#latestLeaderTerm = Math.max(this.#latestLeaderTerm, term);
+    for (const { name, member, process, isReplaced } of this.members) {
+      // A paused process delivers its overdue ticks before it reads. A replaced member is fenced by the archive.
+      if (member === null || process.isBehind || isReplaced) continue;
+      const { raft } = member.node;
+      if (raft.term >= this.#latestLeaderTerm || raft.readableIndex() < 0) continue;
+      const message = `${name} holds a lease in term ${raft.term}, but term ${this.#latestLeaderTerm} has a leader`;
+      this.#parts.recorder.report({ rule: "stale-lease", message });
+    }
   }
 
   #add(name: string, beginning: Beginning): SimMember {

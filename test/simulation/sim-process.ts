@@ -38,6 +38,7 @@ export class SimProcess implements Clock {
   #latestMs: number;
   #wallOffsetMs = 0;
   #backlog: SimEvent[] = [];
+  #resumedMs = -1;
 
   constructor(world: SimWorld, name: string) {
     this.world = world;
@@ -120,6 +121,11 @@ export class SimProcess implements Clock {
     }
   }
 
+  /** Whether timers may be overdue, because the process is paused or has only just resumed. */
+  get isBehind(): boolean {
+    return this.isPaused || this.#resumedMs === this.world.nowMs;
+  }
+
   pause(): void {
     this.isPaused = true;
   }
@@ -128,6 +134,7 @@ export class SimProcess implements Clock {
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
+    this.#resumedMs = this.world.nowMs;
     const found = this.#backlog;
     this.#backlog = [];
     const first = (["timer", "input", null] as const)[this.#random.below(3)];

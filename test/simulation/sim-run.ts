@@ -2,7 +2,6 @@
  * One run: a cluster, clients and watchers, faults for a while; then everything is healed, the members must agree
  * in bounded time, and all that was seen is judged. A run is a function of its seed.
  */
-import { drainMicrotasks } from "bun:jsc";
 import { enableVerify } from "../../src/base/assert.ts";
 import { ArchiveCheck } from "./archive-check.ts";
 import { AuthOperator, USER_NAMES } from "./auth-operator.ts";
@@ -126,7 +125,6 @@ class SimRun {
     const network = this.#network;
     const archive = profile.archive === null ? null : new SimArchive(world, profile.archive);
     this.#archive = archive;
-    if (archive !== null) world.afterEvent = drainMicrotasks;
     const parts = { world, network, settings, oracles, recorder, archive };
     this.#cluster = new SimCluster(parts, profile.size);
     const cluster = this.#cluster;

@@ -6,7 +6,7 @@
 //   leader completeness   what was committed in earlier terms is in every later leader's log
 //   state machine safety  one entry per index is ever applied
 // and: commit never goes back; what is committed is durable on a majority; a read is never behind
-// an acknowledged write.
+// an acknowledged write; no leader holds a lease once a leader of a later term was elected.
 
 import { assert } from "../../base/assert.ts";
 import type { Configuration } from "../conf-change.ts";
@@ -40,6 +40,7 @@ export class Invariants {
   readonly committed: Committed[] = [];
   readonly #views = new Map<bigint, MemberView>();
   readonly #readFloors = new Map<ReadContext, number>();
+  #latestLeaderTerm = 0;
   readsAnswered = 0;
   elections = 0;
 
@@ -67,6 +68,25 @@ export class Invariants {
     }
     for (const read of ready.reads) this.#readAnswered(member, read);
     for (const context of ready.abortedReads) this.#readFloors.delete(context);
+  }
+
+  /** Called after every step. `catchUp` delivers a member's overdue ticks, which precede any read. */
+  checkLeases(catchUp: (member: SimulatedMember) => void): void {
+    for (const { raft, isUp } of this.#members.values()) {
+      if (isUp && raft.role === "leader") {
+        this.#latestLeaderTerm = Math.max(this.#latestLeaderTerm, raft.term);
+      }
+    }
+    for (const member of this.#members.values()) {
+      const { raft, isUp, id } = member;
+      if (!isUp || raft.term >= this.#latestLeaderTerm || raft.readableIndex() < 0) continue;
+      catchUp(member);
+      assert(
+        raft.readableIndex() < 0,
+        `stale lease: member ${id} holds a lease in term ${raft.term}, ` +
+          `but term ${this.#latestLeaderTerm} has a leader`,
+      );
+    }
   }
 
   applied(member: SimulatedMember, entry: Entry): void {

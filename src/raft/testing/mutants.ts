@@ -11,10 +11,10 @@ const TEST_SECONDS_MAX = 120;
 
 const mutants: readonly Mutant[] = [
   {
-    name: "a failover does not wait for the old leader's lease",
-    file: "failover.ts",
-    from: "if (!core.isBoundToLeader()) campaignIfAllowed",
-    to: "campaignIfAllowed",
+    name: "a campaign does not wait for the old leader's lease",
+    file: "election.ts",
+    from: `if (kind !== "transfer" && core.isBoundByLease()) return "lease-reads";`,
+    to: "",
   },
   {
     name: "a failover does not wait for all connected voters",
@@ -171,7 +171,7 @@ const mutants: readonly Mutant[] = [
   {
     name: "a restarted member forgets the lease it granted",
     file: "raft-core.ts",
-    from: `if (options.readMode === "lease" && this.term > 0) this.leaderHeardTick = this.ticks;`,
+    from: "if (this.term > 0 || !this.isSoleVoter()) this.leaderHeardTick = this.ticks;",
     to: "",
   },
   {

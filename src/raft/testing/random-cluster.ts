@@ -100,8 +100,13 @@ export class RandomCluster {
     this.members.set(id, member);
   }
 
-  /** One event somewhere. */
   #step(): void {
+    this.#act();
+    this.invariants.checkLeases((member) => this.#tickIfDue(member));
+  }
+
+  /** One event somewhere. */
+  #act(): void {
     const random = this.#random;
     this.#now += random.below(this.#pace);
     if (!this.#isHealing && random.chance(this.#trouble)) this.#makeTrouble();
@@ -279,19 +284,21 @@ export class RandomCluster {
   }
 
   /**
-   * The faults end: the members of the last configuration must agree on something new in bounded
-   * time.
+   * The faults end: the members of the last configuration must agree on a new command and
+   * serve a read in bounded time.
    */
   #heal(): void {
     this.#isHealing = true;
     this.#side = new Map();
     let probe = 0;
+    let reads = 0;
     for (let step = 0; step < HEALING_STEPS_MAX; step++) {
       this.#step();
       if (step % 500 !== 0) continue;
       for (const member of this.members.values()) this.#retireIfRemoved(member);
-      if (probe > 0 && this.#agreesBeyond(probe)) return;
-      if (probe === 0 && step >= 5_000) probe = this.invariants.committed.length;
+      const { committed, readsAnswered } = this.invariants;
+      if (probe > 0 && this.#agreesBeyond(probe) && readsAnswered > reads) return;
+      if (probe === 0 && step >= 5_000) [probe, reads] = [committed.length, readsAnswered];
     }
     assert(false, `no agreement in ${HEALING_STEPS_MAX} steps: ${this.#describe()}`);
   }
@@ -305,7 +312,9 @@ export class RandomCluster {
   }
 
   #agreesBeyond(index: number): boolean {
-    if (this.invariants.committed.length <= index) return false;
+    // The empty entry of a new leader does not show that proposals are accepted.
+    if (!this.invariants.committed.slice(index).some(({ data }) => /^0:\d/.test(data)))
+      return false;
     let configuration = this.#options.configuration as ReturnType<typeof configurationOf>;
     for (const { data } of this.invariants.committed) {
       if (!data.startsWith("1:")) continue;

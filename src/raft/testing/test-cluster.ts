@@ -73,6 +73,11 @@ export class TestCluster {
 
   elect(id: number): TestMember {
     const member = this.at(id);
+    // With lease reads, a member that has just started neither campaigns nor votes.
+    for (const { options, raft } of this.members.values()) {
+      if (options.readMode === "lease" && raft.term === 0)
+        raft.missTicks(options.electionTimeoutTicks);
+    }
     member.raft.campaign();
     this.settle();
     assert(member.status.role === "leader", `member ${id} is ${member.status.role}`);
