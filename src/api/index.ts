@@ -1,4 +1,5 @@
 export { ALARM_NAMES, alarmText } from "./alarm-names.ts";
+export * from "./applied-write.ts";
 export * from "./calls.ts";
 export { EncodedMessage, encodedPieces, outlineOf, plainMessage } from "./encoded-message.ts";
 export { errorOfMessage } from "./error-lookup.ts";

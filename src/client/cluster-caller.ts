@@ -195,7 +195,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       const repeat = isRefused || (isUnavailable && (isRepeatable || hadNoEffect));
       const round = (attempt + 1) / Math.max(1, this.endpointCount);
       if (!repeat || round >= ROUNDS_MAX || this.#over(deadline)) {
-        const error = this.finalError(outcome, deadline);
+        const error = this.finalError(this.explain(method, request, outcome), deadline);
         const isLate =
           this.clock.monotonicMs() >= deadline.atMs ||
           error.code === GrpcCode.DeadlineExceeded ||
@@ -314,6 +314,11 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
 
   #over(deadline: Deadline): boolean {
     return deadline.signal?.aborted === true || this.clock.monotonicMs() >= deadline.atMs;
+  }
+
+  /** Lets a transport correct an error whose meaning depends on the request. */
+  protected explain(_method: Method, _request: unknown, error: EtcdError): EtcdError {
+    return error;
   }
 
   /**

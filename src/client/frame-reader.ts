@@ -6,6 +6,22 @@ import { EtcdError, GrpcCode } from "../api/index.ts";
 
 const PREFIX_BYTES = 5;
 
+/** A message exceeds the limit for received messages. */
+export class OversizedMessageError extends EtcdError {
+  readonly length: number;
+  /** The part of the message that has arrived. */
+  readonly head: Uint8Array;
+
+  constructor(length: number, bytesMax: number, head: Uint8Array) {
+    super(
+      GrpcCode.ResourceExhausted,
+      `grpc: received message larger than max (${length} vs. ${bytesMax})`,
+    );
+    this.length = length;
+    this.head = head;
+  }
+}
+
 export class FrameReader {
   readonly #bytesMax: number;
   readonly #onMessage: (message: Uint8Array) => void;
@@ -32,10 +48,9 @@ export class FrameReader {
       }
       const length = new DataView(prefix.buffer, prefix.byteOffset).getUint32(1);
       if (length > this.#bytesMax) {
-        return new EtcdError(
-          GrpcCode.ResourceExhausted,
-          `grpc: received message larger than max (${length} vs. ${this.#bytesMax})`,
-        );
+        this.#join();
+        const head = this.#chunks[0]!.subarray(PREFIX_BYTES, PREFIX_BYTES + length);
+        return new OversizedMessageError(length, this.#bytesMax, head);
       }
       if (this.#bufferedBytes < PREFIX_BYTES + length) return null;
       this.#onMessage(this.#take(PREFIX_BYTES + length).subarray(PREFIX_BYTES));

@@ -7,9 +7,12 @@
 import { EtcdError, errContextCanceled, GrpcCode } from "../api/index.ts";
 import { UnsentError } from "./caller.ts";
 import type { ClientSession, StreamRequest } from "./client-session.ts";
-import { FrameReader } from "./frame-reader.ts";
+import { FrameReader, OversizedMessageError } from "./frame-reader.ts";
 import type { SessionStream, StreamReader } from "./session-stream.ts";
 import { type Headers, statusOf, transportErrorOf } from "./status.ts";
+
+/** Bytes of an oversized response that are awaited, because they tell the outcome of a write. */
+const HEAD_BYTES = 64;
 
 export interface CallListener {
   onMessage(message: Uint8Array): void;
@@ -79,7 +82,10 @@ export class GrpcCall implements StreamReader {
   onData(bytes: Uint8Array): void {
     if (this.#isOver) return;
     const error = this.#frames.push(bytes);
-    if (error !== null) this.#abort(error);
+    const awaitsHead =
+      error instanceof OversizedMessageError &&
+      error.head.length < Math.min(error.length, HEAD_BYTES);
+    if (error !== null && !awaitsHead) this.#abort(error);
   }
 
   onEnd(isUnprocessed: boolean): void {

@@ -22,7 +22,7 @@ export function mayRepeat(
   return isRead || BY_REQUEST.get(path)?.(request as never) === true;
 }
 
-function onlyReads({ success = [], failure = [] }: TxnRequestInit): boolean {
+export function onlyReads({ success = [], failure = [] }: TxnRequestInit): boolean {
   const isRead = ({ request_range, request_txn }: RequestOpInit): boolean =>
     request_range !== undefined || (request_txn !== undefined && onlyReads(request_txn));
   return success.every(isRead) && failure.every(isRead);

@@ -3,6 +3,7 @@ import {
   type CallContext,
   encodedPieces,
   type MethodRow,
+  outlineOf,
   type Services,
   type UnaryCall,
 } from "../api/index.ts";
@@ -66,7 +67,8 @@ export class MemberCaller implements Caller {
           if (!open.end()) return;
           budget.spend(CONTINUATION_UNITS);
           const pieces = encodedPieces(method.encodeResponse, answer);
-          resolve(responseIn(this.#form, method, { pieces, restBytes: 0 }) as Response);
+          const response = { pieces, restBytes: 0, outline: outlineOf(answer) };
+          resolve(responseIn(this.#form, method, response) as Response);
         },
         fail: (error) => {
           if (open.end()) reject(error);

@@ -10,6 +10,8 @@ import { decodeAnswer } from "./protobuf-methods.ts";
 export interface EncodedResponse {
   readonly pieces: readonly Uint8Array[];
   readonly restBytes: number;
+  /** The response of a unary call without its records. */
+  readonly outline?: object;
 }
 
 /** Form in which a caller gets responses: as messages, or each as an EncodedResponse. */

@@ -11,6 +11,7 @@ import { Balancer } from "./balancer.ts";
 import { type ClientMethod, type OpenStream, type StreamListener, UnsentError } from "./caller.ts";
 import { ClusterCaller, type Deadline } from "./cluster-caller.ts";
 import type { Connection } from "./connection.ts";
+import { OversizedMessageError } from "./frame-reader.ts";
 import { type CallListener, GrpcCall } from "./grpc-call.ts";
 import {
   type CallOptions,
@@ -21,6 +22,7 @@ import {
   RECEIVE_BYTES_MAX_DEFAULT,
   SEND_BYTES_MAX_DEFAULT,
 } from "./options.ts";
+import { oversizedWriteError } from "./oversized-write.ts";
 import { decodeAnswer, methodOf } from "./protobuf-methods.ts";
 import { RequestHeads } from "./request-heads.ts";
 
@@ -57,6 +59,11 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
 
   protected decode<Response>(method: ClientMethod, message: Uint8Array): Response {
     return decodeAnswer(method, message);
+  }
+
+  protected override explain(method: ClientMethod, request: unknown, error: EtcdError): EtcdError {
+    if (method.isRead || !(error instanceof OversizedMessageError)) return error;
+    return oversizedWriteError(method.path, request, error);
   }
 
   unary<Response>(path: string, request: unknown, options: CallOptions = {}): Promise<Response> {

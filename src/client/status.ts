@@ -1,5 +1,13 @@
 /** Reads the outcome of a gRPC call from headers and trailers, and names codes as Go's status package does. */
-import { EtcdError, errorOfMessage, GRPC_CODE_NAMES, GrpcCode } from "../api/index.ts";
+import {
+  APPLIED_REVISION_TRAILER,
+  APPLIED_SUCCEEDED_TRAILER,
+  EtcdError,
+  errorOfMessage,
+  GRPC_CODE_NAMES,
+  GrpcCode,
+  parseAppliedWrite,
+} from "../api/index.ts";
 
 export type Headers = Readonly<Record<string, string | readonly string[] | undefined>>;
 
@@ -9,11 +17,13 @@ export function statusOf(headers: Headers): EtcdError | null | undefined {
   if (typeof text !== "string") return undefined;
   const code = Number(text);
   if (code === GrpcCode.OK) return null;
-  const message = headers["grpc-message"];
-  return etcdErrorOf(
-    Number.isInteger(code) ? code : GrpcCode.Unknown,
-    typeof message === "string" ? percentDecode(message) : "",
-  );
+  const encoded = headers["grpc-message"];
+  const message = typeof encoded === "string" ? percentDecode(encoded) : "";
+  const applied = parseAppliedWrite(message, {
+    revision: headers[APPLIED_REVISION_TRAILER],
+    succeeded: headers[APPLIED_SUCCEEDED_TRAILER],
+  });
+  return applied ?? etcdErrorOf(Number.isInteger(code) ? code : GrpcCode.Unknown, message);
 }
 
 /** The known error with this code and text, or a new one. */

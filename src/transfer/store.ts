@@ -84,7 +84,7 @@ export interface Store {
 export class TransferError extends Error {}
 
 const FAILURE_MESSAGES: readonly (readonly [RegExp, Failure])[] = [
-  [/request was applied/, "unavailable"],
+  [/request (?:was|may have been) applied/, "unavailable"],
   [/required revision has been compacted/, "compacted"],
   [/too many operations in txn request/, "tooManyOperations"],
   [/request is too large|response is larger than|message larger than max/, "tooLarge"],

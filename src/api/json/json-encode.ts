@@ -208,8 +208,13 @@ function htmlSafeText(text: string): string {
 }
 
 /** Encodes an error as a body. */
-export function encodeJsonError(code: number, message: string): string {
-  return message === "" ? `{"code":${code}}` : `{"code":${code}, "message":${plainText(message)}}`;
+export function encodeJsonError(
+  code: number,
+  message: string,
+  details?: readonly object[],
+): string {
+  const text = message === "" ? "" : `, "message":${plainText(message)}`;
+  return `{"code":${code}${text}${details ? `, "details":${JSON.stringify(details)}` : ""}}`;
 }
 
 /** Encodes the line that ends a stream with an error. */

@@ -4,7 +4,7 @@
  * order.
  */
 
-import { EtcdError, errorOfMessage, GrpcCode } from "../../api/index.ts";
+import { AppliedWriteError, EtcdError, errorOfMessage, GrpcCode } from "../../api/index.ts";
 import {
   type AttemptFailure,
   type CallOptions,
@@ -58,6 +58,10 @@ export async function withSession(
   try {
     await work(session);
   } catch (error) {
+    if (error instanceof AppliedWriteError && flags.text("write-out") === "json") {
+      const { revision, succeeded } = error;
+      context.io.stdout.write(`${JSON.stringify({ applied: true, revision, succeeded })}\n`);
+    }
     throw exitErrorOf(error, ExitCode.error);
   } finally {
     session.client.close();

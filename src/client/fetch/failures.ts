@@ -1,5 +1,5 @@
 /** Tells the errors of a member from failures of the network and from responses of proxies. */
-import { EtcdError, GrpcCode } from "../../api/index.ts";
+import { APPLIED_REASON, EtcdError, GrpcCode, parseAppliedWrite } from "../../api/index.ts";
 
 /** A failure that was not reported by a member. */
 export class TransportError extends EtcdError {
@@ -29,9 +29,17 @@ export function networkError(url: string, thrown: unknown, isBrowser: boolean): 
 export function memberError(json: unknown): EtcdError | null {
   const { error } = Object(json);
   // Older releases of etcd call the code `grpc_code` in streams.
-  const { grpc_code, code = grpc_code, message } = Object(typeof error === "object" ? error : json);
+  const {
+    grpc_code,
+    code = grpc_code,
+    message,
+    details,
+  } = Object(typeof error === "object" ? error : json);
   const isCode = Number.isInteger(code) && code > GrpcCode.OK && code <= GrpcCode.Unauthenticated;
   if (!isCode || typeof message !== "string") return null;
+  const info = Array.isArray(details) && details.find((each) => each?.reason === APPLIED_REASON);
+  const applied = parseAppliedWrite(message, Object(info?.metadata));
+  if (applied !== null) return applied;
   // A member cancels its calls when it stops, and another member can then serve them.
   return new EtcdError(code === GrpcCode.Canceled ? GrpcCode.Unavailable : code, message);
 }

@@ -1,5 +1,6 @@
 // The fetch transport in virtual time, against a `fetch` whose responses each test decides.
 import { afterEach, beforeEach, expect, jest, spyOn, test } from "bun:test";
+import { AppliedWriteError } from "../../api/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { EtcdClient } from "../etcd-client.ts";
 import { OpenCall } from "../open-calls.ts";
@@ -346,6 +347,28 @@ test.each([
   const puts = ["a", "b"].map((value) => kv.put("k", value).catch((error) => error));
   expect(await settle(Promise.all(puts))).toMatchObject(outcomes);
   expect([store.writes, hostsOf("kv/put")]).toEqual([2, []]);
+});
+
+test("an applied write that a browser has guarded does not report the branch of the guard", async () => {
+  actAsBrowser(reply({ code: 16, message: "etcdserver: invalid auth token" }));
+  const { message } = new AppliedWriteError(6, true, "too large");
+  const store = guardedStore(1);
+  const respond = (request) =>
+    request.body.includes("request_put") ? etcdError(500, 15, message) : store.respond(request);
+  const { kv, settle } = clientOf(["old"], respond, { token: "t" });
+  const put = (t) => t.put("k", "v");
+  const error = await settle(kv.if(kv.revision("k").is(0), put));
+  expect([error.code, error.revision, error.succeeded]).toEqual(["APPLIED", 6, undefined]);
+});
+
+test("the text with which cairn 0.3.0 reports an applied write is understood", async () => {
+  const text =
+    "etcdserver: the request was applied at revision 6, but its response cannot be sent: x";
+  const respond = ({ route }) => (route === "kv/put" ? etcdError(400, 11, text) : undefined);
+  const { kv, settle, hostsOf } = clientOf(["a"], respond);
+  const error = await settle(kv.put("k", "v"));
+  expect(error).toMatchObject({ code: "APPLIED", mayHaveHappened: true, revision: 6 });
+  expect(hostsOf("kv/put")).toHaveLength(1);
 });
 
 test.each([

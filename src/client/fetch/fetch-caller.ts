@@ -1,6 +1,7 @@
 /** Makes calls to a cluster with `fetch`, through the JSON gateway that cairn and etcd both have. */
 import {
   type AnyMessage,
+  AppliedWriteError,
   EtcdError,
   GrpcCode,
   type RequestOpInit,
@@ -141,6 +142,9 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     const before = await send(readBefore(write));
     if (before instanceof EtcdError) return new UnsentError(before.code, before.message);
     const result = await send(guardedWrite(write, before));
+    // The error names the branch of the guard, not that of the caller's transaction.
+    if (result instanceof AppliedWriteError)
+      return new AppliedWriteError(result.revision, undefined, result.reason);
     const isUnknown =
       result instanceof EtcdError ? result.code === GrpcCode.Unavailable : !result.succeeded;
     if (!isUnknown) return result;

@@ -1,5 +1,6 @@
 /** Errors of the client, and their making from those of etcd. */
 import {
+  AppliedWriteError,
   EtcdError,
   errAuthFailed,
   errLeaseNotFound,
@@ -26,6 +27,7 @@ export type ErrorCode =
   | "UNAVAILABLE"
   | "TIMEOUT"
   | "CANCELED"
+  | "APPLIED"
   | "FAILED";
 
 /**
@@ -169,6 +171,34 @@ export class CanceledError extends KvError {
 }
 
 /**
+ * A write was applied, but its response could not be delivered, for example because it was too
+ * large. Do not repeat the write.
+ *
+ * @example
+ * if (error instanceof AppliedError && error.succeeded) console.log("won at", error.revision);
+ */
+export class AppliedError extends KvError {
+  static {
+    shareAcrossCopies(AppliedError, "AppliedError");
+  }
+
+  /** Revision at which the write was applied. */
+  readonly revision: number;
+  /**
+   * Whether the conditions of a transaction were true. It is undefined for a write without
+   * conditions, and if the branch is unknown, as with a member of cairn 0.3.0.
+   */
+  readonly succeeded: boolean | undefined;
+
+  constructor(message: string, revision: number, succeeded?: boolean) {
+    super("APPLIED", message, true);
+    this.name = "AppliedError";
+    this.revision = revision;
+    this.succeeded = succeeded;
+  }
+}
+
+/**
  * One reason why a value does not match its schema, as the schema's library reports it.
  *
  * @example
@@ -212,6 +242,8 @@ const REFUSALS: ReadonlyMap<number, ErrorCode> = new Map([
   [GrpcCode.ResourceExhausted, "LIMIT"],
 ]);
 
+const UNSENT_RESPONSE = "grpc: trying to send message larger than max";
+
 const DIAL_FAILURE = /desc = "(?:transport: )?(?:Error while dialing: )?(?:dial tcp )?(.*)"$/s;
 
 /** Returns the reason for a failed connection without gRPC's wrapping. */
@@ -230,6 +262,11 @@ export function publicError(error: unknown, isWrite: boolean, signal?: AbortSign
   if (!(error instanceof EtcdError)) return error;
   const { code, message } = error;
   const mayHaveHappened = isWrite && !(error instanceof UnsentError);
+  if (error instanceof AppliedWriteError) {
+    if (isWrite) return new AppliedError(message, error.revision, error.succeeded);
+    // The write was a step of a lock or election, which has been undone. The caller holds nothing.
+    return new KvError("FAILED", error.reason);
+  }
   if (error instanceof CompactedHistoryError)
     return new CompactedError(message, error.oldestRevision);
   if (message.includes("required revision has been compacted")) return new CompactedError(message);
@@ -239,6 +276,8 @@ export function publicError(error: unknown, isWrite: boolean, signal?: AbortSign
     return new KvError("DENIED", message);
   // etcd applies the write that exceeds its quota, and then reports this error for it.
   if (message === errNoSpace.message) return new KvError("LIMIT", message, mayHaveHappened);
+  // A gRPC server checks the size of a response after it has run the request.
+  if (message.startsWith(UNSENT_RESPONSE)) return new KvError("LIMIT", message, mayHaveHappened);
   const refusal = REFUSALS.get(code);
   if (refusal !== undefined) return new KvError(refusal, message);
   if (code === GrpcCode.Canceled)

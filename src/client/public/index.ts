@@ -14,6 +14,7 @@ export { connect } from "./connect-sockets.ts";
 export type { ConnectionEvent } from "./connection-events.ts";
 export { Entry, type EntryJson } from "./entry.ts";
 export {
+  AppliedError,
   CanceledError,
   CompactedError,
   ConflictError,

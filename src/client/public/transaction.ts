@@ -6,7 +6,7 @@ import { pause } from "../../io/index.ts";
 import { callback, checkOptions, limit, type Rules, reject } from "./arguments.ts";
 import { compareRevision, idOf, type PutOperationOptions } from "./conditions.ts";
 import type { Entry } from "./entry.ts";
-import { CompactedError, ConflictError } from "./errors.ts";
+import { AppliedError, CompactedError, ConflictError } from "./errors.ts";
 import { CALL_RULES, NO_RULES, PUT_OPERATION_RULES } from "./option-rules.ts";
 import type { CallOptions, Scope } from "./scope.ts";
 import { type Key, ownBytesOf, type Value } from "./values.ts";
@@ -134,7 +134,13 @@ export class Transaction {
       compareRevision(key, kv?.mod_revision ?? 0),
     );
     const request = { compare, success: [...this.#writes.values()] };
-    return (await this.#scope.calls.txn(request, this.#scope.optionsOf(this.#options))).succeeded;
+    try {
+      return (await this.#scope.calls.txn(request, this.#scope.optionsOf(this.#options))).succeeded;
+    } catch (error) {
+      // The branch is all that is needed of the response.
+      if (error instanceof AppliedError && error.succeeded !== undefined) return error.succeeded;
+      throw error;
+    }
   }
 
   /** Reads that begin together wait for the first one, so that all see the same state. */

@@ -24,6 +24,8 @@ async function scripted(scripts = {}) {
 }
 
 const fail = (code, message) => (call) => call.finish(code, `etcdserver: ${message}`);
+/** The error of cairn 0.3.0, which has no trailers and does not name the branch. */
+const APPLIED = "the request was applied at revision 6, but its response cannot be sent: too large";
 const cut = (call) => call.cut();
 
 test("a put with a TTL uses a lease that nobody renews or revokes", async () => {
@@ -52,6 +54,11 @@ test.each([
 
 test.each([
   ["a lost connection", cut],
+  ["a response that failed", fail(11, APPLIED)],
+  [
+    "a gRPC server's send limit",
+    (call) => call.finish(8, "grpc: trying to send message larger than max (9 vs. 8)"),
+  ],
   ["a full database", fail(8, "mvcc: database space exceeded")],
 ])("the lease is kept after %s, because the put may have happened", async (_what, step) => {
   const { kv, names } = await scripted({ Put: [step] });
@@ -132,3 +139,21 @@ test("put waits for an asynchronous schema, and a transaction rejects it", async
   await put;
   expect(seen).toMatchObject([{ key: utf8("a"), value: utf8("1") }]);
 });
+
+test("a transaction whose response failed is committed only if the branch is known", async () => {
+  const Txn = [fail(15, `${APPLIED} (the transaction ran its success branch)`), fail(11, APPLIED)];
+  const { kv, names } = await scripted({ Txn });
+  const run = () => kv.transaction(async (t) => t.put("a", "b") ?? "done");
+  expect(await run()).toBe("done");
+  await expect(run()).rejects.toMatchObject({ code: "APPLIED", revision: 6, succeeded: undefined });
+  expect(names()).toBe("Txn Txn");
+});
+
+test.each(["lock", "tryLock"])(
+  "%s gives up its place after a response that failed",
+  async (name) => {
+    const { kv, names } = await scripted({ Txn: [fail(11, APPLIED)] });
+    await expect(kv[name]("l")).rejects.toMatchObject({ code: "FAILED", message: "too large" });
+    expect(names()).toContain("LeaseRevoke");
+  },
+);

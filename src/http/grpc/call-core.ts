@@ -23,7 +23,7 @@ import { admitsDecode, type DecodeOptions, DeferredRequest } from "./deferred-re
 import type { GrpcPeer } from "./grpc-peer.ts";
 import { ENVELOPE_BYTES, MessageAssembler, type MessageSink } from "./message-assembler.ts";
 import type { GrpcMethod } from "./method-table.ts";
-import { GRPC_CONTENT_TYPE, statusTrailers, trailersOnly } from "./status.ts";
+import { detailTrailers, GRPC_CONTENT_TYPE, statusTrailers, trailersOnly } from "./status.ts";
 
 /** Part of the server that a call needs. */
 export interface CallServer extends DecodeOptions {
@@ -345,11 +345,13 @@ export class CallCore implements DeadlineEntry {
     const { stream } = this;
     const { code, message, retryMs } = error;
     this.#end(code, message);
+    const details = detailTrailers(error);
     if (stream.headersSent) {
-      stream.finish(statusTrailers(code, message, retryMs));
+      stream.finish(statusTrailers(code, message, retryMs).concat(details));
     } else {
       const { contentType } = this.plan;
-      stream.sendHeaders(trailersOnly(200, contentType, code, message, retryMs), true);
+      const status = trailersOnly(200, contentType, code, message, retryMs);
+      stream.sendHeaders(status.concat(details), true);
     }
   }
 

@@ -1,6 +1,13 @@
 /** Encodes the end of a gRPC call: status code and percent-encoded message. */
 
-import { utf8 } from "../../base/bytes.ts";
+import {
+  APPLIED_REVISION_TRAILER,
+  APPLIED_SUCCEEDED_TRAILER,
+  AppliedWriteError,
+  type EtcdError,
+  ProtoWriter,
+} from "../../api/index.ts";
+import { base64Text, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 
 export const GRPC_CONTENT_TYPE = "application/grpc";
@@ -25,6 +32,41 @@ export function trailersOnly(
 ): string[] {
   const head = [":status", String(httpStatus), "content-type", contentType];
   return head.concat(statusTrailers(code, message, retryMs));
+}
+
+/** Returns the trailers with the data of an error, which only an applied write has. */
+export function detailTrailers(error: EtcdError): string[] {
+  if (!(error instanceof AppliedWriteError)) return [];
+  const details = base64Text(encodeStatus(error)).replace(/=+$/, "");
+  const trailers = ["grpc-status-details-bin", details];
+  trailers.push(APPLIED_REVISION_TRAILER, String(error.revision));
+  if (error.succeeded !== undefined)
+    trailers.push(APPLIED_SUCCEEDED_TRAILER, String(error.succeeded));
+  return trailers;
+}
+
+/** Encodes a `google.rpc.Status` whose only detail is an ErrorInfo. */
+function encodeStatus(error: AppliedWriteError): Uint8Array {
+  const { "@type": type, reason, domain, metadata } = error.errorInfo();
+  const info = new ProtoWriter();
+  info.stringField(0x0a, reason);
+  info.stringField(0x12, domain);
+  for (const [name, value] of Object.entries(metadata))
+    info.bytesField(0x1a, encodePair(name, utf8(value)));
+  const status = new ProtoWriter();
+  status.varint32(0x08);
+  status.varint32(error.code);
+  status.stringField(0x12, error.message);
+  status.bytesField(0x1a, encodePair(type, info.finish()));
+  return status.finish();
+}
+
+/** Encodes an entry of a map or a `google.protobuf.Any`, which have the same fields. */
+function encodePair(name: string, value: Uint8Array): Uint8Array {
+  const pair = new ProtoWriter();
+  pair.stringField(0x0a, name);
+  pair.bytesField(0x12, value);
+  return pair.finish();
 }
 
 const HEX = "0123456789ABCDEF";

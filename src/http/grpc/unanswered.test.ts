@@ -48,5 +48,5 @@ function unansweredStatus(method: string): number | undefined {
 
 test("a read without room for its answer may be repeated, a write is not said to be undone", () => {
   expect(unansweredStatus("Range")).toBe(8);
-  expect(unansweredStatus("Put")).toBe(14);
+  expect(unansweredStatus("Put")).toBe(15);
 });

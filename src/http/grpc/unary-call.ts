@@ -7,10 +7,10 @@
 import {
   type AnswerObserver,
   type CallContext,
+  droppedResponseError,
   EtcdError,
-  errMemoryLimit,
-  errTimeout,
   GrpcCode,
+  outlineOf,
   type UnaryCall,
 } from "../../api/index.ts";
 import { assert } from "../../base/assert.ts";
@@ -23,14 +23,6 @@ import type { MessageSink } from "./message-assembler.ts";
 import type { UnaryMethod } from "./method-table.ts";
 
 const UNMARSHAL_TEXT = "grpc: error unmarshalling request";
-
-/**
- * Returns the error for an answer without room. A write may have taken effect, so its error must
- * not deny that.
- */
-function unansweredError(method: UnaryMethod): EtcdError {
-  return method.isRead ? errMemoryLimit : errTimeout;
-}
 
 export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, MessageSink {
   readonly #core: CallCore;
@@ -72,7 +64,10 @@ export class UnaryServerCall implements UnaryCall<unknown>, StreamConsumer, Mess
     const sentBytes = counters.sentBytes;
     if (core.ended) assert(core.aborted, "unary call answered twice");
     else if (core.sendMessage(response, true)) core.endWithSuccess();
-    else core.endWithError(unansweredError(core.plan.entry.method as UnaryMethod));
+    else {
+      const method = core.plan.entry.method as UnaryMethod;
+      core.endWithError(droppedResponseError(method, outlineOf(response)));
+    }
     this.#lookAtTime(response, counters.sentBytes - sentBytes, "");
   }
 

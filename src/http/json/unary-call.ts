@@ -1,13 +1,13 @@
 /** Unary call through the gateway. */
 import {
   type CallContext,
+  droppedResponseError,
   type EtcdError,
   encodedPieces,
   errContextCanceled,
-  errMemoryLimit,
-  errTimeout,
   GrpcCode,
   type MethodRow,
+  outlineOf,
   PieceReader,
   type UnaryCall,
 } from "../../api/index.ts";
@@ -63,8 +63,7 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
     const pieces = encodedPieces(row.encodeResponse, response);
     const reader = new PieceReader(pieces);
     if (!this.#end.isReached && !memory.hold(reader.byteCount)) {
-      // A write has taken effect, so its error must not deny that.
-      this.fail(row.isRead ? errMemoryLimit : errTimeout);
+      this.fail(droppedResponseError(row, outlineOf(response)));
       return;
     }
     onAnswered(response, reader.byteCount, "");

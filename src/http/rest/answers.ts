@@ -1,5 +1,6 @@
 /** Answers of the API for people. */
 import {
+  AppliedWriteError,
   EtcdError,
   errCompacted,
   errRequestTooLarge,
@@ -13,15 +14,32 @@ import { jsonBytes } from "./names.ts";
 
 export const JSON_TYPE = "application/json; charset=utf-8";
 
+/** Fields of an error response that describe what the request has written. */
+interface Applied {
+  readonly applied: true;
+  readonly revision: number;
+  readonly succeeded?: boolean | undefined;
+  /** True if only the first transactions of a copy, move or import were applied. */
+  readonly partial?: true;
+}
+
 /** A request that cannot be served as it is. */
 export class Refusal extends Error {
   readonly status: number;
   readonly headers: Record<string, string>;
+  /** Set if the request has changed the store although it failed. */
+  readonly applied: Applied | undefined;
 
-  constructor(status: number, message: string, headers: Record<string, string> = {}) {
+  constructor(
+    status: number,
+    message: string,
+    headers: Record<string, string> = {},
+    applied?: Applied,
+  ) {
     super(message);
     this.status = status;
     this.headers = headers;
+    this.applied = applied;
   }
 }
 
@@ -36,16 +54,21 @@ export function jsonAnswer(
   });
 }
 
-export function problemAnswer({ status, message, headers }: Refusal): Response {
-  return jsonAnswer({ error: message }, headers, status);
+export function problemAnswer({ status, message, headers, applied }: Refusal): Response {
+  return jsonAnswer({ error: message, ...applied }, headers, status);
 }
 
 /** Makes a refusal of an error that the member gave. */
-export function refusalOf({ code, message, retryMs }: EtcdError): Refusal {
+export function refusalOf(error: EtcdError): Refusal {
+  const { code, message, retryMs } = error;
   const headers: Record<string, string> = {};
   if (retryMs > 0) headers["Retry-After"] = String(Math.ceil(retryMs / 1000));
   const text = message.replace(/^etcdserver: (?:mvcc: )?/, "");
-  return new Refusal(statusOf(code, message), text, headers);
+  const applied: Applied | undefined =
+    error instanceof AppliedWriteError
+      ? { applied: true, revision: error.revision, succeeded: error.succeeded }
+      : undefined;
+  return new Refusal(statusOf(code, message), text, headers, applied);
 }
 
 function statusOf(code: number, message: string): number {
@@ -86,7 +109,6 @@ const REJECTION_CODES: readonly number[] = [
 
 /** Returns whether a write that failed with this error was certainly not applied. */
 export function isRejection(error: unknown): boolean {
-  return (
-    error instanceof Refusal || (error instanceof EtcdError && REJECTION_CODES.includes(error.code))
-  );
+  if (error instanceof Refusal) return error.applied === undefined;
+  return error instanceof EtcdError && REJECTION_CODES.includes(error.code);
 }

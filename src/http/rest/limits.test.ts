@@ -67,7 +67,11 @@ test("a response without room is rejected, and a write is not said to have faile
   expect(await text("POST /txn", {}, '{"then":[{"get":"a"}]}')).toContain("too many requests");
   expect(await text("GET /kv/a?list=json")).toContain("too many requests");
   const write = '{"then":[{"put":"b","value":""},{"get":"a"}]}';
-  expect(await text("POST /txn", {}, write)).toContain("request timed out");
+  expect(await text("POST /txn", {}, write)).toMatch(
+    /^500 .*overloaded.*"applied":true,"revision":3,"succeeded":true}/,
+  );
+  const noWrite = '{"then":[{"delete":"missing"},{"get":"a"}]}';
+  expect(await text("POST /txn", {}, noWrite)).toBe('503 {"error":"too many requests"}\n');
 });
 
 test("a list of a member that answers alone is spread over turns", async () => {

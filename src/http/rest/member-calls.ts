@@ -115,8 +115,11 @@ export class EncodedCalls {
 
   /** Returns the pieces of the response. */
   async unary(name: MethodName, request: object): Promise<readonly Uint8Array[]> {
-    const options = { signal: this.#signal };
-    return (await this.#caller.unary<EncodedResponse>(PATHS.get(name)!, request, options)).pieces;
+    return (await this.response(name, request)).pieces;
+  }
+
+  response(name: MethodName, request: object): Promise<EncodedResponse> {
+    return this.#caller.unary(PATHS.get(name)!, request, { signal: this.#signal });
   }
 
   /** Opens a stream whose listener gets each response as an EncodedResponse. It ends without a leader. */

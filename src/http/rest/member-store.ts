@@ -1,5 +1,5 @@
 /** Gives the transfer module access to the member, in the name of a request's sender. */
-import { EtcdError } from "../../api/index.ts";
+import { AppliedWriteError, EtcdError } from "../../api/index.ts";
 import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../transfer/etcd/index.ts";
 import { failureOfMessage, type Store, type StoredRecord } from "../../transfer/index.ts";
 import { hold } from "./member-calls.ts";
@@ -39,8 +39,14 @@ export function memberStore(call: Call): Store {
       return records;
     },
     async commit(transaction) {
-      const { succeeded, header } = await client.kv.txn(txnRequestOf(transaction), { signal });
-      return succeeded ? header!.revision : null;
+      try {
+        const { succeeded, header } = await client.kv.txn(txnRequestOf(transaction), { signal });
+        return succeeded ? header!.revision : null;
+      } catch (error) {
+        // Only the success branch writes.
+        if (error instanceof AppliedWriteError) return error.revision;
+        throw error;
+      }
     },
     async isLeaseAlive(lease) {
       return (await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, { signal })).TTL > 0;

@@ -21,8 +21,32 @@ const COMMON_ERRORS = {
   400: "The request is invalid.",
   401: "The user is not authenticated.",
   403: "The user lacks permission, or the origin of the request is not allowed.",
+  500:
+    "The request failed. If `applied` is true, it has changed keys, but its response could not " +
+    "be sent. Otherwise, a write may or may not have been applied.",
   503: "The member cannot serve the request now, for example because it has no leader.",
   default: "Any other error.",
+};
+
+const PROBLEM_FIELDS = {
+  error: TEXT,
+  applied: {
+    type: "boolean",
+    description: "True if the request has changed keys despite the error.",
+  },
+  revision: {
+    type: "integer",
+    format: "int64",
+    description: "With `applied`: the revision of the last change.",
+  },
+  succeeded: {
+    type: "boolean",
+    description: "With `applied`: true if `then` ran, and false if `else` ran.",
+  },
+  partial: {
+    type: "boolean",
+    description: "With `applied`: a copy, move or import stopped after some of its keys.",
+  },
 };
 
 const ENTITY_TAG = { ETag: { description: "Revision of the key, in quotes.", schema: TEXT } };
@@ -92,7 +116,7 @@ export function openApiOf(operations: readonly Operation[], version: string): ob
     paths,
     components: {
       schemas: {
-        Problem: { type: "object", properties: { error: TEXT }, required: ["error"] },
+        Problem: { type: "object", properties: PROBLEM_FIELDS, required: ["error"] },
         ...Object.fromEntries(
           [...NAMES].map(([type, name]) => [name, schemaOf(type, "definition")]),
         ),

@@ -2,7 +2,12 @@
  * Runs each write of the console only once. Browsers resend a request on their own if a reused connection closes before
  * the response, so the console gives each write a random ID, and a duplicate gets the response of the original.
  */
-import { type CallContext, errTimeout, type RequestPolicy } from "../../api/index.ts";
+import {
+  AppliedWriteError,
+  type CallContext,
+  errTimeout,
+  type RequestPolicy,
+} from "../../api/index.ts";
 import { base64Text, concatBytes, utf8 } from "../../base/bytes.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { isRejection } from "./answers.ts";
@@ -77,7 +82,7 @@ export class ResentWrites {
     const { policy, member } = this.#parts;
     const response = await kept.catch((error: unknown) => {
       // The original may have been canceled with its connection, after it was proposed.
-      throw isRejection(error) ? error : errTimeout;
+      throw isRejection(error) || error instanceof AppliedWriteError ? error : errTimeout;
     });
     const refused = policy.refuseAnonymous(context);
     if (refused !== null) throw refused;

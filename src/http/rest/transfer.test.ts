@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { errPermissionDenied } from "../../api/index.ts";
 import { latin1Bytes, utf8 } from "../../base/bytes.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { applyTransfer, exportKeys, httpStore, planTransfer } from "../../transfer/index.ts";
@@ -161,4 +162,18 @@ test("a transfer has the permissions of its sender", async () => {
   expect(await text("POST /move/a/b?to=a/c")).toStartWith("401 ");
   expect(await text("POST /move/a/b?to=a/c", ANN)).toStartWith("200 ");
   expect(await text("GET /kv/?list", ROOT)).toBe("200 a/c\nb\n");
+});
+
+test("a copy that fails after its first transaction reports what it has written", async () => {
+  const { text, world } = setup();
+  for (let i = 0; i < 200; i++) world.put(`a/${i}`);
+  world.run();
+  const { kv } = world.member.api;
+  const { txn } = kv;
+  let count = 0;
+  kv.txn = (request, call) =>
+    ++count > 1 ? call.fail(errPermissionDenied) : txn.call(kv, request, call);
+  expect(await text("POST /copy/a/?prefix&to=b/")).toMatch(
+    /^500 .*permission denied.*"applied":true,"revision":202,"partial":true}/,
+  );
 });

@@ -129,8 +129,10 @@ async function respond(
   const transfer = { ...given, overwrite, dropLeases: query["drop-leases"] !== undefined };
   const store = memberStore(call);
   let transactions = 0;
+  let lastRevision = 0;
   const onProgress = (result: Result): void => {
     transactions = result.transactions;
+    lastRevision = result.revision;
   };
   try {
     const plan = await planTransfer(store, transfer, { revision: query.revision });
@@ -146,7 +148,10 @@ async function respond(
     if (transactions > 0 && error instanceof EtcdError) refusal = refusalOf(error);
     if (transactions === 0 || !(refusal instanceof Refusal)) throw refusal;
     const message = `${refusal.message}; some keys were written, so retry the request to finish the ${given.kind}`;
-    throw new Refusal(refusal.status, message, refusal.headers);
+    // A status below 500 would say that the request had no effect.
+    const status = Math.max(refusal.status, 500);
+    const applied = { applied: true, revision: lastRevision, partial: true } as const;
+    throw new Refusal(status, message, refusal.headers, applied);
   }
 }
 

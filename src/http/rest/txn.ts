@@ -6,8 +6,8 @@ import {
   CompareCompareTarget,
   type CompareInit,
   errMemoryLimit,
-  errTimeout,
   errTooManyOps,
+  failedResponseError,
   PieceReader,
   type RequestOpInit,
   type TxnRequestInit,
@@ -115,12 +115,9 @@ export const txnOperation: Operation = operation({
   }),
   async run({ body, encoded, policy, memory, run }) {
     const request = await run(readRequest(body, policy.txnOperationsMax()));
-    const reader = new PieceReader(await encoded.unary("Txn", request));
-    if (!memory.hold(reader.byteCount)) {
-      const steps = [...request.success!, ...request.failure!];
-      // A write has taken effect, so its error must not deny that.
-      throw steps.every((each) => each.request_range !== undefined) ? errMemoryLimit : errTimeout;
-    }
+    const { pieces, outline } = await encoded.response("Txn", request);
+    const reader = new PieceReader(pieces);
+    if (!memory.hold(reader.byteCount)) throw failedResponseError(outline!, errMemoryLimit);
     const texts = memory.releasing(reader, responseTexts(reader));
     return textResponse(texts, { "Content-Type": JSON_TYPE }, run);
   },

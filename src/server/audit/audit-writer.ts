@@ -3,7 +3,7 @@
  * member ends, also by a fault. Lines are lost only if the process is killed or the machine fails.
  * If lines cannot be written, the member's own log reports their number.
  */
-import { type EtcdError, GRPC_CODE_NAMES } from "../../api/index.ts";
+import { AppliedWriteError, type EtcdError, GRPC_CODE_NAMES } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { logTime } from "../../base/log-time.ts";
 import type { Clock, Logger, Timer } from "../../io/index.ts";
@@ -47,12 +47,11 @@ export class AuditWriter {
   add(fields: string, startMs: number, revision: number, error: EtcdError | null): void {
     const endMs = this.#nowMs();
     const revisionField = revision === 0 ? "" : `,"revision":${revision}`;
-    const result =
-      error === null ? `"OK"` : `"${GRPC_CODE_NAMES[error.code]}","error":${quoted(error.message)}`;
+    const result = error === null ? `,"result":"OK"` : errorFields(error);
     // The end is the time of the current reply, which may be earlier than the start of a call made
     // during it.
     const took = Math.max(0, endMs - startMs).toFixed(3);
-    const what = `${fields}${revisionField},"result":${result},"took_ms":${took}`;
+    const what = `${fields}${revisionField}${result},"took_ms":${took}`;
     this.#lines += `{"ts":"${this.#timeOf(endMs)}","method":${what}}\n`;
     this.#count++;
     if (this.#lines.length >= BATCH_CHARACTERS) this.flush();
@@ -90,4 +89,13 @@ export class AuditWriter {
     }
     return this.#time;
   }
+}
+
+/** A write whose response failed has a revision and a result of its own, because it changed the store. */
+function errorFields(error: EtcdError): string {
+  const text = `"error":${quoted(error.message)}`;
+  if (!(error instanceof AppliedWriteError))
+    return `,"result":"${GRPC_CODE_NAMES[error.code]}",${text}`;
+  const branch = error.succeeded === undefined ? "" : `,"succeeded":${error.succeeded}`;
+  return `,"revision":${error.revision}${branch},"result":"Applied",${text}`;
 }

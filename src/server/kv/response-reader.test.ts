@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import {
+  AppliedWriteError,
   decodeRangeRequest,
   decodeTxnRequest,
   EncodedMessage,
@@ -13,6 +14,7 @@ import {
   encodeTxnResponse,
   errFutureRev,
   errMemoryLimit,
+  errPermissionDenied,
   errRequestTooManyRequests,
   ProtoWriter,
   type RangeRequestInit,
@@ -56,6 +58,7 @@ function setup({
   valueBytes = 2,
   responseBytesMax = 1 << 30,
   memory = openMemoryGuard(),
+  access = undefined,
 } = {}) {
   const fixture = new MachineFixture(new FaultDisk());
   const { store, database } = fixture;
@@ -70,6 +73,7 @@ function setup({
     headers: { header: (revision) => ({ revision }) },
     memory,
     responseBytesMax,
+    access,
   });
   /** Runs all steps, calls `between` before each, and returns the work of the longest one. */
   const finish = (between = (_step: number) => {}) => {
@@ -235,6 +239,65 @@ test("a response above the limit is rejected before its records are read", () =>
   finish();
   expect(written.error.message).toContain(`was applied at revision ${store.revision()}`);
   expect(store.getRecord(utf8("z"))).toBeDefined();
+});
+
+const PUT = { request_put: { key: utf8("z") } };
+const LIST = { request_range: ALL };
+const DELETE_NOTHING = { request_delete_range: { key: utf8("missing") } };
+const FALSE = [{ key: utf8("missing"), target: 0, version: 1 }];
+
+test("a response that fails names the branch that wrote, or fails like a read", () => {
+  const { reader, finish, write, store } = setup({
+    keys: 10,
+    valueBytes: 1000,
+    responseBytesMax: 5000,
+  });
+  const nested = (txn) => ({ request_txn: txn });
+  for (const [txn, succeeded] of [
+    [{ success: [PUT, LIST] }, true],
+    [{ compare: FALSE, success: [PUT], failure: [PUT, LIST] }, false],
+    [{ success: [nested({ compare: FALSE, failure: [PUT] }), LIST] }, true],
+    [{ success: [{ request_delete_range: { key: utf8("z") } }, LIST] }, true],
+    [{ compare: FALSE, success: [PUT], failure: [LIST] }, null],
+    [{ success: [LIST], failure: [PUT] }, null],
+    [{ success: [DELETE_NOTHING, LIST] }, null],
+    [
+      { success: [nested({ compare: FALSE, success: [PUT], failure: [DELETE_NOTHING] }), LIST] },
+      null,
+    ],
+  ]) {
+    const call = newTestCall();
+    const before = store.revision();
+    write(txn, (reply) => reader.completeWrite(reply, call));
+    finish();
+    expect(store.revision()).toBe(succeeded === null ? before : before + 1);
+    expect(call.error).toMatchObject(
+      succeeded === null
+        ? { code: 8, message: expect.stringMatching(/^etcdserver: response is larger/) }
+        : { code: 15, revision: before + 1, succeeded },
+    );
+  }
+});
+
+test("a long response ends when its user loses the permission, but not for other changes", () => {
+  let [state, error] = [1, null];
+  const access = { authState: () => state, userName: () => "ann", refuseUser: () => error };
+  const { reader, finish, write, store } = setup({ access });
+  const run = (errorAfterChange) => {
+    const calls = [newTestCall(), newTestCall(), newTestCall()];
+    const request_range = { ...ALL, sort_target: 4, sort_order: 2 };
+    reader.range(rangeOf(request_range), calls[0]);
+    reader.txn(txnOf({ success: [{ request_range }] }), calls[1]);
+    write({ success: [PUT, { request_range }] }, (reply) => reader.completeWrite(reply, calls[2]));
+    expect(calls.some(({ answered }) => answered)).toBe(false);
+    [state, error] = [state + 1, errorAfterChange];
+    finish();
+    return calls.map((call) => call.error);
+  };
+  expect(run(null)).toEqual([null, null, null]);
+  const errors = run(errPermissionDenied);
+  const applied = new AppliedWriteError(store.revision(), true, "permission denied");
+  expect(errors).toEqual([errPermissionDenied, errPermissionDenied, applied]);
 });
 
 test("the memory guard sees a few large values, but not those that a limit or filter drops", () => {

@@ -4,13 +4,13 @@
  *
  * The first step runs at once, and most responses need no other. A longer one pins the history and
  * continues in the background, so it is the same as if it were read at once. Between its steps it
- * is checked against the maximum response size and the memory guard.
+ * is checked against the maximum response size, the memory guard and changes to permissions.
  */
 import {
   type EncodedMessage,
   EtcdError,
   errRequestTooManyRequests,
-  errTimeout,
+  failedResponseError,
   GrpcCode,
   type RangeRequest,
   RESPONSE_TOO_LARGE,
@@ -21,13 +21,17 @@ import { budget, type Steps } from "../../base/budget.ts";
 import type { Database } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
 import type { HistoryPin, Store } from "../../mvcc/index.ts";
+import type { Need } from "../../state/auth/index.ts";
 import {
   errorOfRevision,
   type PendingResponse,
   pendingRange,
   ResponseSize,
+  rangeNeed,
   runReadOnly,
+  txnNeed,
 } from "../../state/machine/index.ts";
+import type { Access } from "../access/access.ts";
 import { type LongRead, LongReads } from "../background/long-reads.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -45,6 +49,13 @@ const ENCODED_BYTES_MIN = 64 * 1024;
 const GUARDED_BYTES_MIN = 64 * 1024;
 /** Fraction of the share for responses that the running reads of one queue may hold together. */
 const RUNNING_SHARE = 1 / 4;
+/** A read-only transaction names no leases. */
+const NO_LEASES = { areKeysWithin: (): boolean => true };
+
+const errHistoryReplaced = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: a snapshot has replaced the history that the response needs",
+);
 
 export interface ResponseReaderParts {
   /** Returns the response for a read that has thrown an error, or rethrows it. */
@@ -55,6 +66,8 @@ export interface ResponseReaderParts {
   readonly headers: HeaderFactory;
   readonly memory: MemoryGuard;
   readonly responseBytesMax: number;
+  /** Without it, permissions are not checked again while a response is read. */
+  readonly access?: Pick<Access, "authState" | "userName" | "refuseUser">;
 }
 
 export type KvCall = Pick<UnaryCall<never>, "context" | "aborted" | "succeed" | "fail">;
@@ -84,19 +97,23 @@ export class ResponseReader {
   /** Serves a range. The request must not refer to a socket's buffer. */
   range(request: RangeRequest, call: KvCall): void {
     const reading = this.#start(call, null, (size) => this.#rangeSteps(request, size));
-    if (reading !== null) this.#queue(reading, isShortRange(this.#parts.store, request));
+    if (reading === null) return;
+    this.#queue(reading, isShortRange(this.#parts.store, request), () => rangeNeed(request));
   }
 
   /** Serves a read-only transaction. The request must not refer to a socket's buffer. */
   txn(request: TxnRequest, call: KvCall): void {
     const reading = this.#start(call, null, (size) => this.#txnSteps(request, size));
-    if (reading !== null) this.#queue(reading, isShortTxn(this.#parts.store, request));
+    if (reading === null) return;
+    this.#queue(reading, isShortTxn(this.#parts.store, request), () => txnNeed(request, NO_LEASES));
   }
 
   /** Completes the response of a write. It must be called before the next entry is applied. */
   completeWrite(pending: PendingResponse, call: KvCall): void {
     const reading = this.#start(call, pending, (size) => this.#complete(pending, size));
-    if (reading !== null) this.#queue(reading, isShortWrite(this.#parts.store, pending));
+    if (reading === null) return;
+    const need = (): Need => pending.reads.flatMap(({ request }) => rangeNeed(request));
+    this.#queue(reading, isShortWrite(this.#parts.store, pending), need);
   }
 
   /** Runs the first step. Returns the read if it needs more. */
@@ -106,7 +123,8 @@ export class ResponseReader {
     return reading.step() ? reading : null;
   }
 
-  #queue(reading: Reading, isShort: boolean): void {
+  #queue(reading: Reading, isShort: boolean, need: () => Need): void {
+    reading.watchPermissions(need);
     const reads = isShort ? this.#shortReads : this.#longReads;
     reading.peers = isShort ? this.#runningShort : this.#runningLong;
     if (!reads.add(reading)) reading.reject(errRequestTooManyRequests);
@@ -176,6 +194,8 @@ class Reading implements LongRead {
   #pin: HistoryPin | null = null;
   /** Memory that the guard has been asked for. */
   #guardedBytes = 0;
+  /** Returns an error once the user may no longer read the response. */
+  #checkPermissions: (() => EtcdError | null) | null = null;
 
   constructor(
     parts: ResponseReaderParts,
@@ -192,6 +212,19 @@ class Reading implements LongRead {
 
   get aborted(): boolean {
     return this.#call.aborted;
+  }
+
+  /** Checks the permissions again whenever they change. The token may expire in the meantime. */
+  watchPermissions(need: () => Need): void {
+    const { access } = this.#parts;
+    if (access === undefined) return;
+    const userName = access.userName(this.#call.context);
+    let checkedState = access.authState();
+    this.#checkPermissions = () => {
+      if (access.authState() === checkedState) return null;
+      checkedState = access.authState();
+      return access.refuseUser(userName, need());
+    };
   }
 
   begin(): void {
@@ -221,6 +254,11 @@ class Reading implements LongRead {
       this.abandon();
       return false;
     }
+    const denied = this.#checkPermissions?.() ?? null;
+    if (denied !== null) {
+      this.reject(denied);
+      return false;
+    }
     if (this.#pin?.isLost() === true && !this.#restart()) return false;
     if (this.#mustWait()) return true;
     const { done, value } = this.#next();
@@ -248,18 +286,11 @@ class Reading implements LongRead {
     if (this.#write !== null) this.#call.succeed(this.#write.outline as never);
   }
 
-  /** Fails the call. The error of a write has its own text, so that no client retries the write. */
+  /** Fails the call. If it has changed the store, the error says so. */
   reject(error: EtcdError): void {
     this.#unpin();
-    if (this.#write === null) {
-      this.#call.fail(error);
-      return;
-    }
-    const revision = this.#write.header?.revision;
-    const cause = error.message.replace(/^etcdserver: /, "");
-    const applied = `etcdserver: the request was applied at revision ${revision}`;
-    const text = `${applied}, but its response cannot be sent: ${cause}`;
-    this.#call.fail(new EtcdError(GrpcCode.OutOfRange, text));
+    const write = this.#write;
+    this.#call.fail(write === null ? error : failedResponseError(write.outline, error));
   }
 
   #checkSize(isDone: boolean): EtcdError | null {
@@ -277,8 +308,7 @@ class Reading implements LongRead {
   #restart(): boolean {
     this.#unpin();
     if (this.#write?.isCompacted(this.#parts.store) === true) {
-      // As for every write that a snapshot overtakes, the client cannot learn the result.
-      this.#call.fail(errTimeout);
+      this.reject(errHistoryReplaced);
       return false;
     }
     this.#size = new ResponseSize();

@@ -123,6 +123,7 @@ export function buildServices(
     background,
     headers,
     memory,
+    access,
     responseBytesMax: Math.min(options.responseBytesMax || RESPONSE_BYTES_MAX, RESPONSE_BYTES_MAX),
   });
   const kv = new MemberKv({

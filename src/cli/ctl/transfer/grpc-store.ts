@@ -1,5 +1,5 @@
 /** Gives the transfer module access to a cluster over etcd's API. */
-import { EtcdError, type RangeResponse } from "../../../api/index.ts";
+import { EtcdError, GrpcCode, type RangeResponse } from "../../../api/index.ts";
 import { compareBytes, equalBytes, type KeyRange } from "../../../base/bytes.ts";
 import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../../transfer/etcd/index.ts";
 import {
@@ -16,6 +16,14 @@ import { pageReader, type ReadRange } from "./page-reader.ts";
 
 /** etcd counts the whole range for every page, so a large range is read in windows of this many keys. */
 const WINDOW_KEYS = 10_000;
+
+/** Codes of errors that can also occur after a write has been applied. */
+const IN_DOUBT_CODES: readonly number[] = [
+  GrpcCode.Canceled,
+  GrpcCode.Unknown,
+  GrpcCode.Internal,
+  GrpcCode.DataLoss,
+];
 
 /** The first part of a range, which ends before `end`. */
 interface Window extends KeyRange {
@@ -81,7 +89,9 @@ export class GrpcStore implements Store {
 
   failureOf(error: unknown): Failure | undefined {
     if (isLostAnswer(error)) return this.#hasConnected ? "unavailable" : undefined;
-    return error instanceof EtcdError ? (failureOfMessage(error.message) ?? "rejected") : undefined;
+    if (!(error instanceof EtcdError)) return undefined;
+    const isInDoubt = IN_DOUBT_CODES.includes(error.code);
+    return failureOfMessage(error.message) ?? (isInDoubt ? undefined : "rejected");
   }
 
   sleep(ms: number): Promise<void> {

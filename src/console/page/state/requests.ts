@@ -11,9 +11,12 @@ const TIMEOUT_MS = 60_000;
 /** Failed request, with the member's message. */
 export class Problem extends Error {
   readonly status: number;
+  /** True if the request has changed keys although it failed. */
+  readonly isApplied: boolean;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, isApplied = false) {
     super(message);
+    this.isApplied = isApplied;
     this.status = status;
   }
 
@@ -54,12 +57,16 @@ export async function send(path: string, options: RequestInit = {}): Promise<Res
     throw new Problem(0, NO_ANSWER);
   }
   if (response.ok) return response;
-  const text = await response.text();
+  const {
+    error,
+    message: gatewayMessage,
+    applied,
+  } = Object(await response.json().catch(() => null));
   const { status, statusText } = response;
   const unknown = PASSING.includes(status) ? NO_ANSWER : `${status} ${statusText}`;
-  const message = messageOf(text)?.replace(/^etcdserver: /, "") ?? unknown;
+  const message = (error ?? gatewayMessage)?.replace(/^etcdserver: /, "") ?? unknown;
   if (status === 401 || WANTS_LOGIN.test(message)) askForLogin();
-  throw new Problem(status, message === DENIED ? NOT_ALLOWED : message);
+  throw new Problem(status, message === DENIED ? NOT_ALLOWED : message, applied === true);
 }
 
 /** Sends a request that fails if the member does not respond in time. */
@@ -85,15 +92,6 @@ function withNameBehind(path: string): string {
   if (name === undefined) return path;
   const field = `name=${name.replaceAll("&", "%26").replaceAll("+", "%2B")}`;
   return `${route}?${field}${query && `&${query}`}`;
-}
-
-function messageOf(text: string): string | null {
-  try {
-    const { error, message } = JSON.parse(text);
-    return error ?? message ?? null;
-  } catch {
-    return null;
-  }
 }
 
 export async function getJson<Answer>(path: string, signal?: AbortSignal): Promise<Answer> {

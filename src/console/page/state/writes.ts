@@ -38,8 +38,10 @@ async function change(
       headers: { ...options.headers, ...writeIdHeader() },
     });
   } catch (error) {
-    const { isPassing, message } = error as Problem;
-    if (!isPassing || REJECTED.test(message)) throw error;
+    const { status, message } = error as Problem;
+    const isRejected =
+      (status >= 400 && status < 500) || (status === 503 && REJECTED.test(message));
+    if (isRejected || (error as Problem).isApplied) throw error;
     throw new Problem(
       0,
       `The write was not confirmed, so it may or may not have been applied. ${message}`,
@@ -95,9 +97,9 @@ async function deleted(
   headers: Record<string, string>,
   seen: number,
 ): Promise<number> {
-  const { revision, deleted: count } = await (
-    await change(path, { method: "DELETE", headers })
-  ).json();
+  const response = await change(path, { method: "DELETE", headers });
+  // The status has confirmed the deletion, even if the connection fails before the body.
+  const { revision, deleted: count } = await response.json().catch(() => ({ deleted: 0 }));
   // If the keys were gone already, the previous revision may not have them either.
   return count === 0 ? seen : revision - 1;
 }
