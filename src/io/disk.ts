@@ -11,6 +11,8 @@ export interface Disk {
   open(path: string, options?: OpenOptions): DiskFile;
   exists(path: string): boolean;
   isDirectory(path: string): boolean;
+  /** Returns whether the path is a mount point or a symbolic link. */
+  isMountOrLink(path: string): boolean;
   /** Returns the names in a directory, sorted. */
   list(path: string): string[];
   /** Creates a directory and its missing parents with mode 0700, durably. */

@@ -4,6 +4,13 @@ export { Backoff } from "./backoff.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { Compression } from "./compression.ts";
 export type { Digest, NewDigest } from "./digest.ts";
+export {
+  containsMountOrLink,
+  listContents,
+  moveTree,
+  removeContents,
+  removeTree,
+} from "./directories.ts";
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
 export { DiskError } from "./disk.ts";
 export type { LogFields, Logger, MakeFields } from "./logger.ts";

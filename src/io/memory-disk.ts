@@ -48,6 +48,10 @@ export class MemoryDisk implements Disk {
     return this.#nodes.get(path) === DIRECTORY;
   }
 
+  isMountOrLink(): boolean {
+    return false;
+  }
+
   list(path: string): string[] {
     if (!this.isDirectory(path)) refuse("list", path, "ENOENT");
     const inside = this.#below(path).map((each) => each.slice(path.length + 1));

@@ -1,6 +1,7 @@
 /** Power cuts at every place: what was acknowledged is there, nothing is invented, and a crash never looks like damage. */
 
 import { expect, test } from "bun:test";
+import { listContents } from "../io/index.ts";
 import { FaultDisk, PowerCut } from "../io/testing/fault-disk.ts";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
 import { forEachSeed, isTried } from "../io/testing/test-seed.ts";
@@ -55,7 +56,7 @@ class Member {
   }
 
   start(): void {
-    if (!this.disk.exists(DIRECTORY)) {
+    if (listContents(this.disk, DIRECTORY).length === 0) {
       expect(this.acknowledged).toBe(0);
       this.log = WriteAheadLog.create(this.options, METADATA);
       this.states.length = 1;

@@ -1,15 +1,16 @@
 /**
- * Creates a log in a temporary directory and renames it, so that a crash leaves a whole log or
- * none.
+ * Creates a log. Its first segment is written under a temporary name and then renamed, so that a crash
+ * leaves a whole log or none. The directory itself is never replaced, because it may be a mount point.
  */
 import { assert } from "../base/assert.ts";
 import { parentDirectory } from "../base/directory-path.ts";
 import type { Disk } from "../io/index.ts";
-import { DiskError } from "../io/index.ts";
+import { attempt, DiskError, listContents } from "../io/index.ts";
 import type { HardState } from "../raft/index.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import { type ChainState, startState } from "./chain.ts";
 import { BATCH_HEADER_BYTES } from "./format.ts";
+import { LOCK_FILE } from "./log-lock.ts";
 import { type SegmentName, segmentName } from "./segment-name.ts";
 import { addHardState, encodeSegmentStart, logIdOf } from "./segment-start.ts";
 import { SegmentWriter } from "./segment-writer.ts";
@@ -23,6 +24,8 @@ export interface CreatedLog {
 
 /** Smallest segment: it has room for its first batch and a mark. */
 const SEGMENT_BYTES_MIN = 512;
+/** The first segment until it is complete. It is hidden, so a leftover does not count as content. */
+const PARTIAL_SEGMENT = ".first.tmp";
 
 export function createLogDirectory(
   disk: Disk,
@@ -32,21 +35,45 @@ export function createLogDirectory(
   beginning: WalBeginning,
 ): CreatedLog {
   assert(segmentBytes >= SEGMENT_BYTES_MIN && segmentBytes % 8 === 0, "segment size");
-  // The rename replaces an empty directory that was made for the log.
-  if (disk.exists(directory) && disk.list(directory).length > 0) {
-    throw new DiskError("create", directory, "EEXIST", "the directory is not empty");
+  const found = listContents(disk, directory).find((name) => name !== LOCK_FILE);
+  if (found !== undefined) {
+    const advice = "use an empty directory or a new subdirectory for the write-ahead log";
+    const detail = `the directory is not empty (it contains ${found}); ${advice}`;
+    throw new DiskError("create", directory, "EEXIST", detail);
   }
-  const temporary = `${directory}.tmp`;
+  const isNew = !disk.exists(directory);
+  disk.makeDirectory(directory);
+  // A process that was killed may have created the directory without making its name durable.
+  if (!isNew && !disk.isMountOrLink(directory)) disk.syncDirectory(parentDirectory(directory));
+  const temporary = `${directory}/${PARTIAL_SEGMENT}`;
   if (disk.exists(temporary)) disk.remove(temporary); // left by a crash before the rename
-  disk.makeDirectory(temporary);
-  const chain = { ...startState(), nextNumber: 1, logId: logIdOf(metadata) };
+  let chain: ChainState;
+  try {
+    chain = writeFirstSegment(disk, temporary, segmentBytes, metadata, beginning);
+  } catch (error) {
+    if (error instanceof DiskError) attempt(() => disk.remove(isNew ? directory : temporary));
+    throw error;
+  }
   const name = segmentName(0, 1);
+  disk.rename(temporary, `${directory}/${name.file}`);
+  disk.syncDirectory(directory);
+  return { segments: [name], chain, hardState: beginning.hardState };
+}
+
+function writeFirstSegment(
+  disk: Disk,
+  path: string,
+  segmentBytes: number,
+  metadata: WalMetadata,
+  beginning: WalBeginning,
+): ChainState {
+  const chain = { ...startState(), nextNumber: 1, logId: logIdOf(metadata) };
   const start = encodeSegmentStart(0, chain, metadata, EMPTY_HARD_STATE, segmentBytes);
   assert(
     start.bytes.length + BATCH_HEADER_BYTES <= segmentBytes,
     "a segment holds its first batch",
   );
-  const file = disk.open(`${temporary}/${name.file}`, { create: true, exclusive: true });
+  const file = disk.open(path, { create: true, exclusive: true });
   try {
     file.preallocate(segmentBytes);
     file.writeAt(start.bytes, 0, start.bytes.length, 0);
@@ -61,10 +88,7 @@ export function createLogDirectory(
   } finally {
     file.close();
   }
-  disk.syncDirectory(temporary);
-  disk.rename(temporary, directory);
-  disk.syncDirectory(parentDirectory(directory));
-  return { segments: [name], chain, hardState: beginning.hardState };
+  return chain;
 }
 
 function writeBeginning(writer: SegmentWriter, { entries, hardState }: WalBeginning): void {

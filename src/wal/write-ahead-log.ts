@@ -118,8 +118,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Creates the directory with its first segment and `beginning`. A crash leaves all of it or nothing. Throws
-   * DiskError, also if the directory is not empty.
+   * Creates a log with its first segment and `beginning`, in a new or an empty directory. A crash leaves the whole
+   * log or none. Throws DiskError, also if the directory is not empty.
    */
   static create(
     options: WalOptions,

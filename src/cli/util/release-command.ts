@@ -33,7 +33,7 @@ export const releaseCommand: Command<UtilityContext> = {
 function release({ disk, io }: UtilityContext, flags: FlagSet): void {
   const [data, wal] = ["data-dir", "wal-dir"].map((name) => withoutEndSlash(flags.text(name)));
   const { dataDirectory, walDirectory, snapshotDirectory } = memberPaths(data!, wal!);
-  const { staging, aside } = takeoverPlaces(dataDirectory, walDirectory);
+  const { staging, aside } = takeoverPlaces(disk, dataDirectory, walDirectory);
   const isOver = disk.exists(walDirectory) && !isEtcdLog(disk, walDirectory);
   if (!isOver || disk.exists(staging)) {
     throw new ExitError(

@@ -9,6 +9,7 @@ import type { Disk, DiskFile, OpenOptions } from "../disk.ts";
 import { DiskError } from "../disk.ts";
 import { closeWithoutWaiting, truncateInSteps, unlinkWithoutWaiting } from "./free-space.ts";
 import { libc } from "./libc.ts";
+import { isMountOrLink } from "./mount-or-link.ts";
 import { platformFiles } from "./platform/own-platform.ts";
 
 const FILE_MODE = 0o600;
@@ -104,6 +105,10 @@ export class BunDisk implements Disk {
 
   isDirectory(path: string): boolean {
     return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+  }
+
+  isMountOrLink(path: string): boolean {
+    return attempt("stat", path, () => isMountOrLink(path));
   }
 
   list(path: string): string[] {

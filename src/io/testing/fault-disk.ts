@@ -59,6 +59,8 @@ export class FaultDisk implements Disk {
   syncMode: "immediate" | "step" = "immediate";
   /** False makes it a file system that cannot exchange two names. */
   canExchange = true;
+  /** Directories that cannot be renamed or removed, and that no rename can enter or leave. */
+  readonly mountPoints: string[] = [];
   /** Bytes that all files together may have. */
   capacityBytes = Number.POSITIVE_INFINITY;
   /** Operations that change something, counted from the disk's making. */
@@ -168,6 +170,10 @@ export class FaultDisk implements Disk {
     return this.#find(path)?.kind === "directory";
   }
 
+  isMountOrLink(path: string): boolean {
+    return this.mountPoints.includes(path);
+  }
+
   list(path: string): string[] {
     this.before("list", path);
     return [...this.#directory("list", path).entries.keys()].sort();
@@ -199,6 +205,10 @@ export class FaultDisk implements Disk {
     const newName = baseName(to);
     const inode = source.entries.get(oldName);
     if (inode === undefined) throw new DiskError("rename", from, "ENOENT", "no such file");
+    for (const path of [from, to]) this.#rejectMountPoint("rename", path);
+    if (this.mountPoints.some((at) => from.startsWith(`${at}/`) !== to.startsWith(`${at}/`))) {
+      throw new DiskError("rename", from, "EXDEV", "cross-device link not permitted");
+    }
     this.before("rename", from);
     source.entries.delete(oldName);
     target.entries.set(newName, inode);
@@ -210,7 +220,7 @@ export class FaultDisk implements Disk {
   }
 
   exchange(one: string, other: string): boolean {
-    if (!this.canExchange) return false;
+    if (!this.canExchange || this.isMountOrLink(one) || this.isMountOrLink(other)) return false;
     const [first, second] = [this.#parent("rename", one), this.#parent("rename", other)];
     const [a, b] = [baseName(one), baseName(other)];
     const [was, wasOther] = [first.entries.get(a), second.entries.get(b)];
@@ -230,6 +240,7 @@ export class FaultDisk implements Disk {
     const parent = this.#parent("remove", path);
     const name = baseName(path);
     if (!parent.entries.has(name)) throw new DiskError("remove", path, "ENOENT", "no such file");
+    this.#rejectMountPoint("remove", path);
     this.before("remove", path);
     parent.entries.delete(name);
     this.#noteNames([parent], () => parent.durableEntries.delete(name));
@@ -326,6 +337,11 @@ export class FaultDisk implements Disk {
       return fault.effect;
     }
     return null;
+  }
+
+  #rejectMountPoint(operation: DiskOperation, path: string): void {
+    if (!this.mountPoints.some((at) => `${at}/`.startsWith(`${path}/`))) return;
+    throw new DiskError(operation, path, "EBUSY", "resource busy or locked");
   }
 
   #noteNames(directories: DirectoryInode[], apply: () => void): void {

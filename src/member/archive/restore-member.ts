@@ -29,6 +29,7 @@ import {
   wakingEntries,
 } from "../../server/index.ts";
 import type { Member } from "../../state/cluster/index.ts";
+import { moveMemberAside, moveMemberIn } from "../data/move-member.ts";
 import { writeEpoch } from "./epoch-file.ts";
 
 const UNFINISHED = "restore.partial";
@@ -241,12 +242,6 @@ function makeLog(
 }
 
 function putInPlace({ disk, dataDirectory }: MemberOptions, next: string): void {
-  const current = `${dataDirectory}/member`;
-  const replaced = `${dataDirectory}/${REPLACED}`;
-  if (disk.exists(current)) {
-    if (disk.exists(replaced)) disk.remove(replaced);
-    disk.rename(current, replaced);
-  }
-  disk.rename(next, current);
-  disk.syncDirectory(dataDirectory);
+  if (disk.exists(`${dataDirectory}/member`)) moveMemberAside(disk, dataDirectory, REPLACED);
+  moveMemberIn(disk, dataDirectory, next);
 }

@@ -7,8 +7,8 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { memberPaths } from "../../base/member-paths.ts";
-import { BunClock } from "../../io/bun/index.ts";
-import { type Clock, type Logger, pause } from "../../io/index.ts";
+import { BunClock, BunDisk } from "../../io/bun/index.ts";
+import { type Clock, type Logger, pause, removeTree } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
 import { alreadyBootstrapped, isIdentityFile } from "../../server/index.ts";
 import { type Member, parseInitialCluster } from "../../state/cluster/index.ts";
@@ -95,7 +95,7 @@ export function removeBeginning(config: Config): void {
     // The restart point may be a directory.
     if (isOurs) rmSync(join(walDirectory, name), { recursive: true });
   }
-  rmSync(memberDirectory, { recursive: true });
+  removeTree(new BunDisk(), memberDirectory);
 }
 
 export function meetingOf(config: Config, self: bigint, logger: Logger): Meeting {

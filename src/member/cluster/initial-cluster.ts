@@ -5,6 +5,7 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { goQuoteList } from "../../base/go-quote-text.ts";
+import { BunDisk } from "../../io/bun/index.ts";
 import { takeoverPlaces } from "../../server/index.ts";
 import { initialClusterText, parseInitialCluster } from "../../state/cluster/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
@@ -98,7 +99,7 @@ async function compare(
 
 export function hasLog(directory: string): boolean {
   // An interrupted takeover of etcd's data may have left the log in the staging directory.
-  const places = [directory, takeoverPlaces("", directory).staging];
+  const places = [directory, takeoverPlaces(new BunDisk(), "", directory).staging];
   return places.some((path) => {
     return existsSync(path) && readdirSync(path).some((name) => name.endsWith(".wal"));
   });

@@ -5,11 +5,12 @@
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileErrorText } from "../../base/file-error-text.ts";
-import { FORMER_MEMBER, UNFINISHED_RESTORE } from "../../base/member-paths.ts";
+import { FORMER_MEMBER, memberPaths, UNFINISHED_RESTORE } from "../../base/member-paths.ts";
 import { BunDisk } from "../../io/bun/index.ts";
-import type { Logger } from "../../io/index.ts";
+import { DiskError, type Logger } from "../../io/index.ts";
 import { ConfigProblem } from "../settings/config-problem.ts";
 import { misplacedMember } from "./misplaced-member.ts";
+import { finishMemberMove } from "./move-member.ts";
 
 const PRIVATE_MODE = 0o700;
 const PERMISSION_BITS = 0o777;
@@ -20,6 +21,7 @@ const EXPECTED = new Set([
   "restored-copy",
   "proxy",
   "fixtures",
+  "lost+found",
 ]);
 
 export function prepareDataDirectory(
@@ -33,13 +35,16 @@ export function prepareDataDirectory(
     const before = statSync(path, { throwIfNoEntry: false });
     if (before === undefined) new BunDisk().makeDirectory(path);
     else {
-      if (kind === "empty" && existsSync(join(path, UNFINISHED_RESTORE))) return midRestore(path);
+      if (before.isDirectory()) finishMemberMove(new BunDisk(), path);
+      const hasDatabase = existsSync(memberPaths(path, "").databasePath);
+      if (!hasDatabase && existsSync(join(path, UNFINISHED_RESTORE))) return midRestore(path);
       // A member that joins again begins without its earlier data, which may lie beside.
       const misplaced = clusterState === "new" ? misplacedMember(path) : null;
       if (misplaced !== null) return new ConfigProblem("start", misplaced);
       warnOfOddities(path, before.mode, log);
     }
   } catch (error) {
+    if (error instanceof DiskError && error.operation !== "mkdir") return refusal(error.message);
     return refusal(fileErrorText("mkdir", path, error));
   }
   const probe = join(path, ".touch");

@@ -22,6 +22,7 @@ export class DatabaseLock {
           : disk.open(path, options),
       exists: (path) => disk.exists(path),
       isDirectory: (path) => disk.isDirectory(path),
+      isMountOrLink: (path) => disk.isMountOrLink(path),
       list: (path) => disk.list(path),
       makeDirectory: (path) => disk.makeDirectory(path),
       rename: (from, to) => disk.rename(from, to),

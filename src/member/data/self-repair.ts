@@ -18,6 +18,7 @@ import {
   type FetchedState,
   fetchDatabase,
   fetchedPath,
+  hasSegments,
   installDatabase,
   type MemberOptions,
   RemovedMember,
@@ -255,7 +256,7 @@ export class SelfRepair {
   #lock(cause: Corruption): void {
     const { disk } = this.#parts.options;
     const { databasePath, walDirectory } = this.#paths;
-    if (!disk.exists(walDirectory)) throw cause;
+    if (!hasSegments(this.#parts.options)) throw cause;
     this.#locked.push(disk.open(databasePath));
     this.#locked.push(disk.open(logLockPath(walDirectory), { create: true }));
     if (this.#locked.every((file) => file.tryLock())) return;

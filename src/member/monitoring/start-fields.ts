@@ -1,10 +1,11 @@
 /** Lists all effective settings in the first line of the log, for troubleshooting. */
-import { existsSync } from "node:fs";
+
 import { availableParallelism } from "node:os";
 import { durationText } from "../../base/go-duration.ts";
 import { CAIRN_VERSION, ETCD_VERSION } from "../../base/version.ts";
 import type { LogFields } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
+import { hasLog } from "../cluster/initial-cluster.ts";
 import { type Config, FLAGS } from "../settings/flag-table.ts";
 import { shownValue } from "../settings/secret-flags.ts";
 
@@ -32,7 +33,7 @@ export function startFields(config: Config, options: MemberOptions): LogFields {
     "cairn-version": CAIRN_VERSION,
     runtime: `Bun ${Bun.version}`,
     "max-cpu-available": availableParallelism(),
-    "member-initialized": existsSync(wal),
+    "member-initialized": hasLog(wal),
     name,
     "data-dir": data,
     "wal-dir": wal,

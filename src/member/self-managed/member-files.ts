@@ -13,6 +13,7 @@ import type { Identity } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
 import { JSON_ID } from "../data/json-ids.ts";
+import { moveMemberAside } from "../data/move-member.ts";
 import { IDENTITY } from "./survey.ts";
 
 const FILE = "newcomer.json";
@@ -82,9 +83,7 @@ export class MemberFiles {
   /** Moves the files of a closed member aside, in place of any that were there. */
   setAside(reason: string): void {
     const { disk, dataDirectory, logger } = this.#options;
-    if (this.isFormer()) disk.remove(this.#formerDirectory);
-    disk.rename(this.#directory, this.#formerDirectory);
-    disk.syncDirectory(dataDirectory);
+    moveMemberAside(disk, dataDirectory, FORMER_MEMBER);
     const fields = { reason, path: this.#formerDirectory };
     logger.warn("moved this member's data aside; it will rejoin as a new member", fields);
   }

@@ -56,10 +56,13 @@ export function bootstrap(options: BootstrapOptions): Bootstrapped {
     database = openDatabase(options, paths, file, hasLog);
     // The database's name must not be lost while the log survives.
     disk.syncDirectory(snapshotDirectory);
+    if (first !== null) {
+      refuseLostLog(options, database, paths);
+      disk.makeDirectory(options.walDirectory);
+    }
+    logLock ??= lockLog(disk, options.walDirectory);
     const started =
       first === null ? restart(options, database, paths) : start(options, database, paths, first);
-    // A new log gets its directory by a rename, so it cannot be locked earlier.
-    logLock ??= lockLog(disk, options.walDirectory);
     tieToLog(options, database, started.memberId);
     started.wal.onClosed = logLock.close.bind(logLock);
     return started;
@@ -74,12 +77,7 @@ export function hasSegments({ disk, walDirectory }: BootstrapOptions): boolean {
   return disk.exists(walDirectory) && disk.list(walDirectory).some((name) => name.endsWith(".wal"));
 }
 
-function start(
-  options: BootstrapOptions,
-  database: Database,
-  paths: MemberPaths,
-  { metadata, beginning, remotes }: FirstStart,
-): Bootstrapped {
+function refuseLostLog(options: BootstrapOptions, database: Database, paths: MemberPaths): void {
   if (database.appliedIndex() !== 0) {
     throw new DamagedFiles(
       `the database ${paths.databasePath} has applied index ${database.appliedIndex()}, but ` +
@@ -89,6 +87,14 @@ function start(
         "cluster from the database with `etcdutl snapshot restore --skip-hash-check`",
     );
   }
+}
+
+function start(
+  options: BootstrapOptions,
+  database: Database,
+  paths: MemberPaths,
+  { metadata, beginning, remotes }: FirstStart,
+): Bootstrapped {
   if (options.initialClusterState === "existing") {
     writeJoinRecord(options.disk, `${options.dataDirectory}/member`, remotes);
   }

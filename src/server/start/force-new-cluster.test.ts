@@ -44,7 +44,6 @@ function survivor(members: readonly Member[], after: readonly Entry[], commit: n
   database.close();
   first.wal.close();
   for (const name of disk.list(DIRECTORY)) disk.remove(`${DIRECTORY}/${name}`);
-  disk.remove(DIRECTORY);
   const log = WriteAheadLog.create(
     { disk, directory: DIRECTORY },
     { memberId: SELF, clusterId: 9n },

@@ -58,7 +58,10 @@ function etcdWorld(change: Change = () => {}, log: Uint8Array = ETCD_LOG_BYTES) 
   return { ...world, options: () => testMemberOptions(disk, world.clock) };
 }
 
-function checkStarted({ options, disk }: ReturnType<typeof etcdWorld>): void {
+function checkStarted(
+  { options, disk }: ReturnType<typeof etcdWorld>,
+  aside = `${WAL}.etcd`,
+): void {
   const started = bootstrap(options());
   expect([started.memberId, started.clusterId]).toEqual([MEMBER, 0xcdf818194e3a8c32n]);
   expect(started.hardState).toEqual({ term: 2, vote: MEMBER, commit: 6 });
@@ -66,7 +69,7 @@ function checkStarted({ options, disk }: ReturnType<typeof etcdWorld>): void {
   expect(started.database.appliedIndex()).toBe(4);
   started.wal.close();
   started.database.close();
-  expect(isEtcdLog(disk, `${WAL}.etcd`)).toBe(true);
+  expect(isEtcdLog(disk, aside)).toBe(true);
   expect(disk.exists(`${SNAPSHOTS}/0000000000000001-0000000000000001.snap.etcd`)).toBe(true);
 }
 
@@ -131,6 +134,21 @@ for (const canExchange of [true, false]) {
     await cutAnywhere(() => etcdWorld(callLearner, log), canExchange, check);
   });
 }
+
+test("a log on a mount point is converted inside it, also after a cut anywhere", async () => {
+  const onMountPoint = () => {
+    const world = etcdWorld();
+    world.disk.makeDirectory(`${WAL}/lost+found`);
+    world.disk.mountPoints.push(WAL);
+    return world;
+  };
+  await cutAnywhere(onMountPoint, true, (world) => {
+    checkStarted(world, `${WAL}/wal.etcd`);
+    expect(world.disk.list("/data/member")).toEqual(["snap", "wal"]);
+    expect(world.disk.list(WAL)).toContain("lost+found");
+    expect(world.disk.list(WAL)).not.toContain("wal.cairn");
+  });
+});
 
 test("without a snapshot file the log tells who belongs to the cluster", async () => {
   const log = logUpTo4((writer) => {

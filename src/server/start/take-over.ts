@@ -12,10 +12,21 @@
  * After a crash before step 3, etcd can still start from the directory. After a later crash, the
  * next start of cairn finishes the conversion. On systems that cannot exchange two names at once,
  * two renames are used, and between them only cairn finds the log.
+ *
+ * A log directory that is a mount point or a symbolic link stays in place. wal.cairn and wal.etcd are then
+ * inside it, and step 3 moves the files. That step is undone after a crash, unless all of etcd's segments
+ * had been moved.
  */
 import { parentDirectory } from "../../base/directory-path.ts";
 import { memberPaths } from "../../base/member-paths.ts";
-import type { Clock, Disk, DiskError, Logger } from "../../io/index.ts";
+import {
+  type Clock,
+  type Disk,
+  type DiskError,
+  type Logger,
+  listContents,
+  moveTree,
+} from "../../io/index.ts";
 import { ASIDE_ENDING, EtcdLog, EtcdProblem, isEtcdLog } from "../../migrate/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import type { AgreedMembers, Member } from "../../state/cluster/index.ts";
@@ -56,16 +67,31 @@ export interface TakeoverPlaces {
   /** Path of etcd's log afterwards. */
   readonly aside: string;
   readonly snapshotDirectory: string;
+  /** Whether `staging` and `aside` are inside the log directory instead of next to it. */
+  readonly isInside: boolean;
 }
 
 const BATCH_ENTRIES = 10_000;
 const BATCH_BYTES = 4 << 20;
 
-export function takeoverPlaces(dataDirectory: string, walDirectory: string): TakeoverPlaces {
+const STAGING_ENDING = ".cairn";
+const INNER_NAMES = [`wal${STAGING_ENDING}`, `wal${ASIDE_ENDING}`];
+
+export function takeoverPlaces(
+  disk: Disk,
+  dataDirectory: string,
+  walDirectory: string,
+): TakeoverPlaces {
+  // The files decide first, because a directory may be a mount point only inside a container.
+  const isInside =
+    INNER_NAMES.some((name) => disk.exists(`${walDirectory}/${name}`)) ||
+    (disk.isMountOrLink(walDirectory) && !disk.exists(`${walDirectory}${ASIDE_ENDING}`));
+  const stem = isInside ? `${walDirectory}/wal` : walDirectory;
   return {
-    staging: `${walDirectory}.cairn`,
-    aside: `${walDirectory}${ASIDE_ENDING}`,
+    staging: `${stem}${STAGING_ENDING}`,
+    aside: `${stem}${ASIDE_ENDING}`,
     snapshotDirectory: memberPaths(dataDirectory, walDirectory).snapshotDirectory,
+    isInside,
   };
 }
 
@@ -75,7 +101,7 @@ export async function takeOverEtcd(
   checkCluster?: CheckCluster,
 ): Promise<void> {
   const { disk, dataDirectory, walDirectory } = options;
-  const places = takeoverPlaces(dataDirectory, walDirectory);
+  const places = takeoverPlaces(disk, dataDirectory, walDirectory);
   const databasePath = `${places.snapshotDirectory}/db`;
   const isEtcds = (): boolean => disk.exists(walDirectory) && isEtcdLog(disk, walDirectory);
   const isWanted = disk.exists(places.staging) || isEtcds();
@@ -97,26 +123,45 @@ export async function takeOverEtcd(
  * Finishes a conversion whose logs have begun to change places, also one that was interrupted. The
  * name of the staging directory is removed last, because its presence means that work is left.
  */
-async function finishExchange(
-  { disk, walDirectory, logger, learnersMax }: TakeoverOptions,
-  places: TakeoverPlaces,
-): Promise<void> {
-  const { staging, aside, snapshotDirectory } = places;
+async function finishExchange(options: TakeoverOptions, places: TakeoverPlaces): Promise<void> {
+  const { disk, walDirectory } = options;
+  const { staging, aside, isInside } = places;
   if (!disk.exists(staging)) return;
-  const isBetweenRenames = !disk.exists(walDirectory) && disk.exists(aside);
+  const isBetweenRenames =
+    disk.exists(aside) && (isInside ? !isEtcdLog(disk, walDirectory) : !disk.exists(walDirectory));
   if (isBetweenRenames || isEtcdLog(disk, staging)) {
-    const log = new EtcdLog(disk, isBetweenRenames ? aside : staging);
-    const state = readState(disk, log, snapshotDirectory);
-    const agreed = membersOf(disk, log, state, snapshotDirectory, learnersMax);
-    const { path, index, stored } = state;
-    if (index > 0) correctDatabase(disk, path, stored, agreed, logger);
-    setSnapshotFilesAside(disk, snapshotDirectory);
-    await saveMembers(disk, log, state, agreed, snapshotDirectory);
-    disk.rename(staging, isBetweenRenames ? walDirectory : aside);
-  } else {
-    disk.remove(staging);
+    await convertState(options, isBetweenRenames ? aside : staging, places.snapshotDirectory);
+    moveTree(disk, staging, isBetweenRenames ? walDirectory : aside);
+    return;
   }
-  disk.syncDirectory(parentDirectory(walDirectory));
+  // etcd may have run since the interruption, so the new log may be outdated.
+  if (isInside && disk.exists(aside)) moveTree(disk, aside, walDirectory);
+  disk.remove(staging);
+  disk.syncDirectory(parentDirectory(staging));
+}
+
+/** Corrects the database and replaces the snapshot files. It can be repeated. */
+async function convertState(
+  { disk, logger, learnersMax }: TakeoverOptions,
+  etcdLogDirectory: string,
+  snapshotDirectory: string,
+): Promise<void> {
+  const log = new EtcdLog(disk, etcdLogDirectory);
+  const state = readState(disk, log, snapshotDirectory);
+  const agreed = membersOf(disk, log, state, snapshotDirectory, learnersMax);
+  const { path, index, stored } = state;
+  if (index > 0) correctDatabase(disk, path, stored, agreed, logger);
+  setSnapshotFilesAside(disk, snapshotDirectory);
+  await saveMembers(disk, log, state, agreed, snapshotDirectory);
+}
+
+/** Moves etcd's segments oldest first, so that those which remain are still the end of its log. */
+function moveSegmentsAside(disk: Disk, walDirectory: string, aside: string): void {
+  disk.makeDirectory(aside);
+  for (const name of listContents(disk, walDirectory)) {
+    if (!/\.(wal|tmp|broken)$/.test(name)) continue;
+    moveTree(disk, `${walDirectory}/${name}`, `${aside}/${name}`);
+  }
 }
 
 async function takeOver(
@@ -151,8 +196,9 @@ async function takeOver(
     ...(log.tornEnd === null ? {} : { "dropped-torn-record": log.tornEnd }),
   });
   await writeLog(options, log, state, places);
-  if (!disk.exchange(staging, walDirectory)) disk.rename(walDirectory, aside);
-  disk.syncDirectory(parentDirectory(walDirectory));
+  if (places.isInside) moveSegmentsAside(disk, walDirectory, aside);
+  else if (!disk.exchange(staging, walDirectory)) disk.rename(walDirectory, aside);
+  disk.syncDirectory(parentDirectory(staging));
   await finishExchange(options, places);
   logger.info(
     "took over the etcd data directory; keeping etcd's write-ahead log until you run release-etcd-files",

@@ -1,4 +1,5 @@
 /** The clients of a run, and the checks of what they and the leaders do. */
+
 import {
   decodeKeyValue,
   decodePutRequest,
@@ -8,6 +9,7 @@ import {
   encodeRangeRequest,
 } from "../../../src/api/index.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
+import { listContents } from "../../../src/io/index.ts";
 import type { MembershipChange } from "../../../src/raft/index.ts";
 import { quorumOf } from "../../../src/self-managed/index.ts";
 import type { Member } from "../../../src/server/index.ts";
@@ -126,7 +128,9 @@ export class Ledger {
     const removed = kind === "remove" ? this.#instancesById.get(member) : undefined;
     if (removed === undefined) return;
     const { machine, site, disk } = removed;
-    const hasData = machine.disk === disk && disk.exists("/data/member/wal");
+    const hasData =
+      machine.disk === disk &&
+      listContents(disk, "/data/member/wal").some((name) => name.endsWith(".wal"));
     const isWanted = site.machines.indexOf(machine) < this.sizeMin;
     if (hasData && isWanted && machine.diskChangedMs < nowMs - APPLICATION_MS) {
       this.#stage.report(

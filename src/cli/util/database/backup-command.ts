@@ -4,7 +4,7 @@
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
-import { attempt, type Disk, type DiskFile } from "../../../io/index.ts";
+import { attempt, type Disk, type DiskFile, listContents, removeTree } from "../../../io/index.ts";
 import {
   badArguments,
   boolFlag,
@@ -55,7 +55,7 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
     for (const [from, to] of pairs) copyDirectory(context, from, to);
     disk.syncDirectory(target.memberDirectory);
   } catch (error) {
-    for (const [, to] of pairs) attempt(() => disk.remove(to));
+    for (const [, to] of pairs) attempt(() => removeTree(disk, to));
     throw error instanceof RepairProblem ? new ExitError(ExitCode.error, error.message) : error;
   } finally {
     heldLog?.close();
@@ -71,7 +71,7 @@ function directoryPairs(source: MemberPaths, target: MemberPaths): [string, stri
 }
 
 function refuseFull(disk: Disk, directory: string): void {
-  const names = disk.exists(directory) ? disk.list(directory) : [];
+  const names = listContents(disk, directory);
   if (names.length === 0) return;
   const found = names.map(goQuoteText).join(" ");
   const text = `expected ${goQuoteText(directory)} to be empty, got [${found}]`;
@@ -82,7 +82,7 @@ function copyDirectory(context: UtilityContext, from: string, to: string): void 
   const { disk, clock } = context;
   const log = toolLog(context, "util/backup");
   disk.makeDirectory(to);
-  for (const name of disk.list(from)) {
+  for (const name of listContents(disk, from)) {
     if (disk.isDirectory(`${from}/${name}`)) continue;
     const source = disk.open(`${from}/${name}`, { readOnly: true });
     const target = disk.open(`${to}/${name}`, { create: true, exclusive: true });

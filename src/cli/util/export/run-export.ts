@@ -6,7 +6,7 @@ import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { TreeDamage } from "../../../bbolt/index.ts";
-import { DiskError } from "../../../io/index.ts";
+import { DiskError, listContents } from "../../../io/index.ts";
 import { EtcdProblem, isEtcdLog } from "../../../migrate/index.ts";
 import { WalDamage } from "../../../wal/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
@@ -22,7 +22,10 @@ export async function runExport(context: UtilityContext, flags: FlagSet): Promis
   const output = withoutEndSlash(flags.words[0]!);
   const [data, wal] = ["data-dir", "wal-dir"].map((name) => withoutEndSlash(flags.text(name)));
   const source = memberPaths(data!, wal!);
-  if (disk.exists(output) && !(disk.isDirectory(output) && disk.list(output).length === 0)) {
+  if (
+    disk.exists(output) &&
+    !(disk.isDirectory(output) && listContents(disk, output).length === 0)
+  ) {
     fail(`${goQuoteText(output)} is not an empty directory`);
   }
   if (!disk.exists(source.databasePath) || !disk.exists(source.walDirectory)) {

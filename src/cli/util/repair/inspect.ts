@@ -8,7 +8,7 @@
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { DatabaseImage, isCorruption } from "../../../database/index.ts";
-import type { Disk } from "../../../io/index.ts";
+import { type Disk, listContents } from "../../../io/index.ts";
 import { isEtcdLog } from "../../../migrate/index.ts";
 import {
   identityConflict,
@@ -20,6 +20,7 @@ import {
 } from "../../../server/index.ts";
 import { hexId } from "../../../state/cluster/index.ts";
 import {
+  LOCK_FILE,
   readSnapshotFiles,
   type SnapshotFileContent,
   verifyLog,
@@ -127,7 +128,7 @@ function ownerOf(log: LogState, files: readonly SnapshotFileContent[]): WalMetad
 }
 
 function checkLog(disk: Disk, directory: string): LogState {
-  const isThere = disk.exists(directory) && disk.list(directory).length > 0;
+  const isThere = listContents(disk, directory).some((name) => name !== LOCK_FILE);
   if (!isThere) return { kind: "missing" };
   if (isEtcdLog(disk, directory)) {
     throw new RepairProblem(

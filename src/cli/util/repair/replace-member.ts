@@ -10,8 +10,8 @@
  * be repeated.
  */
 
-import { parentDirectory } from "../../../base/directory-path.ts";
 import { Database } from "../../../database/index.ts";
+import { moveTree } from "../../../io/index.ts";
 import type { PeerAddress } from "../../../peer/index.ts";
 import { writeJoinRecord } from "../../../server/index.ts";
 import { hexId, type Member } from "../../../state/cluster/index.ts";
@@ -179,9 +179,11 @@ function setAside({ disk, clock, paths, say }: RepairParts): void {
   for (const directory of new Set([paths.walDirectory, paths.memberDirectory])) {
     const isInside = directory.startsWith(`${paths.memberDirectory}/`);
     if (isInside || !disk.exists(directory)) continue;
-    disk.rename(directory, `${directory}${suffix}`);
-    disk.syncDirectory(parentDirectory(directory));
-    say(`kept the corrupt files as ${directory}${suffix}`);
+    // The parent of a mount point need not be writable, so the log then moves into the data directory.
+    const isAttachedLog = directory === paths.walDirectory && disk.isMountOrLink(directory);
+    const aside = `${isAttachedLog ? `${paths.dataDirectory}/wal` : directory}${suffix}`;
+    moveTree(disk, directory, aside);
+    say(`kept the corrupt files as ${aside}`);
   }
 }
 

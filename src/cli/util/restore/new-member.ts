@@ -3,7 +3,14 @@ import { ArchiveProblem, indexPathOf } from "../../../archive/index.ts";
 import { parentDirectory, withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths, UNFINISHED_RESTORE } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
-import { DiskError, ObjectStoreError } from "../../../io/index.ts";
+import {
+  containsMountOrLink,
+  type Disk,
+  DiskError,
+  listContents,
+  moveTree,
+  ObjectStoreError,
+} from "../../../io/index.ts";
 import { newClusterProblem } from "../../../member/cluster/index.ts";
 import { parseFlagUrl } from "../../../member/settings/index.ts";
 import { StartProblem } from "../../../server/index.ts";
@@ -82,11 +89,11 @@ export function createMember(
     if (disk.exists(indexPathOf(path))) disk.remove(indexPathOf(path));
     // Another restore may have finished between the first check and the lock.
     for (const each of [paths.memberDirectory, paths.walDirectory]) {
-      if (disk.exists(each)) fail(`${goQuoteText(each)} already exists`);
+      if (!isVacant(disk, each)) fail(`${goQuoteText(each)} already exists`);
     }
-    output.add(paths.memberDirectory, paths.walDirectory, `${paths.walDirectory}.tmp`);
+    output.add(paths.memberDirectory, paths.walDirectory);
     output.makeDirectory(parentDirectory(paths.walDirectory));
-    const placeDatabase = (): void => disk.rename(path, paths.databasePath);
+    const placeDatabase = (): void => moveTree(disk, path, paths.databasePath);
     const log = restoreLogOf(context);
     restoreMember({ ...member, cluster: clusterOf(), disk, log, revisionBump, placeDatabase });
   });
@@ -125,15 +132,21 @@ function refuseExisting(
   dataDirectory: string,
   walDirectory: string,
 ): void {
-  const allowed = [UNFINISHED_RESTORE, indexPathOf(UNFINISHED_RESTORE)];
-  const isFree =
-    !disk.exists(dataDirectory) ||
-    (disk.isDirectory(dataDirectory) &&
-      disk.list(dataDirectory).every((file) => allowed.includes(file)));
-  if (!isFree) fail(`data-dir ${goQuoteText(dataDirectory)} not empty or could not be read`);
-  if (walDirectory !== "" && disk.exists(walDirectory)) {
+  if (!isVacant(disk, dataDirectory, [UNFINISHED_RESTORE, indexPathOf(UNFINISHED_RESTORE)])) {
+    fail(`data-dir ${goQuoteText(dataDirectory)} not empty or could not be read`);
+  }
+  if (walDirectory !== "" && !isVacant(disk, walDirectory)) {
     fail(`wal-dir ${goQuoteText(walDirectory)} exists`);
   }
+}
+
+/** Returns whether the path is missing, or is a directory with nothing but empty mount points and links. */
+function isVacant(disk: Disk, path: string, allowed: readonly string[] = []): boolean {
+  if (!disk.isDirectory(path)) return !disk.exists(path);
+  return listContents(disk, path).every((name) => {
+    const child = `${path}/${name}`;
+    return allowed.includes(name) || (containsMountOrLink(disk, child) && isVacant(disk, child));
+  });
 }
 
 function fail(message: string): never {

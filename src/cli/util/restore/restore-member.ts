@@ -39,7 +39,7 @@ export type RestoreLog = (message: string, fields?: LogLine["fields"]) => void;
 
 export interface RestoreParts {
   readonly disk: Disk;
-  /** Paths of the new member's files, which must not exist. The parent of the log's directory must. */
+  /** Paths of the new member's files, which must not exist yet. */
   readonly paths: MemberPaths;
   readonly log: RestoreLog;
   /** Puts the database in its place. */

@@ -1,7 +1,14 @@
 /** Removes the files of a command that fails or is interrupted by a signal. */
 import { constants } from "node:os";
 import { parentDirectory } from "../../../base/directory-path.ts";
-import { attempt, type Clock, type Disk, DiskError, type DiskFile } from "../../../io/index.ts";
+import {
+  attempt,
+  type Clock,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  removeContents,
+} from "../../../io/index.ts";
 import { onInterrupt } from "../../signals.ts";
 import { RestoreProblem } from "./restore-problem.ts";
 
@@ -9,6 +16,8 @@ import { RestoreProblem } from "./restore-problem.ts";
 export class UnfinishedOutput {
   readonly #disk: Disk;
   readonly #paths: string[] = [];
+  /** Directories that were there before the command, and are only emptied. */
+  readonly #existing: string[] = [];
   /** Parents come before their children. Other commands may use them too. */
   readonly #directories: string[] = [];
   readonly #locks: DiskFile[] = [];
@@ -19,7 +28,8 @@ export class UnfinishedOutput {
 
   /** Registers files or directories that are removed with all their contents. */
   add(...paths: string[]): void {
-    this.#paths.push(...paths);
+    for (const path of paths)
+      (this.#disk.isDirectory(path) ? this.#existing : this.#paths).push(path);
   }
 
   /** Creates a directory and its parents. Those that are new are removed if they are empty. */
@@ -46,6 +56,7 @@ export class UnfinishedOutput {
   remove(): void {
     const disk = this.#disk;
     for (const path of this.#paths.splice(0)) attempt(() => disk.remove(path));
+    for (const path of this.#existing.splice(0)) attempt(() => removeContents(disk, path));
     for (const path of this.#directories.splice(0).reverse()) {
       attempt(() => disk.list(path).length === 0 && disk.remove(path));
     }

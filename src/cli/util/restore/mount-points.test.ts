@@ -1,0 +1,62 @@
+import { afterAll, expect, spyOn, test } from "bun:test";
+import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
+import { FaultDisk } from "../../../io/testing/fault-disk.ts";
+import { verifyLog, WriteAheadLog } from "../../../wal/index.ts";
+import { runUtility } from "../run-utility.ts";
+
+const RESTORE = ["snapshot", "restore", "/snapshot.db", "--skip-hash-check", "--data-dir=/data"];
+
+// Segments of the real size would take most of the time.
+const { create } = WriteAheadLog;
+const smallLogs = spyOn(WriteAheadLog, "create").mockImplementation((options, ...rest) =>
+  create({ ...options, segmentBytes: 4096 }, ...rest),
+);
+afterAll(() => smallLogs.mockRestore());
+
+function newDisk(mountPoints) {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk, "/snapshot.db");
+  database.commitNow();
+  database.close();
+  for (const path of mountPoints) disk.makeDirectory(`${path}/lost+found`);
+  disk.mountPoints.push(...mountPoints);
+  return disk;
+}
+
+async function run(disk, ...args) {
+  let text = "";
+  const output = { write: (data) => (text += data) };
+  const io = { stdin: new Blob([]).stream(), stdout: output, stderr: output };
+  const code = await runUtility(args, {}, io, disk);
+  return code === 0 ? "ok" : text;
+}
+
+test.each([
+  [["/data", "/wal"], "/wal"],
+  [["/data/member"], "/data/member/wal"],
+  [["/data/member/wal"], "/data/member/wal"],
+])("a restore fills the mount points %j, or leaves them empty", async (mountPoints, wal) => {
+  const disk = newDisk(mountPoints);
+  const args = wal === "/wal" ? [...RESTORE, "--wal-dir=/wal"] : RESTORE;
+  disk.inject({
+    operation: "write",
+    pathIncludes: `${wal}/`,
+    effect: { kind: "fail", code: "EIO" },
+  });
+  expect(await run(disk, ...args)).toContain("injected failure");
+  for (const path of mountPoints) expect(disk.list(path)).toEqual(["lost+found"]);
+  expect(await run(disk, ...args)).toBe("ok");
+  expect(disk.exists("/data/member/snap/db")).toBe(true);
+  expect(disk.exists("/data/restore.unfinished")).toBe(false);
+  expect(verifyLog(disk, wal).verdict).not.toBe("damaged");
+  expect(await run(disk, ...args)).toContain("not empty");
+});
+
+test("a backup and an export fill mount points", async () => {
+  const disk = newDisk(["/copy", "/copy-wal", "/export"]);
+  expect(await run(disk, ...RESTORE)).toBe("ok");
+  const target = ["--backup-dir=/copy", "--backup-wal-dir=/copy-wal"];
+  expect(await run(disk, "backup", "--data-dir=/data", ...target)).toBe("ok");
+  expect(verifyLog(disk, "/copy-wal").verdict).not.toBe("damaged");
+  expect(await run(disk, "export", "--data-dir=/data", "/export")).toBe("ok");
+});
