@@ -115,11 +115,29 @@ export const endpointCommand: Command<ControlContext> = {
 };
 
 /** Returns the endpoints of the command line; with --cluster, the client URLs of all members. */
-export async function chosenEndpoints(session: Session, flags: FlagSet): Promise<string[]> {
+export async function chosenEndpoints(
+  session: Session,
+  flags: FlagSet,
+  { isOnePerMember = false } = {},
+): Promise<string[]> {
   if (!flags.flag("cluster")) return [...session.endpoints];
   try {
     const answer = await session.client.cluster.memberList({ linearizable: true }, session.bounded);
-    return answer.members.flatMap((member) => member.clientURLs);
+    const all = answer.members.flatMap((member) => member.clientURLs);
+    const isOwn = (url: string): boolean => all.indexOf(url) === all.lastIndexOf(url);
+    const started = answer.members.filter(({ clientURLs }) => clientURLs.length > 0);
+    const names = started
+      .filter(({ clientURLs }) => !clientURLs.some(isOwn))
+      .map(({ name }) => name);
+    if (names.length > 0) {
+      session.context.io.stderr.write(
+        `Warning: the results may not cover these members, which have no client URL of their own: ` +
+          `${names.join(", ")}. ` +
+          "Correct their --advertise-client-urls, or list their addresses in --endpoints\n",
+      );
+    }
+    if (!isOnePerMember) return all;
+    return [...new Set(started.map(({ clientURLs }) => clientURLs.find(isOwn) ?? clientURLs[0]!))];
   } catch (error) {
     throw new ExitError(
       ExitCode.error,

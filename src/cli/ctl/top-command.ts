@@ -43,7 +43,7 @@ export const topCommand: Command<ControlContext> = {
   ],
   async run(context, flags) {
     await withSession(context, flags, async (session) => {
-      const endpoints = await chosenEndpoints(session, flags);
+      const endpoints = await chosenEndpoints(session, flags, { isOnePerMember: true });
       const look = lookAt(session, endpoints);
       if (flags.text("write-out") === "json") {
         await printOnce(context, look, (report) => `${JSON.stringify(report)}\n`);
@@ -104,6 +104,9 @@ async function printAgain(
   forget();
 }
 
+const NO_OVERVIEW =
+  "The state of the cluster is unknown, because the first endpoint did not report it.";
+
 interface Overview {
   readonly summary: string;
   readonly isWell: boolean;
@@ -122,8 +125,8 @@ async function fillWindow(
     const { report, problems } = await look();
     const { status, text } = await cluster;
     // Older members have no such page.
-    const overview: Overview =
-      status === 200 ? JSON.parse(text) : { summary: "", isWell: true, members: [] };
+    const unknown = { summary: status === 404 ? "" : NO_OVERVIEW, isWell: false, members: [] };
+    const overview: Overview = status === 200 ? JSON.parse(text) : unknown;
     const { summary, isWell, members } = overview;
     return { tables: [memberTable(members), ...tablesOf(report)], problems, summary, isWell };
   };

@@ -491,3 +491,11 @@ test("no restore is recommended while a reachable member follows a leader", () =
   const findings = findingsOf(CLUSTER_CHECKS, cluster({ members, hasQuorum: false }));
   expect(JSON.stringify(findings)).not.toMatch(/lost quorum|force-new-cluster|member replace/);
 });
+
+test("members that are connected but report nothing are not taken for healthy", () => {
+  const members = [member(1), member(2, { report: null }), member(3, { report: null })];
+  const facts = cluster({ members, hasQuorum: null });
+  expect(clusterSummary(facts, findingsOf(CLUSTER_CHECKS, facts), null)).toBe(
+    "There is a risk: m2 is connected, but did not report its state, so it was not checked. 1 more risk.",
+  );
+});

@@ -44,14 +44,24 @@ export function isSpaceScarce({ inUseBytes, quotaBytes }: MemberReport): boolean
   return quotaBytes > 0 && inUseBytes >= SPACE_PART * quotaBytes;
 }
 
+/** A learner that a self-managed cluster is adding has a finding of its own. */
+function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): boolean {
+  return report === null && !(isLearner && isSelfManaged(facts));
+}
+
 const members: ClusterCheck = {
   name: "members",
   question: "Does every member respond?",
   look: (facts) =>
     facts.members
-      .filter(({ problem }) => problem !== null)
+      .filter((member) => member.problem !== null || isSilent(member, facts))
       .map((member) => {
         const id = hexId(member.id);
+        if (member.problem === null) {
+          const what = `${nameOf(member)} is connected, but did not report its state, so it was not checked.`;
+          const remedy = "If this persists, check whether the member is frozen or overloaded.";
+          return { severity: "risk", what, remedy };
+        }
         if (mayFollow(member, facts)) {
           const what = `Learner ${id} has no name. Either it has never started, or it is a \`cairn follow\` process.`;
           const remedy = `Keep it if a migration to cairn is in progress. Otherwise run: cairn ctl member remove ${id}`;
@@ -313,13 +323,17 @@ const quotas: ClusterCheck = {
   },
 };
 
-const history = each("history", "Is the history being compacted?", (report, name) => {
+const history = each("history", "Is the history being compacted?", (report, name, facts) => {
   const { revision, compactRevision, keys } = report;
   const kept = revision - Math.max(0, compactRevision);
   if (kept < HISTORY_REVISIONS || kept < HISTORY_PER_KEY * keys) return null;
   const what = `${name} has ${kept} uncompacted revisions for only ${keys} keys.`;
-  const remedy =
-    "Start the members with --auto-compaction-retention=1h, or run: cairn ctl compaction REVISION";
+  // A cluster-wide setting overrides the flags, so changing a flag may have no effect.
+  const enable = facts.isOfEtcd
+    ? "Start the members with --auto-compaction-mode=periodic --auto-compaction-retention=1h"
+    : "Run: cairn ctl config set auto-compaction-mode periodic, and then: " +
+      "cairn ctl config set auto-compaction-retention 1h";
+  const remedy = `${enable}. To compact only once, run: cairn ctl compaction REVISION`;
   return { severity: "risk", what, remedy };
 });
 

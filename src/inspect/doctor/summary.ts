@@ -10,7 +10,7 @@ const UNITS = [
 
 /** `ledSeconds` tells how long the leader has led; null where it is not known. */
 export function clusterSummary(
-  { members }: ClusterFacts,
+  { members, hasQuorum }: ClusterFacts,
   findings: readonly Finding[],
   ledSeconds: number | null,
 ): string {
@@ -27,7 +27,8 @@ export function clusterSummary(
     return others === 0 ? first.what : `${first.what} ${counted(others, "more problem")}.`;
   }
   const more = others === 0 ? "" : ` ${counted(others, "more risk")}.`;
-  return `The cluster is working, but there is a risk: ${first.what}${more}`;
+  const start = hasQuorum === true ? "The cluster is working, but there" : "There";
+  return `${start} is a risk: ${first.what}${more}`;
 }
 
 function durationText(seconds: number): string {

@@ -101,7 +101,7 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
 function quorumOf(seen: readonly SeenMember[]): boolean | null {
   if (seen.every(({ report }) => report === null || report.leader === 0n)) return false;
   const voters = seen.filter(({ isLearner }) => !isLearner);
-  return 2 * voters.filter(({ problem }) => problem === null).length > voters.length ? true : null;
+  return 2 * voters.filter(({ report }) => report !== null).length > voters.length ? true : null;
 }
 
 function stateOf({ report, uptimeSeconds, dbBytes, load }: MemberAnswer, newestIndex: number) {

@@ -3,7 +3,13 @@
  * an error.
  */
 import type { ClusterOverview, MemberStatus } from "../../../api/answers/index.ts";
-import type { SpaceUse, StatusResponse, TopReport } from "../../../api/index.ts";
+import {
+  EtcdError,
+  GrpcCode,
+  type SpaceUse,
+  type StatusResponse,
+  type TopReport,
+} from "../../../api/index.ts";
 import { hexId } from "../../../base/hex-id.ts";
 import {
   type ClusterFacts,
@@ -29,24 +35,41 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
   // The member list of a single member is enough, and available without a majority.
   const list = await client.cluster.memberList({ linearizable: false }, bounded);
   const advertised = list.members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
-  const views = viewsOf(session, [...new Set([...session.endpoints, ...advertised])]);
+  const responders = new Map<string, bigint>();
+  const views = viewsOf(session, [...new Set([...session.endpoints, ...advertised])], responders);
   const members = await Promise.all(
-    list.members.map(async ({ ID: id, name, isLearner, clientURLs }) => ({
-      id,
-      name,
-      isLearner,
-      endpoint: clientURLs[0] ?? "",
-      ...(await answersOf(session, clientURLs[0], unchecked)),
-    })),
+    list.members.map(async ({ ID: id, name, isLearner, clientURLs }) => {
+      const [first, ...others] = clientURLs;
+      const found = { id, name, isLearner, endpoint: first ?? "" };
+      const answers = await answersOf(session, id, first, unchecked);
+      if (first === undefined || answers.problem === null) return { ...found, ...answers };
+      await views;
+      const given = session.endpoints.filter(
+        (each) => each !== first && responders.get(each) === id,
+      );
+      // Other URLs are tried only if that is quick, which it is not for a member that is down.
+      for (const endpoint of answers.isOtherMember ? [...given, ...others] : given) {
+        const again = await answersOf(session, id, endpoint, unchecked);
+        if (again.problem === null) return { ...found, endpoint, ...again };
+      }
+      return { ...found, ...answers };
+    }),
   );
   const alive = members.find(({ problem }) => problem === null)?.endpoint;
   const [alarms, auth, hasQuorum, downIds] = await Promise.all([
     orNull(client.maintenance.alarm({}, bounded)),
-    orNull(client.auth.authStatus({}, bounded)),
+    isAuthEnabled(session),
     quorumOf(session),
     members.every(({ problem }) => problem === null) ? [] : downIdsOf(session, members),
   ]);
   if (alarms === null) unchecked.push("The alarms could not be read.");
+  if (auth === null) unchecked.push("Whether authentication is enabled could not be read.");
+  await views;
+  for (const endpoint of session.endpoints) {
+    // A member that does not respond has a finding, and its endpoint needs no note.
+    if (responders.has(endpoint) || members.some(({ problem }) => problem !== null)) continue;
+    unchecked.push(`${endpoint} did not respond, so it was not compared with the other endpoints.`);
+  }
   return {
     nowMs: context.clock.wallMs(),
     views: await views,
@@ -55,17 +78,34 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     alarms: alarms?.alarms ?? [],
     hasQuorum,
     downIds,
-    isAuthEnabled: auth?.enabled ?? null,
+    isAuthEnabled: auth,
     isAskedAnonymously: !client.options.tls?.cert,
     space: alive === undefined ? [] : await spaceOf(session, alive),
   };
 }
 
-/** Leaves out the endpoints that do not respond, and proxies that report no cluster ID. */
-async function viewsOf(session: Session, endpoints: readonly string[]): Promise<EndpointView[]> {
+/** Returns null if the cluster does not say. Only a cluster with authentication denies the request. */
+function isAuthEnabled({ client, bounded }: Session): Promise<boolean | null> {
+  return client.auth.authStatus({}, bounded).then(
+    ({ enabled }) => enabled,
+    (error) =>
+      error instanceof EtcdError && error.code === GrpcCode.PermissionDenied ? true : null,
+  );
+}
+
+/**
+ * Leaves out the endpoints that do not respond, and proxies that report no cluster ID. Records in `responders` which
+ * member responded at each endpoint.
+ */
+async function viewsOf(
+  session: Session,
+  endpoints: readonly string[],
+  responders: Map<string, bigint>,
+): Promise<EndpointView[]> {
   const viewOf = (endpoint: string): Promise<EndpointView> =>
     onlyWith(session, endpoint, async ({ maintenance, cluster }) => {
       const { header, leader } = await maintenance.status({}, session.bounded);
+      responders.set(endpoint, header?.member_id ?? 0n);
       const list = await cluster.memberList({ linearizable: false }, session.bounded);
       const memberIds = list.members.map(({ ID }) => ID);
       return { endpoint, clusterId: header?.cluster_id ?? 0n, leader, memberIds };
@@ -99,11 +139,18 @@ async function downIdsOf(
   return null;
 }
 
+interface MemberResult extends Pick<MemberFacts, "problem" | "report"> {
+  readonly isOfEtcd?: boolean;
+  /** Whether another member responded, as happens if several advertise localhost or a load balancer. */
+  readonly isOtherMember?: boolean;
+}
+
 async function answersOf(
   session: Session,
+  id: bigint,
   endpoint: string | undefined,
   unchecked: string[],
-): Promise<Pick<MemberFacts, "problem" | "report"> & { readonly isOfEtcd?: boolean }> {
+): Promise<MemberResult> {
   if (endpoint === undefined) return { problem: "it has never started", report: null };
   try {
     const { status, isCutOff } = await onlyWith(session, endpoint, (client) =>
@@ -111,13 +158,24 @@ async function answersOf(
     );
     const vars = await memberPage(session, endpoint, "/debug/vars");
     const page = await memberPage(session, endpoint, "/metrics");
+    const metrics = new MetricsPage(page.text);
+    // A load balancer may send each request to a different member.
+    const responders = [
+      hexId(status.header?.member_id || id),
+      ...metrics.byLabel("etcd_server_id").keys(),
+    ];
+    const other = responders.find((each) => each !== hexId(id));
+    if (other !== undefined) {
+      return { problem: `this URL leads to member ${other}`, report: null, isOtherMember: true };
+    }
     if (page.status !== 200) {
       const reason = page.status === 0 ? page.text : `HTTP status ${page.status}`;
       const consequence = "so its disk, memory, network and archive were not checked";
       unchecked.push(`The metrics of ${endpoint} could not be read (${reason}), ${consequence}.`);
+    } else if (vars.status !== 200) {
+      unchecked.push(`The settings of ${endpoint} could not be read, so they were not checked.`);
     }
     const clockAheadMs = aheadMs(page, session.context.clock.wallMs());
-    const metrics = new MetricsPage(page.text);
     const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
     const management = managementOf(await memberPage(session, endpoint, "/status"));
     const report = reportOf(status, metrics, settingsOf(vars));

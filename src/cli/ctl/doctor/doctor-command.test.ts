@@ -269,3 +269,41 @@ test("an expired client certificate is the first finding when no member can be r
     findings: [{ check: "certificates", severity: "fault", what }, { check: "members" }],
   });
 });
+
+/** Starts the members m1 and m2, which both advertise the URL of m1. */
+async function startWithSharedUrl() {
+  const fakes = [];
+  for (const id of [1n, 2n]) {
+    const fake = await FakeMember.start((_name, _request, call) => {
+      const clientURLs = [`http://${fakes[0].endpoint}`];
+      const members = [1n, 2n].map((ID) => ({ ID, name: `m${ID}`, clientURLs }));
+      call.answer({ header: { member_id: id }, leader: 1n, members });
+    });
+    fakes.push(fake);
+  }
+  return fakes;
+}
+
+test("the response of one member does not count for another with the same client URL", async () => {
+  const fakes = await startWithSharedUrl();
+  const [first, second] = fakes.map(({ endpoint }) => endpoint);
+  const throughFirst = await runOurs({ args: ["doctor"] }, first);
+  const throughBoth = await runOurs({ args: ["doctor"] }, `${first},${second}`);
+  const health = await runOurs({ args: ["endpoint", "health", "--cluster"] }, first);
+  for (const fake of fakes) await fake.stop();
+  expect(throughFirst.stdout).toMatch(/m2 was not checked.*this URL leads to member 1/);
+  expect(throughBoth.stdout).not.toContain("m2");
+  expect(health.stderr).toContain("no client URL of their own: m1, m2");
+});
+
+test("doctor names the sources that it could not read", async () => {
+  const onRequest = (name, _request, call) => {
+    if (name === "AuthStatus") return call.finish(GrpcCode.Internal, "failed");
+    const clientURLs = [`http://${call.headers[":authority"]}`];
+    call.answer({ members: [{ ID: 1n, name: "m1", clientURLs }], leader: 1n });
+  };
+  const text = await doctorWithPage("/metrics", "", onRequest);
+  expect(text).toMatch(/The settings of .* could not be read/);
+  expect(text).toContain("Whether authentication is enabled could not be read");
+  expect(text).not.toContain("All is well");
+});

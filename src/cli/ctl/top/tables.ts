@@ -66,7 +66,7 @@ export function memberTable(members: readonly MemberState[]): TopTable {
       const state = stateOf(member);
       const first = [
         nameCell(member.name),
-        { text: state, order: state, isBad: !member.isReachable },
+        { text: state, order: state, isBad: lag === undefined },
       ];
       if (lag === undefined || dbInUseBytes === undefined || load === undefined) {
         return [...first, ...Array.from({ length: 5 }, () => UNKNOWN)];
@@ -84,8 +84,9 @@ export function memberTable(members: readonly MemberState[]): TopTable {
   };
 }
 
-function stateOf({ isLeader, isLearner, isReachable }: MemberState): string {
+function stateOf({ isLeader, isLearner, isReachable, lag }: MemberState): string {
   if (!isReachable) return "unreachable";
+  if (lag === undefined) return "no response";
   return isLeader ? "leader" : isLearner ? "learner" : "follower";
 }
 

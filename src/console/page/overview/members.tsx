@@ -22,8 +22,9 @@ export function Members({ cluster }: { readonly cluster: Cluster }) {
   );
 }
 
-function roleOf({ isReachable, isLeader, isLearner }: Member, hasLeader: boolean): string {
+function roleOf({ isReachable, isLeader, isLearner, version }: Member, hasLeader: boolean): string {
   if (!isReachable) return "Unreachable";
+  if (version === undefined) return "No response";
   if (isLeader) return "Leader";
   if (isLearner) return "Learner";
   return hasLeader ? "Follower" : "No leader";
@@ -32,7 +33,7 @@ function roleOf({ isReachable, isLeader, isLearner }: Member, hasLeader: boolean
 /** Without a reachable leader, the latest entries may be on members that cannot be reached. */
 function lagText(lag: number, { members }: Cluster): string {
   if (lag >= 1) return `${countText(lag)} entries behind`;
-  const seesLeader = members.some(({ isLeader, isReachable }) => isLeader && isReachable);
+  const seesLeader = members.some(({ isLeader, version }) => isLeader && version !== undefined);
   return seesLeader ? "up to date" : "possibly out of date";
 }
 
@@ -47,7 +48,7 @@ function Card({ member, cluster }: { readonly member: Member; readonly cluster: 
         <span>
           {name || "not started"} {id === status?.memberId && <small>serves this page</small>}
         </span>
-        <span class={member.isLeader && isReachable ? "role leader" : "role"}>
+        <span class={member.isLeader && version !== undefined ? "role leader" : "role"}>
           {roleOf(member, hasLeader)}
         </span>
       </h3>
