@@ -61,7 +61,8 @@ Run \`cairn config check etcd.yaml\` to see how a member would start with the fi
 
 The file follows etcd's format:
 
-- Durations are integers in nanoseconds, and a list of URLs is a single comma-separated string.
+- Durations are integers in nanoseconds, and a list of URLs is a single comma-separated string. Unlike etcd, cairn also accepts a value as
+  you would write it on the command line, such as \`corrupt-check-time: 1h\` or \`auto-compaction-retention: 1\`, and a YAML list of URLs.
 - TLS settings belong in the sections \`client-transport-security\` and \`peer-transport-security\`. Their keys have no \`peer-\` prefix.
   Socket and discovery settings belong in \`socket-options\` and \`discovery-config\`.
 - \`allowed-cn\` and \`allowed-hostname\` work in both TLS sections. Both keys take a list. Each item is one name, even if it contains commas.

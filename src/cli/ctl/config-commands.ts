@@ -72,6 +72,12 @@ async function set(
           : `${name} is ${value} on all members, now and after restarts. ` +
             `It overrides --${name}=${setting?.flag}`;
       context.io.stdout.write(`${text}\n`);
+      if (!name.startsWith("auto-compaction-")) return;
+      const { retentionNote } = await import("./retention-note.ts");
+      // The setting has been changed, so a failure to explain it must not fail the command.
+      const list = await client.settings.settingList({}, bounded).catch(() => null);
+      const note = list === null ? null : retentionNote(list.settings);
+      if (note !== null) context.io.stderr.write(`${note}\n`);
     },
     { isQuiet: true },
   );

@@ -37,6 +37,7 @@ const YAML_FALSE = /^(no|No|NO|off|Off|OFF|n|N)$/;
 /** A number of YAML 1.1 with its digits in groups: 1_000. */
 const GROUPED_NUMBER = /^[-+]?\d+_[\d_]*$/;
 const TEXT_TYPES: readonly string[] = ["string", "[]string", "bool"];
+const LIST_KINDS: readonly FlagKind[] = ["list", "urls", "origins", "gates"];
 
 /** The value as etcd's parser would have returned it. */
 export function yaml11Value(flag: FlagRow, value: unknown): unknown {
@@ -71,6 +72,27 @@ export function wireText(flag: FlagRow, value: unknown): string {
   if (flag.kind === "bool") return String(asBoolean(value));
   const text = String(typeof value === "number" ? Math.min(value, INTEGER_MAX) : value);
   return flag.kind === "duration" ? `${text}ns` : text;
+}
+
+/**
+ * Converts a value of another type than etcd expects to the flag's text, or returns null if its meaning is not clear.
+ * `source` is the value as it was written. `isLiteral` is true for a list whose items may contain commas.
+ */
+export function commandLineText(
+  flag: FlagRow,
+  value: unknown,
+  source: unknown,
+  isLiteral: boolean,
+): string | null {
+  const items = [value].flat();
+  // A boolean may be meant to switch a feature off, as in `cert-file: false`.
+  const isText = (item: unknown) =>
+    typeof item === "number" || (typeof item === "string" && item.trim() !== "");
+  if (source === undefined || items.length === 0 || !items.every(isText)) return null;
+  const isList = LIST_KINDS.includes(flag.kind) || flag.name === "initial-cluster";
+  if (Array.isArray(value) && !isList) return null;
+  if (isLiteral && items.some((item) => String(item).includes(","))) return null;
+  return [source].flat().join(",");
 }
 
 function typeOf(flag: FlagRow): string {

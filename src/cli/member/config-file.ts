@@ -2,7 +2,8 @@
  * Reads --config-file: YAML or JSON, which YAML includes. Keys are flag names in any case. Values
  * have their own types: durations are integers in nanoseconds, URL lists are one string with
  * commas. TLS settings are nested, like in etcd. Unknown keys are skipped with a warning, where
- * etcd is silent; a value of the wrong type is refused with the message of Go's decoder.
+ * etcd is silent; a value of another type is accepted if it is valid on the command line, and
+ * otherwise rejected with the message of Go's decoder.
  */
 import { readFileSync } from "node:fs";
 import { fileErrorText } from "../../base/file-error-text.ts";
@@ -16,7 +17,7 @@ import {
   noGivenFlags,
   warnOf,
 } from "../../member/settings/index.ts";
-import { goTypeProblem, wireText, yaml11Value } from "./config-file-value.ts";
+import { commandLineText, goTypeProblem, wireText, yaml11Value } from "./config-file-value.ts";
 import { GATE_FLAGS, isGoneWithV2, RENAMED } from "./flag-aliases.ts";
 import { flagOf, setFlag } from "./set-flag.ts";
 import { YamlDocument } from "./yaml-document.ts";
@@ -188,10 +189,11 @@ function readKeys(
     const name = key.toLowerCase();
     const section = SECTIONS.get(name);
     const lineOf = (...inner: string[]) => document.lineOf([key, ...inner]);
+    const sourceAt = (...inner: string[]) => document.sourceAt([key, ...inner]);
     const problem =
       section === undefined
-        ? readKey(given, OTHER_NAMES.get(name) ?? name, name, value, lineOf())
-        : readSection(given, name, section, value, lineOf);
+        ? readKey(given, OTHER_NAMES.get(name) ?? name, name, value, lineOf(), sourceAt)
+        : readSection(given, name, section, value, lineOf, sourceAt);
     if (problem !== null) return problem;
   }
   return null;
@@ -203,6 +205,7 @@ function readKey(
   key: string,
   value: unknown,
   line: number,
+  source: () => unknown,
 ): ConfigProblem | null {
   const flag = flagOf(name);
   if (flag === undefined || NO_KEYS.has(flag.name)) {
@@ -210,7 +213,7 @@ function readKey(
     return null;
   }
   const holder = isTextList(flag) ? "configJSON" : "Config";
-  const problem = readTyped(given, flag, name, `configYAML.${holder}.${key}`, value);
+  const problem = readTyped(given, flag, name, `configYAML.${holder}.${key}`, value, source);
   if (problem === null || !isSkippedByEtcd(key)) return inLine(line, problem);
   const fields = { key, line: String(line), error: problem.message };
   warnOf(given, "ignoring invalid value in the configuration file", fields);
@@ -252,6 +255,7 @@ function readSection(
   section: Section,
   value: unknown,
   lineOf: (...inner: string[]) => number,
+  sourceAt: (...inner: string[]) => unknown,
 ): ConfigProblem | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     const where = `${section.path}.${key} of type ${section.type}`;
@@ -276,7 +280,8 @@ function readSection(
       continue;
     }
     const flag = FLAGS.get(name)!;
-    const problem = readTyped(given, flag, name, `${section.inner}.${key}.${inner}`, item);
+    const source = () => sourceAt(...inner.split("."));
+    const problem = readTyped(given, flag, name, `${section.inner}.${key}.${inner}`, item, source);
     if (problem !== null) return inLine(line, problem);
   }
   return null;
@@ -306,6 +311,7 @@ function readTyped(
   name: string,
   where: string,
   written: unknown,
+  source: () => unknown,
 ): ConfigProblem | null {
   const value = yaml11Value(flag, written);
   if (String(value).includes(UNREADABLE)) {
@@ -315,14 +321,15 @@ function readTyped(
     );
   }
   const mistyped = goTypeProblem(flag, value, where);
-  if (mistyped !== null) return wrongType(mistyped);
+  const setText = (text: string) =>
+    setFlag(given, GATE_FLAGS.has(name) ? name : renamedOf(name), text);
+  if (mistyped !== null) {
+    const text = commandLineText(flag, value, source(), LITERAL_LISTS.has(flag.name));
+    return text !== null && setText(text) === null ? null : wrongType(mistyped);
+  }
   if (meansDefault(flag, value)) return null;
   if (LITERAL_LISTS.has(flag.name)) given.lists.set(flag.name, value as string[]);
-  const failure = setFlag(
-    given,
-    GATE_FLAGS.has(name) ? name : renamedOf(name),
-    wireText(flag, value),
-  );
+  const failure = setText(wireText(flag, value));
   if (failure === null) return null;
   if (isTextList(flag)) {
     return new ConfigProblem("plain", `unexpected error setting up ${name}: ${failure}`);

@@ -266,7 +266,7 @@ test.each([
     `${JSON_ERROR}number 1.5 into Go struct field configYAML.Config.snapshot-count of type uint64`,
   ],
   [
-    "grpc-keepalive-min-time: 5s",
+    "grpc-keepalive-min-time: soon",
     `${JSON_ERROR}string into Go struct field configYAML.Config.grpc-keepalive-min-time of type time.Duration`,
   ],
   [
@@ -274,7 +274,7 @@ test.each([
     `${JSON_ERROR}array into Go struct field configYAML.configJSON.listen-peer-urls of type string`,
   ],
   [
-    "log-outputs: stderr",
+    "log-outputs: a,b",
     `${JSON_ERROR}string into Go struct field configYAML.Config.log-outputs of type []string`,
   ],
   ["- a", `${JSON_ERROR}array into Go value of type embed.configYAML`],
@@ -297,7 +297,7 @@ test.each([
   ["name: a\n\tdata-dir: b\n", "yaml: line 2: "],
   ["name: a\ndata-dir:\u00a0b\n", "contains a no-break space"],
   ["# all\nname: a\nmax-txn-ops: x\n", "of type uint (line 3)"],
-  ["client-transport-security:\n  auto-tls: true\n  cert-file: 5\n", "of type string (line 3)"],
+  ["client-transport-security:\n  auto-tls: true\n  cert-file: false\n", "of type string (line 3)"],
   ["name: a\rinitial-cluster-state: foo\r", 'clusterState "foo" (line 2)'],
   ["name: a\r\ninitial-cluster-state: foo\r\n", 'clusterState "foo" (line 2)'],
 ])("readConfigFile names the line of the mistake in %p", (text, expected) => {
@@ -311,7 +311,43 @@ test("readConfigFile takes the first document of a file, as etcd does", () => {
 test("readConfigFile reads numbers with their digits in groups, as etcd does", () => {
   const config = configOf(fromFile("election-timeout: 2_000\nname: 1_000x\n"));
   expect([config["election-timeout"], config.name]).toEqual([2000, "1_000x"]);
-  expect(refusal(fromFile('max-txn-ops: "128"'))).toContain("cannot unmarshal string");
+});
+
+test.each([
+  ["auto-compaction-retention: 1", { "auto-compaction-retention": "1" }],
+  ['{"auto-compaction-retention": 0}', { "auto-compaction-retention": "0" }],
+  ["name: 01\ninitial-cluster-token: 1.10", { name: "01", "initial-cluster-token": "1.10" }],
+  ["x: &x {name: 1e3}\n<<: *x", { name: "1e3" }],
+  ['max-txn-ops: "64"\nenable-pprof: "true"', { "max-txn-ops": 64, "enable-pprof": true }],
+  ["corrupt-check-time: 1h", { "corrupt-check-time": 3_600_000 }],
+  ["log-outputs: stdout", { "log-outputs": ["stdout"] }],
+  ["cors: [http://a, http://b]", { cors: ["http://a", "http://b"] }],
+  ["peer-transport-security: {allowed-cn: 007}", { "peer-cert-allowed-cn": ["007"] }],
+])("readConfigFile takes a value of another type whose meaning is clear: %p", (text, expected) => {
+  expect(configOf(fromFile(text))).toMatchObject(expected);
+});
+
+test.each([
+  "name: [a, b]",
+  "archive: false",
+  'corrupt-check-time: "5"',
+  "peer-transport-security: {allowed-cn: 'a, b'}",
+  "peer-transport-security: {allowed-cn: ' '}",
+])("readConfigFile rejects a value of another type whose meaning is unclear: %p", (text) => {
+  expect(refusal(fromFile(text))).toContain("cannot unmarshal");
+});
+
+test("a log output may be the URL of a local file", () => {
+  const outputs = "--log-outputs=file:///a%20b.log,FILE://localhost/c,file:/c,file:d,stderr";
+  expect(configOf(fromArguments(outputs))["log-outputs"]).toEqual([
+    "/a b.log",
+    "/c",
+    "file:d",
+    "stderr",
+  ]);
+  for (const url of ["file://host/a", "file:///a?b", "tcp://127.0.0.1:514"]) {
+    expect(refusal(fromArguments(`--log-outputs=${url}`))).toContain("this URL is not supported");
+  }
 });
 
 test("readConfigFile refuses a value that is not UTF-8, and takes such comments", () => {
@@ -334,6 +370,7 @@ test.each([
   ["periodic", "2", { mode: "periodic", periodMs: 7_200_000 }],
   ["periodic", "10m", { mode: "periodic", periodMs: 600_000 }],
   ["revision", "1000", { mode: "revision", revisions: 1000 }],
+  ["revision", "1h", { mode: "periodic", periodMs: 3_600_000 }],
   ["revision", "1ms", { mode: "revision", revisions: 1_000_000 }],
 ] as const)("retentionOf %s %s", (mode, text, expected) => {
   expect(retentionOf(mode, text)).toEqual(expected);
@@ -464,7 +501,7 @@ const ETCD_KEYS = [
     type: "uint64",
     keys: "snapshot-count snapshot-catchup-entries",
     valid: { "7": 7, "18446744073709551615": Number.MAX_SAFE_INTEGER },
-    invalid: ["-1", "1.5", "1e20", '"7"'],
+    invalid: ["-1", "1.5", "1e20", "x"],
   },
   {
     type: "uint",
@@ -509,14 +546,14 @@ const ETCD_KEYS = [
       corrupt-check-time compact-hash-check-time compaction-sleep-interval downgrade-check-time
       watch-progress-notify-interval warning-apply-duration warning-unary-request-duration`,
     valid: { "2000000000": 2000, "9223372036854775807": expect.closeTo(2 ** 63 / 1e6, 1) },
-    invalid: ["2s", "0.5"],
+    invalid: ["soon", "0.5"],
   },
   {
     type: "bool",
     keys: `initial-election-tick-advance strict-reconfig-check pre-vote force-new-cluster enable-pprof
       enable-distributed-tracing enable-grpc-gateway unsafe-no-fsync memory-mlock`,
     valid: { true: true, False: false, yes: true, off: false },
-    invalid: ["1", '"true"'],
+    invalid: ["2", "maybe"],
   },
   {
     type: "string",
@@ -524,27 +561,27 @@ const ETCD_KEYS = [
       initial-cluster initial-cluster-token auth-token metrics distributed-tracing-address
       distributed-tracing-service-name distributed-tracing-instance-id auto-compaction-retention
       log-rotation-config-json`,
-    valid: { '"1"': "1" },
-    invalid: ["1", "[a]"],
+    valid: { '"1"': "1", "1": "1" },
+    invalid: ["false", "{a: b}"],
   },
   {
     type: "string",
     keys: `listen-peer-urls listen-client-urls listen-client-http-urls listen-metrics-urls
       initial-advertise-peer-urls advertise-client-urls cors`,
     valid: { "HTTP://[::1]:2 , unix://a,unix://a": ["http://[::1]:2", "unix://a"] },
-    invalid: ['["http://127.0.0.1:1"]'],
+    invalid: ["[a]", "2379"],
   },
   {
     type: "[]string",
     keys: "log-outputs",
     valid: { "[stderr]": ["stderr"] },
-    invalid: ["stderr"],
+    invalid: ["true"],
   },
   {
     type: "[]string",
     keys: "cipher-suites",
     valid: { "[TLS_RSA_WITH_AES_128_CBC_SHA]": ["TLS_RSA_WITH_AES_128_CBC_SHA"] },
-    invalid: ["TLS_RSA_WITH_AES_128_CBC_SHA"],
+    invalid: ["true"],
   },
 ];
 
@@ -618,8 +655,8 @@ test("the default initial cluster conflicts with discovery only as a flag", () =
 test.each([
   ["advertise-client-urls: http://:1", "--advertise-client-urls has no valid host"],
   ["initial-advertise-peer-urls: http://{{ip}}:1", "--initial-advertise-peer-urls has no valid"],
-  ["raft-read-timeout: 10s", "ignoring invalid value in the configuration file"],
-  ["experimental-corrupt-check-time: 1h", "ignoring invalid value in the configuration file"],
+  ["raft-read-timeout: soon", "ignoring invalid value in the configuration file"],
+  ["experimental-corrupt-check-time: soon", "ignoring invalid value in the configuration file"],
   ["proxy: false", "ignoring invalid value in the configuration file"],
 ])("%s causes a warning", (line, warning) => {
   expect(JSON.stringify(fromFile(line))).toContain(warning);

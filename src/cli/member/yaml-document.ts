@@ -5,12 +5,14 @@ export class YamlDocument {
   readonly value: unknown;
   readonly #root: unknown;
   readonly #lines: LineCounter;
+  readonly #text: string;
 
   /** Throws an error whose message starts with the line, like etcd's: `line 3: …`. */
   constructor(text: string) {
     this.#lines = new LineCounter();
     // A single carriage return also ends a line in YAML, which the library does not know.
-    const [document] = parseAllDocuments(text.replace(/\r(?!\n)/g, "\n"), {
+    this.#text = text.replace(/\r(?!\n)/g, "\n");
+    const [document] = parseAllDocuments(this.#text, {
       lineCounter: this.#lines,
       merge: true,
       prettyErrors: false,
@@ -22,6 +24,18 @@ export class YamlDocument {
       throw new Error(`line ${this.#lineAt(error.pos[0])}: ${error.message}`);
     this.value = document?.toJS() ?? null;
     this.#root = document?.contents;
+  }
+
+  /** Returns the value at `path` with every scalar as it was written, so that 1.10 does not become 1.1. */
+  sourceAt(path: readonly string[]): unknown {
+    const options = {
+      schema: "failsafe",
+      merge: true,
+      uniqueKeys: false,
+      logLevel: "error",
+    } as const;
+    const root = parseAllDocuments(this.#text, options)[0]?.toJS();
+    return path.reduce((node, name) => node?.[name], root);
   }
 
   /**

@@ -11,7 +11,7 @@ import { ConfigProblem } from "../settings/config-problem.ts";
 import { type Config, FLAGS } from "../settings/flag-table.ts";
 import { readValue } from "../settings/flag-values.ts";
 import { quotaBytesOf } from "../settings/quota.ts";
-import { retentionOf } from "../settings/retention.ts";
+import { retentionOf, retentionWarning } from "../settings/retention.ts";
 
 export const RUNTIME_FLAGS = [
   "quota-backend-bytes",
@@ -38,7 +38,10 @@ const QUOTA_BYTES_MIN = 16 * 1024;
 const NO_TXNS =
   "max-txn-ops must be at least 1 when set at run time; 0 would reject all transactions";
 
-export function runtimeSettings(config: Config, log: Pick<RootLogger, "setLevel">): SettingsReader {
+export function runtimeSettings(
+  config: Config,
+  log: Pick<RootLogger, "setLevel" | "warn">,
+): SettingsReader {
   const known = RUNTIME_FLAGS.map((name) => {
     const { kind, help } = FLAGS.get(name)!;
     const value = config[name];
@@ -46,7 +49,14 @@ export function runtimeSettings(config: Config, log: Pick<RootLogger, "setLevel"
   });
   return {
     known,
-    applied: ({ logLevel }) => log.setLevel(logLevel),
+    applied({ logLevel }, values) {
+      log.setLevel(logLevel);
+      const warning = retentionWarning(
+        values.get("auto-compaction-mode") ?? config["auto-compaction-mode"],
+        values.get("auto-compaction-retention") ?? config["auto-compaction-retention"],
+      );
+      if (warning !== null) log.warn(warning);
+    },
     read(values) {
       const changed: Record<string, unknown> = { ...config };
       for (const [name, text] of values) {

@@ -147,8 +147,8 @@ export const clustering = [
     "auto-compaction-mode",
     "string",
     "periodic",
-    "Unit of --auto-compaction-retention: 'periodic' for a " +
-      "duration, or 'revision' for a number of revisions.",
+    "Unit of a plain number in --auto-compaction-retention: 'periodic' for " +
+      "hours, or 'revision' for revisions.",
   ),
   row(
     "auto-compaction-retention",

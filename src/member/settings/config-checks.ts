@@ -10,6 +10,7 @@ import { ConfigProblem } from "./config-problem.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
 import type { Config } from "./flag-table.ts";
 import type { GivenFlags } from "./given-flags.ts";
+import { isLogUrl } from "./log-outputs.ts";
 import { logRotationOf } from "./log-rotation.ts";
 import { retentionOf } from "./retention.ts";
 import { selfManagedProblem } from "./self-managed-checks.ts";
@@ -94,6 +95,12 @@ function logProblem(config: Config): ConfigProblem | null {
   }
   if (outputs.length === 0 || outputs.includes("")) {
     return verify('open sink "": open : no such file or directory');
+  }
+  const url = outputs.find(isLogUrl);
+  if (url !== undefined) {
+    const advice =
+      "use a path, or a URL such as file:///var/log/etcd.log without a host or a query";
+    return verify(`open sink "${url}": this URL is not supported; ${advice}`);
   }
   const journal = outputs.includes("systemd/journal") ? journalProblem(outputs) : null;
   if (journal !== null) return journal;

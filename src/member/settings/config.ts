@@ -10,6 +10,8 @@ import type { FlagRow } from "./flag-row.ts";
 import { type Config, FLAGS } from "./flag-table.ts";
 import { type FlagValue, readValue } from "./flag-values.ts";
 import { type GivenFlags, warnOf } from "./given-flags.ts";
+import { resolveLogOutput } from "./log-outputs.ts";
+import { retentionWarning } from "./retention.ts";
 import { type FlagUrl, parseFlagUrl } from "./urls.ts";
 
 export interface MadeConfig {
@@ -83,6 +85,11 @@ function warnOfSettings(config: Config, given: GivenFlags): void {
   }
   for (const warning of archiveWarnings(config)) warnOf(given, warning);
   warnOfAdvertisedUrls(config, given);
+  const ofRetention = retentionWarning(
+    config["auto-compaction-mode"],
+    config["auto-compaction-retention"],
+  );
+  if (ofRetention !== null) warnOf(given, ofRetention);
   for (const name of ALLOWED_NAME_FLAGS) {
     if (!given.values.has(name) || config[name].length > 0) continue;
     warnOf(given, `--${name} is empty, so it does not restrict which certificates are accepted`);
@@ -165,6 +172,7 @@ function fillDefaults(
   }
   if (values["wal-dir"] === "") values["wal-dir"] = `${values["data-dir"]}/member/wal`;
   values["wal-dir"] = withoutEndSlash(values["wal-dir"] as string);
+  values["log-outputs"] = [...new Set((values["log-outputs"] as string[]).map(resolveLogOutput))];
   values["log-level"] = logLevelOf(values["log-level"] as string);
   if (values["log-format"] === "") values["log-format"] = "json";
   for (const [name, value] of DEFAULTS_FOR_ZERO) {

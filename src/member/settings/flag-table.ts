@@ -182,7 +182,7 @@ const monitoring = [
     "log-outputs",
     "list",
     "default",
-    "Log destinations: 'stderr', 'stdout', 'systemd/journal' or file paths.",
+    "Log destinations: 'stderr', 'stdout', 'systemd/journal', file paths or file:// URLs.",
   ),
   row("log-level", "string", "info", "Log level: debug, info, warn, error, panic or fatal."),
   row("log-format", "string", "json", "Log format: json or console."),

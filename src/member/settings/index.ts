@@ -8,5 +8,6 @@ export { type Config, FLAG_GROUPS, FLAGS } from "./flag-table.ts";
 export { readValue } from "./flag-values.ts";
 export { type GivenFlags, type Notice, noGivenFlags, warnOf } from "./given-flags.ts";
 export { logRotationOf } from "./log-rotation.ts";
+export { retentionWarning } from "./retention.ts";
 export { shownValue } from "./secret-flags.ts";
 export { type FlagUrl, isSecureUrl, parseFlagUrl } from "./urls.ts";

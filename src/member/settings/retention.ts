@@ -8,9 +8,12 @@ import { ConfigProblem } from "./config-problem.ts";
 const HOUR_MS = 3_600_000;
 
 /**
- * Parses a retention. A plain number is hours or revisions, depending on the mode. Anything else is
- * a duration; in revision mode its nanoseconds count as revisions, like in etcd.
+ * In revision mode, etcd counts the nanoseconds of a duration as revisions. From one second on, that is at least a
+ * billion revisions, which disables compaction, so the user must have meant the time.
  */
+const PERIOD_MS_MIN = 1000;
+
+/** Parses a retention. A plain number is hours or revisions, depending on the mode. Anything else is a duration. */
 export function retentionOf(
   mode: string,
   text: string,
@@ -29,6 +32,23 @@ export function retentionOf(
     return new ConfigProblem("start", `error parsing CompactionRetention: ${why}`);
   }
   if (duration.value === 0) return { mode: "off" };
-  if (isRevisions) return { mode: "revision", revisions: Math.floor(duration.value * 1e6) };
+  if (isRevisions && duration.value < PERIOD_MS_MIN) {
+    return { mode: "revision", revisions: Math.floor(duration.value * 1e6) };
+  }
   return { mode: "periodic", periodMs: duration.value };
+}
+
+/** Explains what a duration means in revision mode. Returns null for any other retention. */
+export function retentionWarning(mode: string, text: string): string | null {
+  if (mode !== "revision" || "value" in parseInt64(text, 10)) return null;
+  const retention = retentionOf(mode, text);
+  if (retention instanceof ConfigProblem || retention.mode === "off") return null;
+  const effect =
+    retention.mode === "periodic"
+      ? `cairn keeps ${text} of history, whereas etcd and cairn 0.3.0 or earlier never compact`
+      : `its nanoseconds count as ${retention.revisions} revisions`;
+  return (
+    `auto-compaction-retention is the duration ${text}, but auto-compaction-mode is revision: ${effect}. ` +
+    "Set auto-compaction-mode to periodic, or the retention to a number of revisions"
+  );
 }

@@ -51,7 +51,7 @@ export interface SettingsReader {
    */
   read(values: ReadonlyMap<string, string>): RuntimeLimits | string;
   /** Called when new limits take effect, for parts outside the server. */
-  applied(limits: RuntimeLimits): void;
+  applied(limits: RuntimeLimits, values: ReadonlyMap<string, string>): void;
 }
 
 /** Reader for a member without changeable settings. */
@@ -104,7 +104,7 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
       return;
     }
     apply(limits);
-    reader.applied(limits);
+    reader.applied(limits, values);
     logger.info("applied cluster settings, which override flags", Object.fromEntries(values));
   }
 

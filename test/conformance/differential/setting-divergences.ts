@@ -11,6 +11,22 @@ export const settingDivergences: readonly Divergence[] = [
     cairn: "Disables the listener",
   },
   {
+    id: "duration-in-revision-mode",
+    section: "settings",
+    topic:
+      "`--auto-compaction-mode=revision` with a duration of one second or more as the retention",
+    etcd: "Counts its nanoseconds as revisions, and so never compacts",
+    cairn: "Keeps the history for that duration, and logs a warning",
+  },
+  {
+    id: "config-file-types",
+    section: "settings",
+    topic:
+      "A value of another type in the configuration file, such as `auto-compaction-retention: 1`",
+    etcd: "The member does not start",
+    cairn: "Accepted if the flag accepts the same text",
+  },
+  {
     id: "advertised-host",
     section: "settings",
     topic: "Advertised URLs without a valid host",

@@ -42,3 +42,15 @@ test("a new level counts for loggers that were there before", () => {
   });
   expect(text).toBe('TIME\tdebug\traft\t2\t{"made":true}\n');
 });
+
+test("the directory of a rotated log is created", () => {
+  const directory = mkdtempSync(join(tmpdir(), "cairn-log-"));
+  try {
+    const path = join(directory, "new", "member.log");
+    const rotation = { sizeBytesMax: 1000, ageDaysMax: 0, backupsMax: 0 };
+    createLogger({ level: "info", format: "json", outputs: [path], rotation }).info("hello");
+    expect(readFileSync(path, "utf8")).toContain("hello");
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+});

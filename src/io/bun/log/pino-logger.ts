@@ -4,6 +4,7 @@
  * has tabs between the parts.
  */
 import * as fs from "node:fs";
+import { dirname } from "node:path";
 import pino from "pino";
 import { logInUtc, logTime } from "../../../base/log-time.ts";
 import type { LogFields, Logger, MakeFields } from "../../logger.ts";
@@ -142,6 +143,8 @@ function writerOf(output: string, rotation: LogRotation | undefined): WriteLine 
   if (output === JOURNAL) return writeToJournal;
   const standard = STANDARD_OUTPUTS[output];
   if (standard === undefined && rotation !== undefined) {
+    // etcd creates the directory of a log file only if the file is rotated.
+    fs.mkdirSync(dirname(output), { recursive: true });
     const file = new RotatingFile(output, rotation);
     return (line) => file.write(line);
   }
