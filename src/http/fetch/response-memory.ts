@@ -4,7 +4,7 @@
  */
 import type { PieceReader } from "../../api/index.ts";
 import type { ByteAccount } from "../http2/index.ts";
-import { SMALL_ANSWER_BYTES } from "./fetch-handler.ts";
+import { announcedBytes, SMALL_ANSWER_BYTES } from "./fetch-handler.ts";
 import type { Texts } from "./streamed-response.ts";
 
 export class ResponseMemory {
@@ -23,6 +23,12 @@ export class ResponseMemory {
     if (this.#bytes + bytes >= SMALL_ANSWER_BYTES && !this.#answers.allows(bytes)) return false;
     this.add(bytes);
     return true;
+  }
+
+  /** Returns whether the listener will accept a rendered response, which may be larger than its data. */
+  fits(response: Response): boolean {
+    const bytes = announcedBytes(response);
+    return bytes < SMALL_ANSWER_BYTES || this.#answers.allows(bytes);
   }
 
   /** Counts more bytes, whether or not there is room. */

@@ -215,3 +215,19 @@ test("a large response is transcoded while the client reads, and counts until th
   abort.abort();
   expect(budget.bytes).toBe(0);
 });
+
+test.each([
+  ["its data", 40_000],
+  ["its JSON form", 30_000],
+])("a put is reported as applied if there is no room for %s", async (_what, valueBytes) => {
+  const response = { header: { revision: 7 }, prev_kv: { value: Buffer.alloc(valueBytes) } };
+  const services = someServices({
+    health: new FakeServices().services.health,
+    kv: { put: (_, call) => call.succeed(response) },
+  });
+  const { fetch } = testApplication({ services });
+  const answers = new ByteBudget(100_000).open();
+  answers.add(100_000);
+  const put = await fetch("/v3/kv/put", { method: "POST", body: "{}" }, { answers });
+  expect([put.status, (await put.json()).details[0].metadata]).toEqual([500, { revision: "7" }]);
+});

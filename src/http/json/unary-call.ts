@@ -70,14 +70,20 @@ export class JsonUnaryCall implements UnaryCall<unknown> {
     if (!this.#end.reach(GrpcCode.OK)) return;
     counter.send();
     const texts = memory.releasing(reader, encodeJson(row.responseType, reader));
+    const checked = (rendered: Response): Response =>
+      memory.fits(rendered)
+        ? rendered
+        : errorResponse(droppedResponseError(row, outlineOf(response)));
     if (chunks === undefined) {
-      respond(textResponse(texts, RESULT_HEADERS, run).catch(canceledResponse));
+      respond(textResponse(texts, RESULT_HEADERS, run).then(checked, canceledResponse));
       return;
     }
     const isSmall = reader.byteCount <= UNMEASURED_BYTES_MAX;
     const size = isSmall ? null : measureJson(row.responseType, new PieceReader(pieces));
     const chunk = asOneChunk(chunks, texts, size);
-    respond(textResponse(chunk, RESULT_HEADERS, run, SIZED_LENGTH_MAX).catch(canceledResponse));
+    respond(
+      textResponse(chunk, RESULT_HEADERS, run, SIZED_LENGTH_MAX).then(checked, canceledResponse),
+    );
   }
 
   fail(error: EtcdError): void {

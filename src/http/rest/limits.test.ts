@@ -74,6 +74,14 @@ test("a response without room is rejected, and a write is not said to have faile
   expect(await text("POST /txn", {}, noWrite)).toBe('503 {"error":"too many requests"}\n');
 });
 
+test("a write is reported as applied if only the JSON form of its response has no room", async () => {
+  const { world, answers, text } = setup();
+  world.put("a", "\x01".repeat(10_000) + "€".repeat(4000));
+  answers.open().add(answers.bytesMax);
+  const write = '{"then":[{"put":"b","value":""},{"get":"a"}]}';
+  expect(await text("POST /txn", {}, write)).toMatch(/^500 .*"applied":true,"revision":3/);
+});
+
 test("a list of a member that answers alone is spread over turns", async () => {
   const { world, send, done } = setup();
   for (let i = 0; i < 600; i++) world.put(`k/${i}/a`);

@@ -119,7 +119,9 @@ export const txnOperation: Operation = operation({
     const reader = new PieceReader(pieces);
     if (!memory.hold(reader.byteCount)) throw failedResponseError(outline!, errMemoryLimit);
     const texts = memory.releasing(reader, responseTexts(reader));
-    return textResponse(texts, { "Content-Type": JSON_TYPE }, run);
+    const response = await textResponse(texts, { "Content-Type": JSON_TYPE }, run);
+    if (!memory.fits(response)) throw failedResponseError(outline!, errMemoryLimit);
+    return response;
   },
 });
 
