@@ -12,6 +12,7 @@ import {
   encodeRangeResponse,
   encodeTxnRequest,
   encodeTxnResponse,
+  errCorrupt,
   errFutureRev,
   errMemoryLimit,
   errPermissionDenied,
@@ -74,6 +75,10 @@ function setup({
     memory,
     responseBytesMax,
     access,
+    errorOf: (error) => {
+      if (error !== errCorrupt) throw error;
+      return error;
+    },
   });
   /** Runs all steps, calls `between` before each, and returns the work of the longest one. */
   const finish = (between = (_step: number) => {}) => {
@@ -277,6 +282,27 @@ test("a response that fails names the branch that wrote, or fails like a read", 
         : { code: 15, revision: before + 1, succeeded },
     );
   }
+});
+
+test("a write is reported as applied if its page is corrupt or a snapshot replaces its history", () => {
+  const world = setup();
+  const { reader, finish, write, store } = world;
+  const success = [PUT, { request_range: { ...ALL, sort_target: 4, sort_order: 2 } }];
+  const [overtaken, corrupt] = [newTestCall(), newTestCall()];
+  store.pinHistory = () => ({ isLost: () => true, release() {} });
+  write({ success }, (reply) => reader.completeWrite(reply, overtaken));
+  const revision = store.revision();
+  putKey(store, "k");
+  compact(world);
+  finish();
+  expect(overtaken.error).toMatchObject({ revision, reason: expect.stringContaining("snapshot") });
+  write({ success }, (reply) => {
+    store.view = () => {
+      throw errCorrupt;
+    };
+    reader.completeWrite(reply, corrupt);
+  });
+  expect(corrupt.error).toEqual(new AppliedWriteError(revision + 2, true, "corrupt cluster"));
 });
 
 test("a long response ends when its user loses the permission, but not for other changes", () => {
