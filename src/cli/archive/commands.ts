@@ -74,7 +74,7 @@ export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<vo
       if (surveys.some(({ timeline }) => timeline === name)) continue;
       io.stdout.write(`${name} is encrypted with a key that was not provided\n`);
     }
-    if (timelines.length > 1) io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
+    io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
     if (timelines.length > 1 && current !== null) {
       const periods = restorablePeriods(await surveyRecords(files, await readRecords(files)));
       if (periods.length > 1) io.stdout.write(periods.reverse().map(periodText).join(""));

@@ -1,6 +1,6 @@
 // Operators roll back, promote and lose members, with the real programs.
 import { afterAll, expect } from "bun:test";
-import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
@@ -318,6 +318,18 @@ longTest(
   },
 );
 
+longTest("the only timeline of an archive is listed as current", async () => {
+  const place = newDirectory();
+  const archive = `file://${place}/archive`;
+  const member = await startMember(`--archive=${archive}`, `--data-dir=${place}/data`);
+  await until(() => existsSync(`${place}/archive/current/0000000000000001`));
+  await member.stop();
+  const [timeline] = readdirSync(`${place}/archive/timelines`);
+  expect((await run("archive", "list", archive)).stdout).toContain(
+    `current timeline: ${timeline}\n`,
+  );
+});
+
 longTest("a single member grows only when the archive has recorded it", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", ...CLUSTER];
@@ -330,14 +342,9 @@ longTest("a single member grows only when the archive has recorded it", async ()
   expect((await founder.call("cluster/member/list", {})).members).toHaveLength(1);
   rmSync(`${place}/archive`);
   renameSync(`${place}/unmounted`, `${place}/archive`);
-  let response = {};
-  await until(async () => {
-    response = await add();
-    return !response.message?.includes("cannot be written");
-  });
-  // On a very slow machine, the response says that the change is not archived yet.
-  founder.member.signal(response.member === undefined ? "SIGTERM" : "SIGKILL");
-  await founder.member.ended;
+  await until(async () => !(await add()).message?.includes("cannot be written"));
+  // Whether the change is archived before the response depends on timing, so the archive simulation checks that.
+  await founder.stop();
   const empty = await run(
     "server",
     ...(await memberFlags()),
