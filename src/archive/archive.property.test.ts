@@ -8,6 +8,8 @@ import { SimClock } from "../io/testing/sim-clock.ts";
 import { testSeed } from "../io/testing/test-seed.ts";
 import { RandomEntries } from "../server/testing/random-entries.ts";
 import { MachineFixture } from "../state/machine/testing/machine-fixture.ts";
+import { MissingMoment } from "./archive-problem.ts";
+import { TIME_PRECISION_MS } from "./clock-steps.ts";
 import type { Moment } from "./find-moment.ts";
 import type { Base } from "./manifests.ts";
 import { pruneTimelines } from "./prune-archive.ts";
@@ -26,6 +28,8 @@ class Cluster {
   readonly log = new ArchivedLog(this.store, this.clock);
   readonly members: ArchivingMember[];
   readonly #entries: RandomEntries;
+  /** Periods whose entries were not yet archived when a member restarted or the leader changed. */
+  readonly #uncertain: { fromMs: number; toMs: number }[] = [];
 
   constructor(seed: number) {
     this.random = new SeededRandom(seed);
@@ -54,8 +58,22 @@ class Cluster {
     await log.advance(random.pick([100, 1000, 1000, 5000]));
   }
 
+  /** Returns whether the member that archived the entries around a time may not know when they were committed. */
+  isUncertain(wallMs: number): boolean {
+    return this.#uncertain.some(({ fromMs, toMs }) => fromMs <= wallMs && wallMs <= toMs);
+  }
+
+  #noteInterruption(): void {
+    const archived = this.members.map(({ archiver }) => archiver.position()?.last.index ?? 0);
+    const index = Math.max(...archived);
+    if (index === this.log.entries.length) return;
+    const fromMs = this.log.moments[index - 1]?.wallMs ?? 0;
+    this.#uncertain.push({ fromMs, toMs: this.clock.wallMs() + TIME_PRECISION_MS });
+  }
+
   /** The old leader may not notice for a while. */
   #changeLeader(): void {
+    this.#noteInterruption();
     for (const member of this.members) {
       if (!member.isLeading || this.random.chance(0.5)) member.isLeading = false;
       else member.isConnected = false;
@@ -67,6 +85,7 @@ class Cluster {
 
   /** A member that was killed knows nothing of what it archived. */
   #restart(): void {
+    this.#noteInterruption();
     const at = this.random.below(this.members.length);
     const { appliedIndex, trimmedIndex, isLeading, archiver } = this.members[at]!;
     void archiver.stop(0);
@@ -76,11 +95,18 @@ class Cluster {
 
   async end(): Promise<void> {
     this.store.faults = {};
+    this.#noteInterruption();
     for (const member of this.members) member.isLeading = false;
     const leader = this.members[0]!;
     Object.assign(leader, { isLeading: true, isConnected: true });
     leader.appliedIndex = this.log.entries.length;
-    await this.log.advance(120_000);
+    await this.log.advance(100_000);
+    // Nothing interrupts the leader any more, so the times of these entries are certain.
+    for (const entry of this.#entries.take(5)) {
+      this.log.apply(entry);
+      leader.appliedIndex = entry.index;
+      await this.log.advance(3000);
+    }
   }
 
   /** Restores a moment and returns the state, and the one that the cluster had after that entry. */
@@ -125,15 +151,17 @@ async function runSeed(seed: number): Promise<void> {
   const restorable = log.moments.filter(({ wallMs, revision }) => {
     return wallMs >= first.wallMs && revision >= first.revision;
   });
-  for (let i = 0; i < 4 && restorable.length > 0; i++) {
-    const { wallMs, revision } = random.pick(restorable);
+  const certain = restorable.filter(({ wallMs }) => !cluster.isUncertain(wallMs));
+  expect(certain.length).toBeGreaterThan(0);
+  for (const candidates of [certain, certain, restorable, restorable]) {
+    const { wallMs, revision } = random.pick(candidates);
     for (const moment of [
       { kind: "time", wallMs },
       { kind: "revision", revision },
     ] as const) {
-      // A member that was restarted does not know when its unarchived entries were committed.
       const result = await cluster.restore(moment).catch((error) => {
-        if (moment.kind === "time" && error.message.includes("exact time")) return null;
+        const mayFail = moment.kind === "time" && cluster.isUncertain(wallMs);
+        if (mayFail && error instanceof MissingMoment) return null;
         throw error;
       });
       if (result !== null) expect(result.restored).toEqual(result.original);
