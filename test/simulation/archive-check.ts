@@ -20,6 +20,7 @@ import { FaultStore } from "../../src/io/testing/fault-store.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { Member } from "../../src/server/index.ts";
 import { openReplicatedState, type ReplicatedState } from "../../src/state/machine/index.ts";
+import { type Period, WORLD_START_MS } from "./archive/stage.ts";
 import { type KeyValue, sameKeyValue, sameList } from "./checkers/kv-operations.ts";
 import type { RevisionHistory } from "./checkers/revision-history.ts";
 import type { Violation } from "./checkers/violations.ts";
@@ -60,7 +61,8 @@ export class ArchiveCheck {
     return settled(endOfTimeline(files, timeline)).last.index >= this.#leader.node.commit();
   }
 
-  run(random: SeededRandom): readonly Violation[] {
+  /** `calm` is the period at the end of the run in which all members were running without faults. */
+  run(random: SeededRandom, calm: Period): readonly Violation[] {
     for (const { timeline } of this.#surveys()) {
       const problems = this.#problemsOf(this.#archive.files, timeline);
       for (const problem of problems) this.#report("archive-damage", problem);
@@ -71,7 +73,9 @@ export class ArchiveCheck {
     const state = stateFingerprint({ state: newest });
     const expected = stateFingerprint(this.#leader);
     if (state !== expected) this.#report("archive-newest", `${state} instead of ${expected}`);
-    for (let i = 0; i < MOMENTS; i++) this.#checkMoment(random);
+    for (let i = 0; i < MOMENTS; i++) this.#checkRandomMoment(random, calm);
+    const wallMs = WORLD_START_MS + calm.fromMs + random.next() * (calm.toMs - calm.fromMs);
+    this.#checkMoment({ kind: "time", wallMs }, "", calm);
     for (let i = 0; i < DAMAGES; i++) this.#checkDamage(random);
     return this.#found;
   }
@@ -86,7 +90,7 @@ export class ArchiveCheck {
     return settled(verifyTimeline(files, timeline, () => {}));
   }
 
-  #checkMoment(random: SeededRandom): void {
+  #checkRandomMoment(random: SeededRandom, calm: Period): void {
     const { timeline, moments } = random.pick(this.#surveys());
     if (moments === null) return;
     const { oldest, newest } = moments;
@@ -97,16 +101,23 @@ export class ArchiveCheck {
       { kind: "revision", revision: between(oldest.revision, newest.revision) },
       { kind: "entry", index: Math.max(oldest.index, between(oldest.index, newest.index) & ~15) },
     ]);
+    this.#checkMoment(moment, timeline, calm);
+  }
+
+  #checkMoment(moment: Moment, timeline: string, calm: Period): void {
+    const what = `${JSON.stringify(moment)} of ${timeline || "the current timeline"}`;
     let state: ReplicatedState;
     try {
       state = this.#restore(moment, timeline);
     } catch (error) {
-      // Crashes and pauses leave times that cannot be restored.
-      if (moment.kind === "time" && error instanceof MissingMoment) return;
-      throw error;
+      if (moment.kind !== "time" || !(error instanceof MissingMoment)) throw error;
+      // Crashes, pauses and wrong clocks leave times that cannot be restored.
+      const isCalm =
+        moment.wallMs >= WORLD_START_MS + calm.fromMs && !this.#archive.hasWrongClock();
+      if (isCalm) this.#report("archive-rejection", `${what}: ${error.message}`);
+      return;
     }
     const index = state.stateMachine.appliedIndex();
-    const what = `${JSON.stringify(moment)} of ${timeline}`;
     if (moment.kind === "entry") {
       if (index !== moment.index) this.#report("archive-moment", `${what} gave entry ${index}`);
       const difference = this.#oracles.restored(index, stateFingerprint({ state }));

@@ -7,6 +7,7 @@ import { SimClock } from "../../src/io/testing/sim-clock.ts";
 import { attachArchiver } from "../../src/member/archive/attach-archiver.ts";
 import { type ArchivedStart, takeOver } from "../../src/member/data/take-over.ts";
 import type { Member, MemberOptions } from "../../src/server/index.ts";
+import { WORLD_START_MS } from "./archive/stage.ts";
 import { ProcessExit, type SimProcess } from "./sim-process.ts";
 import { SimStore, type StoreQuality } from "./sim-store.ts";
 import type { SimWorld } from "./sim-world.ts";
@@ -48,6 +49,12 @@ export class SimArchive {
   ): ArchiveFiles {
     const encrypted = new EncryptedStore(store, this.#keys, this.#tools);
     return new ArchiveFiles(encrypted, this.#tools, clock);
+  }
+
+  /** Returns whether the wall clock of a member has jumped. Nothing corrects such a clock. */
+  hasWrongClock(): boolean {
+    const trueMs = (process: SimProcess): number => WORLD_START_MS + process.world.nowMs;
+    return [...this.#starts.keys()].some((process) => process.wallMs() !== trueMs(process));
   }
 
   #storeOf(process: SimProcess, life: Life): RetryingStore {

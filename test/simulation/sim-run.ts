@@ -95,6 +95,8 @@ class SimRun {
   readonly #watchers: SimWatcher[] = [];
   /** They see what their users may read, and need not see the last write. */
   readonly #userWatchers: SimWatcher[] = [];
+  /** Time at which the members agreed again after the last fault. */
+  #recoveredMs = 0;
 
   constructor({ seed, focus, traceSink, durationMs, settings: wanted, limits }: RunOptions) {
     enableVerify(true);
@@ -285,6 +287,7 @@ class SimRun {
     // Leases that end now are taken for changes: nothing else may differ.
     this.#world.runUntil(this.#world.nowMs + 600, () => this.#isBroken());
     this.#agree("after the power failed everywhere");
+    this.#recoveredMs = this.#world.nowMs;
     this.#operator.stop();
     if (!this.#isBroken()) this.#lastWrite();
     if (!this.#isBroken()) this.#awaitExpiries();
@@ -360,7 +363,9 @@ class SimRun {
       world.runUntil(world.nowMs + 500);
     }
     const random = world.random("archive check");
-    for (const violation of check.run(random)) this.#recorder.report(violation);
+    // A new leader needs up to a second to date the entries that it inherited.
+    const calm = { fromMs: this.#recoveredMs + 1000, toMs: world.nowMs + 1000 };
+    for (const violation of check.run(random, calm)) this.#recorder.report(violation);
   }
 
   #result(): RunResult {

@@ -39,12 +39,15 @@ export class Bucket {
   readonly traps = new Set<Trap>();
   /** Time at which the last delayed request arrives. */
   lastArrivalMs = 0;
+  /** Called with each new object, and with the process that last tried to create it. */
+  onCreate: (name: string, bytes: Uint8Array, sender: SimProcess | undefined) => void = () => {};
   readonly #stage: Stage;
   readonly #store: SimStore;
   readonly #tools: ObjectTools;
   readonly #random: SeededRandom;
   readonly #latencyMs: number;
   readonly #removed = new Map<string, Uint8Array>();
+  readonly #senders = new Map<string, SimProcess>();
   #faults: ActiveFault[] = [];
 
   constructor(stage: Stage, latencyMs: number) {
@@ -60,6 +63,7 @@ export class Bucket {
     const [create, remove] = [inner.create.bind(inner), inner.remove.bind(inner)];
     inner.create = (name, bytes) => {
       world.note(`store ${inner.objects.has(name) ? "already has" : "creates"} ${name}`);
+      if (!inner.objects.has(name)) this.onCreate(name, bytes, this.#senders.get(`create ${name}`));
       return create(name, bytes);
     };
     inner.remove = (name) => {
@@ -92,9 +96,10 @@ export class Bucket {
     return new ArchiveFiles(store, this.#tools, this.files.clock);
   }
 
-  /** Deletes every object, as a lifecycle rule or a careless person does. */
-  empty(): void {
-    this.#store.inner.objects.clear();
+  /** Deletes every object that is not spared, as a lifecycle rule or a careless person does. */
+  empty(isSpared: (name: string) => boolean = () => false): void {
+    const { objects } = this.#store.inner;
+    for (const name of [...objects.keys()]) if (!isSpared(name)) objects.delete(name);
     this.#removed.clear();
   }
 
@@ -122,6 +127,7 @@ export class Bucket {
   #fateOf(process: SimProcess, request: string): RequestFate {
     // A process that has ended sends nothing, even if some of its promises are still settling.
     if (process.life > 0) return { delayMs: 0, outcome: "dropped" };
+    this.#senders.set(request, process);
     for (const trap of this.traps) {
       const fate = trap(process, request);
       if (fate === null) continue;

@@ -21,6 +21,8 @@ const RANGE = {
 const WAY_MS = 0.5;
 
 export class Clients {
+  /** Whether they have sent a request that changes the state, with or without success. */
+  hasSentChange = false;
   readonly #stage: Stage;
   readonly #ledger: Ledger;
   readonly #random: SeededRandom;
@@ -134,6 +136,7 @@ export class Clients {
   }
 
   async #call(instance: Instance, request: KvRequest, ttlSeconds = 0) {
+    this.hasSentChange ||= request.kind !== "range" && instance.isServing;
     const response = await this.#exchange<object | null>(instance, (respond) =>
       callMember(instance.member!.services, request, ttlSeconds, new ClientCall(respond) as never),
     );

@@ -54,7 +54,7 @@ export class Faults {
     this.#bucket.heal();
     for (const event of this.#resumes.splice(0)) event.isCancelled = true;
     for (const instance of this.#fleet.running) {
-      resume(instance);
+      instance.resume();
       instance.setClock(0);
     }
   }
@@ -144,10 +144,10 @@ export class Faults {
     const details = `${instance.name}, ${Math.round(durationMs)} ms`;
     this.#stage.announce(isSuspend ? "suspend" : "pause", details);
     this.#stage.trouble(durationMs);
-    instance.process.pause();
+    instance.pause();
     // The current turn may still set timers, which would never fire on a clock that stands still.
     if (isSuspend) this.#stage.world.after(0, () => instance.process.drift(0));
-    this.#resumes.push(this.#stage.world.after(durationMs, () => resume(instance)));
+    this.#resumes.push(this.#stage.world.after(durationMs, () => instance.resume()));
   }
 
   #jumpClock(instance: Instance, durationMs: number): void {
@@ -163,10 +163,4 @@ export class Faults {
       instance.setClock(0);
     });
   }
-}
-
-export function resume(instance: Instance): void {
-  if (!instance.isUp || !instance.process.isPaused) return;
-  instance.process.drift(1);
-  instance.process.resume();
 }

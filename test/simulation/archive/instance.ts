@@ -89,12 +89,13 @@ export class Instance {
   closedMs = Number.POSITIVE_INFINITY;
   endMs = Number.POSITIVE_INFINITY;
   ending: Ending | null = null;
-  /** Whether it refused to start because a copy has later writes than the current timeline. */
-  isUndecided = false;
+  /** The error with which it ended, or "". */
+  reason = "";
   member: Member | null = null;
   /** Whether it has found out that it was replaced. An instance in memory stays up then. */
   isReplaced = false;
   readonly clockErrors: ClockError[] = [];
+  readonly pauses: Period[] = [];
   /** Called with the member before it starts. */
   onOpen: (member: Member) => void = () => {};
   readonly #stage: Stage;
@@ -156,6 +157,18 @@ export class Instance {
     if (beforeMs !== 0) this.clockErrors.at(-1)!.toMs = nowMs;
     if (offsetMs === 0) return;
     this.clockErrors.push({ fromMs: nowMs, toMs: Number.POSITIVE_INFINITY, offsetMs });
+  }
+
+  pause(): void {
+    this.pauses.push({ fromMs: this.#stage.nowMs, toMs: Number.POSITIVE_INFINITY });
+    this.process.pause();
+  }
+
+  resume(): void {
+    if (!this.isUp || !this.process.isPaused) return;
+    this.pauses.at(-1)!.toMs = this.#stage.nowMs;
+    this.process.drift(1);
+    this.process.resume();
   }
 
   kill(): void {
@@ -298,8 +311,9 @@ export class Instance {
     world.note(`${this.name} ends: ${ending} ${reason}`);
     this.#stage.count(`ended: ${ending}`);
     this.ending = ending;
-    this.isUndecided = reason.includes("timeline is ambiguous");
+    this.reason = reason;
     this.endMs = nowMs;
+    for (const pause of this.pauses) pause.toMs = Math.min(pause.toMs, nowMs);
     this.closedMs = Math.min(this.closedMs, nowMs);
     this.#isListening = false;
     this.#transport.stop();

@@ -6,6 +6,7 @@ import { logAfter } from "../../../src/archive/log-files.ts";
 import type { Fleet } from "./fleet.ts";
 import type { Instance } from "./instance.ts";
 import { TAKEOVER_MS_MAX } from "./progress-checks.ts";
+import { isAmbiguous } from "./rejections.ts";
 import { HOUR_MS, type Stage } from "./stage.ts";
 
 /** Maximum number of log files that a start after a clean stop has to read. */
@@ -60,7 +61,7 @@ async function checkLogFiles(stage: Stage, files: ArchiveFiles, timeline: string
 
 async function awaitStart(stage: Stage, instance: Instance): Promise<boolean> {
   const isReady = (await stage.within(TAKEOVER_MS_MAX, instance.ready)) === true;
-  if (!isReady && !instance.isUndecided) {
+  if (!isReady && !isAmbiguous(instance.reason)) {
     stage.report("start-failed", `${instance.name} does not serve after a clean stop`);
   }
   return isReady;

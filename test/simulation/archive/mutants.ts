@@ -1,13 +1,25 @@
-/** Faults that the archive once had, each put back by a few exact edits. The simulation must find them all. */
+/** Faults of the archive, each made by a few exact edits. The simulation, or the test that is named, must find each. */
 import type { Edit } from "../../../src/io/testing/changed-source.ts";
-import type { Incident } from "../incidents.ts";
+import type { Incident, NamedTest } from "../incidents.ts";
 import type { Mode } from "./profile.ts";
 
 function edit(file: string, from: string, to: string): Edit {
   return { file: file.includes("/") ? file : `archive/${file}`, from, to };
 }
 
-const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
+function testIn(file: string, name: string): NamedTest {
+  return { file: `test/simulation/archive/${file}.test.ts`, name };
+}
+
+/** Returns an edit that makes a function throw before the line `from`, if a condition holds. */
+function throwBefore(file: string, from: string, error: string, condition = "true"): Edit {
+  return edit(file, from, `if (${condition}) throw ${error}; ${from}`);
+}
+
+const AMBIGUOUS = "new AmbiguousTimeline([])";
+const CHOICE = "const current = records.switches[0]?.timeline;";
+
+const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[]][] = [
   [
     "the time of a synced write is archived only with the next write",
     "synced",
@@ -145,7 +157,7 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
   ],
   [
     "a promotion does not wait out the old owner's lease",
-    "synced",
+    testIn("lifecycle", "a replaced member serves no read once the promotion has returned"),
     edit("promote.ts", "if (leaseMs > 0) await", "if (false) await"),
   ],
   [
@@ -168,11 +180,174 @@ const MUTANTS: readonly [name: string, focus: Mode, ...edits: Edit[]][] = [
     "synced",
     edit("retention.ts", "if (!isSingle(files[start]!)) continue;", "continue;"),
   ],
+  [
+    "a start compares only the length of its log with the archive",
+    testIn("lifecycle", "a cloned disk whose log has diverged is restored"),
+    edit("member/data/take-over.ts", " || hasDiverged(start, end)", ""),
+  ],
+  [
+    "a stop during an upload skips its audit",
+    testIn("lifecycle", "a stop notices an archive that was emptied during an upload"),
+    edit("archiver.ts", "&& auditedMs >= startMs;", "&& (auditedMs >= startMs || this.#isSealed);"),
+  ],
+  [
+    "a current timeline without data is never replaced",
+    testIn("lifecycle", "a member replaces a current timeline of which only the name is left"),
+    edit("succession.ts", "return isOnly &&", "return false &&"),
+  ],
+  [
+    "a synced member holds back the log that its base waits for",
+    testIn("lifecycle", "a synced member starts although an emptied archive lacks applied entries"),
+    edit("archiver.ts", "Math.min(target, this.#maintenance.bases.index)", "0"),
+  ],
+  [
+    "an entry that a stop left behind is taken for a later run",
+    testIn("lifecycle", "a lease that expires during an idle stop does not keep the others alive"),
+    edit("member/data/take-over.ts", "({ term }) => term > last.term", "() => true"),
+  ],
+  [
+    "the retention overlooks the objects of removed timelines",
+    testIn("lifecycle", "a part that arrives after its timeline was removed is pruned, too"),
+    edit("pruning.ts", "await withLeftovers(archive, switches)", "await archive.timelines()"),
+  ],
+  [
+    "a merged object that is gone counts as corrupt",
+    testIn(
+      "lifecycle",
+      "a merged object that another leader has replaced is not reported as corrupt",
+    ),
+    edit(
+      "maintenance.ts",
+      "if ((await archive.store.list(merged.name)).length === 0) continue;",
+      "",
+    ),
+  ],
+  [
+    "a successor may have started before its predecessor",
+    testIn("clocks", "a timeline that began under a slow clock is not used for earlier times"),
+    edit("periods.ts", " && next!.startMs >= earliestMs", ""),
+  ],
+  [
+    "a base is written while the clock is behind the log",
+    testIn("clocks", "no base is dated by a clock that has just gone back"),
+    edit("maintenance.ts", "isClockInOrder &&", ""),
+  ],
+  [
+    "all timestamps before a step to a slow clock are trusted",
+    testIn("clocks", "a clock that was ahead is not trusted because the next one is behind"),
+    edit("clock-steps.ts", "isBehindStore ? modifiedMs + TIME_PRECISION_MS : fromMs", "fromMs"),
+  ],
+  [
+    "all timestamps after a step from a fast clock are trusted",
+    testIn("clocks", "a clock that is behind is not trusted because the previous one was ahead"),
+    edit("clock-steps.ts", "Math.min(fromMs, modifiedMs - TIME_PRECISION_MS)", "0"),
+  ],
+  [
+    "the time at which a timeline began is always trusted",
+    testIn("clocks", "a timeline that began under a fast clock does not vouch for later clocks"),
+    edit("clock-steps.ts", " && fromMs >= earliestMs", ""),
+  ],
+  [
+    "the time of a takeover may go back",
+    testIn("clocks", "a takeover under a slow clock does not date the writes before it"),
+    edit("replay-log.ts", "Math.max(takeover.wallMs, wallMs)", "takeover.wallMs"),
+  ],
+  [
+    "synced writes are dated when they are committed",
+    testIn("clocks", "a clock that was briefly ahead does not postdate synced writes"),
+    edit("timeline-writer.ts", "isExact ? { ...sampled, wallMs: nowMs } : sampled", "sampled"),
+  ],
+  [
+    "a member's clock alone decides how long it was scaled to zero",
+    testIn("clocks", "a slow clock at an idle stop does not expire a lease"),
+    edit("member/data/take-over.ts", "Math.min(idleMs, await storedAge(archive, end))", "idleMs"),
+  ],
+  [
+    "the timeline is always ambiguous",
+    testIn("archive-simulation", "the archive keeps its guarantees under faults"),
+    throwBefore("choose-timeline.ts", CHOICE, AMBIGUOUS),
+  ],
+  [
+    "the timeline of every time is ambiguous",
+    "synced",
+    throwBefore("choose-timeline.ts", CHOICE, AMBIGUOUS, 'moment.kind === "time"'),
+  ],
+  [
+    "several timelines are always ambiguous",
+    "synced",
+    throwBefore("choose-timeline.ts", CHOICE, AMBIGUOUS, "records.timelines.size > 1"),
+  ],
+  [
+    "later writes to production never supersede a copy",
+    "synced",
+    edit(
+      "choose-timeline.ts",
+      "if (!isSuperseded) rivals.push(rival);",
+      "if (true) rivals.push(rival);",
+    ),
+  ],
+  [
+    "a promotion does not settle the copies",
+    "synced",
+    edit("promote.ts", "await settleCopies(archive, timeline);", ""),
+  ],
+  [
+    "every rollback is rejected as ambiguous",
+    "synced",
+    edit(
+      "choose-timeline.ts",
+      'await choose(archive, await readRecords(archive), { kind: "newest" }, () => {});',
+      `throw ${AMBIGUOUS};`,
+    ),
+  ],
+  [
+    "the timeline is ambiguous for every member without data",
+    "synced",
+    throwBefore("choose-timeline.ts", "if (own.length === 1) return current;", AMBIGUOUS),
+  ],
+  [
+    "the exact time of every write is unknown",
+    "cluster",
+    edit(
+      "replay-log.ts",
+      "if (this.#isAheadOfMarks || (timeMs > certainMs",
+      "if (true || (timeMs > certainMs",
+    ),
+  ],
+  [
+    "no timestamp is trusted once a clock has gone back",
+    "backup",
+    edit(
+      "clock-steps.ts",
+      "wallMs <= futureMs &&\n",
+      "steps.length === 0 && wallMs <= futureMs &&\n",
+    ),
+  ],
+  [
+    "no time of a replaced timeline can be restored",
+    "synced",
+    throwBefore(
+      "locate-moment.ts",
+      'if (period.kind === "served") return { timelines };',
+      'unproven("")',
+      "timelines[0] !== records.switches[0]?.timeline",
+    ),
+  ],
+  [
+    "the state between two timestamps is unknown",
+    testIn("lifecycle", "a time during a clean stop is restored"),
+    edit("replay-log.ts", "(mark.sinceMs ?? mark.wallMs)", "0"),
+  ],
+  [
+    "the addition of a second member is acknowledged before it is archived",
+    testIn("lifecycle", "a second member is archived before its addition is acknowledged"),
+    edit("server/membership/member-cluster.ts", "await splitGuard.flushArchive()", "true"),
+  ],
 ];
 
-export const archiveMutants: readonly Incident[] = MUTANTS.map(([name, focus, ...edits], at) => ({
+export const archiveMutants: readonly Incident[] = MUTANTS.map(([name, finder, ...edits], at) => ({
   number: at + 1,
   name,
-  focus,
+  ...(typeof finder === "string" ? { focus: finder } : { test: finder }),
   edits,
 }));

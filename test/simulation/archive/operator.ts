@@ -1,9 +1,9 @@
 /** Plays the operator and the platform: deploys, restarts, stops and restores production. */
-import { ArchiveProblem, readCurrent } from "../../../src/archive/index.ts";
+import { ArchiveProblem } from "../../../src/archive/index.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { type Bucket, LINK_FAULTS } from "./bucket.ts";
-import { Faults, resume } from "./faults.ts";
+import { Faults } from "./faults.ts";
 import { Fleet } from "./fleet.ts";
 import { checkForcedRecovery } from "./forced-recovery.ts";
 import type { Deployment, Ending, Instance } from "./instance.ts";
@@ -11,16 +11,9 @@ import { Ledger, type Write } from "./ledger.ts";
 import { checkLongStop } from "./long-stop.ts";
 import type { Action, Profile } from "./profile.ts";
 import { checkProgress, checkStart, TAKEOVER_MS_MAX } from "./progress-checks.ts";
-import { promote, RestoreChecks, restore, restoredDisk, rollBackTo } from "./restores.ts";
-import {
-  between,
-  DAY_MS,
-  HOUR_MS,
-  MINUTE_MS,
-  type Stage,
-  scaled,
-  WORLD_START_MS,
-} from "./stage.ts";
+import { isAmbiguous, Rejections } from "./rejections.ts";
+import { RestoreChecks, restore, restoredDisk } from "./restores.ts";
+import { between, DAY_MS, HOUR_MS, MINUTE_MS, type Stage, scaled } from "./stage.ts";
 
 /** Time after which the platform kills an instance that it told to stop. */
 const STOP_MS_MAX = 45_000;
@@ -40,6 +33,7 @@ export class Operator {
   readonly #ledger: Ledger;
   readonly #fleet: Fleet;
   readonly #faults: Faults;
+  readonly #rejections: Rejections;
   readonly #restores: RestoreChecks;
   readonly #random: SeededRandom;
   readonly #copies: Fleet[] = [];
@@ -54,9 +48,15 @@ export class Operator {
     this.#ledger = ledger;
     this.#fleet = new Fleet("p", { stage, bucket, ledger, deployment, thinkMs, isInMemory });
     this.#faults = new Faults(stage, bucket, this.#fleet, profile);
-    this.#restores = new RestoreChecks(stage, bucket, ledger, profile);
+    this.#rejections = new Rejections(stage, bucket, ledger, this.#fleet);
+    this.#restores = new RestoreChecks(stage, bucket, ledger, profile, this.#rejections);
     this.#random = stage.world.random("operator");
-    this.#fleet.onStart = (instance) => this.#faults.aimAt(instance);
+    this.#fleet.onStart = (instance) => {
+      this.#faults.aimAt(instance);
+      void instance.ended.then((ending) => {
+        if (ending === "refused") this.#rejections.checkStart(instance);
+      });
+    };
   }
 
   get #isCluster(): boolean {
@@ -273,17 +273,17 @@ export class Operator {
     const parts = { stage, bucket: this.#bucket, ledger, deployment, thinkMs, isInMemory: false };
     const copy = new Fleet(`copy${this.#copies.length + 1}-`, parts);
     this.#copies.push(copy);
+    this.#rejections.copies.add(copy);
     return { copy, ledger };
   }
 
   /** Rolls production back while it runs. Its instance must stop, and the next one has the old state. */
   async #rollBack(): Promise<void> {
-    const { files } = this.#bucket;
     const atMs = between(this.#random, this.#restores.coveredFromMs, this.#stage.nowMs);
-    const state = await restore(files, { kind: "time", wallMs: WORLD_START_MS + Math.round(atMs) });
-    if (state instanceof ArchiveProblem) return;
+    const state = await this.#restores.at(Math.round(atMs));
+    if (state === null) return;
     this.#ledger.restored(state.keys, this.#fleet.running);
-    await rollBackTo(files, state);
+    await this.#restores.rollBack(state);
     await this.#replaceRetired(null);
   }
 
@@ -299,11 +299,15 @@ export class Operator {
     const timeline = instance.timeline();
     const ending = await this.#stage.within(STOP_MS_MAX, instance.stop());
     instance.kill();
-    const promoted = ending === "stopped" && (await restore(files, { kind: "newest" }, timeline));
-    if (timeline === "" || !promoted || promoted instanceof ArchiveProblem) return;
+    if (timeline === "" || ending !== "stopped") return;
+    const promoted = await restore(files, { kind: "newest" }, timeline);
+    if (promoted instanceof ArchiveProblem) {
+      return this.#stage.report("restore-failed", `${instance.name} left: ${promoted.message}`);
+    }
     this.#ledger.restored(promoted.keys, this.#fleet.running);
     this.#ledger.adopt(ledger, promoted.keys, this.#stage.nowMs + PROMOTION_MS_MAX);
-    await promote(files, timeline);
+    await this.#restores.promote(timeline, instance.startMs);
+    this.#rejections.copies.delete(copy);
     await this.#replaceRetired(this.#random.chance(0.5) ? instance.disk : null);
   }
 
@@ -330,10 +334,10 @@ export class Operator {
     // A pause that is still active would end in the middle of this one.
     while (instances.some(({ isUp, process }) => isUp && process.isPaused))
       await this.#wait(500, 500);
-    for (const { process } of instances) process.pause();
+    for (const instance of instances) instance.pause();
     await this.#stage.sleep(durationMs);
     if (instances.length > 0) period.toMs = this.#stage.nowMs;
-    for (const instance of instances) resume(instance);
+    for (const instance of instances) instance.resume();
     void this.#faults.start();
   }
 
@@ -350,6 +354,7 @@ export class Operator {
     const before = await fleet.clients.scan(this.#pick());
     for (const instance of this.#copies.flatMap(({ running }) => running)) instance.kill();
     this.#bucket.empty();
+    this.#rejections.forget();
     this.#restores.coveredFromMs = Number.POSITIVE_INFINITY;
     for (const write of this.#ledger.writes.values()) write.archivedMs = Number.POSITIVE_INFINITY;
     this.#stage.trouble(0);
@@ -399,8 +404,7 @@ export class Operator {
         .find((name) => name !== "");
       if (timeline === undefined) continue;
       if ((await restore(files, { kind: "newest" }, timeline)) instanceof ArchiveProblem) continue;
-      await promote(files, timeline);
-      this.#restores.unpromoted.push({ fromMs, toMs: this.#stage.nowMs });
+      await this.#restores.promote(timeline, fromMs);
       void this.#faults.start();
       return;
     }
@@ -431,7 +435,7 @@ export class Operator {
         for (const instance of fleet.latest()) if (!instance.isUp) fleet.restart(instance);
       } else if (fleet.running.length === 0) {
         const last = fleet.instances.at(-1)!;
-        if (last.isUndecided) await this.#confirmCurrent();
+        if (isAmbiguous(last.reason)) await this.#confirmCurrent();
         const needsDisk = this.#restores.coveredFromMs > this.#stage.nowMs;
         const isUsable = last.ending !== "refused" && this.#random.chance(0.5);
         if (needsDisk || isUsable) fleet.restart(last);
@@ -447,11 +451,10 @@ export class Operator {
 
   /** Ends the copies, and tells the archive that its current timeline is still the right one. */
   async #confirmCurrent(): Promise<void> {
-    const { files } = this.#bucket;
     for (const instance of this.#copies.flatMap(({ running }) => running)) instance.kill();
     await this.#wait(1000, 2000);
     this.#stage.announce("confirm the current timeline");
-    await promote(files, (await readCurrent(files))!.timeline);
+    await this.#restores.confirm();
   }
 
   /** Ends all faults, and waits until every late request has arrived and production works. */

@@ -2,6 +2,7 @@
 import type { Instance } from "./instance.ts";
 import { type Ledger, textOf } from "./ledger.ts";
 import type { Profile } from "./profile.ts";
+import { isAmbiguous } from "./rejections.ts";
 import type { Stage } from "./stage.ts";
 
 /** Maximum duration of a start, however busy the previous instance is. */
@@ -61,7 +62,8 @@ export async function checkStart(
   const hasRival = instances.some(
     (other) => other !== instance && Math.min(other.readyMs, other.endMs) >= startMs,
   );
-  if (instance.isUndecided) return;
+  // `Rejections` checks this error.
+  if (isAmbiguous(instance.reason)) return;
   if (hasRival || instance.ending === "killed" || !stage.isCalm(startMs, stage.nowMs)) return;
   stage.count("checked: start");
   if (isReady === undefined) stage.report("takeover-slow", `${name} does not serve in time`);

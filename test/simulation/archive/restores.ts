@@ -27,7 +27,8 @@ import { withSmallFiles } from "./disks.ts";
 import { type ClockError, DATA_DIRECTORY, type Deployment, type Instance } from "./instance.ts";
 import { type Ledger, textOf, type Write } from "./ledger.ts";
 import type { Profile } from "./profile.ts";
-import { type Period, type Stage, WORLD_START_MS } from "./stage.ts";
+import { clockErrorsOf, isAmbiguous, PRECISION_MS, type Rejections } from "./rejections.ts";
+import { type Stage, WORLD_START_MS } from "./stage.ts";
 
 export interface RestoredState extends Pick<Restored, "timeline" | "mark" | "caveat"> {
   readonly keys: ReadonlySet<string>;
@@ -44,10 +45,8 @@ interface Probe {
 }
 
 const PATH = "db";
-/** The precision that a restore by time guarantees. */
-const PRECISION_MS = 1000;
+const ROLLBACK_ATTEMPTS_MAX = 20;
 
-/** Restores without --timeline. If that is rejected as ambiguous, it names the timelines of production. */
 export async function restore(
   files: ArchiveFiles,
   moment: Moment,
@@ -68,8 +67,7 @@ export async function restore(
     return { timeline, mark, caveat, keys, disk };
   } catch (error) {
     if (!(error instanceof ArchiveProblem)) throw error;
-    if (!error.message.includes("timeline is ambiguous")) return error;
-    return restore(files, moment, await lineageOf(files, clusterOf(await productionOf(files))));
+    return error;
   }
 }
 
@@ -102,55 +100,87 @@ export function restoredDisk(
   return disk;
 }
 
-/** Makes a restored state the current one, as `cairn archive rollback` does. */
-export async function rollBackTo(
-  files: ArchiveFiles,
-  { timeline, mark }: RestoredState,
-): Promise<void> {
-  const disk = withSmallFiles(new FaultDisk());
-  const moment = { kind: "entry", index: mark.index } as const;
-  const options = { disk, path: PATH, moment, timeline, onProgress() {} };
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await rollBack(files, commandInstance(files), options);
-      return;
-    } catch (error) {
-      const isAmbiguous = String(error).includes("timeline is ambiguous");
-      if (!isAmbiguous || attempt === 20) throw error;
-      // Clients have written to a test copy, so the operator confirms which timeline is production.
-      await promote(files, await productionOf(files));
-    }
-  }
-}
-
-export function promote(files: ArchiveFiles, timeline: string): Promise<unknown> {
-  return promoteTimeline(files, commandInstance(files), timeline);
-}
-
 function commandInstance(files: ArchiveFiles) {
   return { id: files.randomId(), host: "operator", isSynced: false };
-}
-
-function clockErrorsOf({ clockErrors, endMs }: Instance): ClockError[] {
-  return clockErrors.map((error) => ({ ...error, toMs: Math.min(error.toMs, endMs) }));
 }
 
 export class RestoreChecks {
   /** Earliest time that the archive is meant to hold. */
   coveredFromMs = Number.POSITIVE_INFINITY;
-  /** Periods in which a restored cluster served before it was promoted. The archive has no state for them. */
-  readonly unpromoted: Period[] = [];
   readonly #stage: Stage;
   readonly #bucket: Bucket;
   readonly #ledger: Ledger;
   readonly #profile: Profile;
+  readonly #rejections: Rejections;
   readonly #probes: Probe[] = [];
 
-  constructor(stage: Stage, bucket: Bucket, ledger: Ledger, profile: Profile) {
+  constructor(
+    stage: Stage,
+    bucket: Bucket,
+    ledger: Ledger,
+    profile: Profile,
+    rejections: Rejections,
+  ) {
     this.#stage = stage;
     this.#bucket = bucket;
     this.#ledger = ledger;
     this.#profile = profile;
+    this.#rejections = rejections;
+  }
+
+  /** Restores without --timeline. If that is rejected as ambiguous, it checks why and names production's timelines. */
+  async #restore(moment: Moment): Promise<RestoredState | ArchiveProblem> {
+    const { files } = this.#bucket;
+    const state = await restore(files, moment);
+    if (!(state instanceof ArchiveProblem)) this.#stage.count(`restored: ${moment.kind}`);
+    if (!(state instanceof ArchiveProblem && isAmbiguous(state))) return state;
+    const atMs = moment.kind === "time" ? moment.wallMs - WORLD_START_MS : Number.POSITIVE_INFINITY;
+    this.#rejections.checkAmbiguity(`the restore at ${atMs} failed: ${state.message}`, atMs);
+    return restore(files, moment, await lineageOf(files, clusterOf(await productionOf(files))));
+  }
+
+  /** Makes a restored state the current one, as `cairn archive rollback` does. */
+  async rollBack({ timeline, mark }: RestoredState): Promise<void> {
+    const { files } = this.#bucket;
+    const disk = withSmallFiles(new FaultDisk());
+    const moment = { kind: "entry", index: mark.index } as const;
+    const options = { disk, path: PATH, moment, timeline, onProgress() {} };
+    for (let attempt = 1; ; attempt++) {
+      const fromMs = this.#stage.nowMs;
+      try {
+        await rollBack(files, commandInstance(files), options);
+        this.#stage.count("restored: rollback");
+        this.#rejections.confirmedMs = fromMs;
+        this.#rejections.switches.push({ fromMs, toMs: this.#stage.nowMs });
+        return;
+      } catch (error) {
+        if (!isAmbiguous(error) || attempt === ROLLBACK_ATTEMPTS_MAX) throw error;
+        this.#rejections.checkAmbiguity(
+          `the rollback failed: ${error}`,
+          Number.POSITIVE_INFINITY,
+          fromMs,
+        );
+        await this.confirm();
+      }
+    }
+  }
+
+  /** Promotes the timeline of a restored cluster that was started at `fromMs`. */
+  async promote(timeline: string, fromMs: number): Promise<void> {
+    await this.#markCurrent(timeline);
+    this.#rejections.switches.push({ fromMs, toMs: this.#stage.nowMs });
+  }
+
+  /** Promotes the timeline of production again, as an operator does after clients have written to a test copy. */
+  async confirm(): Promise<void> {
+    await this.#markCurrent(await productionOf(this.#bucket.files));
+  }
+
+  async #markCurrent(timeline: string): Promise<void> {
+    const { files } = this.#bucket;
+    const { nowMs } = this.#stage;
+    await promoteTimeline(files, commandInstance(files), timeline);
+    this.#rejections.confirmedMs = nowMs;
   }
 
   /** Restores the latest state, which must have the required writes and all that it had before. */
@@ -159,7 +189,7 @@ export class RestoreChecks {
     isRequired: (write: Write) => boolean = () => false,
   ): Promise<RestoredState | null> {
     const { nowMs } = this.#stage;
-    const state = await restore(this.#bucket.files, { kind: "newest" });
+    const state = await this.#restore({ kind: "newest" });
     const isFailed = state instanceof ArchiveProblem;
     const where = isFailed ? `the archive (${state.message})` : `timeline ${state.timeline}`;
     const keys = isFailed ? new Set<string>() : state.keys;
@@ -187,28 +217,35 @@ export class RestoreChecks {
         random.pick(writes).ackMs + (random.next() - 0.5) * 10_000,
       ]),
     );
-    const isUnpromoted = this.unpromoted.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
-    if (atMs > stage.nowMs || atMs < 0 || isUnpromoted) return;
+    if (atMs <= stage.nowMs && atMs >= 0) await this.at(atMs);
+  }
+
+  /** Restores a time, and keeps the state for `judge`. Returns null if the restore fails. */
+  async at(atMs: number): Promise<RestoredState | null> {
+    const stage = this.#stage;
     const moment = { kind: "time", wallMs: WORLD_START_MS + atMs } as const;
-    const state = await restore(this.#bucket.files, moment);
+    const state = await this.#restore(moment);
     const result = state instanceof ArchiveProblem ? state.message : `${state.keys.size} keys`;
     stage.world.note(`restore at ${atMs}: ${result}`);
-    if (state instanceof ArchiveProblem) await this.#checkFailure(atMs, moment, state);
-    else {
-      // The warning after a clean shutdown is routine, so it excuses nothing here.
-      const isWarned = state.caveat !== null && !state.caveat.includes("shut down cleanly");
-      const hasCaveat = isWarned && this.#profile.mode !== "synced";
-      this.#probes.push({ atMs, madeMs: stage.nowMs, hasCaveat, keys: state.keys });
+    if (state instanceof ArchiveProblem) {
+      await this.#checkFailure(atMs, moment, state);
+      return null;
     }
+    // The warning after a clean shutdown is routine, so it excuses nothing here.
+    const isWarned = state.caveat !== null && !state.caveat.includes("shut down cleanly");
+    const hasCaveat = isWarned && this.#profile.mode !== "synced";
+    this.#probes.push({ atMs, madeMs: stage.nowMs, hasCaveat, keys: state.keys });
+    return state;
   }
 
   /** Judges all restores by time. `surviving` has the keys of production at the end of the run. */
   judge(surviving: ReadonlySet<string>, instances: readonly Instance[]): void {
     const writes = [...this.#ledger.writes.values()];
-    for (const { atMs, madeMs, hasCaveat, keys } of this.#probes) {
+    for (const probe of this.#probes) {
+      const { atMs, madeMs, hasCaveat, keys } = probe;
       this.#stage.count("checked: restore by time");
       const where = `the restore at ${atMs}, made at ${madeMs.toFixed(0)},`;
-      const isTimed = (write: Write): boolean => this.#hasKnownTime(write, madeMs, instances);
+      const isTimed = (write: Write): boolean => this.#hasKnownTime(write, probe, instances);
       const isRequired = (write: Write): boolean =>
         write.ackMs < atMs - PRECISION_MS &&
         surviving.has(write.key) &&
@@ -227,7 +264,7 @@ export class RestoreChecks {
    * A wrong clock can be noticed only if its timestamps contradict the right one of another write.
    * One that was ahead also hides the writes after it, until the true time has reached its timestamps.
    */
-  #hasKnownTime(write: Write, madeMs: number, instances: readonly Instance[]): boolean {
+  #hasKnownTime(write: Write, { atMs, madeMs }: Probe, instances: readonly Instance[]): boolean {
     const errorsOf = ({ instance, beginMs, ackMs }: Write): ClockError[] =>
       (this.#profile.mode === "cluster" || ackMs > madeMs ? instances : [instance])
         .flatMap(clockErrorsOf)
@@ -245,39 +282,28 @@ export class RestoreChecks {
     const earlier = instances
       .flatMap(clockErrorsOf)
       .filter(({ toMs, offsetMs }) => toMs < write.beginMs && write.beginMs <= toMs + offsetMs);
-    // A write with a wrong time is dated by the next timestamp, which a second wrong clock may make too early.
-    const later = (errorsOf(write).length > 0 ? instances : [])
+    // A write with a wrong time is dated by the next timestamp, which a second wrong clock may put before the probe.
+    const later = (errorsOf(write).length > 0 && atMs < write.beginMs ? instances : [])
       .flatMap(clockErrorsOf)
-      .filter(
-        ({ fromMs, offsetMs }) => write.beginMs < fromMs && fromMs + offsetMs < write.beginMs,
-      );
+      .filter(({ fromMs, offsetMs }) => write.beginMs < fromMs && fromMs + offsetMs <= atMs);
     const isHidden = (error: ClockError): boolean =>
       !witnesses.some((other) => isContradicted(error, other) && errorsOf(other).length === 0);
     return ![...errorsOf(write), ...earlier, ...later].some(isHidden);
   }
 
-  async #checkFailure(atMs: number, moment: Moment, problem: ArchiveProblem): Promise<void> {
+  async #checkFailure(atMs: number, moment: Moment, error: ArchiveProblem): Promise<void> {
     const stage = this.#stage;
-    const { production, actions, faults } = this.#profile;
-    const what = `the restore at ${atMs} failed: ${problem.message}`;
-    stage.count("checked: rejected restore");
-    const { retentionMs } = production;
+    const what = `the restore at ${atMs} failed: ${error.message}`;
+    const { retentionMs } = this.#profile.production;
     const isExpired = retentionMs > 0 && atMs < stage.nowMs - retentionMs;
-    if (isExpired || atMs < this.coveredFromMs) return;
+    if (isExpired || atMs < this.coveredFromMs) return stage.count("rejected: before the archive");
     // A wrong clock may leave only a base whose log was lost when the archive was emptied.
-    const mayBeLost = actions.includes("empty") && faults.includes("clock");
-    if (mayBeLost && problem.message.includes("are missing")) return;
-    if (!(problem instanceof MissingMoment)) {
-      stage.report("restore-failed", what);
-      return;
-    }
+    const isLost = this.#rejections.wasEmptied && error.message.includes("are missing");
+    if (!(error instanceof MissingMoment || isLost)) return stage.report("restore-failed", what);
     const unpruned = this.#bucket.unpruned();
     if (unpruned !== null && !((await restore(unpruned, moment)) instanceof ArchiveProblem)) {
       stage.report("pruned", `${what}; it succeeds with the removed objects`);
     }
-    const isArchived = [...this.#ledger.writes.values()].some(
-      ({ beginMs, archivedMs }) => beginMs > atMs && archivedMs <= stage.nowMs,
-    );
-    if (isArchived && actions.length + faults.length === 0) stage.report("restore-failed", what);
+    this.#rejections.checkMissingTime(what, atMs);
   }
 }

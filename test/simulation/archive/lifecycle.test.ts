@@ -1,0 +1,200 @@
+// Scripted runs in which members start, stop and replace each other at awkward times. `mutants.ts` has the change of
+// the source that makes each of these tests fail.
+
+import { expect, test } from "bun:test";
+import { findEnd, readCurrent } from "../../../src/archive/index.ts";
+import { runSteps } from "../../../src/base/budget.ts";
+import { LogReader } from "../../../src/wal/index.ts";
+import { ClientCall } from "../client-call.ts";
+import { DATA_DIRECTORY } from "./instance.ts";
+import { runScenario } from "./scenario.ts";
+import { DAY_MS, HOUR_MS } from "./stage.ts";
+
+test("a cloned disk whose log has diverged is restored", () =>
+  runScenario("backup", async (run) => {
+    const original = await run.start();
+    const keys = [await run.write(original)];
+    // The clone runs without the archive, and its log becomes longer than the archived one.
+    const clone = run.fleet.start(original.disk, "m1", false);
+    await clone.ready;
+    for (let i = 0; i < 2; i++) await run.write(clone);
+    await run.stop(clone);
+    keys.push(await run.write(original));
+    original.kill();
+
+    const member = await run.start(clone.disk);
+    keys.push(await run.write(member));
+    expect([...(await run.fleet.clients.scan(member))!].sort()).toEqual(keys);
+    expect([...(await run.latest()).keys]).toEqual(keys);
+  }));
+
+test("a stop notices an archive that was emptied during an upload", () =>
+  runScenario("backup", async (run) => {
+    const before = await run.start();
+    const key = await run.write(before);
+    await run.stop(before);
+    // After a day, the next audit uploads a new base. Its parts are lost, but its manifest arrives.
+    await run.quiet(2 * DAY_MS);
+    const upload = run.delay(/^create \S+\/base\//, 1500);
+    const member = await run.start(before.disk);
+    await upload;
+    run.bucket.empty();
+    await run.stop(member);
+
+    expect([...(await run.latest()).keys]).toEqual([key]);
+  }));
+
+test("a member replaces a current timeline of which only the name is left", () =>
+  runScenario("backup", async (run) => {
+    const before = await run.start();
+    const keys = [await run.write(before)];
+    const lost = before.timeline();
+    await run.stop(before);
+    run.bucket.empty((name) => name.startsWith("current/"));
+    expect((await readCurrent(run.bucket.files))!.timeline).toBe(lost);
+
+    const member = await run.start(before.disk);
+    keys.push(await run.write(member));
+    expect(member.timeline()).not.toBe(lost);
+    expect([...(await run.latest()).keys]).toEqual(keys);
+  }));
+
+test("a synced member starts although an emptied archive lacks applied entries", () =>
+  runScenario("synced", async (run) => {
+    const before = await run.start();
+    const keys = [await run.write(before)];
+    const older = (await run.objects(/\/log\//)).at(-1);
+    keys.push(await run.write(before));
+    before.kill();
+    // A late request may leave one object of the log, so that the timeline seems to end before the second write.
+    run.bucket.empty((name) => name === older || !/\/(log|merged|base|part)\//.test(name));
+    // Without --archive-sync, the member applies its whole log and stores it in its database.
+    const plain = run.fleet.start(before.disk, "m1", false);
+    await plain.ready;
+    await run.stop(plain);
+
+    const member = await run.start(plain.disk);
+    keys.push(await run.write(member));
+    expect([...(await run.latest()).keys]).toEqual(keys);
+  }));
+
+test("a lease that expires during an idle stop does not keep the others alive", () =>
+  runScenario("synced", async (run) => {
+    const before = await run.start();
+    const timeline = before.timeline();
+    const long = await run.fleet.clients.grant(before, 60);
+    await run.fleet.clients.grant(before, 3);
+    const stopped = run.stop(before, true);
+    await run.delay(/^list \S+\/base\//, 0);
+    run.bucket.disturb("stalled", 5000, null);
+    await stopped;
+    // The revocation of the short lease is on the disk, but not in the archive.
+    const { index } = (await findEnd(run.bucket.files, timeline))!.last;
+    const reader = new LogReader(before.disk, `${DATA_DIRECTORY}/member/wal`, index);
+    expect(runSteps(reader.read(index + 1))).not.toBeNull();
+
+    await run.quiet(HOUR_MS);
+    const after = await run.start(before.disk);
+    await run.quiet(5000);
+    expect(after.member!.state.lessor.has(long!)).toBe(false);
+  }));
+
+test("a second member is archived before its addition is acknowledged", () =>
+  runScenario(
+    "backup",
+    async (run) => {
+      const founder = await run.start();
+      await run.quiet(1000);
+      const request = { peerURLs: ["http://m2.test:2380"], isLearner: true };
+      const error = await new Promise((resolve) => {
+        const call = new ClientCall((_, error) => resolve(error));
+        founder.process.input(0, () => founder.member!.services.cluster.memberAdd(request, call));
+      });
+      founder.kill();
+      expect(error).toBeNull();
+
+      const empty = run.fleet.start(null);
+      expect(await empty.ready).toBe(false);
+      expect(empty.reason).toContain("the archive contains a cluster of 2 members");
+    },
+    { intervalMs: HOUR_MS },
+  ));
+
+test("a time during a clean stop is restored", () =>
+  runScenario("backup", async (run) => {
+    const before = await run.start();
+    const key = await run.write(before);
+    await run.stop(before);
+    const atMs = await run.quiet(HOUR_MS);
+    await run.write(await run.start(before.disk));
+
+    expect(await run.keysAt(atMs)).toEqual([key]);
+  }));
+
+test("a part that arrives after its timeline was removed is pruned, too", () =>
+  runScenario(
+    "backup",
+    async (run) => {
+      const { store } = run.bucket.files;
+      let member = await run.start();
+      await run.write(member);
+      const replaced = new RegExp(`${member.timeline()}/part/`);
+      const [part] = await run.objects(replaced);
+      const bytes = await store.read(part!);
+      await run.stop(member);
+      await run.restores.rollBack(await run.latest());
+      const runAfterRetention = async (): Promise<void> => {
+        await run.quiet(2 * HOUR_MS);
+        member = await run.start(member.disk);
+        await run.stop(member);
+      };
+      await runAfterRetention();
+      expect(await run.bucket.files.timelines()).toHaveLength(1);
+
+      await store.create(part!, bytes!);
+      await runAfterRetention();
+      expect(await run.objects(replaced)).toEqual([]);
+    },
+    { retentionMs: HOUR_MS },
+  ));
+
+test("a merged object that another leader has replaced is not reported as corrupt", () =>
+  runScenario("cluster", async (run) => {
+    const { fleet } = run;
+    const members = fleet.deployment.memberNames.map((name) => fleet.start(null, name));
+    await Promise.all(members.map(({ ready }) => ready));
+    const leader = members.find(({ member }) => member!.node.isLeader())!;
+    const follower = members.find((each) => each !== leader)!;
+    while ((await run.objects(/\/merged\//)).length < 2) await run.write(leader);
+    // The next audit reads the larger merged object before it removes the smaller one.
+    const read = run.delay(/^read \S+\/merged\//, 9000);
+    void fleet.clients.write(leader);
+    const merged = new RegExp((await read).slice("read ".length));
+    leader.pause();
+    await run.quiet(4000);
+    while ((await run.objects(merged)).length > 0) await run.write(follower);
+    leader.resume();
+    await run.quiet(3000);
+
+    expect(run.trace.filter((line) => line.includes("corrupt"))).toEqual([]);
+    await run.latest();
+  }));
+
+// The ledger of backup mode allows the copy and its original to serve at the same time.
+test("a replaced member serves no read once the promotion has returned", () =>
+  runScenario(
+    "backup",
+    async (run) => {
+      const old = await run.start();
+      await run.write(old);
+      const copy = await run.startCopy();
+      const timeline = copy.timeline();
+      await run.stop(copy);
+      // The write renews the ownership lease, which lets the member serve reads without asking the store.
+      await run.fleet.clients.write(old);
+      await run.restores.promote(timeline, copy.startMs);
+
+      expect(await run.fleet.clients.scan(old)).toBeNull();
+    },
+    { isSynced: true },
+  ));
