@@ -44,6 +44,8 @@ export class Rejections {
   readonly #storedMs = new Map<string, number>();
   /** Time at which the store last received an object from each process. */
   readonly #activeMs = new Map<SimProcess | undefined, number>();
+  /** Times at which timelines were created. */
+  readonly #begunMs: number[] = [];
   readonly #logNames = new Set<string>();
   #markedMs = Number.POSITIVE_INFINITY;
 
@@ -57,6 +59,7 @@ export class Rejections {
   #observe(name: string, bytes: Uint8Array, sender: SimProcess | undefined): void {
     const { nowMs } = this.#stage;
     this.#activeMs.set(sender, nowMs);
+    if (name.startsWith("timelines/")) this.#begunMs.push(nowMs);
     if (name.startsWith("current/")) this.#markedMs = Math.min(this.#markedMs, nowMs);
     // A late request may reuse the name of an object that was merged and removed. Nobody reads such an object.
     if (!name.includes("/log/") || this.#logNames.has(name)) return;
@@ -74,6 +77,13 @@ export class Rejections {
     this.#storedMs.clear();
     this.#logNames.clear();
     this.#markedMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns when a restored cluster started that was running without a timeline at `atMs`, or null if none was. */
+  unannouncedSinceMs(atMs: number): number | null {
+    const isEarly = ({ fromMs, toMs }: Period): boolean =>
+      fromMs <= atMs && this.#begunMs.some((begunMs) => atMs < begunMs && begunMs <= toMs);
+    return this.switches.find(isEarly)?.fromMs ?? null;
   }
 
   /** Checks an error that asks for the timeline of a time, or of the latest state. `sinceMs` is when the reading began. */

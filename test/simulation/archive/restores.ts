@@ -41,6 +41,8 @@ interface Probe {
   readonly madeMs: number;
   /** Whether the restore warned that the archive ends before that time. */
   readonly hasCaveat: boolean;
+  /** Time before which an acknowledged write must be in the restored state. */
+  readonly requiredMs: number;
   readonly keys: ReadonlySet<string>;
 }
 
@@ -234,7 +236,10 @@ export class RestoreChecks {
     // The warning after a clean shutdown is routine, so it excuses nothing here.
     const isWarned = state.caveat !== null && !state.caveat.includes("shut down cleanly");
     const hasCaveat = isWarned && this.#profile.mode !== "synced";
-    this.#probes.push({ atMs, madeMs: stage.nowMs, hasCaveat, keys: state.keys });
+    // The archive learns of a restored cluster only from its timeline. Until then, it uses the old one and warns.
+    const startMs = state.caveat === null ? null : this.#rejections.unannouncedSinceMs(atMs);
+    const requiredMs = Math.min(atMs - PRECISION_MS, startMs ?? atMs);
+    this.#probes.push({ atMs, madeMs: stage.nowMs, hasCaveat, requiredMs, keys: state.keys });
     return state;
   }
 
@@ -242,12 +247,12 @@ export class RestoreChecks {
   judge(surviving: ReadonlySet<string>, instances: readonly Instance[]): void {
     const writes = [...this.#ledger.writes.values()];
     for (const probe of this.#probes) {
-      const { atMs, madeMs, hasCaveat, keys } = probe;
+      const { atMs, madeMs, hasCaveat, requiredMs, keys } = probe;
       this.#stage.count("checked: restore by time");
       const where = `the restore at ${atMs}, made at ${madeMs.toFixed(0)},`;
       const isTimed = (write: Write): boolean => this.#hasKnownTime(write, probe, instances);
       const isRequired = (write: Write): boolean =>
-        write.ackMs < atMs - PRECISION_MS &&
+        write.ackMs < requiredMs &&
         surviving.has(write.key) &&
         (!hasCaveat || write.archivedMs <= madeMs) &&
         isTimed(write);
