@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { errNoLeader, errPermissionDenied, PermissionType } from "../../api/index.ts";
+import { errNoLeader, errPermissionDenied, errTimeout, PermissionType } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
@@ -556,6 +556,47 @@ test("a boolean parameter that is false has no effect", async () => {
   expect(await text("DELETE /kv/a?prefix=no")).toStartWith("400 ");
   expect(await text("DELETE /kv/a?prefix=false")).toContain('"deleted":1');
   expect(await text("GET /kv/?list&exact=false")).toBe("200 ab\n");
+});
+
+test("a watch is rejected if it would skip the changes up to a future revision", async () => {
+  const { ask, text } = setup();
+  await text("PUT /kv/a", {}, "1");
+  const rejection =
+    '410 {"error":"cannot watch from revision 4, because the cluster is at revision 2';
+  expect((await ask("HEAD /watch/a", { "Last-Event-ID": "3" })).status).toBe(410);
+  expect(await text("GET /watch/a", { "Last-Event-ID": "3" })).toStartWith(rejection);
+  expect(await text("GET /watch/a?revision=4")).toStartWith(rejection);
+  expect((await ask("HEAD /watch/a", { "Last-Event-ID": "2" })).status).toBe(200);
+  expect((await ask("HEAD /watch/a?revision=3")).status).toBe(200);
+});
+
+test("a member that lags behind the client catches up before it judges the revision", async () => {
+  const { send, text, done, world } = setup();
+  const { kv } = world.member.api;
+  const range = kv.range.bind(kv);
+  // A linearizable read waits until the member has applied what the cluster has committed.
+  const waiting = [];
+  spyOn(kv, "range").mockImplementation((request, call) =>
+    request.serializable ? range(request, call) : waiting.push({ request, call }),
+  );
+  const resume = async (headers = {}) => {
+    const response = send("HEAD /watch/a", { "Last-Event-ID": "2", ...headers });
+    while (waiting.length === 0) await world.settle();
+    return { response, ...waiting.pop() };
+  };
+  // Without a quorum the revision is unknown, and an EventSource must keep retrying.
+  for (const [accept, status] of [
+    ["*/*", 503],
+    ["text/event-stream", 200],
+  ]) {
+    const { response, call } = await resume({ accept });
+    call.fail(errTimeout);
+    expect((await done(response)).status).toBe(status);
+  }
+  const { response, request, call } = await resume();
+  await text("PUT /kv/a", {}, "1");
+  range(request, call);
+  expect((await done(response)).status).toBe(200);
 });
 
 test("a watch on a member without a leader ends and says why", async () => {

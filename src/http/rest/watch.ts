@@ -6,7 +6,6 @@ import {
   EventEventType,
   errCompacted,
   errFutureRev,
-  errNoLeader,
   errorOfMessage,
   GrpcCode,
   PieceReader,
@@ -56,7 +55,7 @@ export const watchOperation: Operation = operation({
     200:
       "Server-sent events whose IDs are revisions. A `put` event contains an Entry. A " +
       "`delete` event contains the key and revision. An `error` event contains a Problem.",
-    410: "The revision was compacted.",
+    410: "The revision was compacted, or the cluster has not reached it, as after a restore.",
   },
   otherTypes: [EVENT_STREAM],
   run(call) {
@@ -67,10 +66,28 @@ export const watchOperation: Operation = operation({
 });
 
 async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
+  const seen = seenRevision(call);
+  const writer = new EventWriter(seen);
+  try {
+    if (seen !== null) await checkHistory(call, seen);
+    yield* watchedEvents(call, seen, writer);
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    // An EventSource stops retrying after an error status, but reconnects when a stream ends.
+    const isEventSource = call.request.headers.get("accept") === EVENT_STREAM;
+    const shouldRetry = isEventSource && error.code === GrpcCode.Unavailable;
+    if (!writer.hasBegun && !shouldRetry) throw error;
+    yield [writer.errorText(refusalOf(error).message)];
+  }
+}
+
+async function* watchedEvents(
+  call: WatchCall,
+  seen: number | null,
+  writer: EventWriter,
+): AsyncGenerator<Texts, void, void> {
   const { name, query, client, encoded, memory } = call;
   const isPrefix = query.prefix !== undefined || name.length === 0 || name.at(-1) === SLASH;
-  const seen = seenRevision(call);
-  if (seen !== null) await checkHistory(call, seen + 1);
   const range = isPrefix ? rangeOfPrefix(name) : { key: name };
   const start_revision = seen === null ? undefined : seen + 1;
   let response = null as EncodedResponse | null;
@@ -91,7 +108,6 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
   const create_request = { ...range, start_revision, progress_notify: true };
   stream.send({ create_request });
   const timer = every(client.clock, PROGRESS_MS, () => stream.send({ progress_request: {} }));
-  const writer = new EventWriter(seen);
   try {
     while (response !== null || outcome === undefined) {
       if (response === null) {
@@ -107,12 +123,6 @@ async function* events(call: WatchCall): AsyncGenerator<Texts, void, void> {
       stream.resume();
     }
     if (outcome !== null && !call.signal.aborted) throw outcome;
-  } catch (error) {
-    // An EventSource stops retrying after an error status, but reconnects when a stream ends.
-    const isEventSource = call.request.headers.get("accept") === EVENT_STREAM;
-    const isEvent = writer.hasBegun || (isEventSource && error === errNoLeader);
-    if (!isEvent || !(error instanceof EtcdError)) throw error;
-    yield [writer.errorText(refusalOf(error).message)];
   } finally {
     timer.cancel();
     stream.cancel();
@@ -134,14 +144,32 @@ function endOf(compactRevision: number, cancelReason: string): EtcdError {
   return errorOfMessage(reason) ?? new EtcdError(GrpcCode.InvalidArgument, reason);
 }
 
-/** Fails if the revision is compacted: the watch would find out when the status is sent. */
-async function checkHistory({ client, name }: WatchCall, revision: number): Promise<void> {
+/**
+ * Fails unless the watch can continue after the revision. The watch itself would only report a
+ * compaction after the status has been sent, and would silently wait for a future revision.
+ */
+async function checkHistory({ client, name, signal }: WatchCall, seen: number): Promise<void> {
+  const key = name.length === 0 ? NUL : name;
   try {
-    const key = name.length === 0 ? NUL : name;
-    await client.kv.range({ key, revision, count_only: true, serializable: true });
+    await client.kv.range({ key, revision: seen + 1, count_only: true, serializable: true });
+    return;
   } catch (error) {
     if (error !== errFutureRev) throw error;
   }
+  const currentRevision = async (serializable: boolean): Promise<number> => {
+    const options = { signal, requireLeader: true };
+    const { header } = await client.kv.range({ key, count_only: true, serializable }, options);
+    return header!.revision;
+  };
+  if (seen <= (await currentRevision(true))) return;
+  // This member may lag behind the one that the client came from, so it must catch up first.
+  const current = await currentRevision(false);
+  if (seen <= current) return;
+  throw new Refusal(
+    410,
+    `cannot watch from revision ${seen + 1}, because the cluster is at revision ${current}; ` +
+      "it may have been restored from a backup, so read the keys again",
+  );
 }
 
 /** Renders responses. An id counts for everything before it, so only the last event of a revision has one. */
