@@ -49,7 +49,7 @@ function addArchiveFamilies(registry: MetricsRegistry, instruments: MemberInstru
   );
   add(
     "cairn_archive_proof_failed",
-    "1 if the last restore test failed or produced a different state. Leader only.",
+    "Whether the last restore test failed or produced a different state. Leader only.",
     (archive) => {
       const proof = archive.proof();
       return proof === null ? undefined : Number(proof.hasFailed);
@@ -57,17 +57,17 @@ function addArchiveFamilies(registry: MetricsRegistry, instruments: MemberInstru
   );
   add(
     "cairn_archive_apart",
-    "1 if the leader writes to a different archive than the one configured on this member.",
+    "Whether the leader writes to a different archive than the one configured on this member.",
     (archive) => Number(archive.isApart()),
   );
   add(
     "cairn_archive_objects_missing",
-    "1 if objects needed to restore the latest state are missing from the archive. Leader only.",
+    "Whether objects needed to restore the latest state are missing from the archive. Leader only.",
     (archive) => negate(archive.isRestorable()),
   );
   add(
     "cairn_archive_timeline_not_current",
-    "1 if the cluster writes to a timeline that is not the archive's current timeline. Leader only.",
+    "Whether the cluster writes to a timeline that is not the archive's current timeline. Leader only.",
     (archive) => negate(archive.isCurrent()),
   );
 }
@@ -85,7 +85,7 @@ export function addInstrumentFamilies(
   registry.add({
     name: "etcd_disk_defrag_inflight",
     kind: "gauge",
-    help: "1 while the database is being defragmented.",
+    help: "Whether the database is being defragmented.",
     labelNames: [],
     collect: () => [{ labels: [], value: instruments.defragsInFlight.value }],
   });
@@ -255,7 +255,10 @@ function addHistograms(registry: MetricsRegistry, instruments: MemberInstruments
   }
 }
 
-/** Adds a metric with a series for each combination of label values that was used. */
+/**
+ * Adds a metric with a series for each combination of label values that was used. The labels are
+ * shown in alphabetical order as in etcd, because scripts search for the text of a series.
+ */
 export function addLabelled(
   registry: MetricsRegistry,
   [name, kind, help]: readonly [name: string, kind: MetricKind, help: string],
@@ -263,15 +266,18 @@ export function addLabelled(
   series: Labelled<Single>,
   fixed: readonly (readonly [name: string, value: string])[] = [],
 ): void {
+  const names = [...labelNames, ...fixed.map(([label]) => label)];
+  const sortedNames = names.toSorted();
+  const order = sortedNames.map((label) => names.indexOf(label));
   registry.add({
     name,
     kind,
     help,
-    labelNames: [...labelNames, ...fixed.map(([label]) => label)],
+    labelNames: sortedNames,
     *collect() {
       for (const [values, instrument] of series) {
         const labels = [...values, ...fixed.map(([, value]) => value)];
-        yield { labels, value: shownValue(instrument) };
+        yield { labels: order.map((index) => labels[index]!), value: shownValue(instrument) };
       }
     },
   });

@@ -10,9 +10,9 @@ type Row<Source> = readonly [name: string, kind: MetricKind, help: string, read:
 
 /** Names, kinds and meaning are etcd's, where some totals are gauges. */
 const MEMBER_ROWS: readonly Row<MemberSample>[] = [
-  ["etcd_server_has_leader", "gauge", "1 while this member has a leader.", (s) => +s.hasLeader],
-  ["etcd_server_is_leader", "gauge", "1 while this member is the leader.", (s) => +s.isLeader],
-  ["etcd_server_is_learner", "gauge", "1 while this member is a learner.", (s) => +s.isLearner],
+  ["etcd_server_has_leader", "gauge", "Whether this member has a leader.", (s) => +s.hasLeader],
+  ["etcd_server_is_leader", "gauge", "Whether this member is the leader.", (s) => +s.isLeader],
+  ["etcd_server_is_learner", "gauge", "Whether this member is a learner.", (s) => +s.isLearner],
   [
     "etcd_server_leader_changes_seen_total",
     "counter",
@@ -70,7 +70,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "etcd_server_snapshot_apply_in_progress_total",
     "gauge",
-    "1 while a received snapshot is being installed.",
+    "Whether a received snapshot is being installed.",
     (s) => s.snapshotAppliesInProgress,
   ],
   [
@@ -88,7 +88,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_database_corrupt",
     "gauge",
-    "1 while this member's database file is known to be corrupt.",
+    "Whether this member's database file is known to be corrupt.",
     (s) => Number(s.corruption !== null),
   ],
   [
@@ -130,13 +130,13 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_memory_limit_bytes",
     "gauge",
-    "Memory limit of the process. Compare it with process_resident_memory_bytes.",
+    "Memory limit of the process. Compare it with the resident memory size.",
     (s) => s.memoryLimitBytes,
   ],
   [
     "cairn_memory_full",
     "gauge",
-    "1 while the member rejects all writes because it has reached its memory limit.",
+    "Whether the member rejects all writes because it has reached its memory limit.",
     (s) => (s.isMemoryFull ? 1 : 0),
   ],
   [
@@ -382,7 +382,7 @@ function labelledFamilies(member: () => MemberSample, process: () => ProcessSamp
     ),
     gauge(
       "etcd_server_feature_enabled",
-      "1 for feature gates that are on.",
+      "Whether the feature gate is enabled.",
       ["name", "stage"],
       () =>
         member().features.map(({ name, stage, enabled }) => ({
@@ -390,15 +390,11 @@ function labelledFamilies(member: () => MemberSample, process: () => ProcessSamp
           value: +enabled,
         })),
     ),
-    gauge(
-      "etcd_debugging_server_alarms",
-      "1 for each active alarm.",
-      ["alarm_type", "server_id"],
-      () =>
-        member().alarms.map(({ memberId, type }) => ({
-          labels: [type, memberId.toString(16)],
-          value: 1,
-        })),
+    gauge("etcd_debugging_server_alarms", "Active alarms.", ["alarm_type", "server_id"], () =>
+      member().alarms.map(({ memberId, type }) => ({
+        labels: [type, memberId.toString(16)],
+        value: 1,
+      })),
     ),
   ];
 }

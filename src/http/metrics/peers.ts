@@ -14,7 +14,7 @@ const ROWS: readonly Row[] = [
   [
     "etcd_network_active_peers",
     "gauge",
-    "1 for members that are connected.",
+    "Whether the member is connected.",
     "Local and Remote",
     (peer) => +peer.isActive,
   ],
@@ -111,7 +111,7 @@ export function addPeerFamilies(registry: MetricsRegistry, source: MetricsSource
   registry.add({
     name: "etcd_network_known_peers",
     kind: "gauge",
-    help: "1 for every known member, including this one.",
+    help: "Known members, including this one.",
     labelNames: ["Local", "Remote"],
     collect: () =>
       [local, ...peers.map(({ memberId }) => memberId.toString(16))].map((remote) => ({

@@ -93,13 +93,65 @@ const cases: Cases = {
 
 differentialArea("pages", cases);
 
-test.skipIf(referenceDirectory() === null || subjectIsReference)(
-  "a single member has every family of metrics that etcd has",
+const testPages = test.skipIf(referenceDirectory() === null || subjectIsReference);
+
+testPages("a single member has every family of metrics that etcd has", () => {
+  const [etcdPage, page] = [metricPages.get("etcd"), metricPages.get("cairn")];
+  // The cases above fetch both pages.
+  expect(etcdPage).toBeDefined();
+  expect(page).toBeDefined();
+  expect(familiesThatDiffer(etcdPage, page)).toEqual([]);
+});
+
+/** Go's shortest format of a float, which has an exponent from a million on and below 0.0001. */
+const GO_NUMBER =
+  /^(-?(0|[1-9]\d{0,5})(\.(?!0000)\d*[1-9])?|-?[1-9]\d{0,5}\.\d*[1-9]|-?[1-9](\.\d*[1-9])?e(\+(0[6-9]|[1-9]\d+)|-(0[5-9]|[1-9]\d+))|[+-]Inf|NaN)$/;
+
+/** Returns the lines of each family without help texts, values and the labels that differ by member. */
+function layoutsOf(page: string): Map<string, string[]> {
+  const layouts = new Map<string, string[]>();
+  for (const family of page.split(/^(?=# HELP )/m)) {
+    const lines = family
+      .trimEnd()
+      .replace(/^(# HELP \S+) .*/, "$1")
+      .replace(/^([^#].*) \S+$/gm, "$1")
+      .replace(/(Local|Remote|server_id|action|\w+_version)="[^"]*"/g, "$1")
+      .split("\n");
+    layouts.set(lines[0].split(" ")[2], lines);
+  }
+  return layouts;
+}
+
+testPages("the lines of /metrics are etcd's, apart from help texts and values", () => {
+  const layouts = layoutsOf(metricPages.get("cairn"));
+  const shared = [...layoutsOf(metricPages.get("etcd"))].filter(([name]) => layouts.has(name));
+  expect(shared.length).toBeGreaterThan(80);
+  for (const [name, lines] of shared) {
+    const own = new Set(layouts.get(name));
+    expect(layouts.get(name).slice(0, 2)).toEqual(lines.slice(0, 2));
+    // etcd 3.5 also measures the requests to its v2 store.
+    expect(lines.filter((line) => !own.has(line) && !line.includes('version="v2"'))).toEqual([]);
+  }
+  for (const page of metricPages.values()) {
+    const samples = page
+      .trimEnd()
+      .split("\n")
+      .filter((line) => !line.startsWith("#"));
+    expect(samples.filter((line) => !GO_NUMBER.test(line.split(" ").at(-1)))).toEqual([]);
+  }
+});
+
+testPages(
+  "a search for one of etcd's metrics finds no comment that it would not find in etcd",
   () => {
     const [etcdPage, page] = [metricPages.get("etcd"), metricPages.get("cairn")];
-    // The cases above fetch both pages.
-    expect(etcdPage).toBeDefined();
-    expect(page).toBeDefined();
-    expect(familiesThatDiffer(etcdPage, page)).toEqual([]);
+    const comments = page.split("\n").filter((line) => line.startsWith("#"));
+    for (const name of layoutsOf(etcdPage).keys()) {
+      const found = comments.filter((line) => line.includes(name));
+      expect(found.filter((line) => new RegExp(`${name} [-+\\d]`).test(line))).toEqual([]);
+      expect(found.filter((line) => !etcdPage.includes(`# TYPE ${line.split(" ")[2]} `))).toEqual(
+        [],
+      );
+    }
   },
 );
