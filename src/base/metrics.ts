@@ -149,9 +149,12 @@ export class MetricsRegistry {
     return [...this.texts()].join("");
   }
 
-  /** Yields the page in pieces, one for each sample, so that the caller can pause between them. */
-  *texts(): Generator<string, void> {
-    for (const family of this.families()) yield* renderFamily(family);
+  /**
+   * Yields the page in pieces, one for each sample, so that the caller can pause between them.
+   * `view` may replace a family for this page.
+   */
+  *texts(view: (family: Family) => Family = (family) => family): Generator<string, void> {
+    for (const family of this.families()) yield* renderFamily(view(family));
   }
 }
 

@@ -6,6 +6,7 @@
 import { ConfigProblem, type GivenFlags, shownValue, warnOf } from "../../member/settings/index.ts";
 import type { CommandLine } from "./parse-arguments.ts";
 import { bothNamesProblem, flagOf, setFlag } from "./set-flag.ts";
+import { currentFlagName } from "./shown-arguments.ts";
 
 const PREFIX = "ETCD_";
 /**
@@ -76,7 +77,7 @@ function noteUse(given: GivenFlags, variable: string, value: string): void {
     message: "recognized and used environment variable",
     fields: {
       "variable-name": variable,
-      "variable-value": shownValue(flagNameOf(variable), value),
+      "variable-value": shownValue(currentFlagName(flagNameOf(variable)), value),
     },
   });
 }

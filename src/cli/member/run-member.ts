@@ -44,7 +44,7 @@ export async function runMember(
   let running: RunningMember | null = null;
   const host: MemberHost = {
     log,
-    commandLine: [process.argv0, ...shownArguments(process.argv.slice(2))],
+    commandLine: [process.argv0, ...shownArguments(process.argv.slice(2), "public")],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
       running = member;

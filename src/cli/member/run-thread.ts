@@ -53,7 +53,7 @@ async function run(args: readonly string[]): Promise<void> {
   try {
     await startMember(config, {
       log,
-      commandLine: ["cairn", "server", ...shownArguments(args)],
+      commandLine: ["cairn", "server", ...shownArguments(args, "public")],
       traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
       opened: (member) => {
         running = member;

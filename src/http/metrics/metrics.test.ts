@@ -48,7 +48,7 @@ test("every family of the page is well formed, and named once", () => {
       /^(# (HELP|TYPE) \S+ .+|[a-z0-9_]+(\{([a-zA-Z_]+="(\\.|[^"\\])*",?)+\})? \S+)$/,
     );
   }
-  expect(page).toContain('client_api_version="odd\\"version\\n\\\\"} 1\n');
+  expect(page).toContain('client_api_version="odd\\"version\\n\\\\",type="unary"} 1\n');
   const apply =
     'etcd_server_apply_duration_seconds_bucket{op="Put",success="true",version="v3",le=';
   expect(page).toContain(`${apply}"0.0001"} 0\n${apply}"0.0002"} 1\n`);
@@ -122,4 +122,41 @@ test("what is known of other members is labelled as etcd does", () => {
   ]) {
     expect(page).toContain(`${line}\n`);
   }
+});
+
+test("a search for a metric or its value does not match the help text of any metric", () => {
+  const families = testMetrics().families();
+  expect(families.length).toBeGreaterThan(150);
+  // Scripts search for "etcd_server_has_leader 1", and the line "# HELP name text" must not match.
+  expect(families.filter(({ help }) => !/^[A-Z][A-Za-z ]/.test(help))).toEqual([]);
+  const named = families.filter(({ help }) => families.some(({ name }) => help.includes(name)));
+  expect(named).toEqual([]);
+});
+
+test("etcd's metrics have their labels in alphabetical order, as in etcd", () => {
+  const families = testMetrics().families();
+  for (const { name, labelNames } of families.filter(({ name }) => !name.startsWith("cairn_"))) {
+    expect([name, ...labelNames]).toEqual([name, ...labelNames.toSorted()]);
+  }
+});
+
+test("a page that must not show keys numbers the prefixes of quotas", () => {
+  const page = testMetrics().render(false);
+  expect(page).toContain('cairn_prefix_quota_limit_bytes{prefix="#2"} +Inf\n');
+  expect(page).toContain('cairn_prefix_quota_used_bytes{prefix="#1"} 800\n');
+  expect(page).not.toMatch(/"\/[ab]"/);
+});
+
+test("only the listed labels exist, because anybody can read their values", () => {
+  const names = new Set(
+    testMetrics()
+      .families()
+      .flatMap(({ labelNames }) => labelNames),
+  );
+  // A label that can hold a key, a user or an address must be hidden as `prefix` is.
+  expect([...names].sort().join(" ")).toBe(
+    "From Local Reason Remote To action alarm_type cause client_api_version cluster_version " +
+      "grpc_code grpc_method grpc_service grpc_type name of op prefix result server_go_version " +
+      "server_id server_version side stage status success type version",
+  );
 });

@@ -1,8 +1,21 @@
 /** Metrics about prefixes with a quota, of which there are at most a hundred. */
 import type { MemberSample } from "../../api/index.ts";
-import type { Family } from "../../base/metrics.ts";
+import type { Family, Sample } from "../../base/metrics.ts";
 
 type Use = MemberSample["prefixQuotas"][number];
+
+const NAME_PREFIX = "cairn_prefix_quota_";
+
+/**
+ * Replaces the prefixes in a family by "#1", "#2" and so on, because they are parts of keys. The
+ * series remain, so that alerts also work for a caller who may not list the quotas.
+ */
+export function withoutPrefixes(family: Family): Family {
+  if (!family.name.startsWith(NAME_PREFIX)) return family;
+  const collect = (): Sample[] =>
+    [...family.collect()].map(({ value }, index) => ({ labels: [`#${index + 1}`], value }));
+  return { ...family, collect };
+}
 
 export function prefixQuotaFamilies(member: () => MemberSample): Family[] {
   const family = (
@@ -11,7 +24,7 @@ export function prefixQuotaFamilies(member: () => MemberSample): Family[] {
     help: string,
     read: (use: Use) => number,
   ): Family => ({
-    name: `cairn_prefix_quota_${name}`,
+    name: NAME_PREFIX + name,
     kind,
     help,
     labelNames: ["prefix"],

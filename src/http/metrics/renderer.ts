@@ -9,6 +9,7 @@ import { addGrpcFamilies, type CallDurations, type GrpcCallCounts } from "./grpc
 import { addInstrumentFamilies, addLabelled } from "./instruments.ts";
 import { addMemberFamilies } from "./member.ts";
 import { addPeerFamilies } from "./peers.ts";
+import { withoutPrefixes } from "./prefix-quotas.ts";
 import { addProbeFamilies, type ProbeCounters } from "./probes.ts";
 
 export interface MetricsOptions {
@@ -31,12 +32,14 @@ export interface MetricsOptions {
   readonly tracedSpans: { readonly sentSpans: Counter; readonly droppedSpans: Counter } | null;
 }
 
-/** Returns the function that renders the page. */
-export function createMetricsRenderer(options: MetricsOptions): () => Iterable<string, void> {
+/** Returns the function that renders the page. Labels only name keys if `showsKeys` is true. */
+export function createMetricsRenderer(
+  options: MetricsOptions,
+): (showsKeys: boolean) => Iterable<string, void> {
   const { registry, refresh } = createMemberRegistry(options);
-  return () => {
+  return (showsKeys) => {
     refresh();
-    return registry.texts();
+    return registry.texts(showsKeys ? undefined : withoutPrefixes);
   };
 }
 
@@ -62,7 +65,7 @@ export function createMemberRegistry(options: MetricsOptions): {
   registry.add({
     name: "cairn_tls_reload_failed",
     kind: "gauge",
-    help: "1 while a TLS file cannot be reloaded and the member keeps using its previous contents.",
+    help: "Whether a TLS file cannot be reloaded and the member keeps using its previous contents.",
     labelNames: [],
     collect: () => [{ labels: [], value: Number(options.hasUnusableTlsFiles()) }],
   });

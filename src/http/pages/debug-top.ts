@@ -8,7 +8,8 @@ import type { Clock } from "../../io/index.ts";
 import type { ConnectionInfo, RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
-import { callContext, errorResponse } from "../json/index.ts";
+import { errorResponse } from "../json/index.ts";
+import { pageContext } from "./page-context.ts";
 
 export interface TopCaller {
   readonly context: CallContext;
@@ -39,10 +40,8 @@ async function debugTopPage(
   clock: Clock,
   readTop: ReadTop,
 ): Promise<Response> {
-  const found = callContext(request.headers, info, () => clock.monotonicMs());
-  if (found instanceof EtcdError) return errorResponse(found);
-  // Only etcd's JSON gateway ignores users in certificates.
-  const context = { ...found, peerName: info.peerName, viaGateway: false };
+  const context = pageContext(request, info, () => clock.monotonicMs());
+  if (context instanceof EtcdError) return errorResponse(context);
   const report = await new Promise<TopReport | EtcdError>((done) =>
     readTop(topCaller(context, info), done),
   );

@@ -10,7 +10,7 @@ import { Counter, Histogram } from "../../base/metrics.ts";
 import { EndedConnections } from "../listener/ended-connections.ts";
 import { CallDurations } from "../metrics/grpc.ts";
 import { ProbeCounters } from "../metrics/probes.ts";
-import { createMetricsRenderer } from "../metrics/renderer.ts";
+import { createMemberRegistry, createMetricsRenderer } from "../metrics/renderer.ts";
 
 export const CODES = 17;
 
@@ -96,7 +96,7 @@ export function testMetrics() {
   const probes = new ProbeCounters();
   const overdueListUses = new Counter();
   overdueListUses.increment(3);
-  const texts = createMetricsRenderer({
+  const options = {
     source,
     instruments,
     calls,
@@ -107,7 +107,10 @@ export function testMetrics() {
     certificateExpiries: () => [{ side: "client", of: "certificate", time: 1800000000 }],
     endedConnections: new EndedConnections().counts,
     tracedSpans: null,
-  });
-  const render = (): string => [...texts()].join("");
-  return { source, instruments, calls, durations, probes, render };
+  };
+  const texts = createMetricsRenderer(options);
+  const tracedSpans = { sentSpans: new Counter(), droppedSpans: new Counter() };
+  const families = () => createMemberRegistry({ ...options, tracedSpans }).registry.families();
+  const render = (showsKeys = true): string => [...texts(showsKeys)].join("");
+  return { source, instruments, calls, durations, probes, render, families };
 }

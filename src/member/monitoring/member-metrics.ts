@@ -29,7 +29,7 @@ export interface MemberMetrics {
   readonly ended: EndedConnections;
   /** null without --metrics extensive. */
   readonly durations: CallDurations | null;
-  renderer(calls: GrpcCallCounts): () => Iterable<string, void>;
+  renderer(calls: GrpcCallCounts): (showsKeys: boolean) => Iterable<string, void>;
 }
 
 export function memberMetrics(

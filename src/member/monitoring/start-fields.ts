@@ -7,7 +7,7 @@ import type { LogFields } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { hasLog } from "../cluster/initial-cluster.ts";
 import { type Config, FLAGS } from "../settings/flag-table.ts";
-import { shownValue } from "../settings/secret-flags.ts";
+import { shownValue } from "../settings/shown-flags.ts";
 
 const DURATIONS = [
   "heartbeat-interval",

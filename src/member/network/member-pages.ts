@@ -24,7 +24,7 @@ export interface PageParts extends EdgeParts {
   readonly messageBytesMax: () => number;
   readonly callCounters: CallCounters;
   readonly healthCounters: HealthCounters;
-  readonly renderMetrics: () => Iterable<string, void>;
+  readonly renderMetrics: (showsKeys: boolean) => Iterable<string, void>;
   readonly cluster: ClusterReader;
 }
 
@@ -50,7 +50,11 @@ export function memberPages(parts: PageParts): MemberPages {
     // A sole voter can read while it still checks whether it was removed.
     isServingClients: config["self-managed"] ? parts.isServingClients : undefined,
   });
-  const probes = [access, health, metricsPart(parts.renderMetrics, background)];
+  const metrics = metricsPart((caller) => {
+    const isRoot = caller !== null && member.access.refuse(caller, "root") === null;
+    return parts.renderMetrics(isRoot || !member.access.isOn());
+  }, background);
+  const probes = [access, health, metrics];
   const pages = [
     ...probes,
     versionPart(services.health),

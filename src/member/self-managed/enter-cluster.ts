@@ -60,6 +60,7 @@ export class Entrance {
   #inspectedMs = 0;
   /** What this member is doing or waiting for. */
   activity = "looking for peers";
+  #loggedActivity = this.activity;
 
   constructor(parts: EntranceParts) {
     this.#parts = parts;
@@ -126,12 +127,15 @@ export class Entrance {
           const woken = await waker!.wake(identityOf(randomMemberId(options), options));
           if (typeof woken !== "string") return woken;
           discardUnfinishedRestore(options);
-          this.#report(`failed to restore the cluster; will retry: ${woken}`);
+          this.#report(`failed to restore the cluster; will retry: ${woken}`, woken);
           await pause(options.clock, ARCHIVE_RETRY_MS);
           break;
         }
         case "wait":
-          this.#report(`waiting for ${step.reason}`);
+          this.#report(
+            `waiting for ${step.reason}`,
+            archive?.kind === "unusable" ? archive.error : "",
+          );
           await pause(options.clock, backoff.nextMs(PAUSE_MS_MAX));
       }
     }
@@ -159,9 +163,11 @@ export class Entrance {
       : joiningStart(id, clusterId, members);
   }
 
-  #report(activity: string): void {
-    if (activity === this.activity) return;
-    this.activity = activity;
+  /** Only the log gets an error of the archive, which may name its address. Probes need no login. */
+  #report(activity: string, archiveError = ""): void {
+    if (activity === this.#loggedActivity) return;
+    this.#loggedActivity = activity;
+    this.activity = archiveError === "" ? activity : activity.replace(archiveError, "see the log");
     const fields = { activity, "local-member-id": hexId(this.#newcomer.id) };
     this.#parts.options.logger.info("this member has no data", fields);
   }

@@ -9,5 +9,5 @@ export { readValue } from "./flag-values.ts";
 export { type GivenFlags, type Notice, noGivenFlags, warnOf } from "./given-flags.ts";
 export { logRotationOf } from "./log-rotation.ts";
 export { retentionWarning } from "./retention.ts";
-export { shownValue } from "./secret-flags.ts";
+export { type Audience, shownValue } from "./shown-flags.ts";
 export { type FlagUrl, isSecureUrl, parseFlagUrl } from "./urls.ts";
