@@ -11,6 +11,7 @@ import type { MemberListeners } from "./network/listeners.ts";
 import type { Config } from "./settings/flag-table.ts";
 import type { Tracing } from "./tracing/index.ts";
 
+/** Time for which a stopping member keeps connections with open streams, such as watches. */
 const STOP_GRACE_MS = 2000;
 /**
  * Time that a removed member keeps running, in election timeouts and with etcd's second as the
@@ -220,7 +221,13 @@ export class RunningMember {
     await new Promise<void>((done) => member.handOver(done));
     const { client, metrics, peer } = this.#listeners;
     const idleMs = client.length === 0 ? 0 : Math.min(...client.map((each) => each.idleMs));
-    await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs)));
+    // As in etcd, an orderly stop gives pending requests their whole timeout.
+    const { clock } = member.options;
+    const pendingMs = graceMs < STOP_GRACE_MS ? 0 : member.edge.requestTimeoutMs;
+    const deadlineMs = clock.monotonicMs() + pendingMs;
+    const isPending = (): boolean =>
+      clock.monotonicMs() < deadlineMs && member.hasPendingRequests();
+    await Promise.all([...client, ...metrics].map((listener) => listener.stop(graceMs, isPending)));
     await this.#clientsClosed;
     // The other members continue after a removal or a repair.
     const isFinal = this.isStopRequested && !this.#isRemoved;

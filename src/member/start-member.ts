@@ -180,7 +180,7 @@ async function serve(
   // a supervisor would restart the waiting member again and again.
   const early = [...listeners.peer, ...listeners.metrics];
   await Promise.all(early.map((listener) => listener.start()));
-  for (const address of config["listen-metrics-urls"]) log.info("serving metrics", { address });
+  announceListeners(config, member.memberId, log);
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   await peers.meet?.(member.edge);
   running.archive = opened?.archive(running, host) ?? null;
@@ -290,6 +290,21 @@ async function checkStart(
 function unlessProblem<T>(result: T | ConfigProblem): T {
   if (result instanceof ConfigProblem) throw new StartProblem(result.message);
   return result;
+}
+
+function announceListeners(config: Config, memberId: bigint, log: RootLogger): void {
+  log.info("now serving peer/client/metrics", {
+    "local-member-id": memberId,
+    "initial-advertise-peer-urls": config["initial-advertise-peer-urls"],
+    "listen-peer-urls": config["listen-peer-urls"],
+    "advertise-client-urls": config["advertise-client-urls"],
+    "listen-client-urls": config["listen-client-urls"],
+    "listen-metrics-urls": config["listen-metrics-urls"],
+  });
+  for (const url of config["listen-peer-urls"]) {
+    log.info("serving peer traffic", { address: url.replace(/^\w+:\/\//, "") });
+  }
+  for (const address of config["listen-metrics-urls"]) log.info("serving metrics", { address });
 }
 
 function announce(config: Config, listeners: readonly Listener[], log: RootLogger): void {

@@ -8,7 +8,10 @@ import { dialErrorText, hostLookups } from "../../io/dns/index.ts";
 import { askAfterSilence, type Clock, type Logger } from "../../io/index.ts";
 import { durationText } from "../args/index.ts";
 
+/** Timeout for a connection while another endpoint can be tried instead. */
 const CONNECT_MS_MAX = 5000;
+/** Timeout for the last endpoint. etcd leaves it to the system, and this is Linux's default. */
+const LAST_CONNECT_MS_MAX = 127_000;
 
 export interface TcpTarget {
   readonly host: string;
@@ -68,22 +71,26 @@ export class TcpProxy {
         return;
       }
       tried.add(remote);
-      this.#connect(remote, client, next);
+      const hasOthers = this.#remotes.some((each) => this.#isCandidate(each, tried));
+      this.#connect(remote, client, hasOthers ? CONNECT_MS_MAX : LAST_CONNECT_MS_MAX, next);
     };
     next();
   }
 
   #pick(tried: ReadonlySet<Remote>): Remote | null {
-    const nowMs = this.#options.clock.monotonicMs();
     const count = this.#remotes.length;
     for (let i = 0; i < count; i++) {
       const remote = this.#remotes[this.#turn++ % count]!;
-      if (remote.awayUntilMs <= nowMs && !tried.has(remote)) return remote;
+      if (this.#isCandidate(remote, tried)) return remote;
     }
     return null;
   }
 
-  #connect(remote: Remote, client: Socket, failed: () => void): void {
+  #isCandidate(remote: Remote, tried: ReadonlySet<Remote>): boolean {
+    return remote.awayUntilMs <= this.#options.clock.monotonicMs() && !tried.has(remote);
+  }
+
+  #connect(remote: Remote, client: Socket, timeoutMs: number, failed: () => void): void {
     const { clock, log, retryMs } = this.#options;
     const { host, port, name } = remote;
     const server = connect({ host, port, allowHalfOpen: true, lookup: hostLookups.forDial });
@@ -98,7 +105,7 @@ export class TcpProxy {
     };
     const onError = (error: NodeJS.ErrnoException): void =>
       fail(dialErrorText(host, error.code ?? "") ?? error.message);
-    const timer = clock.setTimer(CONNECT_MS_MAX, () => fail("i/o timeout"));
+    const timer = clock.setTimer(timeoutMs, () => fail("i/o timeout"));
     server.once("error", onError);
     server.once("connect", () => {
       timer.cancel();

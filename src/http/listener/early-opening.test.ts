@@ -56,7 +56,7 @@ test("a connection does not wait for the start for ever", async () => {
   const { clock, listener, served, request } = setup();
   clock.advance(1000);
   await request();
-  clock.advance(10_000);
+  clock.advance(5 * 60_000);
   await until(() => listener.connectionCount === 0);
   expect(served).toEqual([]);
 });

@@ -86,7 +86,7 @@ const DEFAULT_HEADER_TIMEOUT_MS = 5 * 60_000;
 /** Connections with an expired certificate end at the second check. */
 const DEFAULT_CERTIFICATE_CHECK_MS = 25_000;
 /** Maximum time that a connection waits for `start`. Without a reader, its end may go unnoticed. */
-const HELD_MS_MAX = 10_000;
+const HELD_MS_MAX = 5 * 60_000;
 const POLL_INTERVAL_MS = 10;
 /** Time to wait for close events, which come in later turns of the event loop. */
 const CLOSE_WAIT_MS_MAX = 1000;
@@ -206,8 +206,11 @@ export class Listener implements SessionServices {
     });
   }
 
-  /** Accepts no more connections, gives running calls at most `graceMs` to finish, and closes everything. */
-  async stop(graceMs: number): Promise<void> {
+  /**
+   * Accepts no more connections, gives running calls `graceMs` to finish, or longer while
+   * `extendsGrace` returns true, and closes everything.
+   */
+  async stop(graceMs: number, extendsGrace: () => boolean = () => false): Promise<void> {
     this.#stopping = true;
     this.#earlyOpening?.cancel();
     this.#releaseTls?.();
@@ -216,13 +219,14 @@ export class Listener implements SessionServices {
     this.#http1?.close();
     for (const session of this.#sessions.values()) session.drain();
     const endMs = this.clock.monotonicMs() + graceMs;
-    while (this.#isBusy() && this.clock.monotonicMs() < endMs) {
+    while (this.#isBusy() && (this.clock.monotonicMs() < endMs || extendsGrace())) {
       for (const hook of this.#shutdownHooks) hook();
       await pause(this.clock, POLL_INTERVAL_MS);
     }
     for (const socket of [...this.#sockets]) socket.destroy();
     // Calls are aborted by the socket's close event, and their services clean up.
-    while (this.#sockets.size > 0 && this.clock.monotonicMs() < endMs + CLOSE_WAIT_MS_MAX) {
+    const closedMs = Math.max(endMs, this.clock.monotonicMs()) + CLOSE_WAIT_MS_MAX;
+    while (this.#sockets.size > 0 && this.clock.monotonicMs() < closedMs) {
       await pause(this.clock, 1);
     }
     if (this.#address.kind === "unix") removeStaleSocket(this.#address.path);

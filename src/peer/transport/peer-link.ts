@@ -145,7 +145,18 @@ export class PeerLink implements ConnectionOwner {
   send(message: Message): boolean {
     if (this.#connection?.offer(message) === true) return true;
     this.counters.sendFailures++;
+    if (this.#connection !== null) this.#logDropped(message);
     return false;
+  }
+
+  #logDropped({ kind }: Message): void {
+    this.#logger.warn("dropped internal Raft message since sending buffer is full", () => ({
+      "message-type": kind,
+      "local-member-id": this.#services.memberId.toString(16),
+      from: this.#services.memberId.toString(16),
+      "remote-peer-id": this.member.toString(16),
+      "remote-peer-active": true,
+    }));
   }
 
   /** Sends a request. Returns false if it was not sent. `done` is not called then. */
@@ -216,6 +227,11 @@ export class PeerLink implements ConnectionOwner {
     this.counters.disconnects++;
     this.#logger.warn("peer became inactive (message send to peer failed)", {
       "peer-id": this.member.toString(16),
+      error: reason,
+    });
+    this.#logger.warn("lost TCP streaming connection with remote peer", {
+      "local-member-id": this.#services.memberId.toString(16),
+      "remote-peer-id": this.member.toString(16),
       error: reason,
     });
     this.#services.noteUnreachable(this.member);

@@ -8,7 +8,9 @@
  * server; no callback comes after `stop`; every `done` is called once, unless the transport stops
  * first.
  */
+
 import { assert } from "../../base/assert.ts";
+import { byteSizeText } from "../../base/byte-size.ts";
 import { bytesToHex } from "../../base/bytes.ts";
 import { FIRST_RELEASE, type Release } from "../../base/releases.ts";
 import { type Clock, every, type Logger, type Random, type Timer } from "../../io/index.ts";
@@ -188,6 +190,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
       "remote-peer-id": member.toString(16),
       "snapshot-index": message.snapshot.index,
       bytes: source.sizeBytes,
+      size: byteSizeText(source.sizeBytes),
     });
     this.#soon(() => {
       if (this.#table.get(member) !== null) sending.start();
@@ -327,6 +330,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
       "remote-peer-id": member.toString(16),
       "snapshot-index": sending.transfer.message.snapshot.index,
       bytes: sending.transfer.sizeBytes,
+      size: byteSizeText(sending.transfer.sizeBytes),
     };
     if (arrived) {
       counters.snapshotsSent++;

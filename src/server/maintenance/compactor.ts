@@ -86,6 +86,7 @@ export class Compactor {
     const { store, clock, committer, background } = this.#parts;
     if (this.#running || !store.isCompacting()) return;
     this.#running = true;
+    this.#parts.logger.info("compact tree index", { revision: store.compactRevision() });
     this.#startedMs = clock.monotonicMs();
     this.#startIndexBytes = store.indexBytes();
     this.#longestStepMs = 0;

@@ -36,7 +36,9 @@ export class Defragmenter {
     const { database, background, committer, logger, clock, instruments } = this.#parts;
     const startMs = clock.monotonicMs();
     const before = database.sizeBytes();
+    const inUseBefore = database.inUseBytes();
     logger.info("starting defragment", sizeFields(database));
+    logger.info("defragmenting", { path: database.path, ...sizeFields(database) });
     instruments.defragsInFlight.add(1);
     const defragmentation = database.beginDefragmentation();
     runCommittingTask(
@@ -48,7 +50,9 @@ export class Defragmenter {
         instruments.defragsInFlight.add(-1);
         instruments.backendDefragSeconds.observe(tookMs / 1000);
         logger.info("finished defragmenting directory", {
+          path: database.path,
           "current-db-size-bytes-diff": database.sizeBytes() - before,
+          "current-db-size-in-use-bytes-diff": database.inUseBytes() - inUseBefore,
           ...sizeFields(database),
           took: `${tookMs.toFixed(3)}ms`,
         });

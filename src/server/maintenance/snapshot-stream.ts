@@ -2,12 +2,14 @@
  * Serves the Snapshot call. It sends the database file as of one committed transaction, in pieces
  * of 32 KiB, followed by its SHA-256. A piece is read once the client has taken the previous one.
  */
+
 import {
   errRequestTooManyRequests,
   type MemberInstruments,
   type SnapshotResponseInit,
   type StreamCall,
 } from "../../api/index.ts";
+import { byteSizeText } from "../../base/byte-size.ts";
 import type { Database, DatabaseSnapshot } from "../../database/index.ts";
 import type { Background, Clock, Digest, Logger, NewDigest } from "../../io/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
@@ -84,6 +86,7 @@ class SnapshotStreaming {
   start(): void {
     this.#parts.logger.info("sending database snapshot to client", {
       "total-bytes": this.#snapshot.totalBytes,
+      size: byteSizeText(this.#snapshot.totalBytes),
     });
     this.#parts.background.add(this.#task);
   }
@@ -113,6 +116,7 @@ class SnapshotStreaming {
     this.#parts.instruments.backendSnapshotSeconds.observe(tookMs / 1000);
     this.#parts.logger.info("successfully sent database snapshot to client", {
       "total-bytes": total,
+      size: byteSizeText(total),
       took: `${tookMs.toFixed(3)}ms`,
     });
   }

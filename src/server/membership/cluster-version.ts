@@ -1,7 +1,7 @@
 /** Sets the cluster's version while this member leads. */
 import { encodeMembershipClusterVersionSetRequest } from "../../api/index.ts";
 import { CLUSTER_VERSION, ETCD_VERSION } from "../../base/version.ts";
-import type { Logger } from "../../io/index.ts";
+import type { LogFields, Logger } from "../../io/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -51,9 +51,11 @@ const FIRST_STORED_MINOR = 6;
 export class VersionLog {
   readonly #membership: Membership;
   readonly #logger: Logger;
+  readonly #ids: LogFields;
   #known: string;
 
-  constructor(membership: Membership, logger: Logger) {
+  constructor(membership: Membership, logger: Logger, ids: LogFields) {
+    this.#ids = ids;
     this.#membership = membership;
     this.#logger = logger;
     this.#known = membership.clusterVersion();
@@ -67,7 +69,7 @@ export class VersionLog {
     if (version === this.#known) return;
     const before = this.#known;
     this.#known = version;
-    const fields = { "cluster-version": shortVersion(version) };
+    const fields = { ...this.#ids, "cluster-version": shortVersion(version) };
     if (before === "") this.#logger.info("set initial cluster version", fields);
     else {
       const change = { from: shortVersion(before), to: shortVersion(version) };

@@ -1,6 +1,7 @@
 /** Writes etcd's log lines for a membership change. Every member writes them. */
 
 import type { Logger } from "../../io/index.ts";
+import type { PeerAddress } from "../../peer/index.ts";
 import type { Configuration, MembershipChange } from "../../raft/index.ts";
 import { hexId, type Membership } from "../../state/cluster/index.ts";
 
@@ -24,12 +25,13 @@ function configurationText(membership: Pick<Membership, "members">): string {
 
 /**
  * Logs the change. `before` is raft's configuration before the change, which distinguishes a
- * promotion from an addition.
+ * promotion from an addition, and `peersBefore` has the URLs of a member that was removed.
  */
 export function logMembershipChange(
   { logger, clusterId, memberId, membership }: MembershipLogParts,
   { kind, member: id }: MembershipChange,
   before: Configuration,
+  peersBefore: readonly PeerAddress[],
 ): void {
   const own = { "cluster-id": clusterId, "local-member-id": memberId };
   const peerUrls = membership.member(id)?.peerUrls ?? [];
@@ -39,7 +41,12 @@ export function logMembershipChange(
   }
   switch (kind) {
     case "remove":
-      logger.info("removed member", { ...own, "removed-remote-peer-id": hexId(id) });
+      logger.info("removed member", {
+        ...own,
+        "removed-remote-peer-id": hexId(id),
+        "removed-remote-peer-urls": peersBefore.find((peer) => peer.id === id)?.peerUrls ?? [],
+        "removed-remote-peer-is-learner": before.learners.includes(id),
+      });
       return;
     case "update":
       logger.info("updated member", {

@@ -24,6 +24,7 @@ function world(isKnown: () => boolean) {
     clientUrls: ["http://127.0.0.1:2379"],
     memberId: 1n,
     clusterId: 2n,
+    timeoutMs: 7000,
     isKnown,
   };
   publish(

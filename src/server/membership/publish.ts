@@ -2,7 +2,9 @@
  * Publishes this member's name and client URLs, and the commands that it can apply, through the
  * log.
  */
+
 import { type EtcdError, encodeMembershipClusterMemberAttrSetRequest } from "../../api/index.ts";
+import { durationText } from "../../base/go-duration.ts";
 import type { Clock, Logger } from "../../io/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
@@ -21,6 +23,8 @@ export interface PublisherParts {
   readonly clientUrls: readonly string[];
   readonly memberId: bigint;
   readonly clusterId: bigint;
+  /** Timeout of the proposer, for the log. */
+  readonly timeoutMs: number;
   /** Returns whether the applied state already has this member with this name and these URLs. */
   readonly isKnown: () => boolean;
 }
@@ -37,6 +41,7 @@ export function publish(parts: PublisherParts, isStopped: () => boolean, ready: 
   const fields = {
     "local-member-id": hexId(memberId),
     "local-member-attributes": JSON.stringify({ Name: name, ClientURLs: clientUrls }),
+    "publish-timeout": durationText(parts.timeoutMs),
   };
   const wasKnown = isKnown();
   let isDone = false;

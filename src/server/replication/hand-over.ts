@@ -3,6 +3,7 @@
  * a pause of one round trip instead of an election timeout. If no member takes over in time, an
  * election decides.
  */
+import { durationText } from "../../base/go-duration.ts";
 import type { Clock, Logger } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import type { RaftNode } from "./raft-node.ts";
@@ -71,7 +72,8 @@ export function handOver(
   done: () => void,
   excluded?: ReadonlySet<bigint>,
 ): void {
-  const { node, logger, transport } = parts;
+  const { node, logger, transport, clock } = parts;
+  const startMs = clock.monotonicMs();
   const fields = { "local-member-id": node.memberId, "current-leader-member-id": node.leader() };
   if (!node.isLeader()) {
     logger.info("skipped leadership transfer; local server is not leader", fields);
@@ -97,8 +99,15 @@ export function handOver(
       handOver(parts, done, excluded);
       return;
     }
-    if (moved) logger.info("leadership transfer finished", { leader: node.leader() });
-    else logger.warn("leadership transfer failed", fields);
+    if (moved) {
+      logger.info("leadership transfer finished", {
+        leader: node.leader(),
+        "local-member-id": node.memberId,
+        "old-leader-member-id": node.memberId,
+        "new-leader-member-id": node.leader(),
+        took: durationText(clock.monotonicMs() - startMs),
+      });
+    } else logger.warn("leadership transfer failed", fields);
     done();
   };
   // A corrupt successor may hand leadership back before the next poll.

@@ -47,6 +47,8 @@ export interface RaftLoopOptions {
   /** Returns false while no entry may be applied. `applyMore` must be called when that ends. */
   readonly applyLimit: () => number;
   readonly onTick: () => void;
+  /** Called with the time since the leader's previous heartbeat, if that was too long ago. */
+  readonly onLateHeartbeat?: (gapMs: number) => void;
   /** Called at the end of each turn. */
   readonly onTurn?: () => void;
   /** Called each time that some entries were applied. */
@@ -110,8 +112,10 @@ export class RaftLoop {
       missed: (ticks) => {
         if (leaseTrust !== null) node.raft.missTicks(ticks);
       },
-      late: () => {
-        if (node.isLeader()) this.lateHeartbeats++;
+      late: (gapMs) => {
+        if (!node.isLeader()) return;
+        this.lateHeartbeats++;
+        options.onLateHeartbeat?.(gapMs);
       },
       mayRest: () => node.raft.isAlone() && node.raft.role === "leader",
     });

@@ -8,6 +8,7 @@ import type { Clock, Disk, Logger } from "../../io/index.ts";
 import { type Entry, RaftMember, type RaftOptions } from "../../raft/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
+import { ElectionLog } from "./election-log.ts";
 import { compactTo, type LogRetentionLimits } from "./log-retention.ts";
 import type { Leadership, NodeView } from "./node-view.ts";
 import { StoredLog } from "./stored-log.ts";
@@ -34,6 +35,7 @@ export class RaftNode implements NodeView {
   /** Start of the time without a known leader; Infinity while there is one. */
   leaderlessSinceMs = Number.NEGATIVE_INFINITY;
   readonly #logger: Logger;
+  readonly #electionLog: ElectionLog;
   readonly #clock: Clock;
   readonly #listeners: ((news: Leadership) => void)[] = [];
   readonly #database: Database;
@@ -44,6 +46,7 @@ export class RaftNode implements NodeView {
     this.memberId = memberId;
     this.#clock = clock;
     this.#logger = logger;
+    this.#electionLog = new ElectionLog(logger, memberId);
     this.#database = database;
     const appliedIndex = database.appliedIndex();
     this.storage = new StoredLog(storage, disk, walDirectory);
@@ -175,6 +178,7 @@ export class RaftNode implements NodeView {
   /** Notifies the listeners if leadership has changed since the last call. */
   noteChanges(): void {
     const { raft } = this;
+    this.#electionLog.note(raft);
     const isLeading = raft.role === "leader" && this.appliedIndex() >= raft.termStartIndex;
     const told = this.#told;
     if (raft.leader === told.leader && raft.term === told.term && isLeading === told.isLeading) {

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { type EtcdError, errStopped, errTimeout } from "../../api/index.ts";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { RaftNode } from "./raft-node.ts";
 import { Reads } from "./reads.ts";
@@ -8,7 +9,9 @@ function setup(catchUp: (() => void) | null = null) {
   const state = { leader: 7n, now: false, applied: 0 };
   const asked: number[] = [];
   const clock = new SimClock();
+  const logger = new RecordingLogger();
   const reads = new Reads({
+    logger,
     node: {
       canReadNow: () => state.now,
       appliedIndex: () => state.applied,
@@ -32,7 +35,7 @@ function setup(catchUp: (() => void) | null = null) {
   const served: (EtcdError | null)[] = [];
   const wait = () => reads.wait((problem) => served.push(problem));
   const confirm = (index: number, ...contexts: number[]) => reads.confirmed([{ index, contexts }]);
-  return { state, clock, reads, asked, served, wait, confirm };
+  return { state, logger, clock, reads, asked, served, wait, confirm };
 }
 
 test("Reads serves at once when raft allows it, and not before due ticks were delivered", () => {
@@ -123,4 +126,23 @@ test("Reads refuses more than it can hold, and all of them at a stop", () => {
   reads.stop();
   expect(served.length).toBe(100_001);
   expect(served.at(-1)).toBe(errStopped);
+});
+
+test("a ReadIndex request is logged and counted only if its response is late", () => {
+  const { state, logger, clock, reads, asked, wait, confirm } = setup();
+  // Under load, some request is always waiting, but each only briefly.
+  for (let round = 0; round < 20; round++) {
+    wait();
+    reads.endBatch();
+    clock.advance(100);
+    confirm(state.applied, asked.at(-1));
+  }
+  expect([reads.slowCount, logger.messages()]).toEqual([0, []]);
+  wait();
+  reads.endBatch();
+  clock.advance(8000);
+  expect([...new Set(logger.messages())]).toEqual([
+    "waiting for ReadIndex response took too long, retrying",
+    "timed out waiting for read index response (local node might have slow network)",
+  ]);
 });

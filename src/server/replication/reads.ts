@@ -9,8 +9,10 @@
  * numbers of the same question are valid too, because between distant members an answer may take
  * longer than the pause before the question is repeated.
  */
+
 import { type EtcdError, errStopped, errTimeout } from "../../api/index.ts";
-import type { Clock, Timer } from "../../io/index.ts";
+import { durationText } from "../../base/go-duration.ts";
+import type { Clock, Logger, Timer } from "../../io/index.ts";
 import type { ReadState } from "../../raft/index.ts";
 import type { Fence } from "./fence.ts";
 import type { RaftNode } from "./raft-node.ts";
@@ -39,6 +41,7 @@ export interface ReadsOptions {
   /** While it is closed, reads wait. `retry` must be called when it opens. */
   readonly fence?: Fence;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly timeoutMs: number;
   /** Tells the raft loop that there is work. */
   readonly wake: () => void;
@@ -64,6 +67,10 @@ export class Reads {
 
   constructor(options: ReadsOptions) {
     this.#options = options;
+  }
+
+  get waitingCount(): number {
+    return this.#waitingCount;
   }
 
   /** Returns whether a linearizable read may be served right now, as most reads on a leader. */
@@ -226,16 +233,36 @@ export class Reads {
     }
   }
 
+  /** Counts and logs the oldest ReadIndex request without a response, unless it is recent. */
+  #noteSlowRequest(nowMs: number): void {
+    const { logger, timeoutMs } = this.#options;
+    const oldest = this.#batches.find(({ index }) => index === UNANSWERED);
+    if (oldest === undefined || nowMs < oldest.untilMs - timeoutMs + RETRY_MS) return;
+    this.slowCount++;
+    if (oldest.untilMs <= nowMs) {
+      const fields = { timeout: durationText(timeoutMs) };
+      logger.warn(
+        "timed out waiting for read index response (local node might have slow network)",
+        fields,
+      );
+      return;
+    }
+    logger.warn("waiting for ReadIndex response took too long, retrying", {
+      "sent-request-id": oldest.contexts.at(-1) ?? 0,
+      "retry-timeout": durationText(RETRY_MS),
+    });
+  }
+
   /** Fails reads that have timed out, and repeats questions without an answer. */
   #review(): void {
     this.#timer = null;
     const { clock, timeoutMs, timeoutError } = this.#options;
     const nowMs = clock.monotonicMs();
+    this.#noteSlowRequest(nowMs);
     const overdue = this.#batches.filter((batch) => batch.untilMs <= nowMs);
     this.#batches = this.#batches.filter((batch) => batch.untilMs > nowMs);
     if (this.#open !== null && this.#open.untilMs <= nowMs) this.#open = null;
     if (this.#batches.length > 0) {
-      this.slowCount++;
       this.#askAgain(() => true);
       this.#timer = clock.setTimer(RETRY_MS, () => this.#review());
     }

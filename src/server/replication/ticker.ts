@@ -16,8 +16,8 @@ export interface TickerOptions {
   readonly tick: () => void;
   /** Called with the number of ticks that are left out, before the others. */
   readonly missed: (ticks: number) => void;
-  /** Called when a tick comes more than an interval late. */
-  readonly late: () => void;
+  /** Called when a tick comes more than an interval late, with the time since the previous one. */
+  readonly late: (gapMs: number) => void;
   /** Returns whether the ticker may rest. */
   readonly mayRest: () => boolean;
 }
@@ -48,8 +48,9 @@ export class Ticker {
     const nowMs = clock.monotonicMs();
     let due = Math.floor((nowMs - this.#tickedMs) / intervalMs);
     if (due <= 0) return;
+    const gapMs = nowMs - this.#tickedMs;
     this.#tickedMs += due * intervalMs;
-    if (due > 1) late();
+    if (due > 1) late(gapMs);
     if (due > MISSED_TICKS_MAX) {
       missed(due - MISSED_TICKS_MAX);
       due = MISSED_TICKS_MAX;

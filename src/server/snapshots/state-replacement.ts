@@ -24,7 +24,13 @@ import type { Steps } from "../../base/budget.ts";
 import { once } from "../../base/once.ts";
 import { Database, isCorruption } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
-import { type Clock, DiskError, type DiskFile, type Logger } from "../../io/index.ts";
+import {
+  type Clock,
+  DiskError,
+  type DiskFile,
+  type LogFields,
+  type Logger,
+} from "../../io/index.ts";
 import { type Store, StoreLoader } from "../../mvcc/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
 import type { SnapshotMetadata } from "../../raft/index.ts";
@@ -140,11 +146,7 @@ export class StateReplacement {
     const { clock, logger, stateMachine, background, memory, onTooLarge } = this.#parts;
     const { metadata } = this.#installations[0]!;
     this.#startMs = clock.monotonicMs();
-    logger.info("applying snapshot", {
-      "current-applied-index": stateMachine.appliedIndex(),
-      "incoming-leader-snapshot-index": metadata.index,
-      "incoming-leader-snapshot-term": metadata.term,
-    });
+    logger.info("applying snapshot", indexFields(stateMachine.appliedIndex(), metadata));
     const file = this.#orFail(() => this.#open(metadata));
     if (file === null) return;
     const steps = this.#load(file, metadata.index);
@@ -220,6 +222,7 @@ export class StateReplacement {
     const { metadata, done } = this.#installations[0]!;
     files.settle(metadata.index);
     logger.info("applied snapshot", {
+      ...indexFields(metadata.index, metadata),
       "applied-index": metadata.index,
       "current-rev": store.revision(),
       took: `${(clock.monotonicMs() - this.#startMs).toFixed(3)}ms`,
@@ -244,4 +247,14 @@ export class StateReplacement {
       return null;
     }
   }
+}
+
+/** Returns etcd's log fields. The database serves as the snapshot, so both have the same index. */
+function indexFields(appliedIndex: number, { index, term }: SnapshotMetadata): LogFields {
+  return {
+    "current-snapshot-index": appliedIndex,
+    "current-applied-index": appliedIndex,
+    "incoming-leader-snapshot-index": index,
+    "incoming-leader-snapshot-term": term,
+  };
 }

@@ -1,8 +1,10 @@
 /**
  * A raft loop whose disk and state machine finish everything at once, for tests of its other work.
  */
+
 import { errTimeout } from "../../api/index.ts";
 import { Background } from "../../io/index.ts";
+import { RecordingLogger } from "../../io/testing/recording-logger.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { LogBacklog } from "../replication/log-backlog.ts";
 import { RaftLoop, type RaftLoopOptions } from "../replication/raft-loop.ts";
@@ -13,6 +15,7 @@ type Parts = Pick<RaftLoopOptions, "clock" | "node" | "transport"> & Partial<Raf
 export function newTestLoop(parts: Parts): { readonly loop: RaftLoop; readonly reads: Reads } {
   const { clock, node, leaseTrust = null } = parts;
   const reads = new Reads({
+    logger: new RecordingLogger(),
     node,
     clock,
     timeoutMs: 7000,

@@ -15,6 +15,7 @@ import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";
 import { ApplyObserver } from "../replication/apply-observer.ts";
+import { warnOfLateHeartbeat } from "../replication/delay-warnings.ts";
 import { DiskWatch } from "../replication/disk-watch.ts";
 import { EntryApplier } from "../replication/entry-applier.ts";
 import { Fence } from "../replication/fence.ts";
@@ -169,6 +170,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   parts.add(orphans);
   const fence = new Fence();
   const reads = new Reads({
+    logger,
     fence,
     errorOf: (error) => corruption.errorOf(error),
     node,
@@ -277,6 +279,11 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     apply: applier.apply,
     applyLimit: () => (committer.hasRoom() && corruption.cause === null ? fence.applyLimit() : 0),
     onTurn: () => memory.note(),
+    onLateHeartbeat: (gapMs) => {
+      const { configuration } = node.raft;
+      const intervalMs = options.heartbeatIntervalMs;
+      warnOfLateHeartbeat(logger, { memberId: node.memberId, configuration, intervalMs }, gapMs);
+    },
     onTick: () => {
       diskWatch.note(loop.diskStalledMs());
       leaderWatch.note();

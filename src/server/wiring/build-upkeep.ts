@@ -152,7 +152,8 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
       logger,
     }),
   );
-  parts.add(new VersionLog(membership, logger));
+  const ids = { "cluster-id": core.state.storage.clusterId, "local-member-id": memberId };
+  parts.add(new VersionLog(membership, logger, ids));
   parts.add(
     new DowngradeMonitor({
       timeoutMs: requestTimeoutMs(options),

@@ -1,6 +1,7 @@
 /**
  * Opens the replicated state of a member from disk, that is, everything that log entries change.
  */
+
 import { MemberInstruments } from "../../api/index.ts";
 import { CheckpointFile, type Database, isCorruption } from "../../database/index.ts";
 import { attempt } from "../../io/index.ts";
@@ -15,6 +16,7 @@ import { openTokens } from "../access/open-tokens.ts";
 import type { TokenProvider } from "../access/token-provider.ts";
 import { logAlarmChange } from "../maintenance/log-alarm-change.ts";
 import { startCollector } from "../memory/memory-guard.ts";
+import { warnOfSlowSync } from "../replication/delay-warnings.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { RaftNode } from "../replication/raft-node.ts";
 import { newSecondMarks } from "../requests/second-marks.ts";
@@ -42,7 +44,10 @@ export function openState(options: MemberOptions): MemberState {
     loadedBytesMax: logLimits(options.memoryLimitBytes).windowBytes,
     walObserver: {
       written: (seconds) => instruments.walWriteSeconds.observe(seconds),
-      synced: (seconds) => instruments.walFsyncSeconds.observe(seconds),
+      synced: (seconds) => {
+        instruments.walFsyncSeconds.observe(seconds);
+        warnOfSlowSync(options.logger, seconds * 1000);
+      },
       unprepared: (error) => {
         const fields = { error: error.message };
         options.logger.warn("failed to preallocate the next WAL segment; will retry", fields);

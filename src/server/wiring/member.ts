@@ -38,6 +38,8 @@ export class Member {
    * raft's messages.
    */
   #takesPart = false;
+  /** Peer URLs of all members, as of the last change of membership. */
+  #addresses: readonly PeerAddress[] = [];
   #stopped = false;
   #leadershipTimer: Timer | null = null;
   /** The downgrade target for which the cluster's version was set. */
@@ -241,6 +243,7 @@ export class Member {
         clientUrls,
         memberId,
         clusterId,
+        timeoutMs: this.edge.requestTimeoutMs,
         isKnown,
       };
       publish(
@@ -286,6 +289,11 @@ export class Member {
   handOver(done: () => void): void {
     this.parts.manager?.stop();
     handOver(this.parts.handOver, done, new Set(this.#laggingVoters()));
+  }
+
+  /** Returns whether a write or a linearizable read is waiting for the cluster. */
+  hasPendingRequests(): boolean {
+    return this.parts.queue.size > 0 || this.parts.reads.waitingCount > 0;
   }
 
   /** Returns the voters that may need a snapshot to catch up, if this member cannot send one. */
@@ -414,7 +422,8 @@ export class Member {
     if (change === null) return;
     const { clusterId, memberId } = this;
     const { membership } = this.state;
-    logMembershipChange({ ...this.options, clusterId, memberId, membership }, change, before);
+    const parts = { ...this.options, clusterId, memberId, membership };
+    logMembershipChange(parts, change, before, this.#addresses);
     this.#updatePeers();
     this.parts.logTrimmer.noteMembers();
     if (change.kind === "remove" && change.member === memberId) this.options.onRemoved();
@@ -433,6 +442,7 @@ export class Member {
       for (const peer of storage.remotes) byId.set(peer.id, peer);
     }
     for (const { id, peerUrls } of membership.members()) byId.set(id, { id, peerUrls });
+    this.#addresses = [...byId.values()];
     byId.delete(this.memberId);
     transport.setPeers([...byId.values()]);
     transport.setRemoved(membership.removedIds());
