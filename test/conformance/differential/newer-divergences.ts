@@ -78,6 +78,20 @@ export const newerDivergences: readonly Divergence[] = [
     cairn: "Logs no errors",
   },
   {
+    id: "gateway-watch-at-shutdown",
+    section: "latest",
+    topic: "A watch over the JSON gateway at shutdown",
+    etcd: "Ends with an error line, which makes lua-resty-etcd abort",
+    cairn: "Ends normally after a complete message, without an error line",
+  },
+  {
+    id: "hidden-flag-values",
+    section: "latest",
+    topic: "Values of flags in the log and in `/debug/vars`",
+    etcd: "Are shown, including `--initial-cluster-token`",
+    cairn: "Tokens and passwords appear as `***`. `/debug/vars` only shows harmless values",
+  },
+  {
     id: "order-of-checks",
     section: "details",
     topic: "Order of the checks in `/livez` and `/readyz`",
