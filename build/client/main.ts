@@ -6,6 +6,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { BunPlugin } from "bun";
 import { writeDeclarations } from "./declarations.ts";
+import { SMALL_TABLES } from "./small-tables.ts";
 
 /** Entries of libraries below src, by the names under which the package exports them. */
 export const LIBRARIES = {
@@ -43,17 +44,6 @@ const PURE_ERRORS: BunPlugin = {
     onLoad({ filter: /[\\/]api[\\/]errors\.ts$/ }, async ({ path }) => {
       const text = await Bun.file(path).text();
       return { contents: text.replaceAll("new EtcdError(", "/* @__PURE__ */ $&"), loader: "ts" };
-    });
-  },
-};
-
-/** Drops the protobuf field numbers from the message tables, because JSON names its fields. */
-const WITHOUT_FIELD_NUMBERS: BunPlugin = {
-  name: "without field numbers",
-  setup({ onLoad }) {
-    onLoad({ filter: /[\\/]generated[\\/]tables\.ts$/ }, async ({ path }) => {
-      const text = await Bun.file(path).text();
-      return { contents: text.replaceAll(/\bnumber: \d+,/g, ""), loader: "ts" };
     });
   },
 };
@@ -96,7 +86,7 @@ export async function writeFetchLibrary(directory: string): Promise<void> {
     naming: "client-fetch.js",
     // With the target "browser", an import of a module of Node would be replaced by a polyfill without notice.
     target: "node",
-    plugins: [PURE_ERRORS, WITHOUT_FIELD_NUMBERS],
+    plugins: [PURE_ERRORS, SMALL_TABLES],
   });
 }
 

@@ -57,14 +57,14 @@ export class AppliedWriteError extends EtcdError {
     this.succeeded = succeeded;
     this.reason = reason;
   }
+}
 
-  /** Returns the detail for a `google.rpc.Status` in its JSON form. */
-  errorInfo(): ErrorInfo {
-    const metadata: Record<string, string> = { revision: String(this.revision) };
-    if (this.succeeded !== undefined) metadata.succeeded = String(this.succeeded);
-    const type = "type.googleapis.com/google.rpc.ErrorInfo";
-    return { "@type": type, reason: APPLIED_REASON, domain: "cairn", metadata };
-  }
+/** Returns the detail for a `google.rpc.Status` in its JSON form. */
+export function errorInfo({ revision, succeeded }: AppliedWriteError): ErrorInfo {
+  const metadata: Record<string, string> = { revision: String(revision) };
+  if (succeeded !== undefined) metadata.succeeded = String(succeeded);
+  const type = "type.googleapis.com/google.rpc.ErrorInfo";
+  return { "@type": type, reason: APPLIED_REASON, domain: "cairn", metadata };
 }
 
 /**

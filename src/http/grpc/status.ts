@@ -5,6 +5,7 @@ import {
   APPLIED_SUCCEEDED_TRAILER,
   AppliedWriteError,
   type EtcdError,
+  errorInfo,
   ProtoWriter,
 } from "../../api/index.ts";
 import { base64Text, utf8 } from "../../base/bytes.ts";
@@ -47,7 +48,7 @@ export function detailTrailers(error: EtcdError): string[] {
 
 /** Encodes a `google.rpc.Status` whose only detail is an ErrorInfo. */
 function encodeStatus(error: AppliedWriteError): Uint8Array {
-  const { "@type": type, reason, domain, metadata } = error.errorInfo();
+  const { "@type": type, reason, domain, metadata } = errorInfo(error);
   const info = new ProtoWriter();
   info.stringField(0x0a, reason);
   info.stringField(0x12, domain);

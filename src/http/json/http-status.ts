@@ -1,5 +1,5 @@
 /** Turns the error of a call into an HTTP answer. */
-import { AppliedWriteError, type EtcdError } from "../../api/index.ts";
+import { AppliedWriteError, type EtcdError, errorInfo } from "../../api/index.ts";
 import { encodeJsonError } from "../../api/json/index.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 
@@ -20,7 +20,7 @@ export function errorResponse(error: EtcdError): Response {
   const headers: Record<string, string> = { "Content-Type": JSON_CONTENT_TYPE };
   if (error.code === UNAUTHENTICATED) headers["WWW-Authenticate"] = error.message;
   if (error.retryMs > 0) headers["Retry-After"] = String(Math.ceil(error.retryMs / 1000));
-  const details = error instanceof AppliedWriteError ? [error.errorInfo()] : undefined;
+  const details = error instanceof AppliedWriteError ? [errorInfo(error)] : undefined;
   const body = encodeJsonError(error.code, error.message, details);
   return sizedResponse(body, httpStatus(error.code), headers);
 }
