@@ -79,11 +79,12 @@ export class Rejections {
     this.#markedMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns when a restored cluster started that was running without a timeline at `atMs`, or null if none was. */
+  /** Returns when a restored cluster started, if it ran at `atMs` and its timeline may not show that. Else null. */
   unannouncedSinceMs(atMs: number): number | null {
-    const isEarly = ({ fromMs, toMs }: Period): boolean =>
-      fromMs <= atMs && this.#begunMs.some((begunMs) => atMs < begunMs && begunMs <= toMs);
-    return this.switches.find(isEarly)?.fromMs ?? null;
+    const period = this.switches.find(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
+    if (period === undefined) return null;
+    const isEarly = this.#begunMs.some((begunMs) => atMs < begunMs && begunMs <= period.toMs);
+    return isEarly || this.#hasWrongClock(period) ? period.fromMs : null;
   }
 
   /** Checks an error that asks for the timeline of a time, or of the latest state. `sinceMs` is when the reading began. */
