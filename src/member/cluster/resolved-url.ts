@@ -1,6 +1,6 @@
 /** Resolves the hosts of peer URLs, so that two spellings of one address can be compared. */
 import { hostLookups, lookupErrorText } from "../../io/dns/index.ts";
-import { type Clock, type Logger, pause } from "../../io/index.ts";
+import { type Clock, pause } from "../../io/index.ts";
 import { parseFlagUrl } from "../settings/urls.ts";
 
 /** Time for which a failed lookup is retried, as in etcd. DNS may not have a new pod's name yet. */
@@ -13,7 +13,11 @@ export type HostLookup = (host: string) => Promise<string>;
 export const lookUpOnce: HostLookup = (host) => hostLookups.addressOf(host);
 
 /** Returns a lookup that logs each failure and retries. */
-export function retryingLookup(clock: Clock, logger: Logger, lookup = lookUpOnce): HostLookup {
+export function retryingLookup(
+  clock: Clock,
+  logger: { warn(message: string, fields: Record<string, string>): void },
+  lookup: HostLookup = lookUpOnce,
+): HostLookup {
   return async (host) => {
     const deadlineMs = clock.monotonicMs() + RETRY_FOR_MS;
     for (;;) {

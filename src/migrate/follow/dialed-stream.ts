@@ -21,7 +21,8 @@ import { ChunkedBody } from "./chunked-body.ts";
 import { type Identity, VERSION_HEADER } from "./identity.ts";
 import { StreamDamage, type StreamReader } from "./stream-readers.ts";
 
-const DIAL_TIMEOUT_MS = 5000;
+/** The sum of etcd's default timeouts for the TCP connection and the TLS handshake. */
+const DIAL_TIMEOUT_MS = 12_000;
 /**
  * Pause between tries, as of etcd's members. They refuse a new member until they have heard of it.
  */

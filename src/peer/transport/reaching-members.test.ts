@@ -14,6 +14,21 @@ const texts = (peer: SimPeer, text: string) =>
 /** Dials that are neither cancelled nor refused, of those that hang. */
 const underWay = (network: SimNetwork) => network.dials.filter((dial) => !dial.isCancelled).length;
 
+test("a full send queue and a lost connection are logged in etcd's words", async () => {
+  const network = new SimNetwork();
+  const a = new SimPeer(network, 1n, { limits: { urgentMessagesMax: 2 } });
+  const b = new SimPeer(network, 2n);
+  const message = { kind: "timeout-now", from: 1n, to: 2n, term: 1 } as const;
+  const dropped = () => texts(a, "dropped internal Raft message since sending buffer is full");
+  a.knows(b).transport.send([message]);
+  await network.until(() => areConnected(a, b));
+  expect(dropped()).toEqual([]);
+  a.transport.send(Array(10).fill(message));
+  expect(dropped()[0]?.fields).toMatchObject({ "remote-peer-id": "2" });
+  network.breakConnections();
+  expect(texts(a, "lost TCP streaming connection with remote peer")).toHaveLength(1);
+});
+
 describe("a dial that hangs", () => {
   test("has another one beside it after 300 ms, and the first that opens wins", async () => {
     const network = new SimNetwork();

@@ -11,7 +11,7 @@ import {
   moveTree,
   ObjectStoreError,
 } from "../../../io/index.ts";
-import { newClusterProblem } from "../../../member/cluster/index.ts";
+import { newClusterProblem, retryingLookup } from "../../../member/cluster/index.ts";
 import { parseFlagUrl } from "../../../member/settings/index.ts";
 import { StartProblem } from "../../../server/index.ts";
 import {
@@ -48,7 +48,7 @@ export interface NewMember {
 /** Throws ExitError. */
 export async function newMemberOf(context: UtilityContext, flags: FlagSet): Promise<NewMember> {
   const name = flags.text("name");
-  const byName = await initialCluster(flags, name);
+  const byName = await initialCluster(context, flags, name);
   const token = flags.text("initial-cluster-token");
   const withToken = (each: string): InitialCluster =>
     initialClusterOf(byName, each, context.newDigest);
@@ -113,7 +113,11 @@ export async function writeRestored(
   }
 }
 
-async function initialCluster(flags: FlagSet, name: string): Promise<Map<string, string[]>> {
+async function initialCluster(
+  context: UtilityContext,
+  flags: FlagSet,
+  name: string,
+): Promise<Map<string, string[]>> {
   const advertised = flags.text("initial-advertise-peer-urls").split(",");
   const byName = parseInitialCluster(flags.text("initial-cluster"));
   for (const url of [...advertised, ...[...byName.values()].flat()]) {
@@ -123,7 +127,12 @@ async function initialCluster(flags: FlagSet, name: string): Promise<Map<string,
   if (!byName.has(name)) {
     fail(`couldn't find local name ${goQuoteText(name)} in the initial cluster configuration`);
   }
-  const problem = await newClusterProblem(name, byName, advertised.map((url) => url.trim()).sort());
+  const log = restoreLogOf(context);
+  const lookup = retryingLookup(context.clock, {
+    warn: (message, fields) => log(message, Object.entries(fields)),
+  });
+  const urls = advertised.map((url) => url.trim()).sort();
+  const problem = await newClusterProblem(name, byName, urls, lookup);
   return problem === null ? byName : fail(problem.message);
 }
 
