@@ -1,6 +1,6 @@
 /** Logs in with the user and password of a client. */
 import { type AuthenticateResponse, EtcdError, errAuthNotEnabled, GrpcCode } from "../api/index.ts";
-import { type Caller, UnsentError } from "./caller.ts";
+import { type Caller, InDoubtError, UnsentError } from "./caller.ts";
 import { type ClientOptions, DIAL_TIMEOUT_DEFAULT_MS } from "./options.ts";
 
 /** Returns the token, or null while authentication is off. */
@@ -19,7 +19,10 @@ export async function authenticate(
     return token;
   } catch (error) {
     if (error instanceof EtcdError && error.message === errAuthNotEnabled.message) return null;
-    throw error;
+    // An earlier attempt to log in says nothing about the write that is waiting for the token.
+    throw error instanceof InDoubtError
+      ? new UnsentError(error.code, error.message, error.retryMs)
+      : error;
   }
 }
 

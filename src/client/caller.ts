@@ -3,6 +3,7 @@
  * `MemberCaller` for a member in the same process.
  */
 import {
+  AppliedWriteError,
   EtcdError,
   errAuthOldRevision,
   errCompacted,
@@ -63,6 +64,18 @@ export class UnsentError extends EtcdError {
     super(code, message, retryMs);
     this.lastOutcome = lastOutcome;
   }
+}
+
+/** The error of a write's last attempt. Whatever it says, an earlier attempt may have been applied. */
+export class InDoubtError extends EtcdError {}
+
+/** Returns the error to report if an earlier attempt of the same write may have been applied. */
+export function inDoubt(error: EtcdError): EtcdError {
+  const { code, message, retryMs } = error;
+  // These errors do not deny the write, and callers recognize them by their class or identity.
+  const isAborted = code === GrpcCode.Canceled || code === GrpcCode.DeadlineExceeded;
+  const isKept = isAborted ? !(error instanceof UnsentError) : error instanceof AppliedWriteError;
+  return isKept ? error : new InDoubtError(code, message, retryMs);
 }
 
 /** A watch asked for history that is gone. */

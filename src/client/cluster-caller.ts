@@ -23,6 +23,8 @@ import {
 import { type Clock, pause, type Timer } from "../io/index.ts";
 import {
   type Caller,
+  InDoubtError,
+  inDoubt,
   isTokenError,
   type Observed,
   type OpenStream,
@@ -182,10 +184,14 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
         this.observed.revision = Math.max(this.observed.revision, response?.header?.revision ?? 0);
         return response;
       }
+      mayHaveHappened ||= outcome instanceof InDoubtError;
+      const isInDoubt = mayHaveHappened && !method.isRead;
       if (refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
         // Users who change all the time, or a member that is behind, may refuse the new token, too.
         if (refusals++ > 0) await this.#pause();
-        await this.#renewToken(token);
+        await this.#renewToken(token).catch((error) => {
+          throw isInDoubt && error instanceof EtcdError ? inDoubt(error) : error;
+        });
         continue;
       }
       const isRefused = options.awaitsLeader === true && REFUSALS.includes(outcome.message);
@@ -201,7 +207,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
           error.code === GrpcCode.DeadlineExceeded ||
           deadline.signal?.reason?.name === "TimeoutError";
         if (isLate && options.token === undefined) void this.#replaceSilentToken(token);
-        if (mayHaveHappened) throw error;
+        if (mayHaveHappened) throw isInDoubt ? inDoubt(error) : error;
         throw new UnsentError(error.code, error.message, error.retryMs, outcome.message);
       }
       if (Number.isInteger(round)) await this.#pause(round);

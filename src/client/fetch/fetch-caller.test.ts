@@ -361,6 +361,63 @@ test("an applied write that a browser has guarded does not report the branch of 
   expect([error.code, error.revision, error.succeeded]).toEqual(["APPLIED", 6, undefined]);
 });
 
+const denied = () => etcdError(403, 7, "etcdserver: permission denied");
+const invalidToken = () => etcdError(401, 16, "etcdserver: invalid auth token");
+const leaseNotFound = () => etcdError(404, 5, "etcdserver: requested lease not found");
+
+test.each([
+  ["DENIED", denied],
+  ["LEASE_LOST", leaseNotFound],
+  ["LIMIT", () => html(413)],
+  ["UNAVAILABLE", invalidToken],
+])("a guarded write whose second copy fails with %s may have happened", async (code, fail) => {
+  actAsBrowser(reply({ code: 16, message: "etcdserver: invalid auth token" }));
+  const store = guardedStore(1);
+  const respond = (request) => {
+    if (request.route === "auth/authenticate") return Response.json({ header, token: "t" });
+    if (request.route === "lease/grant") return Response.json({ header, ID: "1", TTL: "60" });
+    const response = store.respond(request);
+    return request.body.includes("request_put") && store.writes === 1 ? fail() : response;
+  };
+  const { kv, settle, hostsOf } = clientOf(["old"], respond, { token: "t", user: "u" });
+  const error = await settle(kv.put("k", "v", { ttl: "1m" }));
+  expect(error).toMatchObject({ code, mayHaveHappened: true });
+  expect([store.writes, hostsOf("lease/revoke")]).toEqual([1, []]);
+});
+
+test("a rejection of any other write that a browser may have resent is not certain", async () => {
+  actAsBrowser(reply({ code: 16, message: "etcdserver: invalid auth token" }));
+  const respond = ({ route }) => (route === STATUS ? undefined : denied());
+  const { kv, settle } = clientOf(["old"], respond, { token: "t" });
+  const inDoubt = { code: "DENIED", mayHaveHappened: true };
+  expect(await settle(kv.etcd.roleAdd({ name: "r" }))).toMatchObject(inDoubt);
+  expect(await settle(kv.etcd.put({ key: "k" }, { mayRepeat: true }))).toMatchObject(inDoubt);
+  // The read before the guarded write is rejected, so the write is never sent.
+  expect(await settle(kv.put("k", "v"))).toMatchObject({ code: "DENIED", mayHaveHappened: false });
+});
+
+test.each([
+  ["DENIED", "a rejection", denied],
+  ["LEASE_LOST", "a missing lease", leaseNotFound],
+  ["DENIED", "a failed login", invalidToken],
+  ["UNAVAILABLE", "attempts that reach no member", () => html(429)],
+])("a retried write fails with %s after %s, and keeps its doubt", async (code, _what, fail) => {
+  for (const mayHaveHappened of [true, false]) {
+    const first = [() => html(mayHaveHappened ? 502 : 429)];
+    // The login has an unknown outcome of its own, which says nothing about the write.
+    const firstLogIn = [() => html(502)];
+    const logInFailure = () =>
+      etcdError(400, 3, "etcdserver: authentication failed, invalid user ID or password");
+    const respond = ({ route }) => {
+      if (route === "kv/put") return (first.pop() ?? fail)();
+      if (route === "auth/authenticate") return (firstLogIn.pop() ?? logInFailure)();
+    };
+    const { kv, settle } = clientOf(["a"], respond, { token: "t", user: "u" });
+    const error = await settle(kv.etcd.put({ key: "k" }, { mayRepeat: true }));
+    expect(error).toMatchObject({ code, mayHaveHappened });
+  }
+});
+
 test("the text with which cairn 0.3.0 reports an applied write is understood", async () => {
   const text =
     "etcdserver: the request was applied at revision 6, but its response cannot be sent: x";

@@ -11,8 +11,15 @@ import {
 } from "../../api/index.ts";
 import { pause } from "../../io/index.ts";
 import { authenticate } from "../authenticate.ts";
-import { type OpenStream, rpcOf, type StreamListener, UnsentError } from "../caller.ts";
-import { ClusterCaller, type Deadline, type LogIn } from "../cluster-caller.ts";
+import {
+  inDoubt,
+  isTokenError,
+  type OpenStream,
+  rpcOf,
+  type StreamListener,
+  UnsentError,
+} from "../caller.ts";
+import { ClusterCaller, type Deadline, type LogIn, REFUSALS } from "../cluster-caller.ts";
 import { parseEndpoint } from "../endpoint.ts";
 import { mayRepeat } from "../may-repeat.ts";
 import { OpenCalls } from "../open-calls.ts";
@@ -145,9 +152,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     // The error names the branch of the guard, not that of the caller's transaction.
     if (result instanceof AppliedWriteError)
       return new AppliedWriteError(result.revision, undefined, result.reason);
-    const isUnknown =
-      result instanceof EtcdError ? result.code === GrpcCode.Unavailable : !result.succeeded;
-    if (!isUnknown) return result;
+    if (result instanceof EtcdError ? !invitesRetry(result) : result.succeeded) return result;
     // Even a rejection may be the response to a second copy, so the caller must not retry.
     const reason = result instanceof EtcdError ? result : "the key has changed";
     return new EtcdError(
@@ -165,10 +170,10 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
   ): Promise<AnyMessage | EtcdError> {
     let response: AnyMessage;
     let exchange: Exchange;
+    const isRepeatable = options.mayRepeat ?? isRead;
     try {
       const needs = { leader: options.awaitsLeader === true, proof: !isRead };
       const member = await this.#transport.members.pick(needs, deadline);
-      const isRepeatable = options.mayRepeat ?? isRead;
       const request = { ...this.#requestOf(rpc, body, options, isRepeatable), isGuarded };
       exchange = new Exchange(this.#transport, member, request, deadline, (message) => {
         response = message;
@@ -178,6 +183,9 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
       return new UnsentError(error.code, error.message);
     }
     const error = await exchange.outcome;
+    // A browser sends these writes with `fetch`, so the error may be the response to a second copy.
+    const mayBeResent = this.#transport.gateway.isBrowser && !isRead && (isGuarded || isRepeatable);
+    if (error !== null && mayBeResent) return inDoubt(error);
     if (error instanceof TransportError && (error.isUnsent || isRead))
       return new UnsentError(error.code, error.message);
     return error ?? response!;
@@ -206,6 +214,12 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     const requireLeader = options.requireLeader === true || options.awaitsLeader === true;
     return { rpc, body, token: options.token ?? this.token, requireLeader, isRepeatable };
   }
+}
+
+/** Whether `callMethod` could take this error as a reason to send a write again. */
+function invitesRetry(error: EtcdError): boolean {
+  const { code, message } = error;
+  return code === GrpcCode.Unavailable || isTokenError(error) || REFUSALS.includes(message);
 }
 
 /** A URL means what it means to `fetch`, and may have the path of a proxy. A bare address has etcd's default port. */

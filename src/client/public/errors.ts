@@ -9,7 +9,7 @@ import {
   GrpcCode,
 } from "../../api/index.ts";
 import { shareAcrossCopies } from "../../base/shared-class.ts";
-import { CompactedHistoryError, isTokenError, UnsentError } from "../caller.ts";
+import { CompactedHistoryError, InDoubtError, isTokenError, UnsentError } from "../caller.ts";
 
 /**
  * Code of a `KvError`. Codes never change their meaning.
@@ -260,6 +260,12 @@ function lateText(error: EtcdError): string {
 /** Makes the error that a user sees. Errors of other kinds stay as they are. */
 export function publicError(error: unknown, isWrite: boolean, signal?: AbortSignal): unknown {
   if (!(error instanceof EtcdError)) return error;
+  const result = toKvError(error, isWrite, signal);
+  const isInDoubt = isWrite && error instanceof InDoubtError;
+  return isInDoubt ? Object.assign(result, { mayHaveHappened: true }) : result;
+}
+
+function toKvError(error: EtcdError, isWrite: boolean, signal: AbortSignal | undefined): KvError {
   const { code, message } = error;
   const mayHaveHappened = isWrite && !(error instanceof UnsentError);
   if (error instanceof AppliedWriteError) {

@@ -35,7 +35,7 @@ export async function writeWithTtl<Result>(
         return await write(request.ID, remaining());
       } catch (error) {
         // A short lease can expire while the write waits for a leader. The write had no effect then.
-        if (!(error instanceof LeaseLostError)) throw error;
+        if (!(error instanceof LeaseLostError) || error.mayHaveHappened) throw error;
       }
     }
   } catch (failure) {
