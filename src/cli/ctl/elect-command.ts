@@ -50,8 +50,11 @@ async function lead(
   const request = { ...candidate, lease: id };
   const { leader } = await client.election.campaign(request, { signal: interrupt });
   const response = await client.kv.range({ key: leader?.key });
+  const expired = new ExitError(ExitCode.error, "elect: session expired");
+  // etcd's Campaign succeeds even if the candidate's key was deleted while it was waiting.
+  if (response.kvs[0]?.create_revision !== leader?.rev) throw expired;
   context.io.stdout.write(printer.range(response, false));
-  if ((await over) === "expired") throw new ExitError(ExitCode.error, "elect: session expired");
+  if ((await over) === "expired") throw expired;
 }
 
 /**

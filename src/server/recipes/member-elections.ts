@@ -35,6 +35,7 @@ import { WaitingLines } from "./waiting-lines.ts";
 
 const errMissingLeaderKey = new EtcdError(GrpcCode.Unknown, '"leader" field must be provided');
 const errNotLeader = new EtcdError(GrpcCode.Unknown, "election: not leader");
+const errSessionExpired = new EtcdError(GrpcCode.Unknown, "election: session is expired");
 const errNoElectedLeader = new EtcdError(GrpcCode.Unknown, "election: no leader");
 
 export class MemberElections implements ElectionService {
@@ -54,7 +55,8 @@ export class MemberElections implements ElectionService {
       const leader = leaderKeyOf(name, place);
       try {
         if (!equalBytes(place.value, value)) await proclaim(client, leader, value);
-        await this.#lines.waitForTurn(client, place, signal);
+        const header = await this.#lines.waitUntilFirst(client, place, signal);
+        if (header === null) throw errSessionExpired;
       } catch (error) {
         await leavePlace(client, place);
         throw error;

@@ -29,20 +29,14 @@ export class MemberLocks implements LockService {
     serveRecipe(this.#parts, call, async (client, signal) => {
       const lease = await leaseOr(client, request.lease);
       const place = await takePlace(client, { prefix, lease, value: EMPTY_BYTES });
-      const { key } = place;
-      let { header }: LockResponseInit = place;
       try {
-        if (await this.#lines.waitForTurn(client, place, signal)) {
-          // The lease may have expired while the client was waiting.
-          const own = await client.kv.range({ key });
-          if (own.kvs.length === 0) throw errSessionExpired;
-          header = own.header;
-        }
+        const header = await this.#lines.waitUntilFirst(client, place, signal);
+        if (header === null) throw errSessionExpired;
+        call.succeed({ header, key: place.key });
       } catch (error) {
         await leavePlace(client, place);
         throw error;
       }
-      call.succeed({ header, key });
     });
   }
 

@@ -109,6 +109,54 @@ test("a lease that ends while its client waits ends the call", async () => {
   world.stop();
 });
 
+test("a candidate whose lease ends while it waits is not elected", async () => {
+  const { world, campaign, unlock } = await setup();
+  await campaign(1n, "one");
+  const second = await campaign(2n, "two");
+  const third = await campaign(3n, "three");
+  world.member.services.lease.leaseRevoke({ ID: 2n }, newTestCall());
+  await world.settle();
+  await unlock(1n);
+  expect([second.response, second.error?.message]).toEqual([null, "election: session is expired"]);
+  expect(third.response?.leader?.key).toEqual(utf8("line/3"));
+  world.stop();
+});
+
+test.each(["lock", "campaign"])("%s does not take a later key for its own", async (method) => {
+  const { world, unlock, [method]: join } = await setup();
+  await join(1n, "");
+  const stale = await join(2n, "");
+  await unlock(2n);
+  const holder = await join(3n, "");
+  const rejoined = await join(2n, "");
+  await unlock(1n);
+  expect(stale.error?.message).toEndWith("session is expired");
+  expect([holder.response !== null, rejoined.answered]).toEqual([true, false]);
+  await unlock(3n);
+  expect(rejoined.response).not.toBeNull();
+  world.stop();
+});
+
+test.each(["lock", "campaign"])("%s notices a key that is lost before it waits", async (method) => {
+  const { world, unlock, [method]: join } = await setup();
+  await join(1n, "");
+  const { kv } = world.member.services;
+  const range = kv.range.bind(kv);
+  let scan;
+  kv.range = (request, call) => {
+    kv.range = range;
+    scan = () => range(request, call);
+  };
+  const late = await join(2n, "");
+  await unlock(2n);
+  await unlock(1n);
+  expect((await join(3n, "")).response).not.toBeNull();
+  scan();
+  await world.settle();
+  expect(late.error?.message).toEndWith("session is expired");
+  world.stop();
+});
+
 test("an observer that does not read holds little, and hears who leads now after a compaction", async () => {
   const { world, campaign, observe, compact, watchers } = await setup();
   const { stream, values } = await observe(1);

@@ -6,7 +6,7 @@
  * therefore waits for the client that joined through this member before it, and scans only once that
  * one has left. If many clients wake at once, only a few of them scan at a time.
  */
-import type { RangeRequestInit, RangeResponse } from "../../api/index.ts";
+import type { RangeRequestInit, RangeResponse, ResponseHeader } from "../../api/index.ts";
 import { latin1Text } from "../../base/bytes.ts";
 import { type EtcdClient, type Place, untilDeleted, waitForTurn } from "../../client/index.ts";
 
@@ -38,8 +38,24 @@ export class WaitingLines {
   /** Lines in which a client of this member waits, by prefix. */
   readonly #lines = new Map<string, Line>();
 
+  /**
+   * Waits until the place is first in the line. Returns the header of its creation, or a later one if it had to wait.
+   * Returns null if the place was lost in the meantime, for example because its lease expired.
+   */
+  async waitUntilFirst(
+    client: EtcdClient,
+    place: Place,
+    signal: AbortSignal,
+  ): Promise<ResponseHeader | null> {
+    const hasWaited = await this.#waitForTurn(client, place, signal);
+    // Even without a wait, the key may have been deleted before the line was scanned.
+    const { header, kvs } = await client.kv.range({ key: place.key, keys_only: true }, { signal });
+    if (kvs[0]?.create_revision !== place.revision) return null;
+    return hasWaited ? header! : place.header;
+  }
+
   /** Waits until no older key is in the line. Returns true if it had to wait. */
-  async waitForTurn(client: EtcdClient, place: Place, signal: AbortSignal): Promise<boolean> {
+  async #waitForTurn(client: EtcdClient, place: Place, signal: AbortSignal): Promise<boolean> {
     const name = latin1Text(place.prefix);
     const line = this.#lines.get(name) ?? new Line();
     this.#lines.set(name, line);

@@ -109,6 +109,13 @@ export const divergences: readonly Divergence[] = [
     cairn: "Is streamed from disk as the client reads it. See [large revisions](#large-revisions)",
   },
   {
+    id: "campaign-checks-its-key",
+    section: "keys",
+    topic: "Campaign, if the candidate's lease expires or its key is deleted while it waits",
+    etcd: "Succeeds once the older candidates are gone, although another candidate may be the leader",
+    cairn: "Fails with `election: session is expired`, just as Lock fails in this case",
+  },
+  {
     id: "client-port-before-ready",
     section: "clusters",
     topic:
