@@ -1,6 +1,14 @@
 import { expect, test } from "bun:test";
-import { latin1Bytes, latin1Text } from "../../../base/bytes.ts";
-import { scan } from "../../../transfer/index.ts";
+import {
+  AppliedWriteError,
+  EtcdError,
+  errNoSpace,
+  errPermissionDenied,
+  GrpcCode,
+} from "../../../api/index.ts";
+import { latin1Bytes, latin1Text, utf8 } from "../../../base/bytes.ts";
+import { applyTransfer, exportKeys, planTransfer, scan } from "../../../transfer/index.ts";
+import { MemoryStore } from "../../../transfer/testing/memory-store.ts";
 import { GrpcStore } from "./grpc-store.ts";
 
 test("a page ends early if its values turn out to be large", async () => {
@@ -37,3 +45,55 @@ test("a large range is read completely, without counting all of it for each page
   expect(read.join()).toBe(names.join());
   expect(largeCounts).toBe(5);
 });
+
+/** Runs a transfer whose first transaction fails with the error. Returns its last progress and its error. */
+async function failingTransfer(kind, error, isApplied) {
+  const store = new MemoryStore().put({ "a/1": "x" });
+  const from = { key: latin1Bytes("a/"), isPrefix: true };
+  let transfer = { kind, from, to: latin1Bytes("b/") };
+  if (kind === "import") {
+    const parts = await Array.fromAsync(exportKeys(new MemoryStore().put({ "a/2": "y" }), from));
+    transfer = { kind, file: { open: () => parts.map(({ text }) => utf8(text)) } };
+  }
+  const grpcStore = new GrpcStore({}, () => {});
+  store.failureOf = (each) => grpcStore.failureOf(each);
+  store.around = (apply) => {
+    if (isApplied) apply();
+    throw error;
+  };
+  const outcome = { failure: null };
+  const onProgress = (result) => Object.assign(outcome, result);
+  await applyTransfer(store, await planTransfer(store, transfer), { onProgress }).catch((each) => {
+    outcome.failure = each;
+  });
+  expect(store.commitCount).toBe(1);
+  return outcome;
+}
+
+for (const kind of ["copy", "move", "import"]) {
+  test(`${kind} reports a transaction as possibly applied unless it was rejected`, async () => {
+    const { Canceled, Unknown, Internal, DataLoss } = GrpcCode;
+    const errors = [Canceled, Unknown, Internal, DataLoss].map((code) => new EtcdError(code, "x"));
+    for (const failure of [...errors, errNoSpace]) {
+      const outcome = await failingTransfer(kind, failure, true);
+      expect(outcome).toMatchObject({ failure, isInDoubt: true });
+    }
+    const rejected = await failingTransfer(kind, errPermissionDenied, false);
+    expect(rejected).toMatchObject({ failure: errPermissionDenied, isInDoubt: false });
+  });
+
+  test(`${kind} counts a transaction whose response failed, and does not resend it`, async () => {
+    const reason = "grpc: received message larger than max (9 vs. 8)";
+    const text = `the request may have been applied, but its response cannot be received: ${reason}`;
+    const errors = [new AppliedWriteError(3, true, reason), new EtcdError(GrpcCode.DataLoss, text)];
+    for (const error of errors) {
+      const outcome = await failingTransfer(kind, error, true);
+      expect(outcome).toMatchObject({
+        failure: null,
+        isInDoubt: false,
+        transactions: 1,
+        revision: 3,
+      });
+    }
+  });
+}

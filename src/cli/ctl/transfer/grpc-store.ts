@@ -1,5 +1,5 @@
 /** Gives the transfer module access to a cluster over etcd's API. */
-import { EtcdError, GrpcCode, type RangeResponse } from "../../../api/index.ts";
+import { EtcdError, errNoSpace, GrpcCode, type RangeResponse } from "../../../api/index.ts";
 import { compareBytes, equalBytes, type KeyRange } from "../../../base/bytes.ts";
 import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../../transfer/etcd/index.ts";
 import {
@@ -90,7 +90,8 @@ export class GrpcStore implements Store {
   failureOf(error: unknown): Failure | undefined {
     if (isLostAnswer(error)) return this.#hasConnected ? "unavailable" : undefined;
     if (!(error instanceof EtcdError)) return undefined;
-    const isInDoubt = IN_DOUBT_CODES.includes(error.code);
+    // etcd applies the write that exceeds its quota, and then reports an error for it.
+    const isInDoubt = IN_DOUBT_CODES.includes(error.code) || error.message === errNoSpace.message;
     return failureOfMessage(error.message) ?? (isInDoubt ? undefined : "rejected");
   }
 

@@ -1,0 +1,43 @@
+// What the console reports about a write that fails.
+import { afterEach, expect, jest, spyOn, test } from "bun:test";
+
+// The page reads its address while its modules load.
+globalThis.location = { search: "", pathname: "/console" };
+const { deleteKey, writeKey } = await import("./writes.ts").finally(() => {
+  delete globalThis.location;
+});
+
+afterEach(() => jest.restoreAllMocks());
+
+const respond = (response) => spyOn(globalThis, "fetch").mockImplementation(async () => response());
+const failure = (status, error, more) => () => Response.json({ error, ...more }, { status });
+const writes = [() => writeKey("k", "v", null), () => deleteKey("k", { revision: 5 })];
+
+test.each([
+  ["a lost connection", () => Promise.reject(new TypeError("Failed to fetch"))],
+  ["an internal error", failure(500, "context canceled")],
+  ["a timeout", failure(503, "etcdserver: request timed out")],
+  ["a proxy's error page", () => new Response("<html>", { status: 520 })],
+  ["a proxy's error that mentions a quota", failure(502, "upstream quota")],
+])("the outcome of a write is unknown after %s", async (_what, response) => {
+  respond(response);
+  for (const write of writes) {
+    await expect(write()).rejects.toThrow("may or may not have been applied");
+  }
+});
+
+test.each([
+  [412, "the key has changed", false],
+  [503, "mvcc: database space exceeded", false],
+  [500, "the request was applied at revision 6", true],
+])("a known outcome is reported as it is: %d %s", async (status, message, applied) => {
+  respond(failure(status, message, { applied }));
+  for (const write of writes) {
+    await expect(write()).rejects.toMatchObject({ status, message, isApplied: applied });
+  }
+});
+
+test("a deletion succeeds even if the body of its response is cut off", async () => {
+  respond(() => new Response('{"revis'));
+  expect(await deleteKey("k", { revision: 5 })).toBe(5);
+});
