@@ -11,6 +11,7 @@ import { until } from "../../test/support/until.ts";
 import { EndedConnections } from "../http/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type LogFields, silentLogger } from "../io/index.ts";
+import { SteppedClock } from "../io/testing/stepped-clock.ts";
 import { dialWith } from "../peer/connection/dial.ts";
 import { fetchPeerPage } from "../peer/index.ts";
 import { CertificateReload, dialingTls } from "./index.ts";
@@ -20,19 +21,12 @@ const servers = useTlsServers();
 const { directory, cleanups } = servers;
 const DAY_MS = 24 * 3600 * 1000;
 
-/** A clock whose day can be changed. */
-class Calendar extends BunClock {
-  aheadMs = 0;
-
-  skippedMs = 0;
-
-  override monotonicMs(): number {
-    return super.monotonicMs() + this.skippedMs;
-  }
-
-  override wallMs(): number {
-    return super.wallMs() + this.aheadMs;
-  }
+/** Advances the clock by a second, the interval at which files are checked, until the condition holds. */
+function advanceUntil(clock, condition) {
+  return until(() => {
+    clock.advance(1000);
+    return condition();
+  });
 }
 
 /** An open connection that has been served. */
@@ -58,10 +52,11 @@ test("a certificate that is revoked ends its open connections, and no others", a
   const crlFile = directory.write("open.crl", await authority.revoke(["77"]));
   const ended = new EndedConnections();
   const files = { ...servers.files, trustedCaFile: servers.ca, crlFile };
-  const { port } = await servers.start(files, { ended });
+  const clock = new SteppedClock();
+  const { port } = await servers.start(files, { clock, ended });
   const [alice, bob] = [await connect(port), await connect(port, await authority.issue("bob"))];
   directory.write("open.crl", await authority.revoke(["77", client.serialNumber]));
-  await until(() => alice.isClosed);
+  await advanceUntil(clock, () => alice.isClosed);
   expect(bob.isClosed).toBe(false);
   expect(ended.counts.with("certificate_revoked").value).toBe(1);
 });
@@ -71,12 +66,13 @@ test("a revocation takes effect while a new certificate lacks its key", async ()
   const crlFile = directory.write("waiting.crl", await authority.revoke(["77"]));
   const certFile = directory.write("waiting.crt", readFileSync(servers.files.certFile, "utf8"));
   const files = { ...servers.files, certFile, trustedCaFile: servers.ca, crlFile };
-  const { port } = await servers.start(files);
+  const clock = new SteppedClock();
+  const { port } = await servers.start(files, { clock });
   const reload = new CertificateReload(files, new BunClock(), silentLogger);
   const alice = await connect(port);
   directory.write("waiting.crt", (await authority.issue("localhost")).cert);
   directory.write("waiting.crl", await authority.revoke(["77", client.serialNumber]));
-  await until(() => alice.isClosed);
+  await advanceUntil(clock, () => alice.isClosed);
   await connect(port, await authority.issue("bob"));
   reload.check();
   expect(reload.hasUnusableFiles).toBe(true);
@@ -86,18 +82,20 @@ test.each([
   ["client", true],
   ["peer", false],
 ] as const)("a certificate of a %s that expires ends its connections: %p", async (side, ends) => {
-  const clock = new Calendar();
+  const clock = new SteppedClock();
   const ended = new EndedConnections();
   const files = { ...servers.files, side, trustedCaFile: servers.ca };
   const { port } = await servers.start(files, { clock, ended, certificateCheckMs: 20 });
   const notAfter = new Date(Date.now() + 10 * DAY_MS);
   const short = await servers.authority.issue("short", { notAfter });
   const [open, other] = [await connect(port, short), await connect(port)];
-  clock.aheadMs = 20 * DAY_MS;
-  if (ends) {
-    await until(() => open.isClosed);
-    expect(open.isTold).toBe(true);
-  } else await Bun.sleep(100);
+  clock.wallOffsetMs += 20 * DAY_MS;
+  clock.advance(20);
+  if (ends) await until(() => open.isTold);
+  clock.advance(20);
+  // The server has checked twice. This call takes longer than a close would take to arrive.
+  expect(await servers.call(port, servers.client)).toBe("served");
+  if (ends) await until(() => open.isClosed);
   expect([open.isClosed, other.isClosed]).toEqual([ends, false]);
   expect(await servers.call(port, short)).toBe("refused");
 });
@@ -105,17 +103,13 @@ test.each([
 test("two authorities are trusted while one takes the place of the other", async () => {
   const next = await makeAuthority("next");
   const trustedCaFile = directory.write("both.pem", servers.authority.cert);
-  const { port } = await servers.start({ ...servers.files, trustedCaFile });
+  const clock = new SteppedClock();
+  const { port } = await servers.start({ ...servers.files, trustedCaFile }, { clock });
   const carol = await next.issue("carol");
   expect(await servers.call(port, carol)).toBe("refused");
   directory.write("both.pem", `${servers.authority.cert}\n${next.cert}\n`);
-  const become = async (outcome: string, identity = carol) => {
-    const endMs = performance.now() + WAIT_MS;
-    while ((await servers.call(port, identity)) !== outcome) {
-      expect(performance.now()).toBeLessThan(endMs);
-      await Bun.sleep(10);
-    }
-  };
+  const become = (outcome: string, identity = carol) =>
+    advanceUntil(clock, async () => (await servers.call(port, identity)) === outcome);
   await become("served");
   expect(await servers.call(port, servers.client)).toBe("served");
   directory.write("both.pem", next.cert);
@@ -128,16 +122,13 @@ test("a CA that is removed ends its open connections, and no others", async () =
   const below = await next.delegate("below");
   const leaf = await below.issue("carol");
   const trustedCaFile = directory.write("open.pem", `${servers.authority.cert}\n${next.cert}\n`);
-  const [clock, ended] = [new Calendar(), new EndedConnections()];
+  const [clock, ended] = [new SteppedClock(), new EndedConnections()];
   const files = { ...servers.files, trustedCaFile };
   const { port } = await servers.start(files, { clock, ended, certificateCheckMs: 20 });
   const alice = await connect(port);
   const carol = await connect(port, { ...leaf, cert: `${leaf.cert}\n${below.cert}` });
   directory.write("open.pem", next.cert);
-  await until(() => {
-    clock.skippedMs += 500;
-    return alice.isClosed;
-  });
+  await advanceUntil(clock, () => alice.isClosed);
   expect([carol.isClosed, ended.counts.with("certificate_untrusted").value]).toEqual([false, 1]);
 });
 
@@ -149,13 +140,13 @@ test("an outgoing connection ends only when its CA is missing from a settled fil
   const { port } = await servers.start(chained);
   const both = `${other.cert}\n${servers.authority.cert}\n`;
   const files = { ...servers.files, trustedCaFile: directory.write("dial.pem", both) };
-  const clock = new Calendar();
+  const clock = new SteppedClock();
   const certificates = new CertificateReload(files, clock, silentLogger);
   const socket = await dial(certificates, port);
   const isClosedBy = async (content, laterMs = 3000) => {
     directory.write("dial.pem", content);
     certificates.check();
-    clock.skippedMs += laterMs;
+    clock.stand(laterMs);
     await certificates.trusted.check();
     return socket.destroyed;
   };
@@ -244,18 +235,20 @@ test("files that several listeners use are read, and complained of, once", async
   };
   const certFile = directory.write("shared.pem", await Bun.file(servers.files.certFile).text());
   const files = { ...servers.files, certFile, cipherSuites: suites };
-  const certificates = new CertificateReload(files, new BunClock(), logger);
+  const clock = new SteppedClock();
+  const certificates = new CertificateReload(files, clock, logger);
   const applied: number[] = [];
   const releases = [1, 2].map((user) => certificates.use(() => applied.push(user)));
   expect(said).toHaveLength(1);
   const good = certificates.material;
   directory.write("shared.pem", "broken");
-  await until(() => said.length === 2);
+  clock.advance(1000);
+  expect(said).toHaveLength(2);
   expect(said[1]![1]!.error).toContain(`--cert-file ${certFile}`);
   expect(certificates.material).toBe(good);
   expect(applied).toEqual([]);
   directory.write("shared.pem", await Bun.file(servers.files.certFile).text());
-  await until(() => applied.length > 0);
+  clock.advance(1000);
   expect(applied).toEqual([1, 2]);
   for (const release of releases) release();
   // Without users the files are looked at when somebody dials.
@@ -265,7 +258,7 @@ test("files that several listeners use are read, and complained of, once", async
 });
 
 test("a certificate of its own that expires is told once, with its file", async () => {
-  const clock = new Calendar();
+  const clock = new SteppedClock();
   const said: [string, LogFields?][] = [];
   const logger = {
     ...silentLogger,
@@ -273,7 +266,7 @@ test("a certificate of its own that expires is told once, with its file", async 
   };
   const certificates = new CertificateReload(servers.files, clock, logger);
   expect(said).toEqual([]);
-  clock.aheadMs = 40 * DAY_MS;
+  clock.wallOffsetMs += 40 * DAY_MS;
   certificates.check();
   certificates.check();
   expect(said).toHaveLength(1);

@@ -14,6 +14,7 @@ import {
   startFixture,
 } from "../../test/support/grpc-fixture.ts";
 import { until } from "../../test/support/until.ts";
+import { SteppedClock } from "../io/testing/stepped-clock.ts";
 import { readTlsMaterial, TlsConfigError, type TlsFiles } from "./index.ts";
 import { RANGE, useTlsServers } from "./testing/tls-servers.ts";
 
@@ -104,7 +105,8 @@ test.each(ports)(
       certFile: directory.write("rotate.pem", readFileSync(servers.files.certFile, "utf8")),
       keyFile: directory.write("rotate.key", readFileSync(servers.files.keyFile, "utf8")),
     };
-    const { port } = await servers.start(own, { alsoPlain });
+    const clock = new SteppedClock();
+    const { port } = await servers.start(own, { alsoPlain, clock });
     const nameOf = (): Promise<string> =>
       new Promise((resolve, reject) => {
         const socket = servers.connect(port);
@@ -116,16 +118,14 @@ test.each(ports)(
       });
     expect(await nameOf()).toBe("server");
     directory.write("rotate.pem", "-----BEGIN CERTIFICATE-----\nbroken\n");
-    await until(() => warnings.length > 0);
+    clock.advance(1000);
     expect(warnings[0]![0]).toContain("failed to reload TLS certificates");
     expect(await nameOf()).toBe("server");
     const next = await servers.authority.issue("rotated");
     directory.write("rotate.pem", next.cert);
     directory.write("rotate.key", next.key);
-    let name = "";
-    const endMs = performance.now() + 5000;
-    while (name !== "rotated" && performance.now() < endMs) name = await nameOf();
-    expect(name).toBe("rotated");
+    clock.advance(1000);
+    expect(await nameOf()).toBe("rotated");
   },
 );
 
@@ -166,7 +166,9 @@ test("what is no handshake, and what is none in time, is logged and closed", asy
 
 test("silent connections do not keep others out", async () => {
   const handshakeTimeoutMs = 20_000;
+  const clock = new SteppedClock();
   const { port, listener } = await servers.start(servers.files, {
+    clock,
     connectionsMax: 3,
     handshakeTimeoutMs,
   });
@@ -176,9 +178,10 @@ test("silent connections do not keep others out", async () => {
     cleanups.push(() => silent.destroy());
   }
   await until(() => listener.connectionCount === 3);
+  expect(await servers.call(port)).toBe("refused");
   // Handshakes are slow after a tenth of their time.
-  const endMs = performance.now() + handshakeTimeoutMs;
-  while ((await servers.call(port)) !== "served") expect(performance.now()).toBeLessThan(endMs);
+  clock.advance(handshakeTimeoutMs / 10);
+  expect(await servers.call(port)).toBe("served");
   expect(warnings.map(([, fields]) => fields?.error)).toContain("TLS handshake timeout");
 });
 

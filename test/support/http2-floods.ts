@@ -1,5 +1,5 @@
 /**
- * What one connection can send to keep a member busy, as bytes: see `connection-floods.test.ts`. Each flood is legal
+ * What one connection can send to keep a member busy, as bytes: see `floods.test.ts`. Each flood is legal
  * HTTP/2 that a plain client library would not send.
  */
 import { envelope, rangeMessage } from "./grpc-fixture.ts";

@@ -17,6 +17,7 @@ import {
 } from "../../../test/support/grpc-fixture.ts";
 import type { CallContext } from "../../api/index.ts";
 import { type LogFields, silentLogger } from "../../io/index.ts";
+import { SteppedClock } from "../../io/testing/stepped-clock.ts";
 import type { TlsFiles } from "../index.ts";
 
 export const RANGE = "/etcdserverpb.KV/Range";
@@ -66,7 +67,13 @@ export class TlsServers {
         ...options,
       },
     );
-    this.cleanups.push(() => fixture.listener.stop(0));
+    const { listener } = fixture;
+    this.cleanups.push(() => {
+      const stopped = listener.stop(0);
+      return listener.clock instanceof SteppedClock
+        ? listener.clock.advanceDuring(stopped)
+        : stopped;
+    });
     return fixture;
   }
 
