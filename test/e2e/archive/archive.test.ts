@@ -51,73 +51,70 @@ const CLUSTER = [
   "--initial-advertise-peer-urls=http://127.0.0.1:2",
 ];
 
-longTest(
-  "a member that lost its machine comes back from its archive, as of any moment",
-  async () => {
-    const place = newDirectory();
-    const archive = `file://${join(place, "archive")}`;
-    const archiveFlags = [`--archive=${archive}`, "--archive-interval=200ms"];
-    const { endpoint, member } = await startMember(join(place, "first"), ...archiveFlags);
-    for (const value of ["1", "2", "3"]) await etcdctl(endpoint, "put", "key", value);
-    await etcdctl(endpoint, "put", "last", "one");
-    const list = async () => (await run(...cairnCommand("archive"), "list", archive)).stdout;
-    while (!/ to 5 /.test(await list()));
-    member.signal("SIGKILL");
-    await member.ended;
-    rmSync(join(place, "first"), { recursive: true });
+test("a member that lost its machine comes back from its archive, as of any moment", async () => {
+  const place = newDirectory();
+  const archive = `file://${join(place, "archive")}`;
+  const archiveFlags = [`--archive=${archive}`, "--archive-interval=200ms"];
+  const { endpoint, member } = await startMember(join(place, "first"), ...archiveFlags);
+  for (const value of ["1", "2", "3"]) await etcdctl(endpoint, "put", "key", value);
+  await etcdctl(endpoint, "put", "last", "one");
+  const list = async () => (await run(...cairnCommand("archive"), "list", archive)).stdout;
+  while (!/ to 5 /.test(await list()));
+  member.signal("SIGKILL");
+  await member.ended;
+  rmSync(join(place, "first"), { recursive: true });
 
-    const restore = async (...args: string[]) => {
-      const cmd = [...cairnCommand("util"), "restore", `--from=${archive}`, ...args];
-      const { code, stderr } = await run(...cmd);
-      expect([code, stderr]).toEqual([0, expect.stringContaining("restored the database")]);
-    };
-    await restore(`--data-dir=${join(place, "second")}`, ...CLUSTER);
-    await restore(
-      `--data-dir=${join(place, "third")}`,
-      "--revision=3",
-      "--keep-revision",
-      ...CLUSTER,
-    );
-    const second = await startMember(join(place, "second"), ...archiveFlags);
-    const third = await startMember(join(place, "third"));
-    expect(await etcdctl(second.endpoint, "get", "", "--prefix")).toBe("key\n3\nlast\none\n");
-    expect(await etcdctl(third.endpoint, "get", "", "--prefix")).toBe("key\n2\n");
-    expect(await etcdctl(third.endpoint, "get", "key", "--rev=2")).toBe("key\n1\n");
-    // The second one has the same ids as the first, and goes on in a timeline of its own.
-    while (readdirSync(join(place, "archive", "timelines")).length < 2) await Bun.sleep(50);
-    for (const each of [second, third]) {
-      each.member.signal("SIGTERM");
-      await each.member.ended;
-    }
+  const restore = async (...args: string[]) => {
+    const cmd = [...cairnCommand("util"), "restore", `--from=${archive}`, ...args];
+    const { code, stderr } = await run(...cmd);
+    expect([code, stderr]).toEqual([0, expect.stringContaining("restored the database")]);
+  };
+  await restore(`--data-dir=${join(place, "second")}`, ...CLUSTER);
+  await restore(
+    `--data-dir=${join(place, "third")}`,
+    "--revision=3",
+    "--keep-revision",
+    ...CLUSTER,
+  );
+  const second = await startMember(join(place, "second"), ...archiveFlags);
+  const third = await startMember(join(place, "third"));
+  expect(await etcdctl(second.endpoint, "get", "", "--prefix")).toBe("key\n3\nlast\none\n");
+  expect(await etcdctl(third.endpoint, "get", "", "--prefix")).toBe("key\n2\n");
+  expect(await etcdctl(third.endpoint, "get", "key", "--rev=2")).toBe("key\n1\n");
+  // The second one has the same ids as the first, and goes on in a timeline of its own.
+  while (readdirSync(join(place, "archive", "timelines")).length < 2) await Bun.sleep(50);
+  for (const each of [second, third]) {
+    each.member.signal("SIGTERM");
+    await each.member.ended;
+  }
 
-    // Clients of the second one have seen its revisions, and those of the fourth must be above them.
-    await restore(`--data-dir=${join(place, "fourth")}`, "--revision=3", ...CLUSTER);
-    const [seen, next] = await Promise.all(
-      ["second", "fourth"].map(async (name) => {
-        const path = join(place, name, "member", "snap", "db");
-        const { stdout } = await run(...cairnCommand("util"), "hashkv", path);
-        return Number(stdout.split(", ")[1]);
-      }),
-    );
-    expect(next!).toBeGreaterThan(seen!);
-    const [timeline] = readdirSync(join(place, "archive", "timelines")).sort();
-    // Another member of the second one's cluster needs the same revisions, which nobody can guess now.
-    const late = [`--data-dir=${join(place, "late")}`, `--timeline=${timeline}`, "--entry=5"];
-    const restoring = [...cairnCommand("util"), "restore", `--from=${archive}`];
-    const refused = await run(...restoring, ...late, ...CLUSTER);
-    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining("--bump-revision")]);
+  // Clients of the second one have seen its revisions, and those of the fourth must be above them.
+  await restore(`--data-dir=${join(place, "fourth")}`, "--revision=3", ...CLUSTER);
+  const [seen, next] = await Promise.all(
+    ["second", "fourth"].map(async (name) => {
+      const path = join(place, name, "member", "snap", "db");
+      const { stdout } = await run(...cairnCommand("util"), "hashkv", path);
+      return Number(stdout.split(", ")[1]);
+    }),
+  );
+  expect(next!).toBeGreaterThan(seen!);
+  const [timeline] = readdirSync(join(place, "archive", "timelines")).sort();
+  // Another member of the second one's cluster needs the same revisions, which nobody can guess now.
+  const late = [`--data-dir=${join(place, "late")}`, `--timeline=${timeline}`, "--entry=5"];
+  const restoring = [...cairnCommand("util"), "restore", `--from=${archive}`];
+  const refused = await run(...restoring, ...late, ...CLUSTER);
+  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining("--bump-revision")]);
 
-    const verify = () => run(...cairnCommand("archive"), "verify", archive);
-    expect((await verify()).code).toBe(0);
-    // Which log objects are needed depends on when the copy of the database was made. The copy is always needed.
-    const bases = join(place, "archive", timeline!, "base");
-    const [base] = readdirSync(bases);
-    truncateSync(join(bases, base!), 60);
-    const damaged = await verify();
-    expect(damaged.code).toBe(1);
-    expect(damaged.stdout).toContain(`${timeline}/base/${base} is truncated`);
-  },
-);
+  const verify = () => run(...cairnCommand("archive"), "verify", archive);
+  expect((await verify()).code).toBe(0);
+  // Which log objects are needed depends on when the copy of the database was made. The copy is always needed.
+  const bases = join(place, "archive", timeline!, "base");
+  const [base] = readdirSync(bases);
+  truncateSync(join(bases, base!), 60);
+  const damaged = await verify();
+  expect(damaged.code).toBe(1);
+  expect(damaged.stdout).toContain(`${timeline}/base/${base} is truncated`);
+});
 
 test("a member with an empty disk goes on from the archive, and the one before ends", async () => {
   const place = newDirectory();

@@ -1,12 +1,12 @@
 // Self-managed clusters of real processes. test/soak/managed-faults.ts runs many more faults.
 
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { hasLongTests, longTest } from "../../support/long-test.ts";
 import { hasRelease, releasedProgram } from "../../support/released-program.ts";
 
 const RELEASE_0_2_0 = "3a1f89b";
@@ -38,10 +38,23 @@ function waitForDoctor(...texts: string[]): Promise<void> {
   });
 }
 
-describeLong("a self-managed cluster", () => {
+describe("a self-managed cluster", () => {
   afterEach(() => cluster.remove());
 
-  test(
+  test("is founded, and replaces a member that has lost its disk", async () => {
+    await found();
+    const member = cluster.founders[2];
+    const before = await member.status();
+    await member.kill();
+    member.wipe();
+    await write();
+    cluster.start(member);
+    await cluster.waitUntilReady(member);
+    expect((await member.status()).memberId).not.toBe(before.memberId);
+    await expectAllWrites(member);
+  });
+
+  longTest(
     "waits for all founders, and rejects a member with another token",
     async () => {
       cluster = await ManagedCluster.create();
@@ -61,7 +74,7 @@ describeLong("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test(
+  longTest(
     "replaces every disk in turn, grows and shrinks",
     async () => {
       await found();
@@ -90,7 +103,7 @@ describeLong("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test(
+  longTest(
     "recovers from a lost quorum only with the command that the doctor names",
     async () => {
       await found();
@@ -134,7 +147,7 @@ describeLong("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test(
+  longTest(
     "reports a restarted sole voter as ready only once its client port is open",
     async () => {
       await found();
@@ -150,7 +163,7 @@ describeLong("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test(
+  longTest(
     "lets a member that has started without a quorum serve once the others return",
     async () => {
       await found();
@@ -171,7 +184,7 @@ describeLong("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test(
+  longTest(
     "wakes on empty disks after a clean stop, and after a crash only with a flag",
     async () => {
       await found({ hasArchive: true });
@@ -199,7 +212,7 @@ describeLong("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test.skipIf(!hasRelease(RELEASE_0_2_0))(
+  test.skipIf(!hasLongTests || !hasRelease(RELEASE_0_2_0))(
     "takes over from release 0.2.0 one member at a time",
     async () => {
       cluster = await ManagedCluster.create();

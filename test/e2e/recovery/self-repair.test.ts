@@ -84,25 +84,24 @@ async function follower(): Promise<ClusterMember> {
   return cluster.othersOf(await cluster.waitForLeader())[0]!;
 }
 
-describeLong("a member with a flipped bit", () => {
-  test(
-    "is repaired after the scrub has found it, while writes continue",
-    async () => {
-      await start(3, [FAST_SCRUB]);
-      const member = await follower();
-      const { client } = await cluster.waitForLeader();
-      await expectRepair(member, async () => {
-        flipBalance(member);
-        await cluster.wait("the restart", async () => {
-          expect(await client.unary(PUT, { key: "during", value: "v" })).toHaveProperty("ok");
-          return member.log().includes("replaced the corrupt database");
-        });
+test(
+  "a member with a flipped bit is repaired after the scrub has found it, while writes continue",
+  async () => {
+    await start(3, [FAST_SCRUB]);
+    const member = await follower();
+    await expectRepair(member, async () => {
+      flipBalance(member);
+      await cluster.wait("the restart", async () => {
+        await cluster.ask(PUT, { key: "during", value: "v" });
+        return member.log().includes("replaced the corrupt database");
       });
-      expect(member.log()).toMatch(/"keys":\[[^\]]*"account"/);
-    },
-    TEST_MS,
-  );
+    });
+    expect(member.log()).toMatch(/"keys":\[[^\]]*"account"/);
+  },
+  TEST_MS,
+);
 
+describeLong("a member with a flipped bit", () => {
   // Windows cannot replace a file that another process has open.
   test.skipIf(process.platform === "win32")(
     "keeps the data directory and the log locked during the repair",
