@@ -5,6 +5,7 @@ import { expect, test } from "bun:test";
 import { runs, testSeed, testShare } from "../../src/io/testing/test-seed.ts";
 import { faultRound, snapshotFlags } from "../support/cluster/fault-round.ts";
 import type { FaultName } from "../support/cluster/faults.ts";
+import { TEST_MS } from "../support/limits.ts";
 import { serverCommand } from "../support/reference-etcd.ts";
 
 const seconds = Number(process.env.CAIRN_CLUSTER_FAULT_SECONDS ?? 0);
@@ -25,10 +26,11 @@ test(
       seed: testSeed,
       faults: seconds > 0 ? { seconds } : fixed,
       flags: snapshotFlags("cairn"),
+      writesMin: runs(100),
     });
     if (result.kept !== null) console.log(`the members' files are kept: ${result.kept}`);
     expect(result.violations).toEqual([]);
-    expect(result.acknowledgedWrites).toBeGreaterThan(runs(100));
+    expect(result.acknowledgedWrites).toBeGreaterThanOrEqual(runs(100));
   },
-  60_000 + seconds * 2000,
+  TEST_MS + seconds * 2000,
 );

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { runs, testSeed } from "../../src/io/testing/test-seed.ts";
 import { cairnExists } from "../support/cairn-command.ts";
+import { TEST_MS } from "../support/limits.ts";
 import { killLoop } from "./kill-loop.ts";
 
 const rounds = Number(process.env.CAIRN_KILL_ROUNDS ?? runs(8));
@@ -11,5 +12,5 @@ test.skipIf(!cairnExists())(
     const result = await killLoop({ rounds, seed: testSeed, kind: "cairn", writers: 8 });
     expect(result.acknowledged).toBeGreaterThan(rounds);
   },
-  60_000 + rounds * 5000,
+  TEST_MS + rounds * 5000,
 );

@@ -22,6 +22,7 @@ import {
   spawnMember,
   startMember,
 } from "../support/reference-etcd.ts";
+import { until } from "../support/until.ts";
 import { KillHistory, type Revision } from "./kill-history.ts";
 import { KillLoad, revisionsOf } from "./kill-load.ts";
 
@@ -113,10 +114,12 @@ class KillLoop {
 
   /** Load for a random time, sometimes with a compaction under way, then kill -9. */
   async #loadAndKill(member: Member): Promise<void> {
+    const acknowledged = this.#history.acknowledgedCount;
     const load = new KillLoad(member.endpoint, this.#history, `r${this.#round}`);
     const running = load.run(this.#options.writers);
     const milliseconds = this.#below(loadMillisecondsMax);
     if (this.#below(4) === 0) await this.#compact(member);
+    await until(() => this.#history.acknowledgedCount > acknowledged + 1);
     await Bun.sleep(milliseconds);
     await member.kill();
     load.stop();

@@ -39,11 +39,14 @@ export function cairnExists(): boolean {
   return cairnBinary() !== null || existsSync(join(repositoryDirectory, "src", "cli", "main.ts"));
 }
 
+let isCompiledFresh: boolean | undefined;
+
 /** The compiled program that tests use, or null when they run the sources. */
 export function cairnBinary(): string | null {
   if (process.env.CAIRN_BINARY) return resolve(process.env.CAIRN_BINARY);
   const compiled = join(repositoryDirectory, "dist", "cairn");
-  return existsSync(compiled) && isFresh(compiled) ? compiled : null;
+  isCompiledFresh ??= existsSync(compiled) && isFresh(compiled);
+  return isCompiledFresh ? compiled : null;
 }
 
 function isFresh(program: string): boolean {

@@ -1,6 +1,7 @@
 // Tests that ask a program of others about our files. Where it is not installed they are skipped, and say how to get it.
 
 import { describe, test } from "bun:test";
+import { WAIT_MS } from "./limits.ts";
 
 /** `from` is the package of Debian that has the program. */
 export function testWithProgram(program: string, from: string, name: string, body: () => void) {
@@ -16,7 +17,7 @@ export function describeWithProgram(program: string, from: string, name: string,
 
 /** What the program says against a file; "" when it accepts it. */
 export function complaints(cmd: readonly string[], cwd: string): string {
-  const run = Bun.spawnSync({ cmd: [...cmd], cwd, timeout: 60_000 });
+  const run = Bun.spawnSync({ cmd: [...cmd], cwd, timeout: WAIT_MS });
   const said = `${run.stdout}${run.stderr}`;
   return run.exitCode === 0 ? run.stderr.toString() : `${said}exit status ${run.exitCode}`;
 }

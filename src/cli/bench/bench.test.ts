@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { cairnCommand } from "../../../test/support/cairn-command.ts";
 import { CertificateDirectory, makeAuthority } from "../../../test/support/certificates.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
+import { until } from "../../../test/support/until.ts";
 
 let member: Member | undefined;
 let directory = "";
@@ -119,12 +120,11 @@ test("disk: a small run leaves nothing behind", async () => {
 });
 
 test("disk: an interrupted run removes its file and says so", async () => {
-  const child = Bun.spawn([...cairnCommand("bench"), "disk", directory, "--seconds", "60"], {
+  const child = Bun.spawn([...cairnCommand("bench"), "disk", directory, "--seconds", "600"], {
     stdout: "ignore",
     stderr: "pipe",
   });
-  const deadline = performance.now() + 10_000;
-  while (readdirSync(directory).length === 0 && performance.now() < deadline) await Bun.sleep(5);
+  await until(() => readdirSync(directory).length > 0);
   expect(readdirSync(directory)).toHaveLength(1);
   child.kill("SIGINT");
   expect(await child.exited).toBe(130);

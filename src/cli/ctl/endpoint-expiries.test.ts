@@ -1,12 +1,13 @@
 // Tests `endpoint status` for a member whose certificate expires soon. This etcdctl reports it; the
 // output of the real one does not change.
+
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { CertificateDirectory, makeAuthority } from "../../../test/support/certificates.ts";
+import { TEST_MS } from "../../../test/support/limits.ts";
 import { describeWithReference } from "../../../test/support/reference.ts";
 import { type Member, startMember } from "../../../test/support/reference-etcd.ts";
 import { runOurs, runReference } from "./testing/reference-program.ts";
 
-const STARTUP_MS = 60_000;
 const DAY_MS = 24 * 3600 * 1000;
 
 describeWithReference("certificates in endpoint status", () => {
@@ -26,7 +27,7 @@ describeWithReference("certificates in endpoint status", () => {
       tls: { ca: authority.cert, cert, key },
       flags: ["--cert-file", pair[0]!, "--key-file", pair[1]!],
     });
-  }, STARTUP_MS);
+  }, TEST_MS);
 
   afterAll(async () => {
     await member?.remove();

@@ -106,6 +106,7 @@ describe("calls under control", () => {
       "grpcgateway-accept": "x",
       "grpc-timeout": "10S",
     };
+    const beforeMs = performance.now();
     const context = await ask(full);
     expect(context).toMatchObject({
       token: "a",
@@ -114,7 +115,7 @@ describe("calls under control", () => {
       viaGateway: true,
     });
     expect(context.deadlineMs).toBeLessThan(performance.now() + 10_000);
-    expect(context.deadlineMs).toBeGreaterThan(performance.now() + 5000);
+    expect(context.deadlineMs).toBeGreaterThanOrEqual(beforeMs + 10_000);
   });
 
   test("an observer learns of the answer once, whatever it is", async () => {

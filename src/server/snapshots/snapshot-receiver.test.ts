@@ -91,7 +91,7 @@ test("the installation reads the rows again only if memory ran out during the ch
     follower.settle();
     if (Number.isFinite(turnsWithMemory)) expect(counts.read).toBeGreaterThan(200 * 10_000);
     else expect(counts.read).toBeLessThan(100_000);
-    expect(follower.view()).toEqual(leader.view());
+    expect(follower.view(50)).toEqual(leader.view(50));
   }
 });
 

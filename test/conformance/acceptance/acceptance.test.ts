@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { normalOutput } from "../../../src/cli/ctl/testing/normal-output.ts";
 import { cairnCommand, OUTPUT_OF_REFERENCE } from "../../support/cairn-command.ts";
 import { CertificateDirectory, makeAuthority } from "../../support/certificates.ts";
+import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { describeWithReference, referenceProgram } from "../../support/reference.ts";
 import {
   freePort,
@@ -19,8 +20,6 @@ import { expectRows, heldBy, type Row } from "./rows.ts";
 import * as flags from "./server-flags.ts";
 
 const KINDS: readonly MemberKind[] = ["etcd", "cairn"];
-const STARTUP_MS = 60_000;
-const LIMIT_MS = 30_000;
 type Tool = Invocation["tool"];
 
 function words(kind: MemberKind, tool: Tool): string[] {
@@ -56,7 +55,7 @@ describeWithReference("acceptance", () => {
     members.set(kind, member);
   }
 
-  beforeAll(() => Promise.all(KINDS.map(startAll)), STARTUP_MS);
+  beforeAll(() => Promise.all(KINDS.map(startAll)), TEST_MS);
   afterAll(async () => {
     await Promise.all(all.map((member) => member.remove()));
     files.remove();
@@ -68,7 +67,7 @@ describeWithReference("acceptance", () => {
     const { directory } = members.get(tool === "etcdutl" ? "etcd" : kind)!;
     const cmd = [...words(kind, tool), ...args];
     const environment = { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_API: "3" };
-    const ended = await runProgram({ cmd, cwd: directory, environment, limitMs: LIMIT_MS });
+    const ended = await runProgram({ cmd, cwd: directory, environment, limitMs: WAIT_MS });
     const [stdout, stderr] = [ended.stdout, ended.stderr].map(withoutDetails);
     return { code: ended.code, stdout, stderr };
   }
@@ -85,7 +84,7 @@ describeWithReference("acceptance", () => {
       }
       expectRows(rows);
     },
-    STARTUP_MS,
+    TEST_MS,
   );
 
   test("commands that the real programs have since 3.6, or do not have", async () => {
@@ -161,7 +160,7 @@ describeWithReference("acceptance", () => {
       };
       expectRows(await Promise.all(KINDS.map(startSecured)));
     },
-    STARTUP_MS,
+    TEST_MS,
   );
 
   for (const [tool, ...roots] of [
@@ -183,7 +182,7 @@ describeWithReference("acceptance", () => {
         });
         expectRows(rows);
       },
-      STARTUP_MS,
+      TEST_MS,
     );
   }
 

@@ -6,6 +6,7 @@
 import { afterAll, beforeAll, test } from "bun:test";
 import { runs, testSeed } from "../../../src/io/testing/test-seed.ts";
 import { cairnExists } from "../../support/cairn-command.ts";
+import { TEST_MS } from "../../support/limits.ts";
 import { describeWithReference } from "../../support/reference.ts";
 import type { Member } from "../../support/reference-etcd.ts";
 import { compareSteps, openPair, type Pair, subjectIsReference } from "./harness.ts";
@@ -14,7 +15,7 @@ import { RandomSequence } from "./random-sequence.ts";
 import type { Side } from "./side.ts";
 
 const stepCount = Number(process.env.CAIRN_DIFFERENTIAL_STEPS ?? runs(800));
-const runMilliseconds = 60_000 + stepCount * 20;
+const runMilliseconds = TEST_MS + stepCount * 20;
 const unavailable = 14;
 const everything = { key: "\0", range_end: "\0" };
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
+import { TEST_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { referenceDirectory } from "../../support/reference.ts";
 import {
@@ -19,7 +20,6 @@ import {
 import { until } from "../../support/until.ts";
 
 const clock = new BunClock();
-const TEST_MS = 60_000;
 const members: Member[] = [];
 
 afterAll(() => Promise.all(members.map((member) => member.remove())));

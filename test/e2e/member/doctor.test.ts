@@ -1,17 +1,18 @@
 // Troubles planted into a running cluster and into the files of a member of it: `cairn ctl doctor` finds each, and every
 // command that it names is one.
+
 import { afterAll, expect } from "bun:test";
 import { chmodSync, mkdirSync, openSync, truncateSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 
-const TEST_MS = 90_000;
 const NOSPACE = 1;
 
 let cluster: ClusterProcesses | null = null;
@@ -31,7 +32,7 @@ interface Overview {
 
 function cairn(role: "ctl" | "util", ...args: string[]): Promise<Ended> {
   const cmd = [...cairnCommand(role), ...args];
-  return runProgram({ cmd, cwd: cluster!.directory, environment: {}, limitMs: 30_000 });
+  return runProgram({ cmd, cwd: cluster!.directory, environment: {}, limitMs: WAIT_MS });
 }
 
 async function doctor(...args: string[]): Promise<{ code: number | null; findings: Found[] }> {

@@ -1,4 +1,5 @@
 // Answers of many megabytes through our own client: a list, a watch and a snapshot, more than any window.
+
 import { expect } from "bun:test";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,6 +8,7 @@ import { utf8 } from "../../../src/base/bytes.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { startMember } from "../../support/reference-etcd.ts";
 
@@ -26,7 +28,7 @@ longTest("our etcdctl takes lists, watches and snapshots of more than ten megaby
     const run = (...args: string[]) => {
       const [program = "", ...first] = cairnCommand("ctl");
       const endpoints = `--endpoints=${member.endpoint}`;
-      return Bun.spawnSync([program, ...first, endpoints, ...args], { timeout: 20_000 });
+      return Bun.spawnSync([program, ...first, endpoints, ...args], { timeout: WAIT_MS });
     };
     const list = run("get", "k", "--prefix", "--print-value-only");
     expect(list.exitCode).toBe(0);

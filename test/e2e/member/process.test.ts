@@ -333,7 +333,7 @@ describe.skipIf(!cairnExists())("the server process", () => {
 async function isServing(port: number): Promise<boolean> {
   try {
     const answer = await fetch(`http://127.0.0.1:${port}/health`, {
-      signal: AbortSignal.timeout(1000),
+      signal: AbortSignal.timeout(WAIT_MS),
     });
     return answer.status === 200;
   } catch {

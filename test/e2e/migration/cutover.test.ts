@@ -19,14 +19,14 @@ import {
   startEtcd,
   stateOf,
 } from "../../support/follow-process.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { describeLongWithReference } from "../../support/long-test.ts";
 import { referenceProgram } from "../../support/reference.ts";
 import { runProgram } from "../../support/run-program.ts";
 
 const writersCount = 8;
 
-function run(command: readonly string[], limitMs = 60_000) {
+function run(command: readonly string[], limitMs = WAIT_MS) {
   return runProgram({ cmd: [...command], cwd: "/", environment: {}, limitMs });
 }
 

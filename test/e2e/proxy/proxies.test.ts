@@ -9,6 +9,7 @@ import { TcpProxy } from "../../../src/cli/proxy/tcp-proxy.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { silentLogger } from "../../../src/io/index.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { describeWithReference, referenceProgram } from "../../support/reference.ts";
 import {
@@ -21,8 +22,6 @@ import {
 import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 
-const STARTUP_MS = 30_000;
-const LIMIT_MS = 15_000;
 const EVENTS = 200;
 const clock = new BunClock();
 
@@ -53,7 +52,7 @@ async function startProxy(kind: MemberKind, ...words: readonly string[]): Promis
   };
   running.push(proxy);
   const client = new Client({ clock, endpoints: [address] });
-  await client.kv.range({ key: utf8("x") }, { timeoutMs: LIMIT_MS });
+  await client.kv.range({ key: utf8("x") }, { timeoutMs: WAIT_MS });
   client.close();
   return proxy;
 }
@@ -62,7 +61,7 @@ let member: Member;
 
 beforeAll(async () => {
   member = await startMember({ kind: "cairn" });
-}, STARTUP_MS);
+});
 
 afterAll(async () => {
   await Promise.all(running.map((proxy) => proxy.stop()));
@@ -95,28 +94,24 @@ auth status
 user get nobody`.split("\n");
 
 describeWithReference("grpc-proxy", () => {
-  longTest(
-    "etcdctl says the same through ours as through etcd's",
-    async () => {
-      const said: unknown[][] = [];
-      for (const kind of ["etcd", "cairn"] as const) {
-        const namespace = `--namespace=/${kind}/`;
-        const start = ["grpc-proxy", "start", `--endpoints=${member.endpoint}`, namespace];
-        const { address } = await startProxy(kind, ...start);
-        const outputs: unknown[] = [];
-        for (const line of COMMANDS) {
-          const cmd = [referenceProgram("etcdctl"), `--endpoints=${address}`, ...line.split(" ")];
-          const { code, stdout, stderr } = await runProgram({ cmd, limitMs: LIMIT_MS });
-          const plain = stdout.replaceAll(/"(?:Revision|\w+Revision|RaftTerm)" : \d+/g, "N");
-          const error = stderr.replace(/^\{.*\n/gm, "").replaceAll(/revision \d+/g, "revision N");
-          outputs.push([line, code, normalOutput(plain), normalOutput(error)]);
-        }
-        said.push(outputs);
+  longTest("etcdctl says the same through ours as through etcd's", async () => {
+    const said: unknown[][] = [];
+    for (const kind of ["etcd", "cairn"] as const) {
+      const namespace = `--namespace=/${kind}/`;
+      const start = ["grpc-proxy", "start", `--endpoints=${member.endpoint}`, namespace];
+      const { address } = await startProxy(kind, ...start);
+      const outputs: unknown[] = [];
+      for (const line of COMMANDS) {
+        const cmd = [referenceProgram("etcdctl"), `--endpoints=${address}`, ...line.split(" ")];
+        const { code, stdout, stderr } = await runProgram({ cmd, limitMs: WAIT_MS });
+        const plain = stdout.replaceAll(/"(?:Revision|\w+Revision|RaftTerm)" : \d+/g, "N");
+        const error = stderr.replace(/^\{.*\n/gm, "").replaceAll(/revision \d+/g, "revision N");
+        outputs.push([line, code, normalOutput(plain), normalOutput(error)]);
       }
-      expect(said[1]!).toEqual(said[0]!);
-    },
-    60_000,
-  );
+      said.push(outputs);
+    }
+    expect(said[1]!).toEqual(said[0]!);
+  });
 });
 
 describe("no event is lost", () => {
@@ -165,7 +160,7 @@ describe("no event is lost", () => {
     through.close();
     direct.close();
     link.close();
-  }, 60_000);
+  });
 });
 
 test("a gateway passes over an endpoint that does not answer, and ends in good order", async () => {
@@ -175,4 +170,4 @@ test("a gateway passes over an endpoint that does not answer, and ends in good o
   const health = await fetch(`http://${gateway.address}/health`);
   expect(await health.text()).toContain('"health":"true"');
   expect(await gateway.stop()).toBe(0);
-}, 60_000);
+});

@@ -5,6 +5,7 @@ import { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import type { KvEntry } from "../../simulation/checkers/kv-model.ts";
 import type { Violation } from "../../simulation/checkers/violations.ts";
+import { WAIT_MS } from "../limits.ts";
 import type { MemberKind } from "../reference-etcd.ts";
 import { checkFiles, checkHistory, checkSameState } from "./cluster-checks.ts";
 import { ClusterProcesses } from "./cluster-processes.ts";
@@ -33,6 +34,8 @@ export interface RoundOptions {
   readonly pauseMs?: number;
   /** Written before the faults, so that snapshots take a while. */
   readonly preloadMegabytes?: number;
+  /** The load continues after the faults until this many writes have been acknowledged. */
+  readonly writesMin?: number;
   readonly log?: (line: string) => void;
 }
 
@@ -118,6 +121,8 @@ class FaultRound {
     try {
       await this.#inject();
       await recover(cluster);
+      const { writesMin = 0 } = this.#options;
+      await cluster.wait(`${writesMin} writes`, async () => load.acknowledgedWrites >= writesMin);
     } catch (failure) {
       const message = failure instanceof Error ? failure.message : String(failure);
       this.#violations.push({ rule: "recovery", message });
@@ -129,7 +134,7 @@ class FaultRound {
     }
     const last = await currentRevision(cluster.members[0]!.client);
     for (const watcher of seenBy) {
-      if (await watcher.stop(last, 15_000)) continue;
+      if (await watcher.stop(last, WAIT_MS)) continue;
       this.#violations.push({ rule: "watch", message: `a watcher did not reach ${last}` });
     }
 

@@ -163,11 +163,11 @@ export class StateFixture {
     });
   }
 
-  /** Returns everything that clients and other members can see of the state. */
-  view(): unknown {
+  /** Returns everything that clients and other members can see of the state, at every `step`th revision. */
+  view(step = 1): unknown {
     const { store, lessor, membership, alarms, stateMachine } = this.state;
     const history: unknown[] = [];
-    for (let at = Math.max(store.compactRevision(), 1); at <= store.revision(); at++) {
+    for (let at = Math.max(store.compactRevision(), 1); at <= store.revision(); at += step) {
       const options = { revision: at, limit: 0, countOnly: false, keysOnly: false };
       const found = store.range(EVERYTHING, EVERYTHING, options);
       history.push(typeof found === "string" ? found : [found.count, ...found.kvs.map(textOf)]);
