@@ -397,17 +397,25 @@ test("replaceMember finds the member in a snapshot file where the log is gone", 
   expect(fixture.peers.calls[0]).toBe("remove a1");
 });
 
-test("replaceMember goes on where it stood, and adds one member only, wherever the power went", async () => {
-  const run = async (fixture: RepairFixture) => {
-    if (await resumeReplacement(fixture.parts)) return;
-    const found = look(fixture);
-    if (found.damaged !== "nothing") await replaceMember(fixture.parts, found, "");
-  };
-  const steps = await cutEverywhere(damagedLog, run, (fixture) => {
-    const { log } = look(fixture);
-    expect(log).toMatchObject({ kind: "whole", report: { metadata: { memberId: 0xb1n } } });
-    expect(fixture.peers.memberList.map(({ id }) => id)).toEqual([0xa2n, 0xa3n, 0xb1n]);
-    expect(fixture.disk.exists(`${PATHS.dataDirectory}/repair-under-way.json`)).toBe(false);
-  });
-  expect(steps).toBeGreaterThan(30);
-});
+test.each([[[]], [[PATHS.walDirectory]]])(
+  "replaceMember adds one member only after a power cut anywhere; mount points: %j",
+  async (mountPoints) => {
+    const newFixture = () => {
+      const fixture = damagedLog();
+      fixture.disk.mountPoints.push(...mountPoints);
+      return fixture;
+    };
+    const run = async (fixture: RepairFixture) => {
+      if (await resumeReplacement(fixture.parts)) return;
+      const found = look(fixture);
+      if (found.damaged !== "nothing") await replaceMember(fixture.parts, found, "");
+    };
+    const steps = await cutEverywhere(newFixture, run, (fixture) => {
+      const { log } = look(fixture);
+      expect(log).toMatchObject({ kind: "whole", report: { metadata: { memberId: 0xb1n } } });
+      expect(fixture.peers.memberList.map(({ id }) => id)).toEqual([0xa2n, 0xa3n, 0xb1n]);
+      expect(fixture.disk.exists(`${PATHS.dataDirectory}/repair-under-way.json`)).toBe(false);
+    });
+    expect(steps).toBeGreaterThan(30);
+  },
+);
