@@ -159,7 +159,10 @@ class World {
       (name) => this.#former.has(name) && name !== this.production.timeline,
     );
     if (names.length === 0) return;
-    const timeline = this.pick(names);
+    await this.promote(this.pick(names));
+  }
+
+  async promote(timeline: string) {
     await promoteTimeline(this.files, OPERATOR, timeline);
     this.#switchTo(await ScriptedCluster.restore(this.files, timeline));
   }
@@ -247,6 +250,10 @@ async function checkHistory(seed: number, actions: readonly (typeof ALL)[number]
     await world[step]();
     if (world.pick([true, true, false])) await world.write();
   }
+  await checkRestores(world, steps, seed);
+}
+
+async function checkRestores(world: World, steps: readonly (typeof ALL)[number][], seed?: number) {
   const { served, production } = world;
   const lineage = [production.timeline, ...(world.ancestors.get(production.timeline) ?? [])];
   const wrong: string[] = [];
@@ -295,10 +302,17 @@ test("a restore returns what served at a time or a revision, or refuses", async 
   for (let seed = testSeed; seed < testSeed + SEEDS; seed++) await checkHistory(seed, ALL);
 });
 
-test.each([5, 13, 104, 144])(
-  "a rare order of gaps, removals and repeated promotions (seed %d)",
-  (seed) => checkHistory(seed, ALL),
-);
+test("the timelines before and after a gap stay apart when they are promoted in turn", async () => {
+  const world = await World.start();
+  await world.gap();
+  await world.write();
+  const [before, after] = await world.files.timelines();
+  for (const timeline of [before!, after!]) {
+    await world.promote(timeline);
+    await world.write();
+  }
+  await checkRestores(world, ["gap", "repromote", "repromote"]);
+});
 
 test("a restore does not refuse after rollbacks and promotions of restored clusters", async () => {
   const actions = PLAIN.filter((action) => action !== "repromote");

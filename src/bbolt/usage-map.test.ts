@@ -91,7 +91,8 @@ test("a commit writes only the parts of the map that changed", () => {
   const buffers = change(tree, put).runs.flatMap((run) => run.buffers);
   // Tree pages start with their own ID, and the rest are one part and the directory.
   const treePages = buffers.filter((bytes) => bytes[8] === 1 || bytes[8] === 2).length;
-  expect(buffers.length - treePages).toBeLessThanOrEqual(2);
+  expect(usageMapOf(tree).partCount).toBeGreaterThan(3);
+  expect(buffers.length - treePages).toBe(2);
 });
 
 test("a corrupt map is replaced after a walk over the tree", () => {

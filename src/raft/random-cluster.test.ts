@@ -8,18 +8,24 @@ import { RandomCluster } from "./testing/random-cluster.ts";
 const setting = (name: string, otherwise: number) => Number(process.env[name] ?? otherwise);
 const seedCount = setting("RAFT_SEEDS", runs(30));
 const steps = setting("RAFT_STEPS", 20_000);
+/** A run bounds its own steps, and a long run takes more than the default timeout. */
+const NO_TIMEOUT = 0;
 
-test(`${seedCount} random clusters keep every promise, and agree once the faults end`, () => {
-  let [committed, reads, elections] = [0, 0, 0];
-  forEachSeed(seedCount, (seed) => {
-    const result = new RandomCluster(seed).run(steps);
-    committed += result.committed;
-    reads += result.reads;
-    elections += result.elections;
-  });
-  console.log(`${committed} entries, ${reads} reads, ${elections} elections`);
-  expect(committed).toBeGreaterThan(seedCount * 10);
-});
+test(
+  `${seedCount} random clusters keep every promise, and agree once the faults end`,
+  () => {
+    let [committed, reads, elections] = [0, 0, 0];
+    forEachSeed(seedCount, (seed) => {
+      const result = new RandomCluster(seed).run(steps);
+      committed += result.committed;
+      reads += result.reads;
+      elections += result.elections;
+    });
+    console.log(`${committed} entries, ${reads} reads, ${elections} elections`);
+    expect(committed).toBeGreaterThan(seedCount * 10);
+  },
+  NO_TIMEOUT,
+);
 
 test("equal seeds give equal runs", () => {
   const [first, second] = [1, 2].map(() => new RandomCluster(4711).run(3000));

@@ -110,6 +110,17 @@ export class AuthOracle {
     this.#recorder.report({ rule: "password", message });
   }
 
+  /** Returns whether the user may read and write every key of the clients at all of these indexes. */
+  hasFullAccess(user: string, fromIndex: number, toIndex: number): boolean {
+    const isFull = ({ permType, key, range_end }: Permission): boolean =>
+      permType === PermissionType.READWRITE &&
+      latin1Text(key) === "k" &&
+      latin1Text(range_end) === "l";
+    return [...this.#rulesOf(fromIndex, toIndex)].every(
+      ({ users }) => users === null || users.get(user)?.permissions.some(isFull) === true,
+    );
+  }
+
   #allows(user: string, access: Access, key: string, fromIndex: number, toIndex: number): boolean {
     for (const { users } of this.#rulesOf(fromIndex, toIndex)) {
       if (users === null) return true;

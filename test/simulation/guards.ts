@@ -3,6 +3,8 @@
  * simulator was or could be the only one to notice.
  */
 import type { Incident } from "./incidents.ts";
+import { regressions } from "./regressions.ts";
+import { REJECT_PUTS, rejections } from "./rejections.ts";
 
 const RAFT_SIMULATOR = {
   file: "src/raft/random-cluster.test.ts",
@@ -13,6 +15,7 @@ export const guards: readonly Incident[] = [
   {
     number: 101,
     name: "a log that a killed process left in memory counts as durable",
+    focus: "restarts",
     edits: [
       {
         file: "wal/recovery.ts",
@@ -24,6 +27,7 @@ export const guards: readonly Incident[] = [
   {
     number: 102,
     name: "a leader that was stopped reads by its lease before its ticks are delivered",
+    focus: "leaseReads",
     edits: [
       {
         file: "server/replication/reads.ts",
@@ -35,6 +39,10 @@ export const guards: readonly Incident[] = [
   {
     number: 103,
     name: "a leader renews leases without knowing that it still leads",
+    test: {
+      file: "src/server/lease/member-leases.test.ts",
+      name: "a leader that a majority has not confirmed lately asks",
+    },
     edits: [
       {
         file: "server/lease/leadership-check.ts",
@@ -46,6 +54,7 @@ export const guards: readonly Incident[] = [
   {
     number: 105,
     name: "keys are not bound to their leases again after a received snapshot",
+    focus: "lagging",
     edits: [
       {
         file: "server/snapshots/state-replacement.ts",
@@ -57,6 +66,7 @@ export const guards: readonly Incident[] = [
   {
     number: 106,
     name: "members are not read again after a received snapshot",
+    focus: "lagging",
     edits: [
       { file: "server/snapshots/state-replacement.ts", from: "membership.reload();", to: "" },
     ],
@@ -64,6 +74,7 @@ export const guards: readonly Incident[] = [
   {
     number: 107,
     name: "an append is answered before it is durable",
+    focus: "restarts",
     edits: [
       {
         file: "raft/follower.ts",
@@ -75,6 +86,7 @@ export const guards: readonly Incident[] = [
   {
     number: 108,
     name: "a lease for reads lasts three ticks too long",
+    focus: "leaseReads",
     edits: [
       {
         file: "raft/leader.ts",
@@ -86,6 +98,7 @@ export const guards: readonly Incident[] = [
   {
     number: 109,
     name: "a new leader reads before it committed in its term",
+    focus: "leaseReads",
     edits: [
       {
         file: "raft/leader.ts",
@@ -97,6 +110,7 @@ export const guards: readonly Incident[] = [
   {
     number: 110,
     name: "whether a compaction lies in the future is decided by a member that lags",
+    focus: "lagging",
     edits: [
       {
         file: "server/kv/member-kv.ts",
@@ -117,6 +131,7 @@ export const guards: readonly Incident[] = [
   {
     number: 111,
     name: "a hash that is wanted while another one is told begins twice",
+    focus: "single",
     edits: [
       {
         file: "server/corruption/member-hashes.ts",
@@ -130,6 +145,7 @@ export const guards: readonly Incident[] = [
   {
     number: 112,
     name: "a watch goes on after its user lost the permission",
+    focus: "users",
     edits: [
       {
         file: "server/watch/watch-session.ts",
@@ -141,6 +157,7 @@ export const guards: readonly Incident[] = [
   {
     number: 113,
     name: "a put is applied whoever proposed it",
+    focus: "users",
     edits: [
       {
         file: "state/machine/state-machine.ts",
@@ -152,6 +169,7 @@ export const guards: readonly Incident[] = [
   {
     number: 114,
     name: "a read is decided by the permissions of before it waited",
+    focus: "users",
     edits: [
       {
         file: "server/kv/member-kv.ts",
@@ -174,6 +192,7 @@ export const guards: readonly Incident[] = [
   {
     number: 115,
     name: "a password that was right once counts after another one was set",
+    focus: "users",
     edits: [
       {
         file: "server/auth/passwords.ts",
@@ -271,4 +290,35 @@ export const guards: readonly Incident[] = [
       },
     ],
   },
+  {
+    number: 123,
+    name: "a leader rejects every proposal",
+    test: RAFT_SIMULATOR,
+    rule: "no agreement",
+    edits: [
+      {
+        file: "raft/leader.ts",
+        from: "if (core.isFull && kind !== ENTRY_MEMBERSHIP)",
+        to: "if (kind !== ENTRY_MEMBERSHIP)",
+      },
+    ],
+  },
+  {
+    number: 124,
+    name: "a leader confirms no read",
+    test: RAFT_SIMULATOR,
+    rule: "no agreement",
+    edits: [{ file: "raft/leader.ts", from: "  flushReads(core, leader);\n", to: "" }],
+  },
+  {
+    number: 125,
+    name: "a single member rejects every write",
+    test: {
+      file: "test/simulation/member-crash.test.ts",
+      name: "loses no acknowledged write when the power goes",
+    },
+    edits: [REJECT_PUTS],
+  },
+  ...rejections,
+  ...regressions,
 ];

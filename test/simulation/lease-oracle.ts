@@ -92,6 +92,7 @@ export class LeaseOracle {
         this.renewals++;
         this.#extend(lease, calledMs, ttlSeconds);
       } else if (ttlSeconds === 0) {
+        this.#checkExpired(`${member.name} reports the expiry of`, id, lease);
         this.onGone(id);
       }
       done();
@@ -120,10 +121,14 @@ export class LeaseOracle {
       if (!lease.isRevokeAsked) this.expiries++;
       this.onGone(id);
     }
+    this.#checkExpired(`${member} revokes`, id, lease);
+  }
+
+  #checkExpired(action: string, id: bigint, lease: KnownLease): void {
     if (lease.isRevokeAsked) return;
     const earlyMs = lease.aliveUntilMs - SLACK_MS - this.#world.nowMs;
     if (earlyMs <= 0) return;
-    const message = `${member} revokes lease ${id} ${earlyMs.toFixed(0)} ms before its time`;
+    const message = `${action} lease ${id} ${earlyMs.toFixed(0)} ms before its time`;
     this.#recorder.report({ rule: "lease-early", message });
   }
 

@@ -2,12 +2,7 @@
 // not asked for appears, the revision never goes back, and a second restart finds the same state as the first.
 
 import { expect, spyOn, test } from "bun:test";
-import {
-  decodeKeyValue,
-  type PutResponseInit,
-  type RangeResponseInit,
-  type TxnResponseInit,
-} from "../../src/api/index.ts";
+import { decodeKeyValue, type RangeResponseInit } from "../../src/api/index.ts";
 import { utf8, utf8Text } from "../../src/base/bytes.ts";
 import { newBunDigest } from "../../src/io/bun/index.ts";
 import { silentLogger } from "../../src/io/index.ts";
@@ -24,6 +19,8 @@ const KEYS = 12;
 const ROUNDS = 6;
 const STEPS_PER_ROUND = 60;
 const LARGE_VALUE_BYTES = 300_000;
+/** A run bounds its own turns, and many seeds take more than the default timeout. */
+const NO_TIMEOUT = 0;
 
 interface KeyState {
   /** Values the key may have now: what was acknowledged last, and every write without an answer since. */
@@ -104,27 +101,21 @@ class Simulation {
     const wanted = kind === 0 ? null : value;
     state.inFlight = true;
     state.possible.add(wanted);
-    const acknowledge = (revision: number) => {
+    const acknowledge = (response, error) => {
+      // A member either completes a write or loses its power before it responds.
+      expect(error).toBeNull();
+      const { revision } = response.header;
       state.inFlight = false;
       state.possible = new Set([wanted]);
       this.ackedRevision = Math.max(this.ackedRevision, revision);
     };
     if (kind === 0) {
-      kv.deleteRange(
-        { key, range_end: new Uint8Array(0), prev_kv: false },
-        simCall((r) => r !== null && acknowledge(r.header?.revision ?? 0)),
-      );
+      kv.deleteRange({ key, range_end: new Uint8Array(0), prev_kv: false }, simCall(acknowledge));
     } else if (kind <= 2) {
       const put = putRequest(key, utf8(value));
-      kv.txn(
-        { compare: [], success: [operation(put)], failure: [] },
-        simCall<TxnResponseInit>((r) => r !== null && acknowledge(r.header?.revision ?? 0)),
-      );
+      kv.txn({ compare: [], success: [operation(put)], failure: [] }, simCall(acknowledge));
     } else {
-      kv.put(
-        putRequest(key, utf8(value)),
-        simCall<PutResponseInit>((r) => r !== null && acknowledge(r.header?.revision ?? 0)),
-      );
+      kv.put(putRequest(key, utf8(value)), simCall(acknowledge));
     }
   }
 
@@ -242,6 +233,8 @@ function run(seed: number): void {
   }
   startAtLast(simulation, seed);
   simulation.check(seed);
+  simulation.write();
+  simulation.runUntil(() => simulation.keys.every(({ inFlight }) => !inFlight));
   const { store } = simulation.member!.state;
   const before = [store.revision(), store.compactRevision(), simulation.read()];
   simulation.crash();
@@ -250,9 +243,13 @@ function run(seed: number): void {
   expect([again.revision(), again.compactRevision(), simulation.read()]).toEqual(before);
 }
 
-test("a member loses no acknowledged write when the power goes", () => {
-  forEachSeed(Number(process.env.CAIRN_SEEDS ?? 20), run);
-});
+test(
+  "a member loses no acknowledged write when the power goes",
+  () => {
+    forEachSeed(Number(process.env.CAIRN_SEEDS ?? 20), run);
+  },
+  NO_TIMEOUT,
+);
 
 test("a member loses no acknowledged write when the power fails during a defragmentation", () => {
   forEachSeed(8, (seed) => {

@@ -51,7 +51,7 @@ export class MemberOracles {
   }
 
   watch(name: string, member: Member): void {
-    const { hub, stateMachine, lessor } = member.state;
+    const { hub, stateMachine, lessor, store } = member.state;
     const auth = this.#auth;
     let changed: Uint8Array[] = [];
     // The recorder needs the events of every revision, even if nobody watches.
@@ -66,7 +66,10 @@ export class MemberOracles {
     const watched: typeof apply = (entry, ...more) => {
       const before = stateMachine.appliedIndex();
       changed = [];
-      if (!apply(entry, ...more)) return false;
+      const isDone = apply(entry, ...more);
+      const recorder = this.#recorder;
+      recorder.compactedRevision = Math.max(recorder.compactedRevision, store.compactRevision());
+      if (!isDone) return false;
       if (entry.index <= before) return true;
       auth?.applied(name, member, entry, changed);
       this.#applied(name, member, entry);

@@ -87,7 +87,7 @@ export class MembershipChanges {
     ask(() => {
       // Also without an answer it may have been added: what the members say counts.
       this.#world.after(500, () => {
-        if (!this.#begin(machine)) this.#isBusy = false;
+        if (!this.begin(machine)) this.#isBusy = false;
         else if (asLearner) this.#promote(machine, PROMOTE_TRIES_MAX);
         else this.#isBusy = false;
       });
@@ -98,7 +98,7 @@ export class MembershipChanges {
    * Begins on an empty machine what the members know as one of theirs; false when they do not. What they
    * call by an id that ran here before is not begun anew: it would have forgotten what it promised.
    */
-  #begin(machine: SimMember): boolean {
+  begin(machine: SimMember): boolean {
     const remote = this.#remoteWith(machine.peerUrl);
     const self = remote?.members.find(({ peerUrls }) => peerUrls.includes(machine.peerUrl));
     if (remote === null || self === undefined || machine.pastIds.has(self.id)) return false;
@@ -116,7 +116,7 @@ export class MembershipChanges {
 
   /** Somebody was added whose machine never began: without it there may be no majority. */
   finish(): void {
-    for (const machine of this.#cluster.members) if (!machine.isUp) this.#begin(machine);
+    for (const machine of this.#cluster.members) if (!machine.isUp) this.begin(machine);
   }
 
   #promote(machine: SimMember, triesLeft: number): void {

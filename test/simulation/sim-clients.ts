@@ -7,6 +7,7 @@ import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { KvRequest, KvResponse } from "./checkers/kv-operations.ts";
 import { saysChanged } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
+import { checkError } from "./error-oracle.ts";
 import type { LeaseOracle } from "./lease-oracle.ts";
 import type { Recorder } from "./recorder.ts";
 import type { RequestMaker } from "./request-maker.ts";
@@ -111,6 +112,8 @@ export class SimClient {
     const call = new ClientCall((response, error) => {
       if (response !== null) {
         user?.told(member, context, responseOf(request, response), fromIndex);
+      } else {
+        this.#recorder.report(checkError(member, request, error!, user && { user, fromIndex }));
       }
       this.#world.after(this.#random.next() * WAY_MS_MAX, () => {
         if (isOver) return;

@@ -4,6 +4,8 @@ import { AssertionError } from "../../src/base/assert.ts";
 import { TreeDamage } from "../../src/bbolt/index.ts";
 import { DiskError } from "../../src/io/index.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
+import { LostLog } from "../../src/raft/index.ts";
+import { WalDamage } from "../../src/wal/index.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import type { Recorder } from "./recorder.ts";
 import type { SimArchive } from "./sim-archive.ts";
@@ -168,8 +170,8 @@ export class SimCluster {
       this.restartLater(member);
       return;
     }
-    if (member.isRetired) return;
-    if (!member.isRotten) {
+    if (member.isRetired && end.kind === "exit") return;
+    if (!(member.isRotten && isRejectedLog(end))) {
       recorder.report({ rule: "ended", message: `${member.name} ended: ${textOf(end)}` });
     }
     member.isRetired = true;
@@ -193,6 +195,12 @@ function isDiskFailure(end: ProcessEnd): boolean {
   }
   if (end.kind !== "broken" || !(end.error instanceof DiskError)) return false;
   return end.error.code === "EIO" || end.error.code === "ENOSPC";
+}
+
+/** Bit rot excuses an exit that reports a corrupt or incomplete log, but not a crash. */
+function isRejectedLog(end: ProcessEnd): boolean {
+  if (end.kind === "exit") return end.reason.startsWith("refused: ");
+  return end.kind === "broken" && (end.error instanceof WalDamage || end.error instanceof LostLog);
 }
 
 function textOf(end: ProcessEnd): string {

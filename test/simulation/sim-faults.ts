@@ -33,7 +33,7 @@ export class SimFaults {
   readonly #network: SimNetwork;
   readonly #profile: Profile;
   readonly #random: SeededRandom;
-  readonly #membership: MembershipChanges;
+  readonly membership: MembershipChanges;
   #isStopped = false;
 
   constructor(parts: {
@@ -47,7 +47,7 @@ export class SimFaults {
     this.#network = parts.network;
     this.#profile = parts.profile;
     this.#random = parts.world.random("faults");
-    this.#membership = new MembershipChanges(parts.world, parts.cluster);
+    this.membership = new MembershipChanges(parts.world, parts.cluster);
   }
 
   start(): void {
@@ -64,7 +64,7 @@ export class SimFaults {
 
   /** Ends what only this hand can end. */
   repair(): void {
-    if (!this.#profile.archive?.isSynced) this.#membership.finish();
+    if (!this.#profile.archive?.isSynced) this.membership.finish();
   }
 
   #plan(kind: FaultKind, intervalMs: number): void {
@@ -107,9 +107,9 @@ export class SimFaults {
       case "transfer":
         return this.#transfer();
       case "membership":
-        return this.#membership.change();
+        return this.membership.change();
       case "replace":
-        return this.#membership.replace();
+        return this.membership.replace();
       default: {
         const member = this.#pick(this.#cluster.serving());
         return member !== null && this.#breakOne(kind, member);
@@ -327,7 +327,7 @@ export class SimFaults {
   #rot(member: SimMember): boolean {
     const { members } = this.#cluster;
     if (members.some(({ isRotten, isRetired }) => isRotten || isRetired)) return false;
-    if (this.#membership.isBusy) return false;
+    if (this.membership.isBusy) return false;
     // Whoever was never promoted does not count: without a vote more there may be no majority.
     const known = members.flatMap(({ member }) => member?.state.membership.members() ?? []);
     if (known.some(({ isLearner }) => isLearner)) return false;

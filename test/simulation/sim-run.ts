@@ -2,6 +2,7 @@
  * One run: a cluster, clients and watchers, faults for a while; then everything is healed, the members must agree
  * in bounded time, and all that was seen is judged. A run is a function of its seed.
  */
+import { errNoSpace } from "../../src/api/index.ts";
 import { enableVerify } from "../../src/base/assert.ts";
 import { ArchiveCheck } from "./archive-check.ts";
 import { AuthOperator, USER_NAMES } from "./auth-operator.ts";
@@ -17,6 +18,7 @@ import { Recorder } from "./recorder.ts";
 import { replayArchive } from "./replay-archive.ts";
 import { RequestMaker } from "./request-maker.ts";
 import { RUN_LIMITS, RunawayRun, type RunLimits } from "./run-limits.ts";
+import { ServiceCheck } from "./service-check.ts";
 import { SimArchive } from "./sim-archive.ts";
 import { SimClient } from "./sim-clients.ts";
 import { SimCluster } from "./sim-cluster.ts";
@@ -281,6 +283,8 @@ class SimRun {
     const random = this.#world.random("restart all");
     for (const member of cluster.members) {
       if (member.isRetired) continue;
+      Object.assign(member.crashNext, { sweep: false, snapshot: false });
+      member.disk.crashAfter = Number.POSITIVE_INFINITY;
       member.losePower(random.below(2 ** 31));
       cluster.restartLater(member, random.below(500));
     }
@@ -291,6 +295,7 @@ class SimRun {
     this.#operator.stop();
     if (!this.#isBroken()) this.#lastWrite();
     if (!this.#isBroken()) this.#awaitExpiries();
+    if (!this.#isBroken()) this.#checkService();
     for (const watcher of [...this.#watchers, ...this.#userWatchers]) watcher.stop();
   }
 
@@ -302,9 +307,10 @@ class SimRun {
     const calledMs = world.nowMs;
     let revision = 0;
     const leader = this.#cluster.leader()!;
-    // Without room nothing can be written.
-    if (leader.member!.state.alarms.list().length > 0) return;
+    let isFull = false;
     const call = new ClientCall((response, error) => {
+      isFull = error === errNoSpace && Number.isFinite(this.#profile.settings.quotaBytes);
+      if (isFull) return;
       if (error !== null) {
         recorder.report({ rule: "liveness", message: `the last write: ${error.message}` });
         return;
@@ -320,8 +326,8 @@ class SimRun {
     leader.process.input(1, () => callMember(leader.services!, request, 0, call as never));
     for (const watcher of this.#watchers) watcher.hurry();
     const isSeen = () => this.#watchers.every((each) => revision > 0 && each.isThrough(revision));
-    world.runUntil(world.nowMs + WATCHED_MS_MAX, () => this.#isBroken() || isSeen());
-    if (this.#isBroken() || isSeen()) return;
+    world.runUntil(world.nowMs + WATCHED_MS_MAX, () => this.#isBroken() || isFull || isSeen());
+    if (this.#isBroken() || isFull || isSeen()) return;
     const behind = this.#watchers.filter((each) => !each.isThrough(revision));
     const names = behind.map(({ name, seenRevision }) => `${name} saw ${seenRevision}`).join();
     const message = `the write at ${revision} was not seen in ${WATCHED_MS_MAX} ms: ${names}`;
@@ -337,6 +343,14 @@ class SimRun {
     if (this.#isBroken() || leases() === 0) return;
     const message = `${leases()} leases are still there after ${expiryMs} ms`;
     this.#recorder.report({ rule: "lease-late", message });
+  }
+
+  #checkService(): void {
+    const parts = { world: this.#world, cluster: this.#cluster, recorder: this.#recorder };
+    const check = new ServiceCheck(parts);
+    check.checkRequests();
+    if (this.#profile.faults.membership !== undefined)
+      check.checkMembership(this.#faults.membership);
   }
 
   #judge(): void {

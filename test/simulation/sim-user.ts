@@ -9,6 +9,7 @@ import {
   errAuthNotEnabled,
 } from "../../src/api/index.ts";
 import type { AuthOracle } from "./auth-oracle.ts";
+import type { KvRequest } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimWorld } from "./sim-world.ts";
@@ -76,6 +77,14 @@ export class SimUser {
    */
   indexOf({ member }: SimMember, isSerializable: boolean): number {
     return isSerializable ? member!.state.stateMachine.appliedIndex() : this.#oracle.newestIndex;
+  }
+
+  /** Returns whether the permissions allow a member to deny a request that it has received at `fromIndex`. */
+  mayBeDenied({ member }: SimMember, request: KvRequest, fromIndex: number): boolean {
+    // Only root may compact.
+    if (request.kind === "compact") return true;
+    const index = member!.state.stateMachine.appliedIndex();
+    return !this.#oracle.hasFullAccess(this.#name, Math.min(fromIndex, index), index);
   }
 
   /** Called in the member's process at the moment when it tells something. */

@@ -153,6 +153,7 @@ export class SimWatcher {
       return;
     }
     if (response.canceled) {
+      this.#checkCancellation(response);
       watch.responses.push({ kind: "canceled", compactRevision: response.compact_revision });
       this.#nextRevision = Math.max(this.#nextRevision, response.compact_revision);
       if (response.compact_revision === 0) this.#options.user?.logOut();
@@ -169,6 +170,19 @@ export class SimWatcher {
     }
     if (this.#random.chance(this.#options.leaveChance)) this.#leave();
     else if (this.#options.progress && this.#random.chance(0.1)) this.#stream?.askProgress();
+  }
+
+  /** Only a compaction of revisions that the watcher still needs, or a change for its user, may end a watch. */
+  #checkCancellation({ compact_revision, cancel_reason }: WireResponse): void {
+    const { request, createdRevision } = this.#watch!;
+    const isJustified =
+      compact_revision === 0
+        ? this.#options.user !== null
+        : compact_revision > (request.startRevision || createdRevision + 1) &&
+          compact_revision <= this.#recorder.compactedRevision;
+    if (isJustified) return;
+    const message = `the watch of ${this.name} from ${request.startRevision} is canceled without a reason: compacted ${compact_revision}, "${cancel_reason}"`;
+    this.#recorder.report({ rule: "unjustified-error", message });
   }
 
   #saw(revision: number): void {
@@ -214,7 +228,7 @@ function eventOf({ type, kv, prev_kv }: WireResponse["events"][number]): Watched
   };
 }
 
-function createRequest(request: WatchRequest, progress: boolean): WireRequest {
+export function createRequest(request: WatchRequest, progress: boolean): WireRequest {
   return {
     create_request: {
       key: latin1Bytes(request.key),

@@ -2,7 +2,7 @@
 // Many more seeds: npm run sim -- --seeds 10000
 
 import { expect, test } from "bun:test";
-import { forEachSeed, isTried, runs } from "../../src/io/testing/test-seed.ts";
+import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
 import { RUN_LIMITS } from "./run-limits.ts";
 import { runSeed } from "./sim-run.ts";
 import { SimWorld } from "./sim-world.ts";
@@ -65,18 +65,15 @@ test("clusters keep their promises", () => {
   expect(answered).toBeGreaterThan(COUNT * 30);
 });
 
-// Each found a fault: skipped revisions, half-read objects, a busy loop, writes that were shown too early, and an old state
-// that passed for the newest one because a clock was wrong. In the last two, a new leader took itself for a restored copy.
-for (const [at, seed] of [13, 27, 147, 112, 234, 39, 66].entries()) {
-  test.skipIf(!isTried(at))(
-    `an archive gives back every moment of its cluster, and replaced members acknowledge nothing: seed ${seed}`,
-    () => {
-      const { violations, requests } = runSeed({ seed, focus: "archive" });
-      expect(violations).toEqual([]);
-      expect(requests.ok).toBeGreaterThan(0);
-    },
-  );
-}
+test("an archive restores every state of its cluster, and replaced members acknowledge nothing", () => {
+  let answered = 0;
+  forEachSeed(runs(7), (seed) => {
+    const { violations, requests } = runSeed({ seed, focus: "archive" });
+    expect(violations).toEqual([]);
+    answered += requests.ok;
+  });
+  expect(answered).toBeGreaterThan(0);
+});
 
 test("users see and write only what they may, while their permissions and passwords change", () => {
   const judged = { read: 0, write: 0, accepted: 0, refused: 0 };

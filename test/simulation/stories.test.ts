@@ -53,3 +53,19 @@ test("a follower far from its leader reads, though each answer takes longer than
   follower.process.input(0, () => callMember(follower.services!, request, 0, call as never));
   far.until("the follower answers", () => isRead, 2000);
 });
+
+test("a removed leader does not take itself for the whole cluster when one member remains", () => {
+  const pair = new QuietCluster(2, { strictReconfigCheck: false });
+  pair.start();
+  const leader = pair.cluster.leader()!;
+  const remaining = pair.cluster.members.find((each) => each !== leader)!;
+  const feeds = [leader, remaining].map(({ member }) => member!.openFeed());
+  leader.process.input(0, () =>
+    leader.services!.cluster.memberRemove({ ID: leader.memberId }, new ClientCall(() => {})),
+  );
+  pair.until("both have applied the removal", () =>
+    [leader, remaining].every(({ member }) => member!.state.membership.count() === 1),
+  );
+  // A member that is alone takes the archive over, which would fence the remaining member.
+  expect(feeds.map((feed) => feed.isAlone())).toEqual([false, true]);
+});

@@ -34,14 +34,21 @@ test("getMany adapts to the member's limit, and starts over after a compaction",
 });
 
 test("getMany continues with linearizable reads if a member is behind", async () => {
+  const batches = [];
   const endpoint = await member((_name, { success }, call) => {
     const { revision, serializable } = success[0].request_range;
+    batches.push([revision, serializable]);
     const responses = success.map(() => ({ response_range: {} }));
     if (revision === 0 || !serializable) call.answer({ header: { revision: 7 }, responses });
     else call.finish(11, "etcdserver: mvcc: required revision is a future revision");
   });
   const entries = await client(endpoint).getMany(Array(200).fill("a"), { serializable: true });
   expect(entries).toEqual(Array(200).fill(null));
+  expect(batches).toEqual([
+    [0, true],
+    [7, true],
+    [7, false],
+  ]);
 });
 
 test.each([

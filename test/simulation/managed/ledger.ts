@@ -81,10 +81,10 @@ export class Ledger {
   }
 
   /**
-   * Checks that a member has all acknowledged writes. `mayBeLost` forgets those that it lacks instead.
+   * Checks that a member has all acknowledged writes. It may lack those after `keptRevision`, which are then forgotten.
    * Returns false if it does not respond.
    */
-  async checkWrites(instance: Instance, mayBeLost: boolean): Promise<boolean> {
+  async checkWrites(instance: Instance, keptRevision: number): Promise<boolean> {
     const acknowledged = [...this.writes.values()];
     const request = decodeRangeRequest(
       encoded(encodeRangeRequest, { key: utf8("k"), range_end: utf8("l") }),
@@ -95,7 +95,7 @@ export class Ledger {
       (response.kvs ?? []).map((record) => utf8Text(decodeKeyValue(record).key)),
     );
     for (const { key, revision } of acknowledged.filter(({ key }) => !keys.has(key))) {
-      if (mayBeLost) this.writes.delete(revision);
+      if (revision > keptRevision) this.writes.delete(revision);
       else this.#stage.report("lost-write", `${instance.machine.name} lacks ${key}`);
     }
     this.#stage.count("checked: writes");

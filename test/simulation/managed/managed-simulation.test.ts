@@ -1,7 +1,7 @@
 // A few seeds of the simulation of self-managed clusters. For many more: npm run sim:managed -- --seeds 10000
 
 import { expect, test } from "bun:test";
-import { forEachSeed, runs } from "../../../src/io/testing/test-seed.ts";
+import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { runManagedSeed } from "./run.ts";
 
@@ -27,9 +27,15 @@ test.each([
   ["restart during a wake elsewhere", 1],
   ["sleep during a join", 2],
 ])("a cluster continues by itself and loses no write after this: %s", (action, count) => {
-  forEachSeed(runs(count), (seed) => {
-    expectNoViolation(runManagedSeed({ seed, focus: "archive" }, action));
+  // The interruption comes too late in some runs, which do not count.
+  let interrupted = 0;
+  forEachSeed(runs(count) + 20, (seed) => {
+    if (interrupted === runs(count)) return;
+    const run = runManagedSeed({ seed, focus: "archive" }, action);
+    expectNoViolation(run);
+    if (run.counts.has("interrupted")) interrupted++;
   });
+  expect(interrupted).toBe(runs(count));
 });
 
 test.each([
@@ -51,16 +57,8 @@ test.each([
   });
 });
 
-// A change of the simulation gives this seed another run, which may not cover the case any more.
 test("a learner that still knows a former leader does not prevent a recovery", () => {
-  const run = runManagedSeed({ seed: 378 });
-  expectNoViolation(run);
-});
-
-test("a member that has joined continues a timeline whose leader crashed right after a gap", () => {
-  expectNoViolation(runManagedSeed({ seed: 540 }));
-});
-
-test("a removed leader does not take the archive over from the only remaining member", () => {
-  expectNoViolation(runManagedSeed({ seed: 8050 }));
+  expectNoViolation(
+    runManagedSeed({ seed: testSeed, focus: "volumes" }, "recovery beside a learner"),
+  );
 });

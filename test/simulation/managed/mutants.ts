@@ -1,6 +1,7 @@
 /** Each safety rule of a self-managed cluster, broken by a few exact edits. The simulation must find them all. */
 import type { Edit } from "../../../src/io/testing/changed-source.ts";
 import type { Incident } from "../incidents.ts";
+import { REJECT_PUTS, REJECT_READS } from "../rejections.ts";
 
 function edit(file: string, from: string, to: string): Edit {
   return { file: file.includes("/") ? file : `self-managed/${file}`, from, to };
@@ -170,6 +171,31 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
       "member/self-managed/enter-cluster.ts",
       "identityOf(randomMemberId(options), options)",
       "self",
+    ),
+  ],
+  ["every write times out", "volumes", REJECT_PUTS],
+  ["every read times out", "volumes", REJECT_READS],
+  [
+    "no member ever joins",
+    "volumes",
+    edit("next-step.ts", 'return { kind: "join", cluster };', 'return wait("a quorum");'),
+  ],
+  [
+    "no member ever wakes the cluster",
+    "archive",
+    edit(
+      "member/self-managed/enter-cluster.ts",
+      "await waker!.wake(",
+      `"the archive is unavailable" ?? waker!.wake(`,
+    ),
+  ],
+  [
+    "every recovery of the quorum is rejected",
+    "volumes",
+    edit(
+      "leaderless-step.ts",
+      'own.lastIndex === 0 ? "this member has no data" : null',
+      '"this member has no data"',
     ),
   ],
 ];

@@ -24,6 +24,8 @@ const FAST_POLL_MS = 2;
 /** Time without faults in which a cluster must settle, or show that it cannot. */
 const SETTLE_MS = 45_000;
 const FENCE_MS = 20_000;
+const ATTEMPTS_MAX = 3;
+const RETRY_MS = 2000;
 
 export class Operator {
   readonly #stage: Stage;
@@ -36,6 +38,8 @@ export class Operator {
   #thinkMs = 600;
   /** Whether the operator has accepted the loss of writes since the last check. */
   #mayLoseWrites = false;
+  /** Writes up to this revision must survive even then, because the member that recovered the quorum had them. */
+  #keptRevision = 0;
   /** A recovered cluster writes a timeline that an operator has to promote. */
   #wasRecovered = false;
   /** Whether the operator has deliberately split the history, so that the final checks do not apply. */
@@ -108,15 +112,41 @@ export class Operator {
     return actions;
   }
 
-  /** Actions that need a newly founded cluster of three with an archive. */
+  /** Actions that need a newly founded cluster of three, most of them with an archive. */
   #recoveries(): [string, () => Promise<void>][] {
     return [
       ["return of removed members after a promotion", () => this.#returnAfterPromotion(false)],
       ["promotion of the timeline of removed members", () => this.#returnAfterPromotion(true)],
       ["recovery from a disk that is behind the archive", () => this.#recoverFromStaleDisk()],
+      ["recovery beside a learner", () => this.#recoverBesideLearner()],
       ["recovery on two members at once", () => this.#recoverTwice(false)],
       ["recovery while another member restarts for its own", () => this.#recoverTwice(true)],
     ];
+  }
+
+  /** The quorum is lost while a member joins. A learner never campaigns, so it does not forget its leader. */
+  async #recoverBesideLearner(): Promise<void> {
+    const site = this.#site;
+    const joining = site.machines[3]!;
+    const knowsLeader = () => (joining.instance?.member?.node.leader() ?? 0n) !== 0n;
+    this.#size = 4;
+    void this.#requestSize();
+    this.#deploy();
+    await this.#until(knowsLeader, SETTLE_MS, FAST_POLL_MS);
+    const founders = site.machines.slice(0, 3);
+    const survivor = founders.find(({ instance }) => instance !== site.leader())!;
+    for (const machine of founders.filter((each) => each !== survivor)) {
+      machine.isDeployed = false;
+      site.swapDisk(machine, null);
+    }
+    await this.#stage.sleep(10_000);
+    if (!knowsLeader() || !this.#recoverQuorum()) {
+      throw new Error("the quorum was not lost while a learner knew the leader");
+    }
+    if (!(await this.#until(() => site.leader() !== undefined))) {
+      this.#stage.report("no-progress", "the survivor does not recover the quorum");
+    }
+    this.#deploy();
   }
 
   /** Two survivors of five members, which can reach each other, both receive a request. */
@@ -376,6 +406,7 @@ export class Operator {
       if (voters.length > 1 && voters.includes(memberId!)) return;
       site.swapDisk(first!, null);
     }
+    this.#stage.count("interrupted");
     await this.#expectWake();
   }
 
@@ -384,6 +415,7 @@ export class Operator {
     const site = this.#site;
     await this.#beginWake();
     await this.#until(() => site.machines[0]!.instance?.member != null, SETTLE_MS, FAST_POLL_MS);
+    if (site.machines[0]!.instance?.isServing === false) this.#stage.count("interrupted");
     site.bucket!.disturb("rejecting", SETTLE_MS, null);
     await this.#stage.sleep(15_000);
     await this.#wake(true);
@@ -403,6 +435,7 @@ export class Operator {
       return { delayMs: 2000, outcome: "answered" };
     });
     await downloading.promise;
+    this.#stage.count("interrupted");
     this.#deploy();
     await this.#stage.sleep(20_000);
     // In a longer run, the other site may still be restoring.
@@ -422,7 +455,8 @@ export class Operator {
     await this.#awaitBase();
     site.swapDisk(first!, null);
     await this.#until(hasLearner, SETTLE_MS, FAST_POLL_MS);
-    if (first!.instance?.member !== null) return;
+    if (!hasLearner() || first!.instance?.member !== null) return;
+    this.#stage.count("interrupted");
     first!.isDeployed = false;
     first!.instance.kill();
     await this.#stage.sleep(1000);
@@ -577,13 +611,25 @@ export class Operator {
     this.#faults.hasLostDisk = false;
     for (const instance of site.serving()) await this.#check(instance);
     this.#mayLoseWrites = false;
+    this.#keptRevision = 0;
     this.#ledger.sizeMin = this.#size;
-    const [first] = site.serving();
-    if (first !== undefined) await this.#ledger.write(first);
+    for (const instance of site.serving()) {
+      await this.#demand(instance, "write", () => this.#ledger.write(instance));
+    }
   }
 
-  async #check(instance: Instance): Promise<void> {
-    while (instance.isServing && !(await this.#ledger.checkWrites(instance, this.#mayLoseWrites)));
+  #check(instance: Instance): Promise<void> {
+    const keptRevision = this.#mayLoseWrites ? this.#keptRevision : Number.POSITIVE_INFINITY;
+    return this.#demand(instance, "read", () => this.#ledger.checkWrites(instance, keptRevision));
+  }
+
+  /** A member of a settled cluster must serve a request. A few attempts may fail while an earlier fault ends. */
+  async #demand(instance: Instance, what: string, attempt: () => Promise<boolean>): Promise<void> {
+    for (let left = ATTEMPTS_MAX; left > 0; left--) {
+      if (!instance.isServing || (await attempt())) return;
+      await this.#stage.sleep(RETRY_MS);
+    }
+    this.#stage.report("no-service", `${instance.machine.name} serves no ${what}`);
   }
 
   #isSettled(): boolean {
@@ -621,6 +667,7 @@ export class Operator {
     if (alive.length >= quorumOf(voters.length)) return false;
     this.#stage.announce("recovery of the quorum", best.machine.name);
     this.#mayLoseWrites = true;
+    this.#keptRevision = best.member!.state.store.revision();
     this.#wasRecovered = true;
     this.#faults.destroyOldDisks();
     // The recovery removes members that have their data.

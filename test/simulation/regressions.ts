@@ -1,0 +1,157 @@
+/** Fixes that a named test covers, each removed by an exact edit. The test must then fail. */
+import type { Incident } from "./incidents.ts";
+
+type Row = [
+  name: string,
+  testFile: string,
+  testName: string,
+  file: string,
+  from: string,
+  to: string,
+];
+
+const LEADER_CHANGE = "src/archive/leader-change.test.ts";
+const SYNCED_RESTART = "src/archive/synced-restart.test.ts";
+const MANAGED = "test/simulation/managed/managed-simulation.test.ts";
+const PERIODS = [
+  "src/archive/periods.test.ts",
+  "stay apart when they are promoted in turn",
+] as const;
+
+const ROWS: readonly Row[] = [
+  [
+    "a member that has joined begins a copy",
+    LEADER_CHANGE,
+    "has joined from a snapshot continues the current timeline",
+    "archive/timeline-writer.ts",
+    "if (own === null) return this.#isJoined(timeline);",
+    "if (own === null) return false;",
+  ],
+  [
+    "a member that has joined begins a copy after a gap",
+    LEADER_CHANGE,
+    "whose leader crashed right after a gap",
+    "archive/timeline-writer.ts",
+    "(await gapAncestry(archive, timeline)).includes(current.timeline)",
+    "timeline === current.timeline",
+  ],
+  [
+    "an overtaken leader begins a second timeline",
+    LEADER_CHANGE,
+    "if another one has begun it since its search",
+    "archive/timeline-writer.ts",
+    "latest.some((name) => !this.#searched.has(name))",
+    "false",
+  ],
+  [
+    "a synced member applies its own log before it is the leader",
+    SYNCED_RESTART,
+    "applies no unarchived entry",
+    "archive/archiver.ts",
+    "if (!source.isAlone() && !(instance.isSynced && source.leads()))",
+    "if (!source.leads())",
+  ],
+  [
+    "a takeover skips revisions after a synced instance without writes",
+    SYNCED_RESTART,
+    "skips no revisions",
+    "archive/begin-epoch.ts",
+    "instance.isSynced && (previous.isComplete || !keepsRevision)",
+    "false",
+  ],
+  [
+    "a truncated read is merged",
+    "src/archive/archiver.test.ts",
+    "is not merged in part",
+    "archive/archive-files.ts",
+    "await paced(this.tools, checkObjects(this.tools, name, bytes, last - first + 1));",
+    "",
+  ],
+  [
+    "a base waits for the database in a busy loop",
+    "src/archive/base-writer.test.ts",
+    "without a busy loop",
+    "archive/base-writer.ts",
+    "await pause(this.#clock, APPLY_MS);",
+    "await pause(this.#clock, 0);",
+  ],
+  [
+    "the periods of two timelines around a gap are merged",
+    ...PERIODS,
+    "archive/periods.ts",
+    "tenures.some((tenure) => tenure.lineage.includes(timeline))",
+    "false",
+  ],
+  [
+    "a revision after a gap is restored from the earlier timeline",
+    ...PERIODS,
+    "archive/locate-moment.ts",
+    "lineage.slice(0, lineage.indexOf(used) + 1)",
+    "lineage",
+  ],
+  [
+    "a removed leader is alone when one member remains",
+    "test/simulation/stories.test.ts",
+    "a removed leader does not take itself",
+    "server/wiring/state-feed.ts",
+    " && !membership.isRemoved(storage.memberId)",
+    "",
+  ],
+  [
+    "a learner's former leader prevents a recovery",
+    MANAGED,
+    "a learner that still knows a former leader",
+    "member/self-managed/managed-member.ts",
+    "node.leader() !== 0n && this.#isVoter();",
+    "node.leader() !== 0n;",
+  ],
+  [
+    "a woken member serves before the archive shows that it runs",
+    MANAGED,
+    "outage and crash during a wake",
+    "member/archive/attach-archiver.ts",
+    "if (!needsTakeover) ready",
+    "if (!needsArchive) ready",
+  ],
+  [
+    "a wake fences members that have resumed during its download",
+    MANAGED,
+    "restart during a wake elsewhere",
+    "member/self-managed/wake.ts",
+    "await confirm(latest);",
+    "",
+  ],
+  [
+    "a member wakes the cluster under the ID with which it has applied",
+    MANAGED,
+    "sleep during a join",
+    "member/self-managed/enter-cluster.ts",
+    "identityOf(randomMemberId(options), options)",
+    "self",
+  ],
+  [
+    "getMany ignores serializable",
+    "src/client/public/reads.test.ts",
+    "continues with linearizable reads",
+    "client/public/get-many.ts",
+    "{ key, revision, serializable }",
+    "{ key, revision }",
+  ],
+  [
+    "a commit writes no part of the usage map",
+    "src/bbolt/usage-map.test.ts",
+    "writes only the parts of the map that changed",
+    "bbolt/write-transaction.ts",
+    "this.usageMap = map;\n    return changed;",
+    "this.usageMap = map;\n    return [];",
+  ],
+];
+
+export const regressions: readonly Incident[] = ROWS.map(
+  ([name, testFile, testName, file, from, to], at) => ({
+    number: 301 + at,
+    name,
+    test: { file: testFile, name: testName },
+    edits: [{ file, from, to }],
+  }),
+);

@@ -1,0 +1,201 @@
+/**
+ * Demands success from a healthy cluster. The other checkers accept a timeout or a missing response, so they would pass
+ * a member that does nothing. Here every voter must serve each kind of request at the first attempt.
+ */
+import { type EtcdError, errNoSpace, type Services } from "../../src/api/index.ts";
+import type { KvRequest } from "./checkers/kv-operations.ts";
+import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
+import { keepAlive } from "./lease-oracle.ts";
+import type { MembershipChanges } from "./membership-changes.ts";
+import type { Recorder } from "./recorder.ts";
+import type { SimCluster } from "./sim-cluster.ts";
+import type { SimMember } from "./sim-member.ts";
+import { createRequest } from "./sim-watcher.ts";
+import type { SimWorld } from "./sim-world.ts";
+import { SimStream } from "./watch-stream.ts";
+import { callMember, responseOf } from "./wire.ts";
+
+const RESPONSE_MS_MAX = 20_000;
+/** A membership change may be rejected until the members have been connected for a while, or a learner has caught up. */
+const CHANGE_ATTEMPTS_MAX = 20;
+const CHANGE_RETRY_MS = 1000;
+const FIRST_LEASE = 1_000_000n;
+const LEASE_SECONDS = 60;
+const KEY = "k00";
+
+type Send = (services: Services, call: never) => void;
+
+interface Parts {
+  readonly world: SimWorld;
+  readonly cluster: SimCluster;
+  readonly recorder: Recorder;
+}
+
+export class ServiceCheck {
+  readonly #parts: Parts;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  checkRequests(): void {
+    const voters = this.#voters();
+    for (const [at, member] of voters.entries()) {
+      this.#checkKeys(member, FIRST_LEASE + BigInt(at));
+      this.#checkMaintenance(member);
+    }
+    const leader = this.#parts.cluster.leader();
+    if (leader === null || this.#isBroken()) return;
+    this.#request(leader, { kind: "compact", revision: leader.member!.state.store.revision() });
+  }
+
+  /** Transfers the leadership, and then adds, promotes and removes a member. */
+  checkMembership(changes: MembershipChanges): void {
+    const { cluster } = this.#parts;
+    if (!this.#await("the last membership change", () => !changes.isBusy, 200_000)) return;
+    const voters = this.#voters();
+    const leader = cluster.leader()!;
+    // A cluster with a learner or a stopped member may reject a change.
+    if (voters.length < leader.member!.state.membership.count()) return;
+    const via = voters.find((each) => each !== leader) ?? leader;
+    this.#demand(leader, "a leadership transfer", ({ maintenance }, call) =>
+      maintenance.moveLeader({ targetID: via.memberId }, call),
+    );
+    const machine = cluster.addMachine({ kind: "new", initialCluster: "" });
+    this.#change(via, "the addition of a learner", (services, call) =>
+      services.cluster.memberAdd({ peerURLs: [machine.peerUrl], isLearner: true }, call),
+    );
+    if (this.#isBroken()) return;
+    changes.begin(machine);
+    this.#await(`the start of ${machine.name}`, () => machine.isReady);
+    this.#change(via, "a promotion", (services, call) =>
+      services.cluster.memberPromote({ ID: machine.memberId }, call),
+    );
+    this.#change(via, "a removal", (services, call) =>
+      services.cluster.memberRemove({ ID: machine.memberId }, call),
+    );
+    machine.isRetired = true;
+    machine.kill();
+  }
+
+  #voters(): SimMember[] {
+    const { cluster } = this.#parts;
+    const { voters } = cluster.leader()!.member!.node.raft.configuration;
+    return cluster.serving().filter((each) => !each.isRetired && voters.includes(each.memberId));
+  }
+
+  #checkKeys(member: SimMember, lease: bigint): void {
+    const options = { key: KEY, rangeEnd: "", revision: 0, limit: 0, countOnly: false };
+    const read = { kind: "range", ...options, serializable: false } as const;
+    const put = { kind: "put", key: KEY, value: `put ${lease}`, lease: 0n } as const;
+    const watch = this.#watch(member);
+    if (this.#request(member, put)) this.#await(`an event from ${member.name}`, watch.hasEvent);
+    watch.close();
+    this.#request(member, read);
+    this.#request(member, { ...read, serializable: true });
+    this.#request(member, { kind: "txn", compares: [], success: [read], failure: [] });
+    const success = [{ ...put, value: `txn ${lease}` }];
+    this.#request(member, { kind: "txn", compares: [], success, failure: [] });
+    this.#request(member, { kind: "delete-range", key: KEY, rangeEnd: "" });
+    if (!this.#request(member, { kind: "lease-grant", lease })) return;
+    this.#request(member, { ...put, value: `leased ${lease}`, lease });
+    let ttlSeconds = 0;
+    member.process.input(1, () =>
+      keepAlive(member.services!, lease, (ttl) => {
+        ttlSeconds ||= ttl;
+      }),
+    );
+    this.#await(`a lease renewal on ${member.name}`, () => ttlSeconds === LEASE_SECONDS);
+    this.#demand(member, "a lease's TTL", (services, call) =>
+      services.lease.leaseTimeToLive({ ID: lease, keys: true }, call),
+    );
+    this.#request(member, { kind: "lease-revoke", lease });
+  }
+
+  #checkMaintenance(member: SimMember): void {
+    this.#demand(member, "a status", ({ maintenance }, call) => maintenance.status({}, call));
+    this.#demand(member, "a hash", ({ maintenance }, call) =>
+      maintenance.hashKV({ revision: 0 }, call),
+    );
+    this.#demand(member, "a member list", ({ cluster }, call) =>
+      cluster.memberList({ linearizable: true }, call),
+    );
+    this.#demand(member, "a lease list", ({ lease }, call) => lease.leaseLeases({}, call));
+    this.#demand(member, "a defragmentation", ({ maintenance }, call) =>
+      maintenance.defragment({}, call),
+    );
+  }
+
+  /** Opens a watch and waits until the member has created it. */
+  #watch(member: SimMember): { hasEvent(): boolean; close(): void } {
+    const { world } = this.#parts;
+    let [isCreated, hasEvent] = [false, false];
+    const stream = new SimStream(world, member, world.random("service check"), () => 0, {
+      context: CLIENT_CONTEXT,
+      sent() {},
+      receive: ({ created, canceled, events }) => {
+        isCreated ||= created && !canceled;
+        hasEvent ||= events.length > 0;
+      },
+      ended() {},
+    });
+    const request = { key: KEY, rangeEnd: "", startRevision: 0, previous: false, filters: [] };
+    stream.open(createRequest(request, false));
+    this.#await(`a watch on ${member.name}`, () => isCreated);
+    return { hasEvent: () => hasEvent, close: () => stream.close() };
+  }
+
+  /** Sends a request and adds it to the history. Returns whether it succeeded. */
+  #request(member: SimMember, request: KvRequest): boolean {
+    const { world, recorder } = this.#parts;
+    const calledMs = world.nowMs;
+    const response = this.#demand(member, `a ${request.kind}`, (services, call) =>
+      callMember(services, request, LEASE_SECONDS, call),
+    );
+    if (response === null) return false;
+    const output = responseOf(request, response);
+    const outcome = { kind: "ok", output, returnTime: world.nowMs } as const;
+    recorder.record(recorder.newClient(), request, calledMs, outcome);
+    return true;
+  }
+
+  #change(member: SimMember, what: string, send: Send): void {
+    const { world } = this.#parts;
+    for (let attempt = 1; attempt < CHANGE_ATTEMPTS_MAX; attempt++) {
+      if (this.#call(member, what, send).error === null) return;
+      world.runUntil(world.nowMs + CHANGE_RETRY_MS);
+    }
+    this.#demand(member, what, send);
+  }
+
+  /** Returns the response, or null after an error. Only a full database justifies an error. */
+  #demand(member: SimMember, what: string, send: Send): object | null {
+    const { response, error } = this.#call(member, what, send);
+    if (error === null) return response;
+    if (error === errNoSpace && Number.isFinite(member.member!.options.quotaBytes)) return null;
+    const message = `${member.name} rejects ${what} although the cluster is healthy: ${error.message}`;
+    this.#parts.recorder.report({ rule: "no-service", message });
+    return null;
+  }
+
+  #call(member: SimMember, what: string, send: Send) {
+    const result = { response: null as object | null, error: null as EtcdError | null };
+    if (this.#isBroken()) return result;
+    const call = new ClientCall((response, error) => Object.assign(result, { response, error }));
+    member.process.input(1, () => send(member.services!, call as never));
+    this.#await(`${what} on ${member.name}`, () => (result.response ?? result.error) !== null);
+    return result;
+  }
+
+  #await(what: string, isDone: () => boolean, limitMs = RESPONSE_MS_MAX): boolean {
+    const { world, recorder } = this.#parts;
+    if (!world.runUntil(world.nowMs + limitMs, () => this.#isBroken() || isDone())) {
+      recorder.report({ rule: "no-service", message: `${what} did not succeed in ${limitMs} ms` });
+    }
+    return !this.#isBroken();
+  }
+
+  #isBroken(): boolean {
+    return this.#parts.recorder.violations.length > 0;
+  }
+}
