@@ -17,18 +17,27 @@ import type { SimMember } from "./sim-member.ts";
 import type { SimUser } from "./sim-user.ts";
 import { outcomeOfError } from "./wire.ts";
 
-/** A user, and the oldest log index whose permissions may apply to the request. */
+/** The caller of a request, and what the member knew when it received the request. */
 interface Caller {
-  readonly user: SimUser;
+  /** Null for root. */
+  readonly user: SimUser | null;
+  /** Oldest log index whose permissions may apply. */
   readonly fromIndex: number;
+  readonly authState: string;
 }
 
-/** Called in the member's process when it returns the error. `caller` is null for root. */
+/** Returns a value that changes with a member's users and roles, and when authentication is enabled or disabled. */
+export function authState({ member }: SimMember): string {
+  const { auth } = member!.state;
+  return `${auth.revision()} ${auth.isEnabled()}`;
+}
+
+/** Called in the member's process when it returns the error. */
 export function checkError(
   member: SimMember,
   request: KvRequest,
   error: EtcdError,
-  caller: Caller | null,
+  caller: Caller,
 ): Violation | null {
   if (isJustified(member, request, error, caller)) return null;
   const message = `${member.name} rejects a ${request.kind} without a reason: ${error.message}`;
@@ -39,7 +48,7 @@ function isJustified(
   simulated: SimMember,
   request: KvRequest,
   error: EtcdError,
-  caller: Caller | null,
+  caller: Caller,
 ): boolean {
   const member = simulated.member!;
   switch (error) {
@@ -51,11 +60,11 @@ function isJustified(
       return member.node.leader() === 0n;
     case errUserEmpty:
     case errInvalidAuthToken:
-      return caller !== null;
     case errAuthOldRevision:
-      return member.state.auth.revision() > 1;
+      // A user's token may be outdated. Root has none, but a change may overtake its request.
+      return caller.user !== null || caller.authState !== authState(simulated);
     case errPermissionDenied:
-      return caller?.user.mayBeDenied(simulated, request, caller.fromIndex) === true;
+      return caller.user?.mayBeDenied(simulated, request, caller.fromIndex) === true;
   }
   // The history checkers verify errors that describe the store, such as a compacted revision.
   const { kind } = outcomeOfError(error, 0);

@@ -7,7 +7,7 @@ import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { KvRequest, KvResponse } from "./checkers/kv-operations.ts";
 import { saysChanged } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
-import { checkError } from "./error-oracle.ts";
+import { authState, checkError } from "./error-oracle.ts";
 import type { LeaseOracle } from "./lease-oracle.ts";
 import type { Recorder } from "./recorder.ts";
 import type { RequestMaker } from "./request-maker.ts";
@@ -101,7 +101,7 @@ export class SimClient {
     const client = this.#client;
     const { user } = this.#options;
     const context = user?.context ?? CLIENT_CONTEXT;
-    let fromIndex = 0;
+    const caller = { user, fromIndex: 0, authState: "" };
     const calledMs = this.#world.nowMs;
     let isOver = false;
     const give = (answer: KvResponse | null) => {
@@ -111,9 +111,9 @@ export class SimClient {
     };
     const call = new ClientCall((response, error) => {
       if (response !== null) {
-        user?.told(member, context, responseOf(request, response), fromIndex);
+        user?.told(member, context, responseOf(request, response), caller.fromIndex);
       } else {
-        this.#recorder.report(checkError(member, request, error!, user && { user, fromIndex }));
+        this.#recorder.report(checkError(member, request, error!, caller));
       }
       this.#world.after(this.#random.next() * WAY_MS_MAX, () => {
         if (isOver) return;
@@ -142,7 +142,8 @@ export class SimClient {
       const { services } = member;
       if (services === null) return;
       const isSerializable = request.kind === "range" && request.serializable;
-      fromIndex = user?.indexOf(member, isSerializable) ?? 0;
+      caller.authState = authState(member);
+      caller.fromIndex = user?.indexOf(member, isSerializable) ?? 0;
       callMember(services, request, ttlSeconds, call as never);
     });
     this.#world.after(this.#options.timeoutMs, () => {
