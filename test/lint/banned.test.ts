@@ -53,7 +53,7 @@ const registries = new RegExp(
 
 function linesWith(pattern: RegExp, only: (path: string) => boolean): string[] {
   return trackedTextFiles()
-    .filter(({ path }) => only(path))
+    .filter(({ path, text }) => only(path) && pattern.test(text))
     .flatMap(({ path, text }) =>
       text
         .split("\n")
@@ -91,6 +91,7 @@ test("object literals are not packed into others to save lines", () => {
   const wrong: string[] = [];
   for (const folder of ["src", "test", "build"]) {
     for (const { path, text } of sourceFiles(folder, { tests: true })) {
+      if (!text.includes("...{")) continue;
       for (const [index, line] of codeOf(text).split("\n").entries()) {
         if (line.includes("...{")) wrong.push(`${path}:${index + 1}: give each property its line`);
       }
@@ -108,6 +109,7 @@ test("files are kebab-case", () => {
 
 test("named exports only", () => {
   const wrong = sourceFiles("src")
+    .filter(({ text }) => text.includes("export default"))
     .filter(({ path, text }) => !isTestSupport(path) && /^export default\b/m.test(codeOf(text)))
     .map(({ path }) => path);
   expect(wrong).toEqual([]);

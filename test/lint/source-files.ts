@@ -10,6 +10,14 @@ export interface SourceFile {
   readonly text: string;
 }
 
+/** Most rules look at the same files, so each is read once. */
+const texts = new Map<string, string>();
+
+function readText(path: string): string {
+  if (!texts.has(path)) texts.set(path, readFileSync(join(repositoryDirectory, path), "utf8"));
+  return texts.get(path)!;
+}
+
 /** TypeScript below a folder (none where there is no such folder); `generated` and tests only when asked for. */
 export function sourceFiles(
   folder: string,
@@ -23,7 +31,7 @@ export function sourceFiles(
     .filter((path) => including.generated || !path.includes("/generated/"))
     .filter((path) => including.tests || !isTestSupport(path))
     .sort()
-    .map((path) => ({ path, text: readFileSync(join(repositoryDirectory, path), "utf8") }));
+    .map((path) => ({ path, text: readText(path) }));
 }
 
 /** Tests, and what only they import: that stands in folders named testing. */
@@ -46,7 +54,7 @@ export function trackedTextFiles(): SourceFile[] {
 
 function readOrNull(path: string): string | null {
   try {
-    return readFileSync(join(repositoryDirectory, path), "utf8");
+    return readText(path);
   } catch {
     return null;
   }
