@@ -2,7 +2,13 @@
 import { ArchiveFiles, EncryptedStore, type LogSource } from "../../src/archive/index.ts";
 import { TEST_TOOLS } from "../../src/archive/testing/archived-log.ts";
 import { AesKey } from "../../src/io/bun/aes-key.ts";
-import { type Clock, type ObjectKeys, RetryingStore, silentLogger } from "../../src/io/index.ts";
+import {
+  type Clock,
+  DiskError,
+  type ObjectKeys,
+  RetryingStore,
+  silentLogger,
+} from "../../src/io/index.ts";
 import { SimClock } from "../../src/io/testing/sim-clock.ts";
 import { attachArchiver } from "../../src/member/archive/attach-archiver.ts";
 import { type ArchivedStart, takeOver } from "../../src/member/data/take-over.ts";
@@ -102,6 +108,8 @@ export class SimArchive {
       restoreCopy: () => Promise.reject(new Error("there is no other process")),
       exit: (error) =>
         life.soon(() => {
+          // The cluster restarts a member that exits because of an injected disk failure.
+          if (error instanceof DiskError) throw error;
           throw new ProcessExit(`${error.name}: ${error.message}`);
         }),
     });
