@@ -44,6 +44,18 @@ test("a stop notices an archive that was emptied during an upload", () =>
     expect([...(await run.latest()).keys]).toEqual([key]);
   }));
 
+test("a follower that stops reports a timeline without a base", () =>
+  runScenario("cluster", async (run) => {
+    const { leader, follower } = await run.startCluster();
+    await run.write(leader);
+    await run.quiet(2000);
+    expect(await run.objects(/\/base\//)).toHaveLength(1);
+    run.bucket.empty((name) => !name.includes("/base/"));
+
+    expect(await follower.stop()).toBe("stop failed");
+    expect(follower.reason).toContain("no complete copy of the database");
+  }));
+
 test("a member replaces a current timeline of which only the name is left", () =>
   runScenario("backup", async (run) => {
     const before = await run.start();
@@ -160,15 +172,11 @@ test("a part that arrives after its timeline was removed is pruned, too", () =>
 
 test("a merged object that another leader has replaced is not reported as corrupt", () =>
   runScenario("cluster", async (run) => {
-    const { fleet } = run;
-    const members = fleet.deployment.memberNames.map((name) => fleet.start(null, name));
-    await Promise.all(members.map(({ ready }) => ready));
-    const leader = members.find(({ member }) => member!.node.isLeader())!;
-    const follower = members.find((each) => each !== leader)!;
+    const { leader, follower } = await run.startCluster();
     while ((await run.objects(/\/merged\//)).length < 2) await run.write(leader);
     // The next audit reads the larger merged object before it removes the smaller one.
     const read = run.delay(/^read \S+\/merged\//, 9000);
-    void fleet.clients.write(leader);
+    void run.fleet.clients.write(leader);
     const merged = new RegExp((await read).slice("read ".length));
     leader.pause();
     await run.quiet(4000);

@@ -162,7 +162,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   ],
   [
     "a stopping follower does not check that the timeline has a base",
-    "cluster",
+    testIn("lifecycle", "a follower that stops reports a timeline without a base"),
     edit("archiver.ts", "#isBaseSeen = false;", "#isBaseSeen = true;"),
   ],
   [

@@ -41,6 +41,14 @@ export class Scenario {
     return this.#awaitStart(this.fleet.start(disk), clockOffsetMs);
   }
 
+  /** Founds a cluster of three members, and returns two of them. */
+  async startCluster(): Promise<{ leader: Instance; follower: Instance }> {
+    const members = this.fleet.deployment.memberNames.map((name) => this.fleet.start(null, name));
+    await Promise.all(members.map(({ ready }) => ready));
+    const leader = members.find(({ member }) => member!.node.isLeader())!;
+    return { leader, follower: members.find((each) => each !== leader)! };
+  }
+
   /** Restores the latest state, and starts a member from it on a new timeline. */
   async startCopy(clockOffsetMs = 0): Promise<Instance> {
     const disk = restoredDisk(await this.latest(), this.fleet.deployment, "m1", REVISION_BUMP);
