@@ -61,6 +61,13 @@ export class SimCluster {
     return this.#add(`m${this.members.length + 1}`, beginning);
   }
 
+  /** The only member loses its disk. It returns from the archive, which may end in an earlier term. */
+  loseMachine(member: SimMember): void {
+    member.wipe(member.beginning);
+    this.#latestLeaderTerm = 0;
+    this.restartLater(member);
+  }
+
   /** Members that clients may try: also stopped processes, which do not answer. */
   serving(): SimMember[] {
     return this.members.filter(({ isUp, isReplaced }) => isUp && !isReplaced);
@@ -88,6 +95,7 @@ export class SimCluster {
     // One that still takes the cluster over may end its successor.
     if (beginning.kind !== "new" || member.member === null) return;
     member.isReplaced = true;
+    this.#latestLeaderTerm = 0;
     member.isRetired = true;
     const successorOf = beginning.successorOf ?? member.name;
     this.addMachine({ ...beginning, successorOf }).start();

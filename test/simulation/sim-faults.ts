@@ -171,8 +171,7 @@ export class SimFaults {
         this.#cluster.replace(member);
         return true;
       case "vanish":
-        member.wipe(member.beginning);
-        this.#cluster.restartLater(member);
+        this.#cluster.loseMachine(member);
         return true;
       case "defragment":
         member.process.input(0, () =>
