@@ -17,6 +17,7 @@ import {
 import { ProtoWriter } from "../api/index.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import { SystemClock, type Timer } from "../io/index.ts";
+import { SteppedClock } from "../io/testing/stepped-clock.ts";
 import { Client } from "./index.ts";
 
 /** Timers of this clock fire a thousand times too early. */
@@ -108,10 +109,12 @@ test("a call that goes on after GOAWAY ends when the server falls silent", async
 });
 
 test("after one call without an answer, others go to a server that does not hang", async () => {
-  const hang: Answer = () => {};
+  const clock = new SteppedClock();
+  // Time passes only for a call that has reached the server that hangs.
+  const hang: Answer = () => clock.advance(200);
   const servers = [await serve(Array(20).fill(hang)), await serve(Array(1000).fill(succeed))];
   const endpoints = servers.map(({ endpoint }) => endpoint);
-  const client = new Client({ clock: new SystemClock(), endpoints });
+  const client = new Client({ clock, endpoints });
   const isAnswered = () =>
     client.kv.put({ key: EMPTY_BYTES }, { timeoutMs: 200 }).then(
       () => true,

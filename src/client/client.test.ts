@@ -1,10 +1,12 @@
 // Repeated calls, deadlines, failover and credentials of a client, against members that misbehave.
 
 import { afterEach, expect, test } from "bun:test";
+import { WAIT_MS } from "../../test/support/limits.ts";
 import { until } from "../../test/support/until.ts";
 import { EtcdError, type PutRequest, type RangeRequest } from "../api/index.ts";
 import { utf8, utf8Text } from "../base/bytes.ts";
 import { BunClock } from "../io/bun/index.ts";
+import { SteppedClock } from "../io/testing/stepped-clock.ts";
 import { type AttemptFailure, Client, type ClientOptions } from "./index.ts";
 import { FakeMember, type OnRequest } from "./testing/fake-member.ts";
 
@@ -82,7 +84,9 @@ test("a write is never sent twice, whatever becomes of it", async () => {
     };
     const servers = [await member(onRequest), await member(onRequest)];
     const both = client(servers.map(({ endpoint }) => endpoint));
-    const error = await errorOf(both.kv.put({ key: KEY, value: utf8("v") }, { timeoutMs: 3000 }));
+    const error = await errorOf(
+      both.kv.put({ key: KEY, value: utf8("v") }, { timeoutMs: WAIT_MS }),
+    );
     expect([13, 14]).toContain(error.code);
     expect(values).toEqual(["v"]);
   }
@@ -164,16 +168,17 @@ test("calls go to the endpoints that are up, in turn", async () => {
 
 test("a deadline ends a call, also one that waits for a connection", async () => {
   let timeout: unknown;
-  const silent = await member((name, _request, call) => {
-    if (name === "Range") call.answer({});
-    else timeout = call.headers["grpc-timeout"];
+  const silent = await member((_name, _request, call) => {
+    timeout = call.headers["grpc-timeout"];
   });
-  const connected = client([silent.endpoint]);
-  await connected.kv.range({ key: KEY });
-  const waiting = await errorOf(connected.kv.put({ key: KEY }, { timeoutMs: 80 }));
-  expect([waiting.code, waiting.message]).toEqual([4, "context deadline exceeded"]);
+  const stepped = new SteppedClock();
+  const connected = client([silent.endpoint], { clock: stepped });
+  const put = errorOf(connected.kv.put({ key: KEY }, { timeoutMs: 80 }));
   await until(() => timeout !== undefined);
-  expect(String(timeout)).toMatch(/^[0-9]{1,2}m$/);
+  expect(timeout).toBe("80m");
+  stepped.advance(80);
+  const waiting = await put;
+  expect([waiting.code, waiting.message]).toEqual([4, "context deadline exceeded"]);
   const failures: AttemptFailure[] = [];
   const nobody = client(["127.0.0.1:1"], { onAttemptFailed: (failure) => failures.push(failure) });
   let error: EtcdError;

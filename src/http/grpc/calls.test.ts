@@ -17,6 +17,7 @@ import {
   type RangeResponseInit,
   type UnaryCall,
 } from "../../api/index.ts";
+import { SteppedClock } from "../../io/testing/stepped-clock.ts";
 import { CODE_COUNT } from "./counters.ts";
 
 const RANGE = "/etcdserverpb.KV/Range";
@@ -27,30 +28,37 @@ describe("calls under control", () => {
   const unary: UnaryCall<RangeResponseInit>[] = [];
   const contexts: CallContext[] = [];
   const aborts: string[] = [];
+  const clock = new SteppedClock();
   beforeAll(async () => {
-    fixture = await startFixture({
-      range: (request, call) => {
-        unary.push(call);
-        contexts.push(call.context);
-        call.onAbort(() => aborts.push(Buffer.from(request.key).toString()));
+    fixture = await startFixture(
+      {
+        range: (request, call) => {
+          unary.push(call);
+          contexts.push(call.context);
+          call.onAbort(() => aborts.push(Buffer.from(request.key).toString()));
+        },
       },
-    });
+      { clock },
+    );
     session = http2.connect(`http://127.0.0.1:${fixture.port}`);
   });
   afterAll(async () => {
     session.destroy();
-    await fixture.listener.stop(0);
+    await clock.advanceDuring(fixture.listener.stop(0));
   });
 
   test("the deadline answers 4, aborts the call, and a late answer does nothing", async () => {
-    const reply = await rawCall(session, RANGE, [envelope(rangeMessage("late"))], {
+    const replying = rawCall(session, RANGE, [envelope(rangeMessage("late"))], {
       "grpc-timeout": "30m",
     });
+    await until(() => unary.length > 0);
+    clock.advance(30);
+    const reply = await replying;
     expect([reply.code, reply.message]).toEqual(["4", "context deadline exceeded"]);
     expect(aborts).toContain("late");
     const call = unary.at(-1)!;
     expect(call.aborted).toBe(true);
-    expect(call.context.deadlineMs).toBeLessThan(performance.now());
+    expect(call.context.deadlineMs).toBe(clock.monotonicMs());
     call.succeed({});
   });
 
@@ -61,7 +69,8 @@ describe("calls under control", () => {
         "grpc-timeout": "1m",
       });
     expect((await ask("3.\xff")).message).toBe("etcdserver: invalid client api version");
-    expect((await ask("3.\xc3\xa9")).message).toBe("context deadline exceeded");
+    const accepted = await clock.advanceDuring(ask("3.\xc3\xa9"));
+    expect(accepted.message).toBe("context deadline exceeded");
   });
 
   test("the client's cancel aborts the call", async () => {
@@ -106,7 +115,6 @@ describe("calls under control", () => {
       "grpcgateway-accept": "x",
       "grpc-timeout": "10S",
     };
-    const beforeMs = performance.now();
     const context = await ask(full);
     expect(context).toMatchObject({
       token: "a",
@@ -114,8 +122,7 @@ describe("calls under control", () => {
       clientApiVersion: "3.5.0",
       viaGateway: true,
     });
-    expect(context.deadlineMs).toBeLessThan(performance.now() + 10_000);
-    expect(context.deadlineMs).toBeGreaterThanOrEqual(beforeMs + 10_000);
+    expect(context.deadlineMs).toBe(clock.monotonicMs() + 10_000);
   });
 
   test("an observer learns of the answer once, whatever it is", async () => {

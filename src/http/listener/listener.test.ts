@@ -14,6 +14,7 @@ import {
   rawCall,
   startFixture,
 } from "../../../test/support/grpc-fixture.ts";
+import { WAIT_MS } from "../../../test/support/limits.ts";
 import { until } from "../../../test/support/until.ts";
 import type { RangeResponseInit, UnaryCall } from "../../api/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
@@ -232,7 +233,7 @@ describe("stopping", () => {
     });
     const reply = call(session);
     await until(() => calls.length === 1);
-    const stopped = fixture.listener.stop(10_000);
+    const stopped = fixture.listener.stop(WAIT_MS);
     await until(() => goaway === 0);
     calls[0]!.succeed({ count: 1 });
     expect((await reply).code).toBe("0");

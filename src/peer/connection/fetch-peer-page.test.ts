@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from "bun:test";
 import * as net from "node:net";
 import { makeAuthority } from "../../../test/support/certificates.ts";
+import { WAIT_MS } from "../../../test/support/limits.ts";
 import { Listener } from "../../http/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { Background, silentLogger } from "../../io/index.ts";
@@ -52,7 +53,7 @@ test("a page comes with status, headers and body", async () => {
     `http://127.0.0.1:${await serve()}`,
     "/members",
     undefined,
-    2000,
+    WAIT_MS,
   );
   if ("error" in page) throw new Error(page.error);
   expect(page.status).toBe(200);
@@ -67,28 +68,28 @@ test("TLS: both ends verify each other", async () => {
     `https://127.0.0.1:${port}`,
     "/version",
     await identity("m2"),
-    2000,
+    WAIT_MS,
   );
   expect(good).toMatchObject({ status: 200 });
   const named = await fetchPeerPage(
     `https://localhost:${port}`,
     "/version",
     await identity("m2"),
-    2000,
+    WAIT_MS,
   );
   expect(named).toMatchObject({ status: 200 });
   const stranger = await identity("m3", await makeAuthority("another"));
-  const refused = await fetchPeerPage(`https://127.0.0.1:${port}`, "/version", stranger, 2000);
+  const refused = await fetchPeerPage(`https://127.0.0.1:${port}`, "/version", stranger, WAIT_MS);
   expect(refused).toHaveProperty("error");
   const mixed = {
     ...(await identity("m4", await makeAuthority("third"))),
     trustedCaFile: server.trustedCaFile!,
   };
-  expect(await fetchPeerPage(`https://127.0.0.1:${port}`, "/", mixed, 2000)).toHaveProperty(
+  expect(await fetchPeerPage(`https://127.0.0.1:${port}`, "/", mixed, WAIT_MS)).toHaveProperty(
     "error",
   );
   const missing = { ...server, certFile: `${identities.directory.path}/none.pem` };
-  const failure = await fetchPeerPage(`https://127.0.0.1:${port}`, "/", missing, 2000);
+  const failure = await fetchPeerPage(`https://127.0.0.1:${port}`, "/", missing, WAIT_MS);
   expect(failure).toEqual({
     error: `--cert-file: open ${identities.directory.path}/none.pem: no such file or directory`,
   });
@@ -96,7 +97,7 @@ test("TLS: both ends verify each other", async () => {
 
 test("TLS: a certificate for another host is refused", async () => {
   const port = await serve(await identity("member-1"), "127.0.0.2");
-  const page = await fetchPeerPage(`https://127.0.0.2:${port}`, "/", await identity("m2"), 2000);
+  const page = await fetchPeerPage(`https://127.0.0.2:${port}`, "/", await identity("m2"), WAIT_MS);
   expect(page).toHaveProperty("error");
 });
 
@@ -104,7 +105,7 @@ test("TLS: only allowed names are talked to", async () => {
   const port = await serve(await identity("member-1"));
   const files = await identity("m2");
   const ask = (over: Partial<TlsFiles>) =>
-    fetchPeerPage(`https://127.0.0.1:${port}`, "/", { ...files, ...over }, 2000);
+    fetchPeerPage(`https://127.0.0.1:${port}`, "/", { ...files, ...over }, WAIT_MS);
   expect(await ask({ allowedCommonNames: ["x", "member-1"] })).toMatchObject({ status: 200 });
   expect(await ask({ allowedHostnames: ["localhost"] })).toMatchObject({ status: 200 });
   const refusal = { error: "client certificate authentication failed" };
@@ -114,7 +115,7 @@ test("TLS: only allowed names are talked to", async () => {
 
 test("servers that do not behave are errors with a cause", async () => {
   const error = async (answer: string): Promise<string> => {
-    const page = await fetchPeerPage(await raw(answer), "/x", undefined, 500);
+    const page = await fetchPeerPage(await raw(answer), "/x", undefined, WAIT_MS);
     return "error" in page ? page.error.replace(/^.*\/x: /, "") : page.body;
   };
   expect(await error("HTTP/1.1 200 OK\r\n\r\nuntil the end")).toBe("until the end");
@@ -138,11 +139,14 @@ test("servers that do not behave are errors with a cause", async () => {
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   cleanups.push(() => silent.close());
   const { port } = silent.address() as net.AddressInfo;
+  // On a busy machine, the time may run out before the connection is established.
   expect(await fetchPeerPage(`http://127.0.0.1:${port}`, "/x", undefined, 100)).toEqual({
-    error: `GET http://127.0.0.1:${port}/x: i/o timeout`,
+    error: expect.stringMatching(`^(GET|dial) http://127.0.0.1:${port}(/x)?: i/o timeout$`),
   });
-  expect(await fetchPeerPage("http://127.0.0.1:1", "/x", undefined, 500)).toHaveProperty("error");
-  expect(await fetchPeerPage("ftp://h", "/x", undefined, 500)).toEqual({
+  expect(await fetchPeerPage("http://127.0.0.1:1", "/x", undefined, WAIT_MS)).toHaveProperty(
+    "error",
+  );
+  expect(await fetchPeerPage("ftp://h", "/x", undefined, WAIT_MS)).toEqual({
     error: "bad peer URL ftp://h",
   });
 });

@@ -9,7 +9,7 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
 import { cairnExists } from "../../support/cairn-command.ts";
 import { CertificateDirectory, type Leaf, makeAuthority } from "../../support/certificates.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { type Member, startMember } from "../../support/reference-etcd.ts";
 
 /** No call was made: the handshake failed, and not for a mistake in the client's own options. */
@@ -115,7 +115,7 @@ describe.skipIf(!cairnExists())("clients from npm", () => {
         method("KV", "Range"),
         { key: "a" },
         {
-          timeoutMilliseconds: 3000,
+          timeoutMilliseconds: WAIT_MS,
         },
       );
       client.close();
@@ -126,7 +126,7 @@ describe.skipIf(!cairnExists())("clients from npm", () => {
       method("KV", "Range"),
       { key: "a" },
       {
-        timeoutMilliseconds: 3000,
+        timeoutMilliseconds: WAIT_MS,
       },
     );
     plain.close();
@@ -140,7 +140,7 @@ describe.skipIf(!cairnExists())("clients from npm", () => {
       method("KV", "Range"),
       { key: "a" },
       {
-        timeoutMilliseconds: 3000,
+        timeoutMilliseconds: WAIT_MS,
       },
     );
     client.close();
