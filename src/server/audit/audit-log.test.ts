@@ -6,6 +6,9 @@ import {
   encoded,
   encodePutRequest,
   encodeTxnRequest,
+  errNoLeader,
+  errPermissionDenied,
+  errStopped,
   errTimeout,
   ProtoWriter,
   type PutRequest,
@@ -31,6 +34,7 @@ import { secured } from "../testing/auth-world.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newObservableCall, newTestCall } from "../testing/test-call.ts";
 import { AuditLog, type AuditOptions, type AuditParts } from "./audit-log.ts";
+import { AuditWriter } from "./audit-writer.ts";
 
 function auditTo(given: Partial<AuditOptions>) {
   const lines: Record<string, unknown>[] = [];
@@ -329,4 +333,21 @@ test(`each line has the key of its own call, whenever that ends (CAIRN_SEED=${te
   }
   log.flush();
   expect(lines.map(({ key }) => key)).toEqual(ended);
+});
+
+test("a write that may still be applied has an unknown outcome, unlike a rejected one", () => {
+  const { options, lines } = auditTo({});
+  const clock = new SimClock();
+  const writer = new AuditWriter({ ...options, clock, logger: silentLogger, replyMs: () => null });
+  for (const error of [errTimeout, errStopped, errNoLeader, errPermissionDenied, null]) {
+    writer.add('"Put"', 0, 0, error);
+  }
+  writer.flush();
+  expect(lines.map(({ result, outcome }) => [result, outcome])).toEqual([
+    ["Unavailable", "unknown"],
+    ["Unavailable", "unknown"],
+    ["Unavailable", undefined],
+    ["PermissionDenied", undefined],
+    ["OK", undefined],
+  ]);
 });

@@ -3,7 +3,15 @@
  * member ends, also by a fault. Lines are lost only if the process is killed or the machine fails.
  * If lines cannot be written, the member's own log reports their number.
  */
-import { AppliedWriteError, type EtcdError, GRPC_CODE_NAMES } from "../../api/index.ts";
+import {
+  AppliedWriteError,
+  type EtcdError,
+  errCorrupt,
+  errNoLeader,
+  errUnhealthy,
+  GRPC_CODE_NAMES,
+  GrpcCode,
+} from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { logTime } from "../../base/log-time.ts";
 import type { Clock, Logger, Timer } from "../../io/index.ts";
@@ -24,6 +32,16 @@ const BATCH_WAIT_MS = 10;
  * produces in 10 ms; shorter writes would cost more for each line.
  */
 const BATCH_CHARACTERS = 1 << 17;
+
+/** Codes of errors that can end the wait for a proposal, which may still be applied. */
+const INTERRUPTION_CODES: readonly number[] = [
+  GrpcCode.Canceled,
+  GrpcCode.DeadlineExceeded,
+  GrpcCode.Unavailable,
+  GrpcCode.DataLoss,
+];
+/** Errors with these codes that are only returned for requests that had no effect. */
+const REJECTIONS: readonly EtcdError[] = [errNoLeader, errUnhealthy, errCorrupt];
 
 export class AuditWriter {
   readonly #parts: AuditWriterParts;
@@ -94,8 +112,11 @@ export class AuditWriter {
 /** A write whose response failed has a revision and a result of its own, because it changed the store. */
 function errorFields(error: EtcdError): string {
   const text = `"error":${quoted(error.message)}`;
-  if (!(error instanceof AppliedWriteError))
-    return `,"result":"${GRPC_CODE_NAMES[error.code]}",${text}`;
+  if (!(error instanceof AppliedWriteError)) {
+    const isUnknown = INTERRUPTION_CODES.includes(error.code) && !REJECTIONS.includes(error);
+    const outcome = isUnknown ? `,"outcome":"unknown"` : "";
+    return `,"result":"${GRPC_CODE_NAMES[error.code]}",${text}${outcome}`;
+  }
   const branch = error.succeeded === undefined ? "" : `,"succeeded":${error.succeeded}`;
   return `,"revision":${error.revision}${branch},"result":"Applied",${text}`;
 }
