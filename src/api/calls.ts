@@ -23,6 +23,13 @@ export interface CallContext {
   readonly deadlineMs: number;
   /** null unless the call is traced. */
   readonly span: CallSpan | null;
+  /** Functions that the caller's listener calls at shutdown. A call that may wait forever adds one. */
+  readonly shutdownHooks?: Set<() => void> | undefined;
+  /**
+   * True if the member removes what it created for the caller's failed request. No permissions are
+   * checked, so this must never be derived from a client's input.
+   */
+  readonly isCleanup?: boolean;
 }
 
 /** Gets the answer of a service right before the caller does. One observer serves many calls. */

@@ -18,13 +18,16 @@ export {
   ifCreatedAt,
   leavePlace,
   linePrefix,
+  type Newcomer,
   type Place,
+  placeKey,
   takePlace,
   untilDeleted,
   waitForTurn,
   watchOnce,
 } from "./line.ts";
 export { MemberCaller } from "./member-caller.ts";
+export { cleanupContext, discardLease } from "./member-cleanup.ts";
 export type { EncodedResponse } from "./member-messages.ts";
 export { MessageQueue } from "./message-queue.ts";
 export type {

@@ -33,10 +33,16 @@ export interface Place {
   /** The key's value, which an earlier call with the same lease may have written. */
   readonly value: Uint8Array;
   readonly header: ResponseHeader;
+  /** False if an earlier call with the same lease created the key. */
+  readonly isNew: boolean;
 }
 
 export function linePrefix(name: Uint8Array): Uint8Array {
   return concatBytes([name, utf8("/")]);
+}
+
+export function placeKey(prefix: Uint8Array, lease: bigint): Uint8Array {
+  return concatBytes([prefix, utf8(lease.toString(16))]);
 }
 
 /** Returns the request for the first key in the line. */
@@ -71,14 +77,22 @@ export async function takePlace(
   { prefix, lease, value }: Newcomer,
   options?: CallOptions,
 ): Promise<Place> {
-  const key = concatBytes([prefix, utf8(lease.toString(16))]);
+  const key = placeKey(prefix, lease);
   const txn = ifCreatedAt(key, 0, { request_put: { key, value, lease } });
   const request = { ...txn, failure: [{ request_range: { key } }] };
   const response = await client.kv.txn(request, { ...options, mayRepeat: true });
   const header = response.header!;
   const own = response.responses[0]?.response_range?.kvs[0];
   const revision = own?.create_revision ?? header.revision;
-  return { prefix, key, lease, revision, value: own?.value ?? value, header };
+  return {
+    prefix,
+    key,
+    lease,
+    revision,
+    value: own?.value ?? value,
+    header,
+    isNew: response.succeeded,
+  };
 }
 
 /** Waits until no older key is in the line. Returns true if it had to wait. `scan` reads the line. */

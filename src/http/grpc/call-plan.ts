@@ -15,6 +15,7 @@ export interface Peer {
   /** Common name of the verified client certificate, or "". */
   readonly name: string;
   readonly address: string;
+  readonly shutdownHooks?: Set<() => void> | undefined;
 }
 
 export type Refusal = {
@@ -113,6 +114,7 @@ export function planCall(head: RequestHead, table: MethodTable, peer: Peer): Cal
     peerAddress: peer.address,
     deadlineMs: Number.POSITIVE_INFINITY,
     span: null,
+    shutdownHooks: peer.shutdownHooks,
   };
   const trace = { parent: head.field("traceparent") ?? "", state: head.field("tracestate") ?? "" };
   return { kind: "plan", entry, contentType, context, timeoutMs: timeout, trace, encoding };

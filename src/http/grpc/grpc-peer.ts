@@ -11,14 +11,22 @@ import { GRPC_CONTENT_TYPE } from "./status.ts";
 export class GrpcPeer implements Peer, PartialBudget {
   readonly name: string;
   readonly address: string;
+  readonly shutdownHooks: Set<() => void> | undefined;
   readonly #requests: ByteAccount;
   readonly #bytesMax: number;
   readonly headers = new RepeatedBlock([":status", "200", "content-type", GRPC_CONTENT_TYPE]);
   readonly okTrailers = new RepeatedBlock(["grpc-status", "0", "grpc-message", ""]);
 
-  constructor(name: string, address: string, requests: ByteAccount, bytesMax: number) {
+  constructor(
+    name: string,
+    address: string,
+    requests: ByteAccount,
+    bytesMax: number,
+    shutdownHooks?: Set<() => void>,
+  ) {
     this.name = name;
     this.address = address;
+    this.shutdownHooks = shutdownHooks;
     this.#requests = requests;
     this.#bytesMax = bytesMax;
   }

@@ -86,8 +86,13 @@ export class GrpcServer implements CallServer {
   /**
    * Returns gRPC's state for a new connection. `requests` counts the bytes of its waiting requests.
    */
-  peer(name: string, address: string, requests: ByteAccount): GrpcPeer {
-    return new GrpcPeer(name, address, requests, this.#partialBytesMax);
+  peer(
+    name: string,
+    address: string,
+    requests: ByteAccount,
+    shutdownHooks?: Set<() => void>,
+  ): GrpcPeer {
+    return new GrpcPeer(name, address, requests, this.#partialBytesMax, shutdownHooks);
   }
 
   /** Serves a request. `peer` is that of the stream's connection. */

@@ -38,6 +38,7 @@ export function callContext(
     peerAddress: info.peerAddress,
     deadlineMs,
     span: null,
+    shutdownHooks: info.shutdownHooks,
   };
 }
 

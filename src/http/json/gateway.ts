@@ -112,7 +112,8 @@ class GatewayMethod {
     const output: Output = {
       memory: new ResponseMemory(info.answers, request.signal),
       chunks: info.chunks,
-      shutdownHooks: this.#row.name === "Watch" ? info.shutdownHooks : undefined,
+      // Streams of requests stay open for as long as their client likes.
+      shutdownHooks: this.#row.clientStream ? info.shutdownHooks : undefined,
       heartbeatMs,
     };
     if (this.#row.clientStream) return this.#startStream(request, context, held, output);

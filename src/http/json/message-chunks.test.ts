@@ -108,6 +108,15 @@ test("at shutdown a watch ends with the final chunk, but a snapshot is cut off",
   expect((await snapshot.response.finished()).isComplete).toBe(false);
 });
 
+test("at shutdown a keep-alive stream ends with an error line and the final chunk", async () => {
+  const { listener, openStream } = await serve();
+  const { response, call } = await openStream("/v3/lease/keepalive");
+  call.send({ TTL: 5 });
+  await listener.stop(60_000);
+  expect((await response.finished()).isComplete).toBe(true);
+  expect(response.messages().at(-1).error.code).toBe(14);
+});
+
 test("a large response is measured exactly, in short steps", () => {
   const { responseType } = METHODS.find(({ name }) => name === "Range");
   const kvs = Array.from({ length: 5000 }, (_, index) => event(index % 7).kv);

@@ -48,7 +48,7 @@ export interface StreamCallParts {
   readonly background: Background;
   readonly memory: ResponseMemory;
   readonly chunks: ChunkSizes | undefined;
-  /** Absent if the stream should rather be cut off at shutdown, because it would look complete. */
+  /** Absent if the stream ends by itself, or if its service ends it at shutdown. */
   readonly shutdownHooks: Set<() => void> | undefined;
   readonly counter: MethodCounter;
   readonly respond: (response: Response) => void;
@@ -183,12 +183,12 @@ export class JsonStreamCall implements StreamCall<unknown> {
   }
 
   /**
-   * Ends the response between two lines. etcd sends an error line first, but that makes
+   * Ends the response between two lines. etcd also ends a watch with an error line, but that makes
    * lua-resty-etcd abort, and clients resume a watch after any end.
    */
   readonly #shutDown = (): void => {
     if (this.#isWithinLine) return;
-    this.#isShutDown = this.#controller !== null;
+    this.#isShutDown = this.#controller !== null && this.#parts.row.name === "Watch";
     this.#end.abort(errStopped);
   };
 

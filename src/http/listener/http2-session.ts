@@ -95,7 +95,8 @@ export class Http2Session implements ConnectionHost, RequestHandler {
     this.#onWritten = info.isTls ? () => this.#takeBack() : undefined;
     const { requests } = info;
     requests.onClose = () => this.#closeUnfinished(requests.bytes);
-    this.#peer = services.grpc?.peer(info.peerName, info.peerAddress, requests) ?? null;
+    this.#peer =
+      services.grpc?.peer(info.peerName, info.peerAddress, requests, info.shutdownHooks) ?? null;
     this.#connection = new Http2Connection(this, this, {
       limits: services.limits,
       keepalive: services.keepalive,

@@ -233,6 +233,8 @@ export class Listener implements SessionServices {
   }
 
   #isBusy(): boolean {
+    // A call whose client has left keeps its hook until it has cleaned up.
+    if (this.#shutdownHooks.size > 0) return true;
     return this.#sessions.size > 0 || (this.#http1 !== null && this.#http1.busy > 0);
   }
 

@@ -42,7 +42,7 @@ export async function putExpiring(
     return { revision: await write(lease.ID), lease };
   } catch (error) {
     // After a timeout the key may have the lease. A lease that is not revoked expires by itself.
-    if (isRejection(error)) await client.lease.leaseRevoke({ ID: lease.ID }).catch(() => {});
+    if (isRejection(error)) await call.discardLease(lease.ID);
     throw error;
   }
 }
@@ -53,14 +53,15 @@ export async function putExpiring(
  */
 async function currentState({
   client,
+  member,
   request,
   name: key,
 }: Call): Promise<{ readonly lease: bigint; readonly revision: number } | null> {
   try {
-    // A read with keys_only does not return the lease.
-    const read = { request_range: { key } };
-    const { header, responses } = await changeIf(client, request.headers, key, read);
-    return { lease: responses[0]!.response_range!.kvs[0]?.lease ?? 0n, revision: header!.revision };
+    // The value may be too large for a response, and a read with keys_only does not return the lease.
+    const read = { request_range: { key, keys_only: true } };
+    const { header } = await changeIf(client, request.headers, key, read);
+    return { lease: member.leaseOfKey(key), revision: header!.revision };
   } catch (error) {
     if (error === errPermissionDenied) return null;
     throw error;

@@ -9,6 +9,7 @@ import {
 } from "../../api/index.ts";
 import type { Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { cleanupContext, discardLease } from "../../client/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
@@ -25,7 +26,7 @@ import { guardOf } from "./guard.ts";
 import { keyOperations } from "./keys.ts";
 import { leasesOperation } from "./leases.ts";
 import { lockOperations } from "./locks.ts";
-import { EncodedCalls } from "./member-calls.ts";
+import { EncodedCalls, pacedClient } from "./member-calls.ts";
 import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
@@ -151,7 +152,11 @@ class Rest {
         if (hasBody && operation.body === undefined) checkUnusedBody(operation, body);
         const encoded = new EncodedCalls(this.#options, context, memory, signal);
         const caller = topCaller(context, info);
-        const parts = { ...call, body, client, encoded, caller } as never;
+        const discard = (id: bigint, ownKey?: Uint8Array): Promise<void> => {
+          const cleanup = pacedClient(this.#options, cleanupContext(context));
+          return discardLease(cleanup, id, member.keysOfLease(id), ownKey);
+        };
+        const parts = { ...call, body, client, encoded, caller, discardLease: discard } as never;
         if (!isFromConsole || method === "GET") return operation.run(parts);
         const write = { request, target: info.target, body, context };
         return this.#resentWrites.run(write, () => operation.run(parts));

@@ -2,18 +2,20 @@
 import * as z from "zod/mini";
 import {
   EtcdError,
+  errContextCanceled,
   errContextDeadlineExceeded,
   errLeaseNotFound,
   errorOfMessage,
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
-import { concatBytes, EMPTY_BYTES, equalBytes, rangeOfPrefix, utf8 } from "../../base/bytes.ts";
+import { EMPTY_BYTES, equalBytes, rangeOfPrefix } from "../../base/bytes.ts";
 import {
   type EtcdClient,
   firstOf,
   keepLeaseAlive,
   linePrefix,
+  placeKey,
   renewLease,
   takePlace,
 } from "../../client/index.ts";
@@ -74,7 +76,7 @@ const takeLock = operation({
     423: "The lock did not become free in time.",
   },
   result: z.strictObject({ id: z.string(), token: z.int(), ttl: z.int() }),
-  async run({ name, query, signal, client }) {
+  async run({ name, query, signal, client, discardLease }) {
     const TTL = Math.ceil((query.ttl ?? TTL_DEFAULT_MS) / MS_PER_SECOND);
     const lease = await client.lease.leaseGrant({ TTL });
     // The time to live begins when the lock is held.
@@ -84,9 +86,11 @@ const takeLock = operation({
       const { TTL: ttl } = await renewLease(client, lease.ID);
       const place = (await client.kv.range({ key, keys_only: true })).kvs[0];
       if (place === undefined) throw errLeaseNotFound;
+      // A client that has left would never learn the ID that releases the lock.
+      if (signal.aborted) throw errContextCanceled;
       return jsonAnswer({ id: lease.ID.toString(16), token: place.create_revision, ttl });
     } catch (error) {
-      await client.lease.leaseRevoke({ ID: lease.ID }).catch(() => {});
+      await discardLease(lease.ID, placeKey(linePrefix(name), lease.ID));
       // The lock service leaves only the text of an error.
       throw error instanceof EtcdError ? (errorOfMessage(error.message) ?? error) : error;
     } finally {
@@ -148,7 +152,7 @@ async function acquire(
 }
 
 async function checkHeld(client: EtcdClient, name: Uint8Array, id: bigint): Promise<void> {
-  const key = concatBytes([linePrefix(name), utf8(id.toString(16))]);
+  const key = placeKey(linePrefix(name), id);
   const { count } = await client.kv.range({ key, count_only: true });
   if (count === 0) throw new Refusal(404, "the lock is not held with this id");
 }

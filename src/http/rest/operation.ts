@@ -29,6 +29,8 @@ export interface Call<Query = object> {
   readonly body: Uint8Array;
   /** Makes calls as the user who sent the request. */
   readonly client: EtcdClient;
+  /** Revokes a lease that this request granted, even if the user's credentials are no longer valid. */
+  readonly discardLease: (id: bigint, ownKey?: Uint8Array) => Promise<void>;
   /** Like `client`, for responses whose size depends on the stored data. */
   readonly encoded: EncodedCalls;
   readonly policy: RequestPolicy;
@@ -87,6 +89,8 @@ export interface MemberView {
   authState(): number;
   /** Returns the keys of a lease with a character for each byte. The caller has found out whether the user may know. */
   keysOfLease(id: bigint): Iterable<Uint8Array>;
+  /** Returns the lease of a key, or 0n. The caller has found out whether the user may read the key. */
+  leaseOfKey(key: Uint8Array): bigint;
   readStatus(caller: TopCaller): MemberStatus;
   readCluster(caller: TopCaller): Promise<ClusterOverview | EtcdError>;
   /** Null if there is none. */

@@ -96,7 +96,10 @@ export class Users {
   }
 }
 
-function contextOf({ peerName, peerAddress }: ConnectionInfo, token: string | null): CallContext {
+function contextOf(
+  { peerName, peerAddress, shutdownHooks }: ConnectionInfo,
+  token: string | null,
+): CallContext {
   return {
     token,
     requireLeader: false,
@@ -106,6 +109,7 @@ function contextOf({ peerName, peerAddress }: ConnectionInfo, token: string | nu
     peerAddress,
     deadlineMs: Number.POSITIVE_INFINITY,
     span: null,
+    shutdownHooks,
   };
 }
 

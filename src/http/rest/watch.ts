@@ -7,6 +7,7 @@ import {
   errCompacted,
   errFutureRev,
   errorOfMessage,
+  errStopped,
   GrpcCode,
   PieceReader,
 } from "../../api/index.ts";
@@ -101,13 +102,21 @@ async function* watchedEvents(
       wake();
     },
     onClose(error) {
-      outcome = error;
+      outcome ??= error;
       wake();
     },
   });
   const create_request = { ...range, start_revision, progress_notify: true };
   stream.send({ create_request });
   const timer = every(client.clock, PROGRESS_MS, () => stream.send({ progress_request: {} }));
+  const { shutdownHooks } = call.caller.context;
+  const shutDown = (): void => {
+    shutdownHooks?.delete(shutDown);
+    outcome ??= errStopped;
+    stream.cancel();
+    wake();
+  };
+  shutdownHooks?.add(shutDown);
   try {
     while (response !== null || outcome === undefined) {
       if (response === null) {
@@ -124,6 +133,7 @@ async function* watchedEvents(
     }
     if (outcome !== null && !call.signal.aborted) throw outcome;
   } finally {
+    shutdownHooks?.delete(shutDown);
     timer.cancel();
     stream.cancel();
   }

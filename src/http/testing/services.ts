@@ -70,6 +70,9 @@ export class FakeServices {
         watch: (requests: RequestStream<WatchRequest>, call: StreamCall<unknown>) =>
           hold(call, requests),
       },
+      lease: {
+        leaseKeepAlive: (_: unknown, call: StreamCall<unknown>) => hold(call, null),
+      },
       maintenance: { snapshot: (_: unknown, call: StreamCall<unknown>) => hold(call, null) },
       health: {
         hasLeader: () => this.leader,

@@ -78,6 +78,7 @@ export function memberPages(parts: PageParts): MemberPages {
       readableWithin: ({ context }, key, rangeEnd) =>
         member.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => member.state.lessor.keysOf(id),
+      leaseOfKey: (key) => member.state.lessor.leaseOf(key),
       readStatus: (caller) => readMemberStatus(parts, caller),
       readCluster: (caller) => cluster.read(caller),
       readArchive: (caller) => archive.read(caller),

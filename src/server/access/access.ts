@@ -14,6 +14,7 @@ import {
   type AuthStore,
   type Identity,
   type KeyRange,
+  MEMBER_ITSELF,
   type Need,
   NOBODY,
 } from "../../state/auth/index.ts";
@@ -77,9 +78,10 @@ export class Access {
   }
 
   /** Returns the caller's identity, or an error for a token that is no longer valid. */
-  identify({ token, peerName, viaGateway }: CallContext): Identity | EtcdError {
+  identify({ token, peerName, viaGateway, isCleanup }: CallContext): Identity | EtcdError {
     const { auth, tokens, trustsCertificateNames } = this.#parts;
     if (!auth.isEnabled()) return NOBODY;
+    if (isCleanup === true) return MEMBER_ITSELF;
     const authRevision = auth.revision();
     if (token !== null) return tokens.identityOf(token, authRevision) ?? errInvalidAuthToken;
     // The gateway connects with the member's own certificate, which says nothing about its client.

@@ -125,7 +125,9 @@ export class AuditLog {
 
   /** Returns null if the call's token is invalid, or not known here yet. */
   #callerOf(context: CallContext): AuditCaller | null {
-    const identity = this.#parts.access.identify(context);
+    // A cleanup is logged in the name of the user whose request failed.
+    const original = context.isCleanup === true ? { ...context, isCleanup: false } : context;
+    const identity = this.#parts.access.identify(original);
     return identity instanceof EtcdError ? null : this.#callers.find(identity.userName, context);
   }
 

@@ -24,13 +24,11 @@ import {
   type EtcdClient,
   firstOf,
   ifCreatedAt,
-  leavePlace,
   linePrefix,
   type Place,
-  takePlace,
 } from "../../client/index.ts";
 import { observeLeaders } from "./observe-leaders.ts";
-import { leaseOr, type RecipeParts, serveRecipe } from "./serve-recipe.ts";
+import { leaseOr, type RecipeParts, serveInLine, serveRecipe } from "./serve-recipe.ts";
 import { WaitingLines } from "./waiting-lines.ts";
 
 const errMissingLeaderKey = new EtcdError(GrpcCode.Unknown, '"leader" field must be provided');
@@ -49,18 +47,12 @@ export class MemberElections implements ElectionService {
   campaign(request: CampaignRequest, call: UnaryCall<CampaignResponseInit>): void {
     const name = copyBytes(request.name);
     const value = copyBytes(request.value);
-    serveRecipe(this.#parts, call, async (client, signal) => {
-      const lease = await leaseOr(client, request.lease);
-      const place = await takePlace(client, { prefix: linePrefix(name), lease, value });
+    const newcomer = { prefix: linePrefix(name), lease: request.lease, value };
+    serveInLine(this.#parts, call, newcomer, async (client, place, signal) => {
       const leader = leaderKeyOf(name, place);
-      try {
-        if (!equalBytes(place.value, value)) await proclaim(client, leader, value);
-        const header = await this.#lines.waitUntilFirst(client, place, signal);
-        if (header === null) throw errSessionExpired;
-      } catch (error) {
-        await leavePlace(client, place);
-        throw error;
-      }
+      if (!equalBytes(place.value, value)) await proclaim(client, leader, value);
+      const header = await this.#lines.waitUntilFirst(client, place, signal);
+      if (header === null) throw errSessionExpired;
       call.succeed({ header: place.header, leader });
     });
   }

@@ -10,8 +10,8 @@ import {
   type UnlockResponseInit,
 } from "../../api/index.ts";
 import { copyBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import { leavePlace, linePrefix, takePlace } from "../../client/index.ts";
-import { leaseOr, type RecipeParts, serveRecipe } from "./serve-recipe.ts";
+import { linePrefix } from "../../client/index.ts";
+import { type RecipeParts, serveInLine, serveRecipe } from "./serve-recipe.ts";
 import { WaitingLines } from "./waiting-lines.ts";
 
 const errSessionExpired = new EtcdError(GrpcCode.Unknown, "mutex: session is expired");
@@ -25,18 +25,11 @@ export class MemberLocks implements LockService {
   }
 
   lock(request: LockRequest, call: UnaryCall<LockResponseInit>): void {
-    const prefix = linePrefix(request.name);
-    serveRecipe(this.#parts, call, async (client, signal) => {
-      const lease = await leaseOr(client, request.lease);
-      const place = await takePlace(client, { prefix, lease, value: EMPTY_BYTES });
-      try {
-        const header = await this.#lines.waitUntilFirst(client, place, signal);
-        if (header === null) throw errSessionExpired;
-        call.succeed({ header, key: place.key });
-      } catch (error) {
-        await leavePlace(client, place);
-        throw error;
-      }
+    const newcomer = { prefix: linePrefix(request.name), lease: request.lease, value: EMPTY_BYTES };
+    serveInLine(this.#parts, call, newcomer, async (client, place, signal) => {
+      const header = await this.#lines.waitUntilFirst(client, place, signal);
+      if (header === null) throw errSessionExpired;
+      call.succeed({ header, key: place.key });
     });
   }
 

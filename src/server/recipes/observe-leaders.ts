@@ -5,6 +5,7 @@
 import {
   EtcdError,
   EventEventType,
+  errContextCanceled,
   GrpcCode,
   type KeyValue,
   type LeaderResponseInit,
@@ -25,18 +26,21 @@ export function observeLeaders(
 ): void {
   let onRoom = () => {};
   call.onDrain(() => onRoom());
-  /** Resolves once the client can receive more. */
-  const send = async (response: LeaderResponseInit): Promise<void> => {
-    const room = Promise.withResolvers<void>();
-    onRoom = room.resolve;
-    if (!call.send(response)) await room.promise;
-  };
   serveRecipe(parts, call, async (client, signal) => {
+    signal.addEventListener("abort", () => onRoom());
+    /** Resolves once the client can receive more. */
+    const send = async (response: LeaderResponseInit): Promise<void> => {
+      if (signal.aborted) throw errContextCanceled;
+      const room = Promise.withResolvers<void>();
+      onRoom = room.resolve;
+      if (!call.send(response)) await room.promise;
+    };
     for (;;) {
       try {
         await observeOne(client, prefix, signal, send);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
+        if (signal.aborted) throw errContextCanceled;
         // The missed events were compacted, but the current leader can still be found.
         if (!(error instanceof CompactedHistoryError)) throw errClosedEarly;
       }

@@ -4,11 +4,13 @@ import { expect, test } from "bun:test";
 import {
   type CampaignResponseInit,
   decodeKeyValue,
+  errStopped,
   type KeyValue,
   type LeaderResponseInit,
   type LockResponseInit,
 } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { secured } from "../testing/auth-world.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall, type TestCall, TestStream } from "../testing/test-call.ts";
 
@@ -238,5 +240,61 @@ test("joining a long line does not scan it, and its clients get the lock in orde
   lock.unlock({ key: utf8("line/1") }, newTestCall());
   await world.settle();
   expect(holders()).toEqual([1, 4]);
+  world.stop();
+});
+
+test.each(["lock", "campaign"])(
+  "%s removes only its own key without a valid token",
+  async (name) => {
+    const world = secured();
+    const { lease, lock, election } = world.member.services;
+    const [root, ann] = [world.login("root", "secret"), world.login("ann", "word")];
+    for (const ID of [1n, 2n, 3n]) {
+      world.call((call) => lease.leaseGrant({ TTL: 1000, ID }, call), { token: root });
+    }
+    const join = async (id: bigint, token: string) => {
+      const call = newTestCall({ token });
+      const request = { name: utf8("a"), lease: id, value: utf8("") };
+      if (name === "lock") lock.lock(request, call);
+      else election.campaign(request, call);
+      await world.settle();
+      return call;
+    };
+    await join(1n, root);
+    const own = [await join(2n, ann), await join(0n, ann)];
+    await join(3n, root);
+    const borrowed = await join(3n, ann);
+    const change = { name: "ann", password: "new", hashedPassword: "" };
+    world.call((call) => world.auth.userChangePassword(change, call), { token: root });
+    world.call((call) => lease.leaseRevoke({ ID: 1n }, call), { token: root });
+    await world.settle();
+    for (const call of [...own, borrowed]) expect(call.error).not.toBeNull();
+    const { lessor, store } = world.member.state;
+    expect([store.keyCount(), lessor.leaseOf(utf8("a/3")), lessor.count()]).toEqual([1, 3n, 2]);
+    world.stop();
+  },
+);
+
+test("a shutdown ends waiters and observers, and only the holder stays in the line", async () => {
+  const { world, lock } = await setup();
+  const { services } = world.member;
+  await lock(1n);
+  const shutdownHooks = new Set<() => void>();
+  const calls = [newTestCall({ shutdownHooks }), newTestCall({ shutdownHooks })];
+  services.lock.lock({ name: NAME, lease: 2n }, calls[0]);
+  services.election.campaign({ name: NAME, lease: 3n, value: utf8("") }, calls[1]);
+  // The second observer's client does not read.
+  for (const windowMessages of [10, 1]) {
+    const stream = new ReadStream(windowMessages);
+    Object.assign(stream, { context: calls[0].context });
+    services.election.observe({ name: NAME }, stream);
+    calls.push(stream);
+  }
+  await world.settle();
+  expect(world.member.state.store.keyCount()).toBe(3);
+  for (const hook of shutdownHooks) hook();
+  await world.settle();
+  expect(calls.map(({ error }) => error)).toEqual(Array(4).fill(errStopped));
+  expect([world.member.state.store.keyCount(), shutdownHooks.size]).toEqual([1, 0]);
   world.stop();
 });

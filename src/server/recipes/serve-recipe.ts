@@ -2,14 +2,32 @@
  * Serves a call by calls to the member's own services. They carry the context of the client's call, so its user needs
  * the same permissions as for direct requests.
  */
-import { type CallContext, EtcdError, GrpcCode, type Services } from "../../api/index.ts";
+import {
+  type CallContext,
+  EtcdError,
+  errContextCanceled,
+  errStopped,
+  GrpcCode,
+  type Services,
+} from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
-import { EtcdClient, MemberCaller } from "../../client/index.ts";
+import {
+  cleanupContext,
+  discardLease,
+  EtcdClient,
+  leavePlace,
+  MemberCaller,
+  type Newcomer,
+  type Place,
+  placeKey,
+  takePlace,
+} from "../../client/index.ts";
 import type { Clock } from "../../io/index.ts";
 
 export interface RecipeParts {
   readonly services: Services;
   readonly clock: Clock;
+  readonly lessor: { keysOf(lease: bigint): Iterable<Uint8Array> };
 }
 
 /** The part that unary and streaming calls have in common. */
@@ -28,23 +46,66 @@ const LEASE_TTL_SECONDS = 60;
 /** Units of the budget for leaving a line, which runs after the step that aborts the call. */
 const LEAVE_UNITS = 100;
 
-/** Runs `work`, whose signal aborts when the client goes away. An error is the answer to the call. */
+/**
+ * Runs `work`, whose signal aborts when the client goes away or the member shuts down. An error is the answer to the
+ * call. It is sent after the work has cleaned up, so that the cleanup cannot remove the key of the client's retry.
+ */
 export function serveRecipe(
   { services, clock }: RecipeParts,
   call: ServedCall,
   work: (client: EtcdClient, signal: AbortSignal) => Promise<void>,
 ): void {
   const left = new AbortController();
+  let isClientGone = false;
   call.onAbort(() => {
+    isClientGone = true;
     budget.spend(LEAVE_UNITS);
     left.abort();
   });
+  const { shutdownHooks } = call.context;
+  const shutDown = (): void => left.abort();
+  shutdownHooks?.add(shutDown);
   const client = new EtcdClient(new MemberCaller(services, clock, call.context));
-  work(client, left.signal).catch((error) => {
-    if (!(error instanceof EtcdError)) throw error;
-    if (left.signal.aborted) return;
-    // etcd passes these errors through a client of its own, which leaves only their text.
-    call.fail(new EtcdError(GrpcCode.Unknown, error.message));
+  work(client, left.signal)
+    .catch((error) => {
+      if (!(error instanceof EtcdError)) throw error;
+      if (isClientGone) return;
+      if (left.signal.aborted && error === errContextCanceled) call.fail(errStopped);
+      // etcd passes these errors through a client of its own, which leaves only their text.
+      else call.fail(new EtcdError(GrpcCode.Unknown, error.message));
+    })
+    .finally(() => shutdownHooks?.delete(shutDown));
+}
+
+/**
+ * Serves a call that joins a line and then runs `wait`. If that fails, the member removes the key and the lease that
+ * the call created, even if the caller's credentials are no longer valid.
+ */
+export function serveInLine(
+  parts: RecipeParts,
+  call: ServedCall,
+  { prefix, lease: named, value }: Newcomer,
+  wait: (client: EtcdClient, place: Place, signal: AbortSignal) => Promise<void>,
+): void {
+  serveRecipe(parts, call, async (client, signal) => {
+    const lease = await leaseOr(client, named);
+    let place: Place | undefined;
+    try {
+      place = await takePlace(client, { prefix, lease, value });
+      await wait(client, place, signal);
+    } catch (error) {
+      const { services, clock, lessor } = parts;
+      const cleanup = new EtcdClient(
+        new MemberCaller(services, clock, cleanupContext(call.context)),
+      );
+      if (named === 0n) {
+        await discardLease(cleanup, lease, lessor.keysOf(lease), placeKey(prefix, lease));
+      } else if (place !== undefined) {
+        // A key that existed before may belong to another user, so deleting it requires permission.
+        await leavePlace(place.isNew ? cleanup : client, place);
+      }
+      throw error;
+    }
   });
 }
 

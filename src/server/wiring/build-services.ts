@@ -308,6 +308,7 @@ export function buildServices(
     },
   });
   const recipeParts = {
+    lessor,
     clock,
     get services() {
       return ownServices;

@@ -63,6 +63,14 @@ export class AttachedKeys {
     for (const cover of covers) if (cover.rangeOf(key) === undefined) covers.delete(cover);
   }
 
+  /** Returns the lease of a key, or 0n. */
+  leaseOf(key: Uint8Array): bigint {
+    const hash = hashOf(key, this.#hashSeed);
+    hashView.setUint32(0, hash);
+    const hashes = this.#byHash[hash % HASH_SETS];
+    return hashes !== undefined && this.#findByHash(key, hashes) ? itemView.getBigInt64(0) : 0n;
+  }
+
   /** Returns a copy of the key of a lease that follows `key`, or of the first one for null. */
   keyAfter(id: bigint, key: Uint8Array | null): Uint8Array | null {
     return this.#seek(id, key ?? EMPTY_BYTES, key !== null);

@@ -159,6 +159,11 @@ export class Lessor {
     }
   }
 
+  /** Returns the lease that a key is attached to, or 0n. */
+  leaseOf(key: Uint8Array): bigint {
+    return this.#keys.leaseOf(key);
+  }
+
   /** Returns whether `cover` covers every key of a lease. True also for a lease without keys. */
   areKeysWithin(id: bigint, cover: KeyCover): boolean {
     return this.#keys.areWithin(id, cover);

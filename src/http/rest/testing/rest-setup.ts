@@ -29,6 +29,7 @@ export function setup(
   isConsoleReadOnly = true,
 ) {
   const answers = new ByteBudget();
+  const shutdownHooks = new Set<() => void>();
   const part = restPart({
     services: world.member.api,
     clock: world.clock,
@@ -47,6 +48,7 @@ export function setup(
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => world.member.state.lessor.keysOf(id),
+      leaseOfKey: (key) => world.member.state.lessor.leaseOf(key),
       readStatus: () => {
         throw errPermissionDenied;
       },
@@ -71,6 +73,7 @@ export function setup(
     return handler(new Request(`http://${HOST}${target}`, given), {
       ...INFO,
       target,
+      shutdownHooks,
       answers: answers.open(),
     });
   };
@@ -92,5 +95,5 @@ export function setup(
     const response = await ask(...request);
     return `${response.status} ${await done(response.text())}`;
   };
-  return { world, answers, done, send, ask, text };
+  return { world, answers, shutdownHooks, done, send, ask, text };
 }
