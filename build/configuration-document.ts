@@ -66,6 +66,7 @@ The file follows etcd's format:
 - TLS settings belong in the sections \`client-transport-security\` and \`peer-transport-security\`. Their keys have no \`peer-\` prefix.
   Socket and discovery settings belong in \`socket-options\` and \`discovery-config\`.
 - \`allowed-cn\` and \`allowed-hostname\` work in both TLS sections. Both keys take a list. Each item is one name, even if it contains commas.
+  A single string with commas is ambiguous, so these keys and \`audit-log-users\` reject it.
 - To set a revocation list, use \`CRLFile\` in the section \`ClientTLSInfo\` or \`PeerTLSInfo\`. \`AllowedCN\` and \`AllowedHostname\` are rejected
   in those two sections; use \`allowed-cn\` and \`allowed-hostname\` in the TLS sections instead.
 - A TLS flag such as \`trusted-ca-file\`, \`client-cert-auth\`, \`client-crl-file\` or \`peer-cert-allowed-cn\` has **no effect** as a top-level key,

@@ -89,10 +89,14 @@ export function commandLineText(
   const isText = (item: unknown) =>
     typeof item === "number" || (typeof item === "string" && item.trim() !== "");
   if (source === undefined || items.length === 0 || !items.every(isText)) return null;
-  const isList = LIST_KINDS.includes(flag.kind) || flag.name === "initial-cluster";
-  if (Array.isArray(value) && !isList) return null;
+  if (Array.isArray(value) && !isList(flag)) return null;
   if (isLiteral && items.some((item) => String(item).includes(","))) return null;
   return [source].flat().join(",");
+}
+
+/** Returns true for flags whose value may be written as a YAML list. */
+export function isList(flag: FlagRow): boolean {
+  return LIST_KINDS.includes(flag.kind) || flag.name === "initial-cluster";
 }
 
 function typeOf(flag: FlagRow): string {

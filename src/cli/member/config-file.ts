@@ -17,7 +17,13 @@ import {
   noGivenFlags,
   warnOf,
 } from "../../member/settings/index.ts";
-import { commandLineText, goTypeProblem, wireText, yaml11Value } from "./config-file-value.ts";
+import {
+  commandLineText,
+  goTypeProblem,
+  isList,
+  wireText,
+  yaml11Value,
+} from "./config-file-value.ts";
 import { GATE_FLAGS, isGoneWithV2, RENAMED } from "./flag-aliases.ts";
 import { flagOf, setFlag } from "./set-flag.ts";
 import { YamlDocument } from "./yaml-document.ts";
@@ -320,11 +326,14 @@ function readTyped(
       `the value of ${name} is not valid UTF-8; save the file as UTF-8`,
     );
   }
+  if (Array.isArray(value) && value.length === 0 && isList(flag)) return null;
   const mistyped = goTypeProblem(flag, value, where);
   const setText = (text: string) =>
     setFlag(given, GATE_FLAGS.has(name) ? name : renamedOf(name), text);
   if (mistyped !== null) {
-    const text = commandLineText(flag, value, source(), LITERAL_LISTS.has(flag.name));
+    // A name may contain commas, so one string could mean one name or several. Log outputs are split like the flag.
+    const isSplit = flag.name === "log-outputs" && !Array.isArray(value);
+    const text = commandLineText(flag, value, source(), LITERAL_LISTS.has(flag.name) && !isSplit);
     return text !== null && setText(text) === null ? null : wrongType(mistyped);
   }
   if (meansDefault(flag, value)) return null;
@@ -347,7 +356,6 @@ function readTyped(
 
 /** Returns true for the empty values that etcd replaces with the default when it reads a file. */
 function meansDefault(flag: FlagRow, value: unknown): boolean {
-  if (Array.isArray(value)) return value.length === 0;
   if (flag.name === "self-signed-cert-validity") return value === 0;
   return value === "" && (isTextList(flag) || flag.words !== undefined);
 }

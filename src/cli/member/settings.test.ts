@@ -274,8 +274,8 @@ test.each([
     `${JSON_ERROR}array into Go struct field configYAML.configJSON.listen-peer-urls of type string`,
   ],
   [
-    "log-outputs: a,b",
-    `${JSON_ERROR}string into Go struct field configYAML.Config.log-outputs of type []string`,
+    "log-outputs: {a: b}",
+    `${JSON_ERROR}object into Go struct field configYAML.Config.log-outputs of type []string`,
   ],
   ["- a", `${JSON_ERROR}array into Go value of type embed.configYAML`],
   [
@@ -321,6 +321,7 @@ test.each([
   ['max-txn-ops: "64"\nenable-pprof: "true"', { "max-txn-ops": 64, "enable-pprof": true }],
   ["corrupt-check-time: 1h", { "corrupt-check-time": 3_600_000 }],
   ["log-outputs: stdout", { "log-outputs": ["stdout"] }],
+  ["log-outputs: stderr,stdout", { "log-outputs": ["stderr", "stdout"] }],
   ["cors: [http://a, http://b]", { cors: ["http://a", "http://b"] }],
   ["peer-transport-security: {allowed-cn: 007}", { "peer-cert-allowed-cn": ["007"] }],
 ])("readConfigFile takes a value of another type whose meaning is clear: %p", (text, expected) => {
@@ -329,6 +330,7 @@ test.each([
 
 test.each([
   "name: [a, b]",
+  "name: []",
   "archive: false",
   'corrupt-check-time: "5"',
   "peer-transport-security: {allowed-cn: 'a, b'}",
@@ -470,7 +472,15 @@ test.each([
     "discovery-fallback",
     "v2-deprecation",
   ].map((key) => `${key}: ""`),
-  "log-outputs: []",
+  ...[
+    "log-outputs",
+    "listen-client-urls",
+    "listen-metrics-urls",
+    "cors",
+    "host-whitelist",
+    "initial-cluster",
+    "feature-gates",
+  ].map((key) => `${key}: []`),
   "watch-progress-notify-interval: 0",
   "warning-unary-request-duration: 0",
   "self-signed-cert-validity: 0",
