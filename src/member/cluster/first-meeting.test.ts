@@ -41,8 +41,10 @@ test("a new member takes part when a majority has met", async () => {
   await expect(meet([DOWN], [NEW], [DOWN], [DOWN])).rejects.toThrow("never settles");
 });
 
-test("an unreachable member delays the start by one timeout at most", async () => {
-  expect(await meet([SILENT], [DOWN, DOWN, NEW])).toBe(10_000);
+test("a silent member gets only a grace period once a quorum has responded", async () => {
+  expect(await meet([SILENT], [NEW])).toBe(1000);
+  expect(await meet([SILENT], [DOWN, DOWN, NEW])).toBe(1150);
+  expect(await meet([SILENT], [NEW], [{ ...NEW, delayMs: 8000 }], [DOWN])).toBe(9000);
   expect(await meet([SILENT], [SILENT, NEW])).toBe(10_050);
 });
 
@@ -50,5 +52,6 @@ test("a member that one of the others knows from before does not take part", asy
   const words = "member 7 has already been bootstrapped";
   await expect(meet([NEW], [KNOWN])).rejects.toThrow(words);
   await expect(meet([DOWN, KNOWN], [DOWN])).rejects.toThrow(words);
-  await expect(meet([NEW], [{ ...KNOWN, delayMs: 9000 }])).rejects.toThrow(words);
+  await expect(meet([NEW], [{ ...KNOWN, delayMs: 900 }])).rejects.toThrow(words);
+  await expect(meet([DOWN], [{ ...KNOWN, delayMs: 9000 }])).rejects.toThrow(words);
 });

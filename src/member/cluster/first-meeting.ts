@@ -11,10 +11,11 @@ import { BunClock, BunDisk } from "../../io/bun/index.ts";
 import { type Clock, type Logger, pause, removeTree } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
 import { alreadyBootstrapped, isIdentityFile } from "../../server/index.ts";
-import { type Member, parseInitialCluster } from "../../state/cluster/index.ts";
+import { parseInitialCluster } from "../../state/cluster/index.ts";
 import { LOCK_FILE, RESTART_POINT } from "../../wal/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
+import { GracePeriod } from "./grace-period.ts";
 import { startupTimeoutMs } from "./peer-timeouts.ts";
 import { readCluster } from "./remote-cluster.ts";
 
@@ -34,56 +35,56 @@ export interface Meeting {
 }
 
 /**
- * Waits until a quorum, including this member, has responded, and the first request to every other
- * member has ended, because a slow member may be the only one that knows this one. Each member is
- * polled separately, so that an unreachable one does not delay the retries of the others. Throws
- * StartProblem if one of them knows this member.
+ * Waits until a quorum, including this member, has responded. A slow member may be the only one that
+ * knows this one, so a first request that is still pending then gets a grace period. Each URL is polled
+ * separately, so that an unreachable one does not delay the retries of the others. Throws StartProblem
+ * if a member knows this one.
  */
-export function meetOthers({ self, others, fetch, clock, logger }: Meeting): Promise<void> {
-  let neededCount = Math.ceil(others.length / 2);
-  const untried = new Set(others);
+export async function meetOthers({ self, others, fetch, clock, logger }: Meeting): Promise<void> {
+  const neededCount = Math.ceil(others.length / 2);
+  if (neededCount === 0) return;
+  const responded = new Set<readonly string[]>();
+  const quorum = Promise.withResolvers<void>();
   const logged = new Set<string>();
   let isDone = false;
   const logOnce = (error: string): void => {
-    if (logged.has(error) || logged.size === REASONS_MAX) return;
+    if (isDone || logged.has(error) || logged.size === REASONS_MAX) return;
     logged.add(error);
     logger.warn("waiting for the other members of the new cluster", { error });
   };
-  return new Promise<void>((resolve, reject) => {
-    const poll = async (urls: readonly string[]): Promise<void> => {
-      for (let pauseMs = PAUSE_MS; !isDone; pauseMs = Math.min(pauseMs + PAUSE_MS, PAUSE_MS_MAX)) {
-        const members = await membersOf(urls, fetch);
-        const hasFailed = typeof members === "string";
-        untried.delete(urls);
-        if (!hasFailed) {
-          const known = members.find(({ id, clientUrls }) => id === self && clientUrls.length > 0);
-          if (known !== undefined) throw alreadyBootstrapped(known);
-          neededCount--;
-        } else if (!isDone) logOnce(members);
-        if (neededCount <= 0 && untried.size === 0) resolve();
-        if (!hasFailed) return;
-        await pause(clock, pauseMs);
-      }
-    };
-    Promise.all(others.map(poll)).then(() => resolve(), reject);
-  }).finally(() => {
-    isDone = true;
-  });
-}
-
-/** Asks the URLs of a member in turn. Returns its member list, or the last error. */
-async function membersOf(
-  urls: readonly string[],
-  fetch: Meeting["fetch"],
-): Promise<readonly Member[] | string> {
-  let error = "it has no URL";
-  for (const url of urls) {
+  const query = async (member: readonly string[], url: string): Promise<void> => {
     const page = await fetch(url);
     const cluster = "error" in page ? page : readCluster(page);
-    if (!("error" in cluster)) return cluster.members;
-    error = cluster.error;
+    if ("error" in cluster) return logOnce(cluster.error);
+    const known = cluster.members.find(
+      ({ id, clientUrls }) => id === self && clientUrls.length > 0,
+    );
+    if (known !== undefined) throw alreadyBootstrapped(known);
+    if (responded.add(member).size >= neededCount) quorum.resolve();
+  };
+  const retry = async (member: readonly string[], url: string): Promise<void> => {
+    for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(pauseMs + PAUSE_MS, PAUSE_MS_MAX)) {
+      if (responded.has(member)) return;
+      await pause(clock, pauseMs);
+      if (isDone) return;
+      await query(member, url);
+    }
+  };
+  const grace = new GracePeriod(clock);
+  const failure = Promise.withResolvers<never>();
+  const firstRequests = others.flatMap((member) =>
+    member.map((url) => {
+      const request = query(member, url);
+      request.then(() => retry(member, url)).catch(failure.reject);
+      return grace.limit(url, request);
+    }),
+  );
+  const met = Promise.all([quorum.promise.then(() => grace.start()), ...firstRequests]);
+  try {
+    await Promise.race([met, failure.promise]);
+  } finally {
+    isDone = true;
   }
-  return error;
 }
 
 /** Deletes the new, empty files of the member, because the next start needs an empty directory. */

@@ -1,6 +1,8 @@
 // Tests the answers of other members about their cluster, including useless ones.
 import { expect, test } from "bun:test";
-import type { Logger } from "../../io/index.ts";
+import { type Logger, pause } from "../../io/index.ts";
+import { timeUntilSettled } from "../../io/testing/settle.ts";
+import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { PeerPage, PeerPageFailure } from "../../peer/index.ts";
 import { askRemoteCluster, type RemoteQuestion, readCluster } from "./remote-cluster.ts";
 
@@ -17,7 +19,11 @@ function page(body: string, id = "c961db4cb2cf6f18", status = 200): PeerPage {
   return { status, headers: new Map([["x-etcd-cluster-id", id]]), body };
 }
 
-function ask(state: RemoteQuestion["state"], answers: Record<string, PeerPage | PeerPageFailure>) {
+async function ask(
+  state: RemoteQuestion["state"],
+  answers: Record<string, PeerPage | PeerPageFailure>,
+) {
+  const clock = new SimClock();
   const asked: string[] = [];
   const warnings: unknown[] = [];
   const warn: Logger["warn"] = (message, fields) => warnings.push([message, fields]);
@@ -30,14 +36,55 @@ function ask(state: RemoteQuestion["state"], answers: Record<string, PeerPage | 
     lookup: async (host) => host,
     fetch: async (url, path, timeoutMs) => {
       asked.push(`${url.slice(-5)}${path} ${timeoutMs}`);
-      return answers[`${url.slice(-5)}${path}`] ?? { error: "connection refused" };
+      const response = answers[`${url.slice(-5)}${path}`] ?? { error: "connection refused" };
+      await pause(clock, response.delayMs ?? 0);
+      return response;
     },
+    clock,
     logger,
   };
-  return askRemoteCluster(question).then((cluster) => ({ cluster, asked, warnings }));
+  const result = askRemoteCluster(question);
+  const elapsedMs = await timeUntilSettled(clock, result);
+  return { cluster: await result, asked, warnings, elapsedMs };
 }
 
-test("askRemoteCluster asks one after the other until one answers, then all for their versions", async () => {
+const UNSTARTED = page(MEMBERS.replace(',"name":"c"', ""));
+const SILENT = { error: "i/o timeout", delayMs: 10_000 };
+
+test.each([
+  [47100, 47110, 0, 2000],
+  [47110, 47100, 0, 1000],
+  [47100, 47110, 4000, 10_000],
+])(
+  "a join gives silent peer %d a grace period after %d responds in %d ms",
+  async (silent, other, delayMs, expectedMs) => {
+    const { cluster, elapsedMs } = await ask("existing", {
+      [`${silent}/members`]: SILENT,
+      [`${silent}/version`]: SILENT,
+      [`${other}/members`]: { ...UNSTARTED, delayMs },
+      [`${other}/version`]: { ...page(VERSION), delayMs },
+    });
+    expect([...cluster.versions.values()]).toContain("3.5.0");
+    expect(elapsedMs).toBe(expectedMs);
+  },
+);
+
+test("a join waits for a slow peer while the other responses are not enough", async () => {
+  const undecided = await ask("existing", {
+    "47100/members": page(MEMBERS),
+    "47100/version": page(VERSION.replace("3.5.0", "not_decided")),
+    "47110/version": { ...page(VERSION), delayMs: 9000 },
+  });
+  expect([...undecided.cluster.versions.values()]).toContain("3.5.0");
+  // This member is a learner, so it does not count towards the quorum.
+  const withoutQuorum = await ask("existing", {
+    "47100/members": page(MEMBERS.replace('"name":"c"', '"isLearner":true')),
+    "47110/members": { ...page(MEMBERS), delayMs: 9000 },
+  });
+  expect(withoutQuorum.cluster.members[0].name).toBe("c");
+});
+
+test("askRemoteCluster queries all peers for the member list, and then for their versions", async () => {
   const { cluster, asked, warnings } = await ask("existing", {
     "47110/members": page(MEMBERS),
     "47110/version": page(VERSION),

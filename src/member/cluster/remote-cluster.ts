@@ -6,16 +6,18 @@
 
 import { BunClock } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
-import type { Logger } from "../../io/index.ts";
+import type { Clock, Logger } from "../../io/index.ts";
 import { fetchPeerPage, type PeerPage, type PeerPageFailure } from "../../peer/index.ts";
 import type { EtcdMember, RemoteCluster } from "../../server/index.ts";
 import { decodeMember, type Member, parseInitialCluster } from "../../state/cluster/index.ts";
 import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
+import { GracePeriod } from "./grace-period.ts";
 import { PROBE_TIMEOUT_MS, startupTimeoutMs } from "./peer-timeouts.ts";
 import { type HostLookup, resolveDifferences, retryingLookup } from "./resolved-url.ts";
 
 const OK = 200;
+const NO_RESPONSE = "failed to get cluster response";
 
 export interface RemoteQuestion {
   readonly state: "new" | "existing";
@@ -31,6 +33,7 @@ export interface RemoteQuestion {
     timeoutMs: number,
   ) => Promise<PeerPage | PeerPageFailure>;
   readonly lookup: HostLookup;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -64,21 +67,34 @@ export async function askRemoteCluster(
 
 /**
  * Checks all members for signs that this member ran before, because the one that answered first may
- * have old data. A member that does not respond is skipped with a warning, because the cluster may
- * need this member to regain its quorum.
+ * have old data. A quorum that includes this member is enough. A member that does not respond is
+ * skipped with a warning, because the cluster may need this member to regain its quorum.
  */
 async function withOwnHistory(
-  { fetch, ownUrls, timeoutMs, logger }: RemoteQuestion,
+  { fetch, ownUrls, timeoutMs, clock, logger }: RemoteQuestion,
   { clusterId, members }: RemoteCluster,
 ): Promise<readonly Member[]> {
   const self = members.find(({ peerUrls }) => peerUrls.some((url) => ownUrls.includes(url)));
   if (self === undefined || self.name !== "") return members;
-  const urls = members.filter((each) => each !== self).flatMap(({ peerUrls }) => peerUrls);
-  const pages = await Promise.all(urls.map((url) => fetch(url, "/members", timeoutMs)));
-  for (const [at, page] of pages.entries()) {
-    const cluster = "error" in page ? page : readCluster(page);
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const responded = new Set([self]);
+  const grace = new GracePeriod(clock);
+  const query = async (member: Member, url: string): Promise<RemoteCluster | NoCluster> => {
+    const cluster = await fetchCluster(fetch, url, timeoutMs);
+    if ("error" in cluster || cluster.clusterId !== clusterId) return cluster;
+    responded.add(member);
+    if (voters.filter((each) => responded.has(each)).length > voters.length / 2) grace.start();
+    return cluster;
+  };
+  const requests = members
+    .filter((member) => member !== self)
+    .flatMap((member) =>
+      member.peerUrls.map((url) => ({ url, response: grace.limit(url, query(member, url)) })),
+    );
+  for (const { url, response } of requests) {
+    const cluster = await response;
     if ("error" in cluster) {
-      const fields = { address: `${urls[at]}/members`, error: cluster.error };
+      const fields = { address: `${url}/members`, error: cluster.error };
       logger.warn("failed to check whether this member has run before", fields);
       continue;
     }
@@ -89,23 +105,38 @@ async function withOwnHistory(
   return members;
 }
 
+/** Queries all URLs concurrently. One member list is enough; like etcd, it prefers the first URL in sorted order. */
 async function fetchMembers(
-  { state, otherUrls, fetch, logger }: RemoteQuestion,
+  { state, otherUrls, fetch, clock, logger }: RemoteQuestion,
   timeoutMs: number,
 ): Promise<RemoteCluster | undefined> {
   // In a new cluster the other members usually start at the same time and cannot answer yet.
   const warn = state === "existing" ? logger.warn : logger.debug;
-  for (const url of [...otherUrls].sort()) {
-    const page = await fetch(url, "/members", timeoutMs);
-    if ("error" in page) {
-      warn("failed to get cluster response", { address: `${url}/members`, error: page.error });
-      continue;
-    }
-    const cluster = readCluster(page);
-    if (!("problem" in cluster)) return cluster;
-    warn(cluster.problem, { address: `${url}/members`, error: cluster.error });
+  const grace = new GracePeriod(clock);
+  const query = async (url: string): Promise<RemoteCluster | NoCluster> => {
+    const cluster = await fetchCluster(fetch, url, timeoutMs);
+    if (!("error" in cluster)) grace.start();
+    return cluster;
+  };
+  const requests = otherUrls
+    .toSorted()
+    .map((url) => ({ url, response: grace.limit(url, query(url)) }));
+  for (const { url, response } of requests) {
+    const cluster = await response;
+    if (!("error" in cluster)) return cluster;
+    const message = "problem" in cluster ? cluster.problem : NO_RESPONSE;
+    warn(message, { address: `${url}/members`, error: cluster.error });
   }
   return undefined;
+}
+
+async function fetchCluster(
+  fetch: RemoteQuestion["fetch"],
+  url: string,
+  timeoutMs: number,
+): Promise<RemoteCluster | NoCluster> {
+  const page = await fetch(url, "/members", timeoutMs);
+  return "error" in page ? { problem: NO_RESPONSE, error: page.error } : readCluster(page);
 }
 
 interface NoCluster {
@@ -180,44 +211,45 @@ interface PeerVersion {
   readonly isCairn: boolean;
 }
 
-/** Asks all other members at the same time, because some may be down. */
+/** Queries all other members concurrently. One that knows the cluster version is enough. */
 function fetchVersions(
-  { fetch, ownUrls }: RemoteQuestion,
+  { fetch, ownUrls, clock }: RemoteQuestion,
   members: readonly Member[],
   timeoutMs: number,
 ): Promise<VersionAnswer[]> {
   const others = members.filter(({ peerUrls }) => !peerUrls.some((url) => ownUrls.includes(url)));
+  const grace = new GracePeriod(clock);
+  const query = async (url: string): Promise<PeerVersion | PeerPageFailure> => {
+    const version = await fetchVersion(fetch, url, timeoutMs);
+    // A cluster that has not decided its version yet reports "not_decided".
+    if (!("error" in version) && /^\d/.test(version.cluster)) grace.start();
+    return version;
+  };
   return Promise.all(
-    others.map(async ({ id, peerUrls }) => ({
-      member: id,
-      version: await fetchVersion(fetch, peerUrls, timeoutMs),
-    })),
+    others.map(async ({ id, peerUrls }) => {
+      const versions = await Promise.all(peerUrls.map((url) => grace.limit(url, query(url))));
+      const version = versions.find((each) => !("error" in each)) ?? versions.at(-1);
+      return { member: id, version: version ?? { error: "the member has no peer URL" } };
+    }),
   );
 }
 
-/** Returns the versions from the first URL that responds, or the last error. */
 export async function fetchVersion(
   fetch: RemoteQuestion["fetch"],
-  urls: readonly string[],
+  url: string,
   timeoutMs: number,
 ): Promise<PeerVersion | PeerPageFailure> {
-  let error = "the member has no peer URL";
-  for (const url of urls) {
-    const page = await fetch(url, "/version", timeoutMs);
-    if ("error" in page || page.status !== OK) {
-      error = "error" in page ? page.error : `GET ${url}/version: status ${page.status}`;
-      continue;
-    }
-    const field = (name: string): string | undefined =>
-      new RegExp(`"${name}"\\s*:\\s*"([^"]*)"`).exec(page.body)?.[1];
-    return {
-      peerUrl: url,
-      server: field("etcdserver") ?? "",
-      cluster: field("etcdcluster") ?? "",
-      isCairn: field("cairn") !== undefined,
-    };
-  }
-  return { error };
+  const page = await fetch(url, "/version", timeoutMs);
+  if ("error" in page) return page;
+  if (page.status !== OK) return { error: `GET ${url}/version: status ${page.status}` };
+  const field = (name: string): string | undefined =>
+    new RegExp(`"${name}"\\s*:\\s*"([^"]*)"`).exec(page.body)?.[1];
+  return {
+    peerUrl: url,
+    server: field("etcdserver") ?? "",
+    cluster: field("etcdcluster") ?? "",
+    isCairn: field("cairn") !== undefined,
+  };
 }
 
 /**
@@ -254,13 +286,15 @@ function remoteQuery(config: Config, log: RootLogger): RemoteQuestion {
   const tlsFiles = tlsFilesOf(config, "peer");
   const others = [...byName].filter(([name]) => name !== config.name);
   const logger = log.named("etcdserver");
+  const clock = new BunClock();
   return {
     state: config["initial-cluster-state"],
     ownUrls: byName.get(config.name) ?? [],
     otherUrls: others.flatMap(([, urls]) => urls),
     timeoutMs: startupTimeoutMs(config),
     fetch: (url, path, timeoutMs) => fetchPeerPage(url, path, tlsFiles, timeoutMs),
-    lookup: retryingLookup(new BunClock(), logger),
+    lookup: retryingLookup(clock, logger),
+    clock,
     logger,
   };
 }

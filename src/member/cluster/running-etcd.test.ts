@@ -44,6 +44,7 @@ test.each([
   [["other cluster", "other cluster"]],
   [["stopped", "stopped", "learner"]],
   [["cairn", "etcd"]],
+  [["cairn", "silent"]],
   [["cairn", "cairn", "etcd", "etcd"]],
 ])("a member converts its directory at once if the others are %j", async (states) => {
   expect(await check(states)).toBe(0);

@@ -60,10 +60,19 @@ export async function checkEtcdStopped(cluster: EtcdCluster, probe: PeerProbe): 
   const quorum = Math.floor(voters.length / 2) + 1;
   const deadlineMs = probe.clock.monotonicMs() + RETRY_FOR_MS;
   for (let attempt = 1; others.length > 0; attempt++) {
-    const states = await Promise.all(others.map((each) => stateOf(each, cluster, probe)));
-    const cairnCount = states.filter((state) => state === "cairn").length;
-    // If this member completes a quorum of cairn, converting it finishes a move that has begun.
-    if (cairnCount > 0 && cairnCount + voters.length - others.length >= quorum) return;
+    const moved = Promise.withResolvers<null>();
+    let cairnCount = 0;
+    const query = async (member: Member): Promise<PeerState> => {
+      const state = await stateOf(member, cluster, probe);
+      // If this member completes a quorum of cairn, converting it finishes a move that has begun.
+      if (state === "cairn" && ++cairnCount + voters.length - others.length >= quorum) {
+        moved.resolve(null);
+      }
+      return state;
+    };
+    // In every other case a slow member could change the result, and a conversion cannot be undone.
+    const states = await Promise.race([moved.promise, Promise.all(others.map(query))]);
+    if (states === null) return;
     const etcd = states.find((state) => typeof state === "object" && "version" in state);
     if (etcd !== undefined) throw stillRunning(etcd);
     const unknown = states.filter(isUnknown);
@@ -102,7 +111,7 @@ async function stateOf(
       continue;
     }
     if (found.clusterId !== clusterId) continue;
-    const version = await fetchVersion(fetch, [url], timeoutMs);
+    const version = await fetchVersion(fetch, url, timeoutMs);
     if ("error" in version) return { error: version.error, isRunning: true };
     if (version.isCairn) return "cairn";
     if (version.server !== "") return { peerUrl: url, version: version.server };

@@ -1,6 +1,7 @@
 // Checks that cairn waits at least as long as etcd. Each case withholds a response, and measures the time from an event
 // that precedes the request until the program gives up. A slow machine can only lengthen that time, so the same lower
-// bound is asserted for both programs, and there is no upper bound.
+// bound is asserted for both programs, and there is no upper bound. The silent peer is the only one, so its response is
+// needed. The tests in src/member/cluster cover the shorter wait after enough other peers have responded.
 
 import { afterAll, describe, expect, test } from "bun:test";
 import { createServer } from "node:net";
