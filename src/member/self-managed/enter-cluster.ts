@@ -93,7 +93,9 @@ export class Entrance {
       const archive = needsArchive || waker === null ? await this.#inspectArchive() : null;
       const contacts = [...this.#contacts];
       const known = [...founders, { peerUrls: contacts }];
-      const peers = await survey(finder, known, { caller: self, isApplying: true });
+      // The first rounds are short, because members with data may be about to make contact.
+      const slowPeers = options.clock.monotonicMs() >= listenedMs ? options : undefined;
+      const peers = await survey(finder, known, { caller: self, isApplying: true }, slowPeers);
       // A member that made contact during the survey may be missing from it.
       if (this.#contacts.size > contacts.length) continue;
       const isFormer = this.#isFormer;

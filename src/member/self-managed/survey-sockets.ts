@@ -15,15 +15,19 @@ import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { SRV_PREFIX } from "../settings/self-managed-checks.ts";
 import { isSecureUrl } from "../settings/urls.ts";
-import { type PeerFinder, SURVEY_REQUEST, SURVEY_RESPONSE, type SurveyRequest } from "./survey.ts";
+import {
+  type PeerFinder,
+  QUERY_TIMEOUT_MS,
+  SURVEY_REQUEST,
+  SURVEY_RESPONSE,
+  type SurveyRequest,
+} from "./survey.ts";
 import { tokenDigest } from "./token-digest.ts";
 
 type UpgradeHandler = NonNullable<ListenerOptions["upgrade"]>;
 
 const SURVEY_FIELD = "cairn-survey";
 const TOKEN_FIELD = "cairn-token";
-/** A round of a survey must end before the leader forgets the application from the previous one. */
-const QUERY_TIMEOUT_MS = 2000;
 const LINGER_MS = 1000;
 const ERROR_TEXT_MAX = 200;
 
@@ -47,8 +51,8 @@ export function socketFinder(
       }
       return { urls, errors };
     },
-    async query(url, request) {
-      const page = await fetchPeerPage(url, PEER_PATH, tlsFiles, QUERY_TIMEOUT_MS, [
+    async query(url, request, timeoutMs = QUERY_TIMEOUT_MS) {
+      const page = await fetchPeerPage(url, PEER_PATH, tlsFiles, timeoutMs, [
         [SURVEY_FIELD, encode(request)],
         [TOKEN_FIELD, token],
       ]);

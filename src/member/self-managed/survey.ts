@@ -3,16 +3,22 @@
  * its application to join.
  */
 import * as z from "zod/mini";
+import type { Clock } from "../../io/index.ts";
 import type { Founder, Identity, PeerState, Surveyed } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { parseInitialCluster, parsePeerUrls } from "../../state/cluster/index.ts";
 import { MEMBER_URL_LENGTH_MAX, MEMBER_URLS_MAX } from "../../state/machine/index.ts";
+import { GracePeriod } from "../cluster/grace-period.ts";
 import { JSON_ID } from "../data/json-ids.ts";
 
 /** Interval at which a member with data announces itself to the members that it is not connected to. */
 export const ANNOUNCE_MS = 500;
 /** Time for which a member listens for announcements before it relies on having received none. */
 export const LISTEN_MS = 3 * ANNOUNCE_MS;
+/** A round of a survey should end before the leader forgets the application from the previous one. */
+export const QUERY_TIMEOUT_MS = 2000;
+/** Timeout for a member that cannot proceed without a response. It allows ten seconds for the connection. */
+const SLOW_QUERY_TIMEOUT_MS = 12_000;
 
 const TEXT = z.string().check(z.maxLength(MEMBER_URL_LENGTH_MAX));
 export const IDENTITY = z.object({
@@ -69,7 +75,7 @@ export interface SurveyRequest {
 export interface PeerFinder {
   /** Returns the peer URLs of --peer-discovery, and the error of each DNS name that failed. */
   discover(): Promise<{ urls: readonly string[]; errors: ReadonlyMap<string, string> }>;
-  query(url: string, request: SurveyRequest): Promise<PeerState>;
+  query(url: string, request: SurveyRequest, timeoutMs?: number): Promise<PeerState>;
 }
 
 export function foundersOf({ initialCluster }: MemberOptions): Founder[] {
@@ -81,18 +87,31 @@ export function identityOf(id: bigint, { name, initialPeerUrls }: MemberOptions)
   return { id, name, peerUrls: initialPeerUrls.toSorted() };
 }
 
-/** Queries the `known` peers, the discovered ones, and the members that any of them names. */
+/**
+ * Queries the `known` peers, the discovered ones, and the members that any of them names. With
+ * `slowPeers`, it waits longer until a voter has responded, and from then on only for the usual timeout.
+ * A request that it no longer waits for continues, so an application still reaches a slow leader.
+ */
 export async function survey(
   finder: PeerFinder,
   known: readonly Pick<Founder, "peerUrls">[],
   request: SurveyRequest,
+  slowPeers?: { readonly clock: Clock },
 ): Promise<Surveyed> {
+  const grace = slowPeers && new GracePeriod(slowPeers.clock, QUERY_TIMEOUT_MS);
+  const query = async (url: string): Promise<PeerState> => {
+    if (grace === undefined) return finder.query(url, request);
+    const state = await grace.limit(url, finder.query(url, request, SLOW_QUERY_TIMEOUT_MS));
+    if (!("kind" in state)) return { kind: "unknown", error: state.error };
+    if (state.kind === "running" && state.isVoter) grace.start();
+    return state;
+  };
   const states = new Map<string, PeerState>();
   const queried = new Set(request.caller.peerUrls);
   const visit = async (url: string): Promise<void> => {
     if (queried.has(url)) return;
     queried.add(url);
-    const state = await finder.query(url, request);
+    const state = await query(url);
     states.set(url, state);
     if (state.kind === "running") await visitAll(state.members.flatMap(({ peerUrls }) => peerUrls));
   };

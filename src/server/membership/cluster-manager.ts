@@ -32,7 +32,10 @@ type Probes = ReadonlyMap<bigint, z.infer<typeof PROBE_RESPONSE> | null>;
 const IDLE_MS = 1000;
 /** Time between two rounds while a change is under way. */
 const BUSY_MS = 100;
-/** Time for which an application counts. Applicants repeat it at least once a second. */
+/**
+ * Time for which an application counts. It is short, because a stale one could remove a member that has
+ * its data. An applicant with slow connections repeats it less often, and each one continues the change.
+ */
 const APPLICATION_MS = 3000;
 const APPLICANTS_MAX = 64;
 /** Maximum number of committed entries that a learner may lack when it is promoted. */

@@ -57,6 +57,13 @@ test.each([
   });
 });
 
+test.each([
+  "founding and replacement with slow connections",
+  "replacement beside a member that ignores surveys",
+])("a member waits for slow peers only while it needs their responses: %s", (action) => {
+  expectNoViolation(runManagedSeed({ seed: testSeed, focus: "volumes" }, action));
+});
+
 test("a learner that still knows a former leader does not prevent a recovery", () => {
   expectNoViolation(
     runManagedSeed({ seed: testSeed, focus: "volumes" }, "recovery beside a learner"),

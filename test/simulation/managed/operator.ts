@@ -26,6 +26,7 @@ const SETTLE_MS = 45_000;
 const FENCE_MS = 20_000;
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 2000;
+const SLOW_CONNECTIONS = "founding and replacement with slow connections";
 
 export class Operator {
   readonly #stage: Stage;
@@ -58,6 +59,9 @@ export class Operator {
 
   async run(): Promise<void> {
     void this.#load();
+    if (this.#onlyAction === SLOW_CONNECTIONS) {
+      for (const machine of this.#site.machines) this.#site.connectDelays.set(machine, 10_000);
+    }
     if (this.#onlyAction === undefined) await this.#found();
     else this.#deploy();
     await this.#settle();
@@ -118,10 +122,24 @@ export class Operator {
       ["return of removed members after a promotion", () => this.#returnAfterPromotion(false)],
       ["promotion of the timeline of removed members", () => this.#returnAfterPromotion(true)],
       ["recovery from a disk that is behind the archive", () => this.#recoverFromStaleDisk()],
+      [SLOW_CONNECTIONS, () => this.#rollingUpdate()],
+      ["replacement beside a member that ignores surveys", () => this.#replaceBesideSilentMember()],
       ["recovery beside a learner", () => this.#recoverBesideLearner()],
       ["recovery on two members at once", () => this.#recoverTwice(false)],
       ["recovery while another member restarts for its own", () => this.#recoverTwice(true)],
     ];
+  }
+
+  /** The leader loses its disk, so its replacement needs several rounds of surveys. */
+  async #replaceBesideSilentMember(): Promise<void> {
+    const site = this.#site;
+    const { machine } = site.leader()!;
+    const silent = site.machines.find((each) => each !== machine)!;
+    site.connectDelays.set(silent, Number.POSITIVE_INFINITY);
+    site.swapDisk(machine, null);
+    if (!(await this.#until(() => machine.instance?.isServing === true, 12_000))) {
+      this.#stage.report("no-progress", `${silent.name} delays the replacement of ${machine.name}`);
+    }
   }
 
   /** The quorum is lost while a member joins. A learner never campaigns, so it does not forget its leader. */

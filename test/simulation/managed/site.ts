@@ -1,7 +1,11 @@
 /** The machines of a deployment, with their network, their DNS name and the supervisor that restarts members. */
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import type { PeerFinder, SurveyRequest } from "../../../src/member/self-managed/survey.ts";
+import {
+  type PeerFinder,
+  QUERY_TIMEOUT_MS,
+  type SurveyRequest,
+} from "../../../src/member/self-managed/survey.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
 import type { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
@@ -10,7 +14,6 @@ import { Instance } from "./instance.ts";
 import type { Ledger } from "./ledger.ts";
 
 export const MACHINE_COUNT = 5;
-const QUERY_TIMEOUT_MS = 2000;
 
 export interface Profile {
   readonly founderCount: number;
@@ -46,6 +49,8 @@ export class Site {
   readonly machines: readonly Machine[];
   /** Additional delay of surveys, by "caller>peer". It stands for a caller that is paused, so it causes no timeout. */
   readonly surveyDelays = new Map<string, number>();
+  /** Time that a survey needs to connect to a machine. It counts towards the timeout. */
+  readonly connectDelays = new Map<Machine, number>();
   /** Machine that members with data cannot reach with a survey, as if they had cached its previous address. */
   hidden: Machine | null = null;
   isDnsFaulty = false;
@@ -123,7 +128,8 @@ export class Site {
   finderOf(caller: Instance): PeerFinder {
     return {
       discover: async () => this.#discover(),
-      query: (url, request) => this.#query(caller, url, request),
+      query: (url, request, timeoutMs = QUERY_TIMEOUT_MS) =>
+        this.#query(caller, url, request, timeoutMs),
     };
   }
 
@@ -138,13 +144,18 @@ export class Site {
     return { urls: listed.map(({ name }) => peerUrlOf(name)), errors: new Map() };
   }
 
-  #query(caller: Instance, url: string, request: SurveyRequest): Promise<PeerState> {
+  #query(
+    caller: Instance,
+    url: string,
+    request: SurveyRequest,
+    timeoutMs: number,
+  ): Promise<PeerState> {
     const { network, stage } = this;
     const { process } = caller;
     const peer = this.machines.find(({ name }) => peerUrlOf(name) === url)!;
     const extraMs = this.surveyDelays.get(`${process.name}>${peer.name}`) ?? 0;
     return new Promise((resolve) => {
-      const timeout = process.setTimer(QUERY_TIMEOUT_MS + extraMs, () =>
+      const timeout = process.setTimer(timeoutMs + extraMs, () =>
         resolve({ kind: "unknown", error: "timeout" }),
       );
       const respond = (state: PeerState | null): void => {
@@ -157,7 +168,9 @@ export class Site {
       };
       const delayMs = network.delayMs(process.name, peer.name);
       if (delayMs === null || (peer === this.hidden && !request.isApplying)) return;
-      stage.world.after(delayMs + extraMs, () => {
+      const connectMs = this.connectDelays.get(peer) ?? 0;
+      if (connectMs >= timeoutMs) return;
+      stage.world.after(connectMs + delayMs + extraMs, () => {
         const { instance } = peer;
         if (instance === null) respond(null);
         else instance.process.input(0, () => respond(instance.respond(request)));
