@@ -2,18 +2,18 @@
 import { beforeEach, expect, test } from "bun:test";
 import { DiskError, ObjectStoreError } from "../io/index.ts";
 import { FaultDisk } from "../io/testing/fault-disk.ts";
-import { BaseWriter } from "./base-writer.ts";
-import { beginEpoch } from "./begin-epoch.ts";
-import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
-import { readCurrent } from "./current-timeline.ts";
-import { logAfter } from "./log-files.ts";
-import { logName } from "./names.ts";
-import { promoteTimeline } from "./promote.ts";
-import { Pruner } from "./pruning.ts";
-import { restoreDatabase } from "./restore-database.ts";
+import { chooseTimelines, timelineToContinue } from "./catalog/choose-timeline.ts";
+import { readCurrent } from "./catalog/current-timeline.ts";
+import { logName } from "./format/names.ts";
+import { promoteTimeline } from "./promotion/promote.ts";
+import { restoreDatabase } from "./restore/restore-database.ts";
+import { Pruner } from "./retention/pruning.ts";
 import { ArchiveFixture } from "./testing/archive-fixture.ts";
 import { ArchivedLog, ArchivingMember } from "./testing/archived-log.ts";
-import { appendObject, endOfTimeline } from "./timeline-end.ts";
+import { beginEpoch } from "./timeline/begin-epoch.ts";
+import { logAfter } from "./timeline/log-files.ts";
+import { appendObject, endOfTimeline } from "./timeline/timeline-end.ts";
+import { BaseWriter } from "./writer/base-writer.ts";
 
 const DAY_MS = 86_400_000;
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };

@@ -1,21 +1,10 @@
-export { ArchiveFiles } from "./archive-files.ts";
+export { checkKeys } from "./catalog/check-keys.ts";
 export {
-  ArchiveProblem,
-  isArchiveError,
-  MissingKey,
-  MissingMoment,
-  UnsuitableStore,
-} from "./archive-problem.ts";
-export { Archiver, type ArchiverOptions, type StartedTimeline } from "./archiver.ts";
-export {
-  type BegunEpoch,
-  beginCluster,
-  beginEpoch,
-  type Claim,
-  type Instance,
-} from "./begin-epoch.ts";
-export { checkKeys } from "./check-keys.ts";
-export { lineageOf, readRecords, surveyRecords, timelineToContinue } from "./choose-timeline.ts";
+  lineageOf,
+  readRecords,
+  surveyRecords,
+  timelineToContinue,
+} from "./catalog/choose-timeline.ts";
 export {
   describeInterruptedSwitch,
   listTimelines,
@@ -23,25 +12,57 @@ export {
   readCurrent,
   readSwitches,
   successorOf,
-} from "./current-timeline.ts";
-export { EncryptedStore } from "./encrypted-store.ts";
-export type { ObjectTools } from "./envelope.ts";
-export { type Moment, timelineOf } from "./find-moment.ts";
-export { locateOwn, ownTimelines } from "./locate-moment.ts";
-export { type Mark, WriterState } from "./log-object.ts";
-export type { DatabaseImage, LogSource, StateHash } from "./log-source.ts";
-export { clusterOf, timelinesOf } from "./names.ts";
-export { type Period, restorablePeriods } from "./periods.ts";
-export { PlaceCheck } from "./place-check.ts";
-export { promoteTimeline } from "./promote.ts";
-export { pruneTimeline, pruneTimelines } from "./prune-archive.ts";
+} from "./catalog/current-timeline.ts";
+export { locateOwn, ownTimelines } from "./catalog/locate-moment.ts";
+export { type Period, restorablePeriods } from "./catalog/periods.ts";
+export { ArchiveFiles } from "./format/archive-files.ts";
+export {
+  ArchiveProblem,
+  isArchiveError,
+  MissingKey,
+  MissingMoment,
+  UnsuitableStore,
+} from "./format/archive-problem.ts";
+export { EncryptedStore } from "./format/encrypted-store.ts";
+export type { ObjectTools } from "./format/envelope.ts";
+export { type Mark, WriterState } from "./format/log-object.ts";
+export { clusterOf, timelinesOf } from "./format/names.ts";
+export { promoteTimeline } from "./promotion/promote.ts";
+export { rollBack } from "./promotion/rollback.ts";
 export {
   indexPathOf,
   type Restored,
   type RestoreOptions,
   restoreDatabase,
-} from "./restore-database.ts";
-export { rollBack } from "./rollback.ts";
+} from "./restore/restore-database.ts";
+export { verifyRecords, verifyTimeline } from "./restore/verify.ts";
+export { pruneTimeline, pruneTimelines } from "./retention/prune-archive.ts";
+export {
+  type BegunEpoch,
+  beginCluster,
+  beginEpoch,
+  type Claim,
+  type Instance,
+} from "./timeline/begin-epoch.ts";
+export { type Moment, timelineOf } from "./timeline/find-moment.ts";
+export type { DatabaseImage, LogSource, StateHash } from "./timeline/log-source.ts";
+export { storedAge } from "./timeline/store-time.ts";
+export {
+  newestRevision,
+  surveyArchive,
+  surveyTimeline,
+  type TimelineSurvey,
+} from "./timeline/survey.ts";
+export { TakenOver } from "./timeline/taken-over.ts";
+export {
+  endOfTimeline,
+  findEnd,
+  latestObjectOf,
+  type Position,
+  readNextObject,
+} from "./timeline/timeline-end.ts";
+export { Archiver, type ArchiverOptions, type StartedTimeline } from "./writer/archiver.ts";
+export { PlaceCheck } from "./writer/place-check.ts";
 export {
   epochToWake,
   findLaterWake,
@@ -53,21 +74,5 @@ export {
   wakeToken,
   withdrawStop,
   writeStop,
-} from "./sleep.ts";
-export { storedAge } from "./store-time.ts";
-export {
-  newestRevision,
-  surveyArchive,
-  surveyTimeline,
-  type TimelineSurvey,
-} from "./survey.ts";
-export { TakenOver } from "./taken-over.ts";
-export {
-  endOfTimeline,
-  findEnd,
-  latestObjectOf,
-  type Position,
-  readNextObject,
-} from "./timeline-end.ts";
-export { type Epoch, isSameEntry, isSameTimeline, isTakenOver } from "./timeline-writer.ts";
-export { verifyRecords, verifyTimeline } from "./verify.ts";
+} from "./writer/sleep.ts";
+export { type Epoch, isSameEntry, isSameTimeline, isTakenOver } from "./writer/timeline-writer.ts";

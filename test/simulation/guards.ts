@@ -212,7 +212,7 @@ export const guards: readonly Incident[] = [
     focus: "archive",
     edits: [
       {
-        file: "archive/archiver.ts",
+        file: "archive/writer/archiver.ts",
         from: "if (committed > archived) this.#wake();",
         to: "if (committed > archived) return committed;",
       },
@@ -224,7 +224,7 @@ export const guards: readonly Incident[] = [
     focus: "archive",
     edits: [
       {
-        file: "archive/timeline-end.ts",
+        file: "archive/timeline/timeline-end.ts",
         from: "if (!(await archive.store.create(name, bytes))) return null;",
         to: `await archive.store.remove(name);
   await archive.store.create(name, bytes);`,

@@ -10,11 +10,11 @@ type Row = [
   to: string,
 ];
 
-const LEADER_CHANGE = "src/archive/leader-change.test.ts";
-const SYNCED_RESTART = "src/archive/synced-restart.test.ts";
+const LEADER_CHANGE = "src/archive/writer/leader-change.test.ts";
+const SYNCED_RESTART = "src/archive/writer/synced-restart.test.ts";
 const MANAGED = "test/simulation/managed/managed-simulation.test.ts";
 const PERIODS = [
-  "src/archive/periods.test.ts",
+  "src/archive/catalog/periods.test.ts",
   "stay apart when they are promoted in turn",
 ] as const;
 
@@ -23,7 +23,7 @@ const ROWS: readonly Row[] = [
     "a member that has joined begins a copy",
     LEADER_CHANGE,
     "has joined from a snapshot continues the current timeline",
-    "archive/timeline-writer.ts",
+    "archive/writer/timeline-writer.ts",
     "if (own === null) return this.#isJoined(timeline);",
     "if (own === null) return false;",
   ],
@@ -31,7 +31,7 @@ const ROWS: readonly Row[] = [
     "a member that has joined begins a copy after a gap",
     LEADER_CHANGE,
     "whose leader crashed right after a gap",
-    "archive/timeline-writer.ts",
+    "archive/writer/timeline-writer.ts",
     "(await gapAncestry(archive, timeline)).includes(current.timeline)",
     "timeline === current.timeline",
   ],
@@ -39,7 +39,7 @@ const ROWS: readonly Row[] = [
     "an overtaken leader begins a second timeline",
     LEADER_CHANGE,
     "if another one has begun it since its search",
-    "archive/timeline-writer.ts",
+    "archive/writer/timeline-writer.ts",
     "latest.some((name) => !this.#searched.has(name))",
     "false",
   ],
@@ -47,7 +47,7 @@ const ROWS: readonly Row[] = [
     "a synced member applies its own log before it is the leader",
     SYNCED_RESTART,
     "applies no unarchived entry",
-    "archive/archiver.ts",
+    "archive/writer/archiver.ts",
     "if (!source.isAlone() && !(instance.isSynced && source.leads()))",
     "if (!source.leads())",
   ],
@@ -55,37 +55,37 @@ const ROWS: readonly Row[] = [
     "a takeover skips revisions after a synced instance without writes",
     SYNCED_RESTART,
     "skips no revisions",
-    "archive/begin-epoch.ts",
+    "archive/timeline/begin-epoch.ts",
     "instance.isSynced && (previous.isComplete || !keepsRevision)",
     "false",
   ],
   [
     "a truncated read is merged",
-    "src/archive/archiver.test.ts",
+    "src/archive/writer/archiver.test.ts",
     "is not merged in part",
-    "archive/archive-files.ts",
+    "archive/format/archive-files.ts",
     "await paced(this.tools, checkObjects(this.tools, name, bytes, last - first + 1));",
     "",
   ],
   [
     "a base waits for the database in a busy loop",
-    "src/archive/base-writer.test.ts",
+    "src/archive/writer/base-writer.test.ts",
     "without a busy loop",
-    "archive/base-writer.ts",
+    "archive/writer/base-writer.ts",
     "await pause(this.#clock, APPLY_MS);",
     "await pause(this.#clock, 0);",
   ],
   [
     "the periods of two timelines around a gap are merged",
     ...PERIODS,
-    "archive/periods.ts",
+    "archive/catalog/periods.ts",
     "tenures.some((tenure) => tenure.lineage.includes(timeline))",
     "false",
   ],
   [
     "a revision after a gap is restored from the earlier timeline",
     ...PERIODS,
-    "archive/locate-moment.ts",
+    "archive/catalog/locate-moment.ts",
     "lineage.slice(0, lineage.indexOf(used) + 1)",
     "lineage",
   ],

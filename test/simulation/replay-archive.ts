@@ -3,7 +3,7 @@
  * next one found them in the database that it restored. The others must be the same as on the members.
  */
 import type { ArchiveFiles } from "../../src/archive/index.ts";
-import { logAfter } from "../../src/archive/log-files.ts";
+import { logAfter } from "../../src/archive/timeline/log-files.ts";
 import { openTestDatabase } from "../../src/database/testing/open-test-database.ts";
 import { openReplicatedState } from "../../src/state/machine/index.ts";
 import type { Recorder } from "./recorder.ts";

@@ -5,12 +5,12 @@ import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { RandomEntries } from "../../server/testing/random-entries.ts";
 import { MachineFixture } from "../../state/machine/testing/machine-fixture.ts";
-import { type BegunEpoch, beginEpoch } from "../begin-epoch.ts";
-import type { Moment } from "../find-moment.ts";
-import type { Mark } from "../log-object.ts";
-import { restoreDatabase } from "../restore-database.ts";
-import { endOfTimeline } from "../timeline-end.ts";
-import { verifyTimeline } from "../verify.ts";
+import type { Mark } from "../format/log-object.ts";
+import { restoreDatabase } from "../restore/restore-database.ts";
+import { verifyTimeline } from "../restore/verify.ts";
+import { type BegunEpoch, beginEpoch } from "../timeline/begin-epoch.ts";
+import type { Moment } from "../timeline/find-moment.ts";
+import { endOfTimeline } from "../timeline/timeline-end.ts";
 import { ArchivedLog, type ArchivingMember } from "./archived-log.ts";
 
 export class ArchiveFixture {

@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
+import { logName } from "../../archive/format/names.ts";
 import {
   type ArchiveFiles,
   endOfTimeline,
   type Moment,
   restoreDatabase,
 } from "../../archive/index.ts";
-import { logName } from "../../archive/names.ts";
 import { ArchivedLog, ArchivingMember } from "../../archive/testing/archived-log.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { newBunDigest } from "../../io/bun/index.ts";

@@ -1,8 +1,8 @@
 /** Ends a run of a single member by scaling it to zero for longer than its retention. */
-import { readSwitches } from "../../../src/archive/current-timeline.ts";
-import { wholeBase } from "../../../src/archive/find-moment.ts";
+import { readSwitches } from "../../../src/archive/catalog/current-timeline.ts";
 import type { ArchiveFiles } from "../../../src/archive/index.ts";
-import { logAfter } from "../../../src/archive/log-files.ts";
+import { wholeBase } from "../../../src/archive/timeline/find-moment.ts";
+import { logAfter } from "../../../src/archive/timeline/log-files.ts";
 import type { Fleet } from "./fleet.ts";
 import type { Instance } from "./instance.ts";
 import { TAKEOVER_MS_MAX } from "./progress-checks.ts";

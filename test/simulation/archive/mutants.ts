@@ -4,7 +4,7 @@ import type { Incident, NamedTest } from "../incidents.ts";
 import type { Mode } from "./profile.ts";
 
 function edit(file: string, from: string, to: string): Edit {
-  return { file: file.includes("/") ? file : `archive/${file}`, from, to };
+  return { file, from, to };
 }
 
 function testIn(file: string, name: string): NamedTest {
@@ -24,7 +24,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "the time of a synced write is archived only with the next write",
     "synced",
     edit(
-      "timeline-writer.ts",
+      "archive/writer/timeline-writer.ts",
       "marks.between(position.last.index, last.index)",
       "[{ wallMs: archive.clock.wallMs(), index: position.last.index, revision: 0 }]",
     ),
@@ -32,20 +32,32 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "writes get their time only when the store accepts them",
     "backup",
-    edit("mark-sampler.ts", "SAMPLE_MS = TIME_PRECISION_MS / 2", "SAMPLE_MS = 30_000"),
-    edit("timeline-writer.ts", "const isLate = !isExact &&", "const isLate = false &&"),
+    edit(
+      "archive/writer/mark-sampler.ts",
+      "SAMPLE_MS = TIME_PRECISION_MS / 2",
+      "SAMPLE_MS = 30_000",
+    ),
+    edit(
+      "archive/writer/timeline-writer.ts",
+      "const isLate = !isExact &&",
+      "const isLate = false &&",
+    ),
   ],
   [
     "a takeover that lands on the name of a removed object counts",
     "synced",
-    edit("begin-epoch.ts", "if ((newestFile(listing)?.last ?? 0) > epoch) return null;", ""),
-    edit("maintenance.ts", "this.#deps.onOvertaken();", ";"),
+    edit(
+      "archive/timeline/begin-epoch.ts",
+      "if ((newestFile(listing)?.last ?? 0) > epoch) return null;",
+      "",
+    ),
+    edit("archive/writer/maintenance.ts", "this.#deps.onOvertaken();", ";"),
   ],
   [
     "a cloned disk that finds foreign objects begins a timeline of its own",
     "synced",
     edit(
-      "timeline-writer.ts",
+      "archive/writer/timeline-writer.ts",
       "if (source.isAlone()) throw new TakenOver(null, !this.isOwner);",
       "",
     ),
@@ -54,7 +66,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "an empty member continues the latest timeline, even that of a copy",
     "synced",
     edit(
-      "choose-timeline.ts",
+      "archive/catalog/choose-timeline.ts",
       "const current = switches[0]?.timeline || undefined;",
       "if (own.length > 0) return own.at(-1)!; const current = undefined;",
     ),
@@ -62,7 +74,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "the retention of a copy applies to production",
     "synced",
-    edit("pruning.ts", "if (!isReplaced && !isAncestor && !isCopy) continue;", ""),
+    edit(
+      "archive/retention/pruning.ts",
+      "if (!isReplaced && !isAncestor && !isCopy) continue;",
+      "",
+    ),
   ],
   [
     "three empty members start an empty cluster over a full archive",
@@ -81,7 +97,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a stop reports success although writes are not archived",
     "backup",
-    edit("archiver.ts", "return this.#describeLoss(this.#stop.index);", "return null;"),
+    edit(
+      "archive/writer/archiver.ts",
+      "return this.#describeLoss(this.#stop.index);",
+      "return null;",
+    ),
   ],
   [
     "a replaced instance serves reads and renews leases",
@@ -91,23 +111,23 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a successor does not wait out the ownership lease",
     "synced",
-    edit("begin-epoch.ts", "LEASE_MARGIN = 1.1", "LEASE_MARGIN = 0"),
+    edit("archive/timeline/begin-epoch.ts", "LEASE_MARGIN = 1.1", "LEASE_MARGIN = 0"),
   ],
   [
     "the retention trusts the member's clock",
     "backup",
     edit(
-      "pruning.ts",
+      "archive/retention/pruning.ts",
       "return modifiedMs <= this.#storeNowMs - this.#retentionMs;",
       "return true;",
     ),
-    edit("periodic-pruner.ts", "Math.abs(jumpMs) > CLOCK_SKEW_MS_MAX", "false"),
+    edit("archive/retention/periodic-pruner.ts", "Math.abs(jumpMs) > CLOCK_SKEW_MS_MAX", "false"),
   ],
   [
     "a backward step of the clock is not recorded",
     "synced",
     edit(
-      "clock-steps.ts",
+      "archive/timeline/clock-steps.ts",
       "await archive.store.create(clockStepName(timeline, index, fromMs, toMs), EMPTY_BYTES);",
       "",
     ),
@@ -116,12 +136,12 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "the archive is audited by traffic only, so that an emptied one is not noticed",
     "synced",
     edit(
-      "archiver.ts",
+      "archive/writer/archiver.ts",
       "onSurprise: () => this.#maintenance.requestAudit(),",
       "onSurprise: () => {},",
     ),
     edit(
-      "maintenance.ts",
+      "archive/writer/maintenance.ts",
       "findMissing(listing, newest",
       "this.isRestorable ? this.#corruption : findMissing(listing, newest",
     ),
@@ -129,7 +149,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a busy instance does not yield to a takeover",
     "synced",
-    edit("begin-epoch.ts", "await store.create(request, EMPTY_BYTES);", ""),
+    edit("archive/timeline/begin-epoch.ts", "await store.create(request, EMPTY_BYTES);", ""),
   ],
   [
     "one rejected request ends a start",
@@ -150,7 +170,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "synced writes are acknowledged before the first base is stored",
     "synced",
     edit(
-      "archiver.ts",
+      "archive/writer/archiver.ts",
       "if (!instance.isSynced || !source.isAlone()) return false;",
       "return false;",
     ),
@@ -158,12 +178,12 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a promotion does not wait out the old owner's lease",
     testIn("lifecycle", "a replaced member serves no read once the promotion has returned"),
-    edit("promote.ts", "if (leaseMs > 0) await", "if (false) await"),
+    edit("archive/promotion/promote.ts", "if (leaseMs > 0) await", "if (false) await"),
   ],
   [
     "a stopping follower does not check that the timeline has a base",
     testIn("lifecycle", "a follower that stops reports a timeline without a base"),
-    edit("archiver.ts", "#isBaseSeen = false;", "#isBaseSeen = true;"),
+    edit("archive/writer/archiver.ts", "#isBaseSeen = false;", "#isBaseSeen = true;"),
   ],
   [
     "leases start again after the cluster was scaled to zero",
@@ -173,12 +193,16 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "the retention skips the timeline that a cluster was restored from",
     "synced",
-    edit("pruning.ts", "const isReplaced = at > 0 && isCurrent;", "const isReplaced = false;"),
+    edit(
+      "archive/retention/pruning.ts",
+      "const isReplaced = at > 0 && isCurrent;",
+      "const isReplaced = false;",
+    ),
   ],
   [
     "a cold start reads every small log object",
     "synced",
-    edit("retention.ts", "if (!isSingle(files[start]!)) continue;", "continue;"),
+    edit("archive/retention/retention.ts", "if (!isSingle(files[start]!)) continue;", "continue;"),
   ],
   [
     "a start compares only the length of its log with the archive",
@@ -188,17 +212,21 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a stop during an upload skips its audit",
     testIn("lifecycle", "a stop notices an archive that was emptied during an upload"),
-    edit("archiver.ts", "&& auditedMs >= startMs;", "&& (auditedMs >= startMs || this.#isSealed);"),
+    edit(
+      "archive/writer/archiver.ts",
+      "&& auditedMs >= startMs;",
+      "&& (auditedMs >= startMs || this.#isSealed);",
+    ),
   ],
   [
     "a current timeline without data is never replaced",
     testIn("lifecycle", "a member replaces a current timeline of which only the name is left"),
-    edit("succession.ts", "return isOnly &&", "return false &&"),
+    edit("archive/catalog/succession.ts", "return isOnly &&", "return false &&"),
   ],
   [
     "a synced member holds back the log that its base waits for",
     testIn("lifecycle", "a synced member starts although an emptied archive lacks applied entries"),
-    edit("archiver.ts", "Math.min(target, this.#maintenance.bases.index)", "0"),
+    edit("archive/writer/archiver.ts", "Math.min(target, this.#maintenance.bases.index)", "0"),
   ],
   [
     "an entry that a stop left behind is taken for a later run",
@@ -208,7 +236,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "the retention overlooks the objects of removed timelines",
     testIn("lifecycle", "a part that arrives after its timeline was removed is pruned, too"),
-    edit("pruning.ts", "await withLeftovers(archive, switches)", "await archive.timelines()"),
+    edit(
+      "archive/retention/pruning.ts",
+      "await withLeftovers(archive, switches)",
+      "await archive.timelines()",
+    ),
   ],
   [
     "a merged object that is gone counts as corrupt",
@@ -217,7 +249,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
       "a merged object that another leader has replaced is not reported as corrupt",
     ),
     edit(
-      "maintenance.ts",
+      "archive/writer/maintenance.ts",
       "if ((await archive.store.list(merged.name)).length === 0) continue;",
       "",
     ),
@@ -225,37 +257,49 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a successor may have started before its predecessor",
     testIn("clocks", "a timeline that began under a slow clock is not used for earlier times"),
-    edit("periods.ts", " && next!.startMs >= earliestMs", ""),
+    edit("archive/catalog/periods.ts", " && next!.startMs >= earliestMs", ""),
   ],
   [
     "a base is written while the clock is behind the log",
     testIn("clocks", "no base is dated by a clock that has just gone back"),
-    edit("maintenance.ts", "isClockInOrder &&", ""),
+    edit("archive/writer/maintenance.ts", "isClockInOrder &&", ""),
   ],
   [
     "all timestamps before a step to a slow clock are trusted",
     testIn("clocks", "a clock that was ahead is not trusted because the next one is behind"),
-    edit("clock-steps.ts", "isBehindStore ? modifiedMs + TIME_PRECISION_MS : fromMs", "fromMs"),
+    edit(
+      "archive/timeline/clock-steps.ts",
+      "isBehindStore ? modifiedMs + TIME_PRECISION_MS : fromMs",
+      "fromMs",
+    ),
   ],
   [
     "all timestamps after a step from a fast clock are trusted",
     testIn("clocks", "a clock that is behind is not trusted because the previous one was ahead"),
-    edit("clock-steps.ts", "Math.min(fromMs, modifiedMs - TIME_PRECISION_MS)", "0"),
+    edit(
+      "archive/timeline/clock-steps.ts",
+      "Math.min(fromMs, modifiedMs - TIME_PRECISION_MS)",
+      "0",
+    ),
   ],
   [
     "the time at which a timeline began is always trusted",
     testIn("clocks", "a timeline that began under a fast clock does not vouch for later clocks"),
-    edit("clock-steps.ts", " && fromMs >= earliestMs", ""),
+    edit("archive/timeline/clock-steps.ts", " && fromMs >= earliestMs", ""),
   ],
   [
     "the time of a takeover may go back",
     testIn("clocks", "a takeover under a slow clock does not date the writes before it"),
-    edit("replay-log.ts", "Math.max(takeover.wallMs, wallMs)", "takeover.wallMs"),
+    edit("archive/restore/replay-log.ts", "Math.max(takeover.wallMs, wallMs)", "takeover.wallMs"),
   ],
   [
     "synced writes are dated when they are committed",
     testIn("clocks", "a clock that was briefly ahead does not postdate synced writes"),
-    edit("timeline-writer.ts", "isExact ? { ...sampled, wallMs: nowMs } : sampled", "sampled"),
+    edit(
+      "archive/writer/timeline-writer.ts",
+      "isExact ? { ...sampled, wallMs: nowMs } : sampled",
+      "sampled",
+    ),
   ],
   [
     "a member's clock alone decides how long it was scaled to zero",
@@ -265,23 +309,28 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "the timeline is always ambiguous",
     testIn("archive-simulation", "the archive keeps its guarantees under faults"),
-    throwBefore("choose-timeline.ts", CHOICE, AMBIGUOUS),
+    throwBefore("archive/catalog/choose-timeline.ts", CHOICE, AMBIGUOUS),
   ],
   [
     "the timeline of every time is ambiguous",
     "synced",
-    throwBefore("choose-timeline.ts", CHOICE, AMBIGUOUS, 'moment.kind === "time"'),
+    throwBefore("archive/catalog/choose-timeline.ts", CHOICE, AMBIGUOUS, 'moment.kind === "time"'),
   ],
   [
     "several timelines are always ambiguous",
     "synced",
-    throwBefore("choose-timeline.ts", CHOICE, AMBIGUOUS, "records.timelines.size > 1"),
+    throwBefore(
+      "archive/catalog/choose-timeline.ts",
+      CHOICE,
+      AMBIGUOUS,
+      "records.timelines.size > 1",
+    ),
   ],
   [
     "later writes to production never supersede a copy",
     "synced",
     edit(
-      "choose-timeline.ts",
+      "archive/catalog/choose-timeline.ts",
       "if (!isSuperseded) rivals.push(rival);",
       "if (true) rivals.push(rival);",
     ),
@@ -289,13 +338,13 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a promotion does not settle the copies",
     "synced",
-    edit("promote.ts", "await settleCopies(archive, timeline);", ""),
+    edit("archive/promotion/promote.ts", "await settleCopies(archive, timeline);", ""),
   ],
   [
     "every rollback is rejected as ambiguous",
     "synced",
     edit(
-      "choose-timeline.ts",
+      "archive/catalog/choose-timeline.ts",
       'await choose(archive, await readRecords(archive), { kind: "newest" }, () => {});',
       `throw ${AMBIGUOUS};`,
     ),
@@ -303,13 +352,17 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "the timeline is ambiguous for every member without data",
     "synced",
-    throwBefore("choose-timeline.ts", "if (own.length === 1) return current;", AMBIGUOUS),
+    throwBefore(
+      "archive/catalog/choose-timeline.ts",
+      "if (own.length === 1) return current;",
+      AMBIGUOUS,
+    ),
   ],
   [
     "the exact time of every write is unknown",
     "cluster",
     edit(
-      "replay-log.ts",
+      "archive/restore/replay-log.ts",
       "if (this.#isAheadOfMarks || (timeMs > certainMs",
       "if (true || (timeMs > certainMs",
     ),
@@ -318,7 +371,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "no timestamp is trusted once a clock has gone back",
     "backup",
     edit(
-      "clock-steps.ts",
+      "archive/timeline/clock-steps.ts",
       "wallMs <= futureMs &&\n",
       "steps.length === 0 && wallMs <= futureMs &&\n",
     ),
@@ -327,7 +380,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "no time of a replaced timeline can be restored",
     "synced",
     throwBefore(
-      "locate-moment.ts",
+      "archive/catalog/locate-moment.ts",
       'if (period.kind === "served") return { timelines };',
       'unproven("")',
       "timelines[0] !== records.switches[0]?.timeline",
@@ -336,7 +389,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "the state between two timestamps is unknown",
     testIn("lifecycle", "a time during a clean stop is restored"),
-    edit("replay-log.ts", "(mark.sinceMs ?? mark.wallMs)", "0"),
+    edit("archive/restore/replay-log.ts", "(mark.sinceMs ?? mark.wallMs)", "0"),
   ],
   [
     "the addition of a second member is acknowledged before it is archived",

@@ -1,5 +1,6 @@
 /** Restores states from the archive as an operator does, and judges restores by time. */
 import { decodeKeyValue } from "../../../src/api/index.ts";
+import { TIMELINES } from "../../../src/archive/format/names.ts";
 import {
   type ArchiveFiles,
   ArchiveProblem,
@@ -13,7 +14,6 @@ import {
   restoreDatabase,
   rollBack,
 } from "../../../src/archive/index.ts";
-import { TIMELINES } from "../../../src/archive/names.ts";
 import { latin1Text } from "../../../src/base/bytes.ts";
 import { memberPaths } from "../../../src/base/member-paths.ts";
 import { restoreMember } from "../../../src/cli/util/restore/restore-member.ts";

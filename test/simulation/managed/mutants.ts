@@ -133,7 +133,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "old members keep serving after a wake",
     "archive",
     edit(
-      "archive/timeline-writer.ts",
+      "archive/writer/timeline-writer.ts",
       "wake !== null && !source.wasMember!(wake.memberId)",
       "false",
     ),

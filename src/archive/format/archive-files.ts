@@ -1,0 +1,183 @@
+/** Reads and writes the objects of an archive. Throws ArchiveProblem for damage. */
+import { bytesToHex, equalBytes } from "../../base/bytes.ts";
+import { encodeCbor } from "../../base/cbor.ts";
+import { type Clock, type ObjectStore, paced, type StoredObject } from "../../io/index.ts";
+import { ArchiveProblem, MissingObject, UnsuitableStore } from "./archive-problem.ts";
+import {
+  checkObjects,
+  digestOf,
+  ObjectKind,
+  type ObjectTools,
+  openObject,
+  openObjects,
+  sealObject,
+} from "./envelope.ts";
+import { decodeLogObject, type LogObject } from "./log-object.ts";
+import {
+  type Base,
+  decodeBase,
+  decodeTimeline,
+  encodeTimeline,
+  type Timeline,
+} from "./manifests.ts";
+import {
+  ARCHIVE,
+  baseName,
+  type Folder,
+  type Listing,
+  type LogFile,
+  parseListing,
+  partName,
+  TIMELINES,
+  timelineObject,
+} from "./names.ts";
+
+const ID_BYTES = 12;
+
+export interface ReadLogObject extends LogObject {
+  readonly digest: Uint8Array;
+}
+
+export class ArchiveFiles {
+  readonly store: ObjectStore;
+  readonly tools: ObjectTools;
+  readonly clock: Clock;
+
+  constructor(store: ObjectStore, tools: ObjectTools, clock: Clock) {
+    this.clock = clock;
+    this.store = store;
+    this.tools = tools;
+  }
+
+  /**
+   * Writes the object that names the format, if it is missing. The last try must find it: a store
+   * that ignores conditions would let two members overwrite each other. An archive may have been
+   * copied to such a store, so this is tried each time.
+   */
+  async prepare(): Promise<void> {
+    await this.isPrepared();
+    for (let round = 0; round < 2; round++) {
+      // The content is unique, because a retried create takes an identical object for its own.
+      const content = encodeCbor([this.tools.random.uint32()]);
+      const { bytes } = await sealObject(this.tools, ObjectKind.archive, content);
+      if (!(await this.store.create(ARCHIVE, bytes))) return;
+    }
+    throw new UnsuitableStore(
+      `${this.store.url} ignores conditional writes (If-None-Match), so it cannot be used for an archive`,
+    );
+  }
+
+  /** Whether the object that names the format is there. Throws NewerFormat. */
+  async isPrepared(): Promise<boolean> {
+    const found = await this.store.read(ARCHIVE);
+    if (found !== null) await openObject(this.tools, ARCHIVE, found, ObjectKind.archive);
+    return found !== null;
+  }
+
+  /** Returns the names of timelines, oldest first: all, or those of one cluster. */
+  async timelines(prefix = TIMELINES): Promise<string[]> {
+    const objects = await this.store.list(prefix);
+    // Other names belong to something else, such as an archive whose address ends in "timelines".
+    const listed = objects
+      .map(({ name }) => name.slice(TIMELINES.length))
+      .filter((name) => /^[0-9a-f]{16}-\d{4,}$/.test(name));
+    if (listed.length > 0) return listed;
+    // A rule of the bucket may have removed the first object of each, and left later ones. Even a log without
+    // a base shows that a cluster has existed, which members without data must not hide.
+    const left = await this.store.list(prefix.slice(TIMELINES.length));
+    const names = left.flatMap(
+      ({ name }) => /^([0-9a-f]{16}-\d{4,})\/(?:base|log|merged)\//.exec(name)?.[1] ?? [],
+    );
+    return [...new Set(names)];
+  }
+
+  async timeline(timeline: string): Promise<Timeline> {
+    const name = timelineObject(timeline);
+    const opened = await openObject(this.tools, name, await this.read(name), ObjectKind.timeline);
+    return decodeTimeline(name, opened.content);
+  }
+
+  async createTimeline(name: string, timeline: Timeline): Promise<boolean> {
+    const { bytes } = await sealObject(this.tools, ObjectKind.timeline, encodeTimeline(timeline));
+    return this.store.create(timelineObject(name), bytes);
+  }
+
+  /**
+   * Lists the objects of a timeline, or of some folders: there may be a hundred thousand parts. The leader merges log
+   * objects meanwhile, so those that are merged are listed after the others.
+   */
+  async listing(timeline: string, ...folders: readonly Folder[]): Promise<Listing> {
+    const prefixes = folders.length === 0 ? [""] : folders.map((folder) => `${folder}/`);
+    let objects: StoredObject[] = [];
+    for (const prefix of prefixes) {
+      objects = objects.concat(await this.store.list(`${timeline}/${prefix}`));
+    }
+    return paced(this.tools, parseListing(objects));
+  }
+
+  async base(timeline: string, index: number): Promise<Base> {
+    const name = baseName(timeline, index);
+    const opened = await openObject(this.tools, name, await this.read(name), ObjectKind.base);
+    return decodeBase(name, opened.content);
+  }
+
+  /** Reads one part of a base. The checksum of the object tells damage. */
+  async part(timeline: string, { mark }: Base, digest: Uint8Array): Promise<Uint8Array> {
+    const name = partName(timeline, mark.index, digest);
+    return (await openObject(this.tools, name, await this.read(name), ObjectKind.part)).content;
+  }
+
+  /** Reads one part of a base, and also checks that it is the one that its name promises. */
+  async checkedPart(timeline: string, base: Base, digest: Uint8Array): Promise<Uint8Array> {
+    const part = await this.part(timeline, base, digest);
+    if (equalBytes(digestOf(this.tools, base.salt, part), digest)) return part;
+    const name = partName(timeline, base.mark.index, digest);
+    throw new ArchiveProblem(`${name} is corrupt: it belongs to another copy of the database`);
+  }
+
+  /** Reads the bytes of a log file and verifies their checksums, without unpacking them. */
+  async checkedLog({ name, first, last }: LogFile): Promise<Uint8Array> {
+    const bytes = await this.read(name);
+    await paced(this.tools, checkObjects(this.tools, name, bytes, last - first + 1));
+    return bytes;
+  }
+
+  /** Reads all log objects in one file. */
+  async log(file: LogFile): Promise<ReadLogObject[]> {
+    return Array.fromAsync(this.logObjects(file, await this.read(file.name)));
+  }
+
+  /** Opens the log objects in the bytes of a file, one at a time. */
+  async *logObjects(
+    { name, first, last }: LogFile,
+    bytes: Uint8Array,
+  ): AsyncGenerator<ReadLogObject> {
+    let next = first;
+    for await (const { kind, content, digest } of openObjects(this.tools, name, bytes)) {
+      if (kind !== ObjectKind.log) {
+        throw new ArchiveProblem(`${name} is corrupt: unexpected content`);
+      }
+      const object = await paced(this.tools, decodeLogObject(name, content));
+      if (object.number !== next++) {
+        throw new ArchiveProblem(`${name} is corrupt: unexpected sequence numbers`);
+      }
+      yield { ...object, digest };
+    }
+    if (next !== last + 1)
+      throw new ArchiveProblem(`${name} is truncated: it ends at log object ${next - 1}`);
+  }
+
+  /** Returns a random id in hex digits. */
+  randomId(): string {
+    const bytes = new Uint8Array(ID_BYTES);
+    this.tools.random.fill(bytes);
+    return bytesToHex(bytes);
+  }
+
+  /** Reads the bytes of an object that must be there. */
+  async read(name: string): Promise<Uint8Array> {
+    const bytes = await this.store.read(name);
+    if (bytes === null) throw new MissingObject(`${name} is missing from ${this.store.url}`);
+    return bytes;
+  }
+}

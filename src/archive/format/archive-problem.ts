@@ -1,0 +1,48 @@
+import { NewerFormat } from "../../base/newer-format.ts";
+import { ObjectStoreError } from "../../io/index.ts";
+
+/** An archive cannot be used as asked: it is damaged, belongs to others, or does not reach so far. */
+export class ArchiveProblem extends Error {
+  override name = "ArchiveProblem";
+}
+
+/** The archive does not reach back to a moment, or not yet. */
+export class MissingMoment extends ArchiveProblem {
+  override name = "MissingMoment";
+}
+
+/** An object is encrypted with a key that was not given. */
+export class MissingKey extends ArchiveProblem {
+  override name = "MissingKey";
+}
+
+/** An object that a listing names is gone. */
+export class MissingObject extends ArchiveProblem {
+  override name = "MissingObject";
+}
+
+/** The store does not implement conditional writes. */
+export class UnsuitableStore extends ArchiveProblem {
+  override name = "UnsuitableStore";
+}
+
+/** Returns whether an error comes from the archive or its store, rather than from a bug. */
+export function isArchiveError(error: unknown): error is Error {
+  return [ArchiveProblem, NewerFormat, ObjectStoreError].some((kind) => error instanceof kind);
+}
+
+/** Whether an object cannot be used, so that others have to make up for it. */
+export function isDamage(error: unknown): error is ArchiveProblem {
+  const isOther = error instanceof MissingKey || error instanceof MissingMoment;
+  return error instanceof ArchiveProblem && !isOther;
+}
+
+/** Returns null if the work needs a key that was not given, as the timeline of a copy with its own keys does. */
+export async function unlessKeyIsMissing<Result>(work: Promise<Result>): Promise<Result | null> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof MissingKey) return null;
+    throw error;
+  }
+}

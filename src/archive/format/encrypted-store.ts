@@ -1,0 +1,113 @@
+/**
+ * Store that encrypts objects before they leave the machine. Each is stored as one object that names its key:
+ *
+ *   0   48 header with version 2 and the checksum of what follows
+ *   48  16 id of the key, in hex digits
+ *   64     objects as they are without encryption, encrypted together with their name
+ *
+ * Objects that were stored before there was a key stay readable.
+ */
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import {
+  type ObjectKey,
+  type ObjectKeys,
+  type ObjectStore,
+  paced,
+  type StoredObject,
+} from "../../io/index.ts";
+import { ArchiveProblem, MissingKey } from "./archive-problem.ts";
+import {
+  type DigestTools,
+  FormatVersion,
+  ObjectKind,
+  readHeader,
+  versionOf,
+  withHeader,
+} from "./envelope.ts";
+
+const ID_BYTES = 16;
+
+export class EncryptedStore implements ObjectStore {
+  readonly url: string;
+  /** Called with the name of each object that is read and not encrypted. */
+  onPlain: (name: string) => void = () => {};
+  readonly #store: ObjectStore;
+  readonly #keys: ObjectKeys | null;
+  readonly #tools: DigestTools;
+  /** Key of new objects: null for none, or undefined for the latest one. */
+  #chosenKey: ObjectKey | null | undefined;
+  #hasDecrypted = false;
+
+  /** Without keys, objects are stored as they are, and encrypted ones cannot be read. */
+  constructor(store: ObjectStore, keys: ObjectKeys | null, tools: DigestTools) {
+    this.url = store.url;
+    this.#store = store;
+    this.#keys = keys;
+    this.#tools = tools;
+  }
+
+  /**
+   * Encrypts new objects as an existing one is encrypted, or not at all. A command does this, because the members may
+   * lack the operator's latest key.
+   */
+  async useKeyOf(name: string): Promise<void> {
+    const bytes = this.#keys === null ? null : await this.#store.read(name);
+    if (bytes === null) return;
+    const isEncrypted = versionOf(bytes) === FormatVersion.encrypted;
+    this.#chosenKey = isEncrypted ? (await this.#open(name, bytes)).key : null;
+  }
+
+  async create(name: string, bytes: Uint8Array): Promise<boolean> {
+    // Data that was read from encrypted objects is never stored in the clear.
+    const isPlain = this.#chosenKey === null && !(this.#hasDecrypted && name.includes("/part/"));
+    if (this.#keys === null || isPlain) return this.#store.create(name, bytes);
+    const key = this.#chosenKey ?? (await this.#keys.newest());
+    const body = [utf8(key.id), ...(await key.encrypt(bytes, utf8(name)))];
+    const { encrypted } = FormatVersion;
+    const object = await withHeader(this.#tools, encrypted, ObjectKind.encrypted, body);
+    return this.#store.create(name, object.bytes);
+  }
+
+  /** Throws ArchiveProblem, MissingKey, ObjectStoreError. */
+  async read(name: string): Promise<Uint8Array | null> {
+    const bytes = await this.#store.read(name);
+    if (bytes === null) return null;
+    if (versionOf(bytes) === FormatVersion.encrypted) return this.#decrypt(name, bytes);
+    this.onPlain(name);
+    return bytes;
+  }
+
+  list(prefix: string): Promise<StoredObject[]> {
+    return this.#store.list(prefix);
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#store.remove(name);
+  }
+
+  async #decrypt(name: string, bytes: Uint8Array): Promise<Uint8Array> {
+    const { key, body } = await this.#open(name, bytes);
+    this.#hasDecrypted = true;
+    const content = key.decrypt(body.subarray(ID_BYTES), utf8(name));
+    if (content !== null) return content;
+    throw new ArchiveProblem(`${name} is corrupt: it was modified or renamed`);
+  }
+
+  async #open(name: string, bytes: Uint8Array): Promise<{ key: ObjectKey; body: Uint8Array }> {
+    const reading = readHeader(this.#tools, name, bytes, FormatVersion.encrypted);
+    const { body, kind, length } = await paced(this.#tools, reading);
+    const id = utf8Text(body.subarray(0, ID_BYTES));
+    if (kind !== ObjectKind.encrypted || length !== bytes.length || !/^[0-9a-f]{16}$/.test(id)) {
+      throw new ArchiveProblem(`${name} is corrupt: unexpected content`);
+    }
+    const key = (await this.#keys?.find(id)) ?? null;
+    if (key === null)
+      throw new MissingKey(`${name} is encrypted with the key ${id}, ${this.#given()}`);
+    return { key, body };
+  }
+
+  #given(): string {
+    if (this.#keys !== null) return `and the given keys are ${this.#keys.ids().join(", ")}`;
+    return "and no key is given: use --archive-key-file or --archive-key-command";
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * Names of the objects in an archive:
+ *
+ *   archive                      format of the archive; written first
+ *   timelines/TIMELINE           start of one unbroken history
+ *   current/NUMBER               the highest one names the current timeline
+ *   clock/ID                     empty and short-lived; its timestamp is the store's time
+ *   tokens/CLUSTER-SHA256        empty; a self-managed cluster has the token with this digest
+ *   TIMELINE/stop/EPOCH-ID       a member stopped together with its cluster
+ *   TIMELINE/log/NUMBER          entries of the log, numbered from 1 on
+ *   TIMELINE/takeover/NUMBER     tells that this log object is a takeover
+ *   TIMELINE/yield/EPOCH         asks the owner of this epoch to pause for a takeover
+ *   TIMELINE/clock/ENTRY-FROM-TO the clock went back before this entry
+ *   TIMELINE/merged/FIRST-LAST   several of them in one object
+ *   TIMELINE/base/ENTRY          database after an entry: its parts; written after them
+ *   TIMELINE/part/ENTRY/SHA256   piece of the database file
+ *   TIMELINE/proof/TIME          whether a restore gave the right state
+ *   TIMELINE/verdict/NUMBER-WORD a copy's log up to this object does not contradict the current timeline
+ */
+import { budget, type Steps } from "../../base/budget.ts";
+import { bytesToHex } from "../../base/bytes.ts";
+import type { StoredObject } from "../../io/index.ts";
+import { hexId } from "../../state/cluster/index.ts";
+
+export const ARCHIVE = "archive";
+export const TIMELINES = "timelines/";
+export const CURRENT = "current/";
+export const CLOCK_PROBES = "clock/";
+const DIGITS = 16;
+
+function digits(number: number, count = DIGITS): string {
+  return String(number).padStart(count, "0");
+}
+
+export function timelinesOf(clusterId: bigint): string {
+  return `${TIMELINES}${hexId(clusterId).padStart(DIGITS, "0")}-`;
+}
+
+export function timelineObject(timeline: string): string {
+  return `${TIMELINES}${timeline}`;
+}
+
+/** Returns the name of a cluster's next timeline after `previous`, which is "" for the first. */
+export function nextTimeline(clusterId: bigint, previous: string): string {
+  const number = Number(previous.slice(previous.indexOf("-") + 1));
+  return `${hexId(clusterId).padStart(DIGITS, "0")}-${digits(number + 1, 4)}`;
+}
+
+/** Returns the id of the cluster that has a timeline. */
+export function clusterOf(timeline: string): bigint {
+  return BigInt(`0x${timeline.slice(0, DIGITS)}`);
+}
+
+export function logName(timeline: string, number: number): string {
+  return `${timeline}/log/${digits(number)}`;
+}
+
+export function takeoverName(timeline: string, number: number): string {
+  return `${timeline}/takeover/${digits(number)}`;
+}
+
+export function yieldName(timeline: string, epoch: number): string {
+  return `${timeline}/yield/${digits(epoch)}`;
+}
+
+export function tokenName(clusterId: bigint, digest: string): string {
+  return `tokens/${hexId(clusterId).padStart(DIGITS, "0")}-${digest}`;
+}
+
+/** Returns the prefix of the stop records of an epoch, or of all epochs. */
+export function stopsOf(timeline: string, epoch?: number): string {
+  return `${timeline}/stop/${epoch === undefined ? "" : `${digits(epoch)}-`}`;
+}
+
+export function currentName(number: number): string {
+  return `${CURRENT}${digits(number)}`;
+}
+
+export function clockStepsPrefix(timeline: string): string {
+  return `${timeline}/clock/`;
+}
+
+export function clockStepName(timeline: string, ...numbers: readonly number[]): string {
+  return `${clockStepsPrefix(timeline)}${numbers.map((each) => digits(Math.round(each))).join("-")}`;
+}
+
+export function mergedName(timeline: string, first: number, last: number): string {
+  return `${timeline}/merged/${digits(first)}-${digits(last)}`;
+}
+
+export function baseName(timeline: string, index: number): string {
+  return `${timeline}/base/${digits(index)}`;
+}
+
+/** Named by its content, so that two writers of one base cannot disturb each other. */
+export function partName(timeline: string, index: number, digest: Uint8Array): string {
+  return `${timeline}/part/${digits(index)}/${bytesToHex(digest)}`;
+}
+
+/** Folder of a timeline, or the one with the parts of a base. */
+export type Folder = "base" | "log" | "merged" | "takeover" | `part/${string}`;
+
+export function partsOf(index: number): Folder {
+  return `part/${digits(index)}`;
+}
+
+export function proofsOf(timeline: string): string {
+  return `${timeline}/proof/`;
+}
+
+export function proofName(timeline: string, wallMs: number): string {
+  return `${proofsOf(timeline)}${digits(wallMs)}`;
+}
+
+/**
+ * `unchanged`: clients changed nothing. `settled`: an operator has chosen another timeline since the last change.
+ * `superseded`: the current timeline has later writes.
+ */
+export type Verdict = "unchanged" | "settled" | "superseded";
+
+export function verdictsOf(timeline: string): string {
+  return `${timeline}/verdict/`;
+}
+
+export function verdictName(timeline: string, number: number, verdict: Verdict): string {
+  return `${verdictsOf(timeline)}${digits(number)}-${verdict}`;
+}
+
+/** Object with one or more numbers of a log. */
+export interface LogFile extends StoredObject {
+  readonly first: number;
+  readonly last: number;
+}
+
+export interface BaseFile extends StoredObject {
+  readonly index: number;
+}
+
+/** Objects of one timeline, each list in ascending order. */
+export interface Listing {
+  readonly logs: readonly LogFile[];
+  readonly merged: readonly LogFile[];
+  readonly bases: readonly BaseFile[];
+  readonly parts: readonly BaseFile[];
+  /** Numbers of the log objects that are takeovers, and of some that were to be one. */
+  readonly takeovers: ReadonlySet<number>;
+  /** Indexes of the entries before which a clock went back. */
+  readonly clockSteps: readonly number[];
+}
+
+export function* parseListing(objects: readonly StoredObject[]): Steps<Listing> {
+  const logs: LogFile[] = [];
+  const merged: LogFile[] = [];
+  const bases: BaseFile[] = [];
+  const parts: BaseFile[] = [];
+  const takeovers = new Set<number>();
+  const clockSteps: number[] = [];
+  for (const object of objects) {
+    const [, folder, name = ""] = /^[^/]+\/(\w+)\/(.*)$/.exec(object.name) ?? [];
+    const [first = 0, second = 0] = name.split(/[-/]/, 2).map(Number);
+    if (folder === "log") logs.push({ ...object, first, last: first });
+    else if (folder === "merged") merged.push({ ...object, first, last: second });
+    else if (folder === "base") bases.push({ ...object, index: first });
+    else if (folder === "part") parts.push({ ...object, index: first });
+    else if (folder === "takeover") takeovers.add(first);
+    else if (folder === "clock") clockSteps.push(first);
+    budget.spendItem(object.name.length);
+    if (budget.isSpent()) yield;
+  }
+  return { logs, merged, bases, parts, takeovers, clockSteps };
+}

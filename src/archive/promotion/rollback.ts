@@ -1,0 +1,219 @@
+/** Makes an earlier state the current one, so that the next instance of a single member starts with it. */
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { ENTRY_MEMBERSHIP } from "../../base/entry-kind.ts";
+import { Database, DatabaseImage } from "../../database/index.ts";
+import type { Disk } from "../../io/index.ts";
+import { checkKeys } from "../catalog/check-keys.ts";
+import { rejectChangedCopies } from "../catalog/choose-timeline.ts";
+import { markCurrent, readCurrent, unusedTimelineName } from "../catalog/current-timeline.ts";
+import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ArchiveProblem } from "../format/archive-problem.ts";
+import { type Mark, WriterState } from "../format/log-object.ts";
+import type { Timeline } from "../format/manifests.ts";
+import { clusterOf, timelinesOf } from "../format/names.ts";
+import {
+  indexPathOf,
+  type Restored,
+  type RestoreOptions,
+  restoreDatabase,
+} from "../restore/restore-database.ts";
+import { discardTimeline } from "../retention/removal.ts";
+import type { Instance } from "../timeline/begin-epoch.ts";
+import { damageOf } from "../timeline/find-moment.ts";
+import { logAfter, readLog } from "../timeline/log-files.ts";
+import { withMemberClock } from "../timeline/store-time.ts";
+import {
+  appendObject,
+  findEnd,
+  OWNERSHIP_LEASE_MS,
+  type Position,
+  startOfTimeline,
+} from "../timeline/timeline-end.ts";
+import { BaseWriter } from "../writer/base-writer.ts";
+import { promoteTimeline, safeRevision } from "./promote.ts";
+
+const PAGE_CACHE_BYTES = 32 << 20;
+
+export interface RolledBack {
+  /** New current timeline. */
+  readonly timeline: string;
+  readonly previous: string;
+  /** State that was restored, before its revision was raised. */
+  readonly mark: Mark;
+  readonly caveat: string | null;
+}
+
+/** `options.path` is a temporary file. The archive is unchanged for its readers until the last step. */
+export async function rollBack(
+  given: ArchiveFiles,
+  instance: Instance,
+  options: RestoreOptions,
+): Promise<RolledBack> {
+  const timelines = await given.timelines();
+  const current = await readCurrent(given);
+  const previous = current?.timeline || (timelines.length === 1 ? timelines[0] : undefined);
+  if (previous === undefined) {
+    throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
+  }
+  await checkKeys(given);
+  // The member to roll back may be a restored one that was never promoted, which would not notice.
+  if (current?.timeline) await rejectChangedCopies(given);
+  const archive = await withMemberClock(given, previous);
+  const counted = await findEnd(archive, previous).catch(damageOf);
+  const latestCount = await countLatestMembers(archive, previous, options);
+  if (latestCount > 1) throw notSingle(`the cluster has ${latestCount} members`);
+  const restored = await restoreDatabase(archive, options);
+  const memberCount = restored.state.membership.members().length;
+  if (memberCount !== 1) throw notSingle(`the requested state has ${memberCount} members`);
+  if (clusterOf(restored.timeline) !== clusterOf(previous)) {
+    throw notSingle("the requested state belongs to another cluster");
+  }
+  await archive.prepare();
+  if (current?.timeline !== previous) await markCurrent(archive, current, previous);
+  const switchNumber = (current?.number ?? 0) + (current?.timeline === previous ? 0 : 1);
+  const start = await beginTimeline(archive, instance, restored, options);
+  const { timeline } = start;
+  try {
+    // The base claims the raised revision, so that a restore of a lower one reads the old timeline.
+    const mark = { ...restored.mark, revision: await safeRevision(archive, previous) };
+    await uploadBase(archive, start, { ...restored, mark }, options);
+    await raiseRevision(archive, instance, start, restored.mark.revision, mark.revision);
+    // The steps above may have taken minutes.
+    if (counted !== null && !(counted instanceof ArchiveProblem))
+      await rejectMemberChanges(archive, counted);
+    if ((await readCurrent(archive))?.number !== switchNumber)
+      throw overtaken("the current timeline");
+  } catch (error) {
+    await discardTimeline(archive, timeline).catch(() => {});
+    throw error;
+  }
+  await promoteTimeline(archive, instance, timeline, false);
+  return { timeline, previous, mark: restored.mark, caveat: restored.caveat };
+}
+
+/** Returns 0 if the latest state cannot be restored, which may be the reason for the rollback. */
+async function countLatestMembers(
+  archive: ArchiveFiles,
+  timeline: string,
+  options: RestoreOptions,
+): Promise<number> {
+  const { disk, path } = options;
+  try {
+    const latest = { ...options, timeline, moment: { kind: "newest" } } as const;
+    return (await restoreDatabase(archive, latest)).state.membership.members().length;
+  } catch (error) {
+    if (error instanceof ArchiveProblem) return 0;
+    throw error;
+  } finally {
+    for (const file of [path, indexPathOf(path)]) if (disk.exists(file)) disk.remove(file);
+  }
+}
+
+/** Throws ArchiveProblem if the log has a membership change after `end`. A corrupt log proves nothing. */
+async function rejectMemberChanges(
+  archive: ArchiveFiles,
+  { timeline, number }: Position,
+): Promise<void> {
+  const log = logAfter(await archive.listing(timeline, "log", "merged"), number);
+  let hasChanged = false;
+  try {
+    for await (const { entries } of readLog(archive, timeline, log, number)) {
+      hasChanged ||= entries.some(({ kind }) => kind === ENTRY_MEMBERSHIP);
+    }
+  } catch (error) {
+    damageOf(error);
+  }
+  if (hasChanged) throw overtaken("the cluster's membership");
+}
+
+function overtaken(subject: string): ArchiveProblem {
+  return new ArchiveProblem(
+    `${subject} changed while the rollback was running, so nothing was rolled back`,
+  );
+}
+
+function notSingle(reason: string): ArchiveProblem {
+  return new ArchiveProblem(
+    `${reason}, but rollback supports only a single member: restore each member ` +
+      'with "cairn util restore", start them, and run "cairn archive promote"',
+  );
+}
+
+async function beginTimeline(
+  archive: ArchiveFiles,
+  instance: Instance,
+  restored: Restored,
+  { disk, path }: RestoreOptions,
+): Promise<Position> {
+  const clusterId = clusterOf(restored.timeline);
+  const latest = (await archive.timelines(timelinesOf(clusterId))).at(-1)!;
+  const timeline = await unusedTimelineName(archive, clusterId, latest);
+  const begun: Timeline = {
+    clusterId,
+    wallMs: archive.clock.wallMs(),
+    parent: restored.timeline,
+    start: { index: restored.mark.index, term: appliedTerm(disk, path), digest: EMPTY_BYTES },
+    replay: null,
+    isComplete: false,
+    origin: "rollback",
+    id: instance.id,
+    creator: instance.id,
+    parentEpoch: 0,
+  };
+  if (await archive.createTimeline(timeline, begun)) return startOfTimeline(timeline, begun);
+  throw new ArchiveProblem(`another process started timeline ${timeline} at the same time`);
+}
+
+function appliedTerm(disk: Disk, path: string): number {
+  const image = DatabaseImage.open(disk, path);
+  if (typeof image === "string") throw new ArchiveProblem(`the archive is corrupt: ${image}`);
+  image.close();
+  return image.appliedTerm;
+}
+
+async function uploadBase(
+  archive: ArchiveFiles,
+  start: Position,
+  { mark, replay }: Restored,
+  { disk, path }: RestoreOptions,
+): Promise<void> {
+  const onFailure = (error: unknown): never => {
+    throw error;
+  };
+  const file = disk.open(path);
+  const database = Database.open({ file, pageCacheBytes: PAGE_CACHE_BYTES, onFailure });
+  try {
+    const openDatabase = async () => database.openSnapshot();
+    const source = { replay, applied: () => mark, openIndex: () => null, openDatabase };
+    if (await new BaseWriter(archive, source, archive.clock).write(start)) return;
+    throw new ArchiveProblem(`another process wrote to timeline ${start.timeline}`);
+  } finally {
+    database.close();
+  }
+}
+
+async function raiseRevision(
+  archive: ArchiveFiles,
+  { id, host }: Instance,
+  start: Position,
+  from: number,
+  revision: number,
+): Promise<void> {
+  const wallMs = archive.clock.wallMs();
+  const revisionBump = revision - from;
+  const appended = await appendObject(archive, start, {
+    last: start.last,
+    epoch: 1,
+    takeover: { host, wallMs, revisionBump, token: "", successor: "", isPromotion: false },
+    isComplete: true,
+    instance: id,
+    wallMs,
+    // The next instance waits out the lease of the one that still runs on the old timeline.
+    leaseMs: OWNERSHIP_LEASE_MS,
+    state: WriterState.running,
+    entries: [],
+    marks: [{ wallMs, index: start.last.index, revision }],
+  });
+  if (appended === null)
+    throw new ArchiveProblem(`another process wrote to timeline ${start.timeline}`);
+}

@@ -1,0 +1,357 @@
+/** Applies archived entries to a restored database, up to a moment. */
+import { budget } from "../../base/budget.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
+import { NewerFormat } from "../../base/newer-format.ts";
+import { OWN_RELEASE } from "../../base/releases.ts";
+import { Database } from "../../database/index.ts";
+import type { DiskFile } from "../../io/index.ts";
+import type { CheckpointSource } from "../../mvcc/index.ts";
+import type { Entry } from "../../raft/index.ts";
+import { type Member, neededRelease } from "../../state/cluster/index.ts";
+import {
+  CommandKind,
+  decodeCommand,
+  encodeCommand,
+  openReplicatedState,
+  type ReplicatedState,
+} from "../../state/machine/index.ts";
+import type { ReadLogObject } from "../format/archive-files.ts";
+import { ArchiveProblem } from "../format/archive-problem.ts";
+import { type Mark, type Takeover, WriterState } from "../format/log-object.ts";
+import type { Base } from "../format/manifests.ts";
+import { TIME_PRECISION_MS, type TimeFilter } from "../timeline/clock-steps.ts";
+import { type Moment, missingTime } from "../timeline/find-moment.ts";
+
+const PAGE_CACHE_BYTES = 256 << 20;
+const COMMIT_WRITES = 100_000;
+const COMMIT_BYTES = 64 << 20;
+/** Bytes of entries that wait for the mark that tells their time. */
+const WAITING_BYTES_MAX = 256 << 20;
+/** Checkpoint of no leases. */
+const NO_EFFECT = encodeCommand(CommandKind.leaseCheckpoint, 1, 0, "", 0, EMPTY_BYTES);
+
+export interface ReplayOptions {
+  readonly file: DiskFile;
+  readonly pageCacheBytes: number | undefined;
+  readonly hashSeed: number | undefined;
+  readonly keepsHistory: boolean;
+  /** Checkpoint of the key index, as of the base or earlier. */
+  readonly checkpoint: CheckpointSource | undefined;
+  readonly base: Base;
+  readonly log: AsyncIterable<ReadLogObject>;
+  readonly moment: Moment;
+  readonly isTrusted: TimeFilter;
+  /** Time at which the store received the last object of the log; 0 if that is unknown. */
+  readonly storedMs: number;
+  /** Called after each object. The replay continues when the promise resolves. */
+  readonly onObject: (object: ReadLogObject) => void | Promise<void>;
+  /**
+   * Called when the log is applied, to take the cluster over. Returns the log that was written
+   * meanwhile.
+   */
+  readonly takeOver:
+    | ((members: readonly Member[]) => Promise<AsyncIterable<ReadLogObject>>)
+    | undefined;
+}
+
+export interface Replayed {
+  /** Moment that was reached. */
+  readonly mark: Mark;
+  /** False if the log ends before the moment. */
+  readonly isReached: boolean;
+  /** See `Restored.caveat`. */
+  readonly caveat: string | null;
+  /** State in memory, for a member that starts from the file at once. */
+  readonly state: ReplicatedState;
+}
+
+/** Applies the log to the database in `file`. */
+export async function replayLog(options: ReplayOptions): Promise<Replayed> {
+  const { file, pageCacheBytes = PAGE_CACHE_BYTES, onObject, takeOver } = options;
+  const database = Database.open({
+    file,
+    pageCacheBytes,
+    onFailure: (error) => {
+      throw error;
+    },
+  });
+  try {
+    const replay = new Replay(openState(database, options), options);
+    const apply = async (log: AsyncIterable<ReadLogObject>): Promise<void> => {
+      for await (const object of log) {
+        const isDone = replay.add(object);
+        await onObject(object);
+        if (isDone) break;
+      }
+      replay.endLog(options.storedMs);
+    };
+    // The database alone may be the moment.
+    replay.applyRest();
+    if (!replay.isDone) await apply(options.log);
+    if (takeOver === undefined) replay.finishCompactions();
+    else {
+      // A disk that is too small must fail before the previous instance is stopped.
+      database.commitNow();
+      await apply(await takeOver(replay.state.membership.members()));
+    }
+    database.commitNow();
+    const { state } = replay;
+    const revision = state.store.revision();
+    const mark = { ...replay.mark, index: database.appliedIndex(), revision };
+    database.close();
+    return { mark, isReached: replay.isDone, caveat: replay.caveat, state };
+  } catch (error) {
+    // A commit may have failed halfway, so the database cannot be closed as usual.
+    await new Promise<void>((done) => database.abandon(error as Error, done));
+    throw error;
+  }
+}
+
+function openState(
+  database: Database,
+  { base: { replay }, hashSeed, checkpoint }: ReplayOptions,
+): ReplicatedState {
+  const { leaseTtlSecondsMin: ttlSecondsMin, previousEtcdVersion } = replay;
+  const { newestCommand, version } = neededRelease(database);
+  if (newestCommand > OWN_RELEASE.newestCommand) {
+    throw new NewerFormat("the archived database", version);
+  }
+  return openReplicatedState(database, {
+    leases: { ttlSecondsMin },
+    store: {
+      ...(hashSeed === undefined ? {} : { hashSeed }),
+      ...(checkpoint === undefined ? {} : { checkpoint }),
+    },
+    previousEtcdVersion,
+  });
+}
+
+function withoutCompaction(entry: Entry): Entry {
+  const isCommand = entry.kind === ENTRY_COMMAND && entry.data.length > 0;
+  const isCompaction = isCommand && decodeCommand(entry.data)?.kind === CommandKind.compaction;
+  return isCompaction ? { ...entry, data: NO_EFFECT } : entry;
+}
+
+class Replay {
+  /** Newest mark whose entries were applied. */
+  mark: Mark;
+  readonly state: ReplicatedState;
+  readonly #moment: Moment;
+  readonly #keepsHistory: boolean;
+  /** Entries after the newest mark. */
+  #waiting: Entry[] = [];
+  #waitingBytes = 0;
+  /** Whether the moment is reached. */
+  isDone = false;
+  caveat: string | null = null;
+  readonly #isTrusted: TimeFilter;
+  /** Latest time by which exactly the applied entries had been acknowledged. */
+  #exactMs: number;
+  /** Whether entries are waiting whose timestamps came from a wrong clock. */
+  #hasWrongTimes = false;
+  /** Whether entries were applied before their time was known: too many were waiting, or the base has them. */
+  #isAheadOfMarks = false;
+  /** Takeovers with a wrong time among the waiting entries, each after the entry with its index. */
+  readonly #bumps: { readonly index: number; readonly revisionBump: number }[] = [];
+  /** Whether the latest object says that nothing was acknowledged without being archived. */
+  #isComplete = false;
+  /** Whether the latest object records a clean shutdown. */
+  #isStopped = false;
+
+  constructor(state: ReplicatedState, { base, moment, keepsHistory, isTrusted }: ReplayOptions) {
+    this.#isTrusted = isTrusted;
+    const isUndated = !isTrusted(base.mark);
+    this.#exactMs = isUndated ? 0 : base.mark.wallMs;
+    this.#hasWrongTimes = isUndated;
+    this.#isAheadOfMarks = isUndated;
+    this.state = state;
+    this.#moment = moment;
+    this.#keepsHistory = keepsHistory;
+    this.mark = base.mark;
+  }
+
+  /** Returns true when the moment is reached. */
+  add({ entries, marks, takeover, isComplete, state, wallMs = 0 }: ReadLogObject): boolean {
+    // The command that ends a timeline acknowledges no writes.
+    if (!takeover?.successor) {
+      this.#isComplete = isComplete;
+      this.#isStopped = state !== WriterState.running;
+    }
+    // A takeover that skips no revisions records no step of the clock, so its time may have gone back.
+    if (takeover !== null)
+      return this.#takeOver({ ...takeover, wallMs: Math.max(takeover.wallMs, wallMs) });
+    const applied = this.state.database.appliedIndex();
+    for (const entry of entries) {
+      if (entry.index <= applied) continue;
+      this.#waiting.push(entry);
+      this.#waitingBytes += entry.data.length;
+    }
+    for (const mark of marks) {
+      if (this.#moment.kind === "time" && !this.#isBefore(mark, this.#moment.wallMs)) {
+        if (this.isDone) return true;
+        continue;
+      }
+      this.#applyTo(mark.index);
+      if (this.isDone) {
+        // The last applied entry has the time of this mark, even if the mark covers later ones.
+        if (this.state.database.appliedIndex() > this.mark.index) this.mark = mark;
+        return true;
+      }
+      if (mark.index > this.mark.index || mark.wallMs > this.mark.wallMs) this.mark = mark;
+    }
+    // Only a moment in time needs the marks.
+    const isTimed = this.#moment.kind === "time";
+    this.#isAheadOfMarks ||= isTimed && this.#waitingBytes > WAITING_BYTES_MAX;
+    if (!isTimed || this.#isAheadOfMarks) this.applyRest();
+    return this.isDone;
+  }
+
+  /**
+   * Returns whether the entries of a mark were committed by a time. Ends the replay if they were
+   * not, and throws MissingMoment if that cannot be decided.
+   */
+  #isBefore(mark: Mark, timeMs: number): boolean {
+    if (!this.#isTrusted(mark)) {
+      this.#hasWrongTimes = true;
+      return false;
+    }
+    if (mark.wallMs <= timeMs) {
+      if (mark.sinceMs === undefined) this.#exactMs = Math.max(this.#exactMs, mark.wallMs);
+      this.#hasWrongTimes = false;
+      this.#isAheadOfMarks = false;
+      return true;
+    }
+    const sinceMs = this.#hasWrongTimes ? 0 : (mark.sinceMs ?? mark.wallMs);
+    const certainMs = Math.max(sinceMs, this.#exactMs) + TIME_PRECISION_MS;
+    if (this.#isAheadOfMarks || (timeMs > certainMs && this.#hasWaitingCommand(mark.index))) {
+      throw missingTime(this.#cause(), certainMs, mark.wallMs);
+    }
+    // After a late mark of empty entries, the next one may be just as late.
+    this.isDone = timeMs <= certainMs;
+    return false;
+  }
+
+  #hasWaitingCommand(last: number): boolean {
+    return this.#waiting.some(({ index, data }) => index <= last && data.length > 0);
+  }
+
+  #cause(): string {
+    return this.#hasWrongTimes
+      ? "the member's clock was wrong around that time"
+      : "the exact time of some writes is unknown " +
+          "(a member crashed, was paused or was shut down before it archived them)";
+  }
+
+  /** Handles the entries after the last mark. Release 0.2.0 wrote a mark only with the next object. */
+  endLog(storedMs: number): void {
+    const moment = this.#moment;
+    if (moment.kind !== "time") this.applyRest();
+    if (this.isDone || moment.kind !== "time") return;
+    const certainMs = this.#exactMs + TIME_PRECISION_MS;
+    const isStoredBefore = !this.#hasWrongTimes && storedMs > 0 && storedMs <= moment.wallMs;
+    if (isStoredBefore) this.applyRest();
+    else if (
+      this.#isAheadOfMarks ||
+      (moment.wallMs > certainMs && this.#hasWaitingCommand(Infinity))
+    ) {
+      throw missingTime(
+        this.#cause(),
+        certainMs,
+        this.#hasWrongTimes || storedMs === 0 ? null : storedMs,
+      );
+    }
+    if (this.#isComplete || moment.wallMs <= certainMs) return;
+    const time = new Date(this.mark.wallMs).toISOString();
+    // A member with its own disk can restart and acknowledge writes while the store is unreachable.
+    this.caveat = this.#isStopped
+      ? `the archive ends at ${time}, and the member then shut down cleanly; ` +
+        "if it has restarted since, any later writes are missing"
+      : `the archive ends at ${time}; any later writes are missing`;
+  }
+
+  finishCompactions(): void {
+    const { store, database } = this.state;
+    // A sweep looks at durable rows only.
+    database.commitNow();
+    while (store.isCompacting()) {
+      budget.renew();
+      store.compactionStep();
+    }
+  }
+
+  /** The instance that took over saw everything up to here, and may have raised the revision. */
+  #takeOver({ wallMs, revisionBump }: Takeover): boolean {
+    const moment = this.#moment;
+    const { store, database } = this.state;
+    const isEffective = revisionBump > 0 || this.#waiting.length > 0;
+    if (!isEffective) return false;
+    const index = (this.#waiting.at(-1)?.index ?? database.appliedIndex()) + 1;
+    const mark = { wallMs, index, revision: 0, sinceMs: 0 };
+    if (moment.kind === "time" && !this.#isBefore(mark, moment.wallMs)) {
+      if (!this.#isTrusted(mark)) {
+        if (revisionBump > 0) this.#bumps.push({ index: index - 1, revisionBump });
+        return false;
+      }
+      if (revisionBump > 0 && !this.isDone) {
+        const time = new Date(this.mark.wallMs).toISOString();
+        this.caveat =
+          `this timeline was interrupted after ${time}, by a crash or by another timeline; ` +
+          "any writes between then and the requested time are missing";
+      }
+      this.isDone = true;
+      return true;
+    }
+    this.applyRest();
+    // Revisions in between never existed.
+    this.isDone ||= moment.kind === "revision" && store.revision() + revisionBump > moment.revision;
+    if (this.isDone || revisionBump === 0) return this.isDone;
+    store.raise(revisionBump);
+    this.#exactMs = Math.max(this.#exactMs, wallMs);
+    this.mark = { wallMs, index: database.appliedIndex(), revision: store.revision() };
+    return false;
+  }
+
+  /** Raises the revision for the waiting takeovers that precede an entry. */
+  #raiseBefore(index: number): void {
+    while (this.#bumps.length > 0 && this.#bumps[0]!.index < index) {
+      this.state.store.raise(this.#bumps.shift()!.revisionBump);
+    }
+  }
+
+  /** Applies the entries after the last mark. */
+  applyRest(): void {
+    if (!this.isDone) this.#applyTo(Number.POSITIVE_INFINITY);
+  }
+
+  #isReached(): boolean {
+    const moment = this.#moment;
+    if (moment.kind === "entry") return this.state.database.appliedIndex() >= moment.index;
+    return moment.kind === "revision" && this.state.store.revision() >= moment.revision;
+  }
+
+  #applyTo(index: number): void {
+    const { stateMachine, database } = this.state;
+    let at = 0;
+    for (; at < this.#waiting.length; at++) {
+      const entry = this.#waiting[at]!;
+      if (entry.index > index) break;
+      this.isDone = this.#isReached();
+      if (this.isDone) return;
+      this.#waitingBytes -= entry.data.length;
+      const applied = stateMachine.appliedIndex();
+      if (entry.index !== applied + 1) {
+        throw new ArchiveProblem(`entries ${applied + 1} to ${entry.index - 1} are missing`);
+      }
+      this.#raiseBefore(entry.index);
+      const applying = this.#keepsHistory ? withoutCompaction(entry) : entry;
+      stateMachine.applyNow(applying);
+      if (database.pendingWrites() > COMMIT_WRITES || database.pendingBytes() > COMMIT_BYTES) {
+        database.commitNow();
+      }
+    }
+    this.#waiting.splice(0, at);
+    this.#raiseBefore(index);
+    this.isDone = this.#isReached();
+  }
+}

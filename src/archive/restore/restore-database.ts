@@ -1,0 +1,222 @@
+/**
+ * Writes the database of one moment into a file: the newest base before it, then the entries after
+ * that. The file may hold the rest of an interrupted restore; parts that are whole are not fetched
+ * again.
+ */
+import { equalBytes } from "../../base/bytes.ts";
+import { CheckpointFile } from "../../database/index.ts";
+import type { Disk, DiskFile } from "../../io/index.ts";
+import type { Member } from "../../state/cluster/index.ts";
+import type { ReplicatedState } from "../../state/machine/index.ts";
+import { chooseTimelines } from "../catalog/choose-timeline.ts";
+import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ArchiveProblem, isDamage, MissingMoment } from "../format/archive-problem.ts";
+import { digestOf } from "../format/envelope.ts";
+import type { Mark } from "../format/log-object.ts";
+import type { Base, ReplaySettings, StoredFile, Timeline } from "../format/manifests.ts";
+import type { Listing } from "../format/names.ts";
+import { type FoundMoment, findMoment, type Moment } from "../timeline/find-moment.ts";
+import { logAfter, readLog } from "../timeline/log-files.ts";
+import { endAfter, type Position } from "../timeline/timeline-end.ts";
+import { replayLog } from "./replay-log.ts";
+
+const FETCHES_AT_ONCE = 8;
+
+export interface RestoreOptions {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly moment: Moment;
+  /** Empty for the current one and its predecessors. Of several, the first one that holds the moment counts. */
+  readonly timeline: string | readonly string[];
+  /** Leaves out compactions, so that the file has the history of keys since the base. */
+  readonly keepsHistory?: boolean;
+  /** Called with what is wrong with a copy of the database, before an older one is tried. May throw to prevent that. */
+  readonly onDamage?: (problem: ArchiveProblem) => void;
+  /** Called often, with a fraction from 0 to 1. The restore continues when the promise resolves. */
+  readonly onProgress: (step: "base" | "log", fraction: number) => void | Promise<void>;
+  /**
+   * Takes the cluster over once the end of the log is applied. What was written to the log meanwhile is
+   * applied, too, and compactions are left to the member that starts from the file.
+   */
+  readonly takeOver?: (members: readonly Member[], log: RestoredLog) => Promise<Listing>;
+  /**
+   * Unpredictable number for the index, so that nobody can choose keys that collide. Set if the
+   * state in memory will be used.
+   */
+  readonly hashSeed?: number;
+  /** Memory for pages of the database; 256 MiB unless set. */
+  readonly pageCacheBytes?: number;
+  /** Parts that are fetched at once; 8 unless set. */
+  readonly fetchesAtOnce?: number;
+}
+
+/** The timeline as far as a restore has read it. */
+export interface RestoredLog {
+  /** Null if no log object follows the base. */
+  readonly end: Position | null;
+  readonly base: Base;
+  readonly begun: Timeline | null;
+}
+
+export interface Restored {
+  readonly timeline: string;
+  readonly mark: Mark;
+  readonly replay: ReplaySettings;
+  /** Explains why the state may lack writes that were acknowledged before; null if it cannot. */
+  readonly caveat: string | null;
+  /** False if the timeline ended before the replay saw anything later than the moment. */
+  readonly isReached: boolean;
+  /** State in memory, for a member that starts from the file at once. */
+  readonly state: ReplicatedState;
+}
+
+/** Returns the path of the key index while a database is restored. It stays for a member that takes over. */
+export function indexPathOf(path: string): string {
+  return `${path}.index`;
+}
+
+/** Throws ArchiveProblem, ObjectStoreError, DiskError, NewerFormat. */
+export async function restoreDatabase(
+  archive: ArchiveFiles,
+  options: RestoreOptions,
+): Promise<Restored> {
+  const { disk, path, moment, onProgress, takeOver, pageCacheBytes } = options;
+  const caveats: string[] = [];
+  const located =
+    options.timeline === ""
+      ? await chooseTimelines(archive, moment, (message) => caveats.push(message))
+      : null;
+  const timelines = located?.timelines ?? [options.timeline].flat();
+  const { timeline, base, log, begun, isTrusted } = await fetchBase(archive, timelines, options);
+  const indexPath = indexPathOf(path);
+  const hasIndex = disk.exists(indexPath);
+  const checkpoint = hasIndex ? CheckpointFile.open(disk, indexPath) : undefined;
+  const last = log.files.at(-1)?.last ?? base.logNumber;
+  let number = base.logNumber;
+  let entry = base.mark.index;
+  let isApplied = false;
+  let end: Position | null = null;
+  const { mark, isReached, caveat, state } = await replayLog({
+    file: disk.open(path),
+    pageCacheBytes,
+    hashSeed: options.hashSeed,
+    keepsHistory: options.keepsHistory === true,
+    checkpoint,
+    base,
+    log: readLog(archive, timeline, log, number),
+    moment,
+    isTrusted,
+    storedMs: log.files.at(-1)?.modifiedMs ?? 0,
+    onObject: (object) => {
+      end = endAfter(timeline, object);
+      number = object.number;
+      entry = object.last.index;
+      return onProgress("log", (number - base.logNumber) / (last - base.logNumber));
+    },
+    takeOver:
+      takeOver &&
+      (async (members) => {
+        isApplied = true;
+        const listing = await takeOver(members, { end, base, begun });
+        return readLog(archive, timeline, logAfter(listing, number), number);
+      }),
+  })
+    .catch((error) => {
+      if (isApplied || !isDamage(error)) throw error;
+      const rest = `cairn util restore --timeline ${timeline} --entry ${Math.max(entry, base.mark.index)}`;
+      throw new ArchiveProblem(
+        `${error.message}. To restore the state before that point, run: ${rest}`,
+      );
+    })
+    .finally(() => {
+      checkpoint?.close();
+      if (hasIndex && takeOver === undefined) disk.remove(indexPath);
+    });
+  if (moment.kind === "revision" && !isReached) {
+    throw new MissingMoment(
+      `the archive does not contain revision ${moment.revision}: it ends at revision ${mark.revision}`,
+    );
+  }
+  located?.confirm?.({ mark, isReached, caveat });
+  if (caveat !== null) caveats.push(caveat);
+  if (moment.kind === "revision" && mark.revision < moment.revision && !options.keepsHistory) {
+    caveats.push(
+      `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +
+        `the closest earlier revision, ${mark.revision}, was restored instead`,
+    );
+  }
+  const { replay } = base;
+  return { timeline, mark, replay, caveat: caveats.join("; ") || null, isReached, state };
+}
+
+/** Fetches the newest base before the moment. If it is damaged, an older one with a longer log does as well. */
+async function fetchBase(
+  archive: ArchiveFiles,
+  timelines: readonly string[],
+  options: RestoreOptions,
+): Promise<FoundMoment> {
+  const { disk, path, moment, onDamage = () => {} } = options;
+  const fetchTo = async (filePath: string, found: FoundMoment, stored: StoredFile) => {
+    const file = disk.open(filePath, { create: true });
+    try {
+      await fetchFile(archive, found, stored, file, options);
+    } finally {
+      file.close();
+    }
+  };
+  const indexPath = indexPathOf(path);
+  let damage: ArchiveProblem | null = null;
+  for await (const found of findMoment(archive, moment, timelines)) {
+    const { base } = found;
+    if (found.damage !== null && damage === null) onDamage(found.damage);
+    damage ??= found.damage;
+    try {
+      if (base.index.sizeBytes > 0) await fetchTo(indexPath, found, base.index);
+      else if (disk.exists(indexPath)) disk.remove(indexPath);
+      await fetchTo(path, found, base);
+      return found;
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      onDamage(error);
+      damage ??= error;
+    }
+  }
+  throw damage!;
+}
+
+async function fetchFile(
+  archive: ArchiveFiles,
+  { timeline, base }: FoundMoment,
+  { sizeBytes, digests }: StoredFile,
+  file: DiskFile,
+  { onProgress, fetchesAtOnce = FETCHES_AT_ONCE }: RestoreOptions,
+): Promise<void> {
+  const { partBytes, salt } = base;
+  const buffer = new Uint8Array(partBytes);
+  let next = 0;
+  let done = 0;
+  const isThere = (number: number): boolean => {
+    const got = file.readAt(buffer, 0, partBytes, number * partBytes);
+    return equalBytes(digestOf(archive.tools, salt, buffer.subarray(0, got)), digests[number]!);
+  };
+  const fetchParts = async (): Promise<void> => {
+    while (next < digests.length) {
+      const number = next++;
+      if (!isThere(number)) {
+        const bytes = await archive.part(timeline, base, digests[number]!);
+        file.writeAt(bytes, 0, bytes.length, number * partBytes);
+      }
+      await onProgress("base", ++done / digests.length);
+    }
+  };
+  const endAll = (error: unknown): never => {
+    next = digests.length;
+    throw error;
+  };
+  if (file.sizeBytes() > sizeBytes) file.truncate(sizeBytes);
+  const fetches = Array.from({ length: fetchesAtOnce }, () => fetchParts().catch(endAll));
+  // All end before the file is closed.
+  await Promise.allSettled(fetches);
+  await Promise.all(fetches);
+  file.syncNow();
+}

@@ -1,0 +1,202 @@
+/** Reads every object of an archive and names what is damaged or missing. */
+import { crc32 } from "../../base/crc32.ts";
+import { NewerFormat } from "../../base/newer-format.ts";
+import type { StoredObject } from "../../io/index.ts";
+import { readRecords, surveyRecords } from "../catalog/choose-timeline.ts";
+import { decodeSwitchObject, describeInterruptedSwitch } from "../catalog/current-timeline.ts";
+import { restorablePeriods, tenuresOf } from "../catalog/periods.ts";
+import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ArchiveProblem, MissingKey, MissingMoment } from "../format/archive-problem.ts";
+import { ObjectKind, openObjects } from "../format/envelope.ts";
+import type { Base } from "../format/manifests.ts";
+import { CURRENT, clusterOf, partName, timelineObject, timelinesOf } from "../format/names.ts";
+import type { Replacement } from "../retention/retention.ts";
+import { damageOf, type FoundMoment, findMoment, hasDatabase } from "../timeline/find-moment.ts";
+import { type LogFiles, logAfter, readLog } from "../timeline/log-files.ts";
+import { readProofs } from "../timeline/proof.ts";
+
+const READS_AT_ONCE = 8;
+
+/** Returns one text for each problem. `onBytes` is called with the size of what was read. */
+export async function verifyTimeline(
+  archive: ArchiveFiles,
+  timeline: string,
+  onBytes: (bytes: number) => void,
+): Promise<string[]> {
+  return new Verification(archive, timeline, onBytes).run();
+}
+
+/**
+ * Checks the records of promotions and rollbacks, and that the timelines they name can be restored. Returns one text
+ * for each problem. `verifyTimeline` checks the latest record and the objects of the listed timelines.
+ */
+export async function verifyRecords(archive: ArchiveFiles): Promise<string[]> {
+  const records = await surveyRecords(archive, await readRecords(archive));
+  const { switches, timelines } = records;
+  // A lost record stops being a problem once retention has passed its time.
+  const problems = restorablePeriods(records)
+    .filter(({ kind, timelines: names }) => kind === "unknown" && names.length === 0)
+    .map(({ reason }) => reason!);
+  const named = switches.map(({ timeline }) => timeline);
+  for (const name of new Set(tenuresOf(records).flatMap(({ lineage }) => lineage))) {
+    const isRestorable = await hasDatabase(archive, name);
+    // Pruning removes the first object of a timeline after its bases.
+    if (isRestorable && !timelines.has(name)) problems.push(`${timelineObject(name)} is missing`);
+    else if (!isRestorable && timelines.has(name) && named.includes(name)) {
+      problems.push(`timeline ${name} was marked as current, but has no copy of the database`);
+    }
+  }
+  const interrupted = named[0] ? await describeInterruptedSwitch(archive, named[0]) : null;
+  return interrupted === null ? problems : [...problems, interrupted];
+}
+
+/**
+ * Reads some objects of a timeline, by default those that its latest state needs. Returns the first problem, or null
+ * if they are intact.
+ */
+export async function findCorruption(
+  archive: ArchiveFiles,
+  timeline: string,
+  objects?: Replacement,
+): Promise<string | null> {
+  const verification = (): Verification => new Verification(archive, timeline, () => {});
+  if (objects !== undefined) return (await verification().runOn(objects))[0] ?? null;
+  let first: string | null = null;
+  try {
+    for await (const found of findMoment(archive, { kind: "newest" }, [timeline])) {
+      const [problem] = await verification().runFrom(found);
+      if (problem === undefined) return null;
+      first ??= problem;
+    }
+  } catch (error) {
+    first ??= (error instanceof MissingMoment ? error : damageOf(error)).message;
+  }
+  return first;
+}
+
+class Verification {
+  readonly #archive: ArchiveFiles;
+  readonly #timeline: string;
+  readonly #onBytes: (bytes: number) => void;
+  readonly #problems = new Set<string>();
+  /** Names of the parts and log files that were looked at. */
+  readonly #seen = new Set<string>();
+  /** Checksums of the log objects that a restore uses, by their numbers. */
+  readonly #checksums = new Map<number, number>();
+
+  constructor(archive: ArchiveFiles, timeline: string, onBytes: (bytes: number) => void) {
+    this.#archive = archive;
+    this.#timeline = timeline;
+    this.#onBytes = onBytes;
+  }
+
+  async run(): Promise<string[]> {
+    const archive = this.#archive;
+    const timeline = this.#timeline;
+    const listing = await archive.listing(timeline);
+    await this.#collect(() => archive.isPrepared());
+    const current = (await archive.store.list(CURRENT)).at(-1);
+    if (current !== undefined) await this.#collect(() => decodeSwitchObject(archive, current.name));
+    await this.#collect(() => archive.timeline(timeline));
+    await this.#collect(() => readProofs(archive, timeline));
+    for (const { index } of listing.bases) {
+      await this.#collect(async () => this.#verifyBase(await archive.base(timeline, index)));
+    }
+    await this.#collect(async () => {
+      const [oldest] = listing.bases;
+      const base = oldest && (await archive.base(timeline, oldest.index));
+      const before = base?.logNumber ?? 0;
+      await this.#verifyLog(logAfter(listing, before), before);
+    });
+    await this.#collect(async () => {
+      // A timeline may be abandoned for the next one before its first base is complete.
+      const latest = (await archive.timelines(timelinesOf(clusterOf(timeline)))).at(-1);
+      if (latest === timeline && !(await hasDatabase(archive, timeline))) {
+        throw new ArchiveProblem(
+          "nothing can be restored, because there is no copy of the database",
+        );
+      }
+    });
+    await this.#verifyOthers(listing.parts, ObjectKind.part);
+    await this.#verifyOthers([...listing.logs, ...listing.merged], ObjectKind.log);
+    return [...this.#problems];
+  }
+
+  /** Checks one base and the log after it. */
+  async runFrom({ base, log }: FoundMoment): Promise<string[]> {
+    await this.#verifyBase(base);
+    await this.#collect(() => this.#verifyLog(log, base.logNumber));
+    return [...this.#problems];
+  }
+
+  /** Reads one object at a time, to save a member's memory. */
+  async runOn({ base, logs }: Replacement): Promise<string[]> {
+    if (base !== null) await this.#verifyBase(base, 1);
+    for (const file of logs) await this.#collect(() => this.#archive.checkedLog(file));
+    return [...this.#problems];
+  }
+
+  async #collect(check: () => Promise<unknown>): Promise<void> {
+    try {
+      await check();
+    } catch (error) {
+      const isDamage = error instanceof ArchiveProblem || error instanceof NewerFormat;
+      if (!isDamage || error instanceof MissingKey) throw error;
+      this.#problems.add(error.message);
+    }
+  }
+
+  async #verifyBase(base: Base, readsAtOnce: number = READS_AT_ONCE): Promise<void> {
+    const { index } = base.mark;
+    const digests = [...base.digests, ...base.index.digests];
+    for (let at = 0; at < digests.length; at += readsAtOnce) {
+      const checks = digests.slice(at, at + readsAtOnce).map((digest) => {
+        this.#seen.add(partName(this.#timeline, index, digest));
+        return this.#collect(async () => {
+          this.#onBytes((await this.#archive.checkedPart(this.#timeline, base, digest)).length);
+        });
+      });
+      await Promise.all(checks);
+    }
+  }
+
+  /** Each object after `before` must name the one before it, and continue its entries. */
+  async #verifyLog(log: LogFiles, before: number): Promise<void> {
+    let previousIndex: number | null = null;
+    for await (const object of readLog(this.#archive, this.#timeline, log, before)) {
+      const { number, entries, last } = object;
+      if (previousIndex !== null && last.index - entries.length !== previousIndex) {
+        throw new ArchiveProblem(`log object ${number} does not continue the one before it`);
+      }
+      previousIndex = last.index;
+      this.#checksums.set(number, crc32(object.digest));
+      this.#onBytes(entries.reduce((sum, { data }) => sum + data.length, 0));
+    }
+    // After damage, all of them are looked at one by one.
+    for (const { name } of log.files) this.#seen.add(name);
+  }
+
+  /** Checks objects that are merged already, or left over. They may be removed at any time. */
+  async #verifyOthers(
+    files: readonly (StoredObject & { readonly first?: number })[],
+    wanted: number,
+  ): Promise<void> {
+    const { store, tools } = this.#archive;
+    for (const { name, first = Number.NaN } of files) {
+      if (this.#seen.has(name)) continue;
+      await this.#collect(async () => {
+        const bytes = await store.read(name);
+        if (bytes === null) return;
+        let number = first;
+        for await (const { kind, digest } of openObjects(tools, name, bytes)) {
+          if (kind !== wanted) throw new ArchiveProblem(`${name} is corrupt: unexpected content`);
+          const used = this.#checksums.get(number++);
+          if (used === undefined || used === crc32(digest)) continue;
+          throw new ArchiveProblem(
+            `${name} conflicts with the rest of the archived log; another archive may have been copied over this one`,
+          );
+        }
+      });
+    }
+  }
+}

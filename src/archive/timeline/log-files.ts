@@ -1,0 +1,94 @@
+/** Decides which files of a timeline hold the log after a number, and reads them ahead. */
+import { equalBytes } from "../../base/bytes.ts";
+import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
+import { ArchiveProblem, MissingObject } from "../format/archive-problem.ts";
+import type { Listing, LogFile } from "../format/names.ts";
+
+const READ_AHEAD = 4;
+
+/** Files of a log in order, up to its end or the first gap. */
+export interface LogFiles {
+  readonly files: readonly LogFile[];
+  /** Names what is missing after the files; null if they reach the end. */
+  readonly gap: ArchiveProblem | null;
+}
+
+/**
+ * Returns the fewest files that hold all numbers after `number`. A merged file and the single ones
+ * that it replaces exist side by side for a while.
+ */
+export function logAfter({ logs, merged }: Listing, number: number): LogFiles {
+  const files: LogFile[] = [];
+  let next = number + 1;
+  const candidates = [...merged, ...logs].sort((one, other) => {
+    return one.first - other.first || other.last - one.last;
+  });
+  for (const file of candidates) {
+    if (file.last < next) continue;
+    if (file.first > next) {
+      const gap = new ArchiveProblem(`log objects ${next} to ${file.first - 1} are missing`);
+      return { files, gap };
+    }
+    files.push(file);
+    next = file.last + 1;
+  }
+  return { files, gap: null };
+}
+
+/**
+ * Reads the log objects of a timeline after a number, in order, and throws at a gap. If the leader merges them in
+ * the meantime, the log continues in the merged ones.
+ */
+export async function* readLog(
+  archive: ArchiveFiles,
+  timeline: string,
+  log: LogFiles,
+  number: number,
+): AsyncGenerator<ReadLogObject> {
+  let reached = number;
+  let left = log;
+  let digest: Uint8Array | null = null;
+  for (;;) {
+    try {
+      for await (const object of readFiles(archive, left.files, reached)) {
+        // Another cluster with the same id may have written here, for example before a late mount.
+        if (digest !== null && !equalBytes(digest, object.previousDigest)) {
+          throw new ArchiveProblem(
+            `log object ${object.number} does not continue the one before it`,
+          );
+        }
+        digest = object.digest;
+        reached = object.number;
+        yield object;
+      }
+      if (left.gap === null) return;
+      throw left.gap;
+    } catch (error) {
+      if (!(error instanceof MissingObject)) throw error;
+      const found = logAfter(await archive.listing(timeline, "log", "merged"), reached);
+      const missing = left.files.find(({ last }) => last > reached);
+      if (found.files[0]?.name === missing?.name) throw error;
+      left = found;
+    }
+  }
+}
+
+/** Reads a few files ahead of the one that is used. */
+async function* readFiles(
+  archive: ArchiveFiles,
+  files: readonly LogFile[],
+  number: number,
+): AsyncGenerator<ReadLogObject> {
+  const reads: Promise<Uint8Array>[] = [];
+  for (let at = 0; at < files.length; at++) {
+    while (reads.length < READ_AHEAD && at + reads.length < files.length) {
+      const read = archive.read(files[at + reads.length]!.name);
+      // A failure is thrown when its turn comes.
+      read.catch(() => {});
+      reads.push(read);
+    }
+    for await (const object of archive.logObjects(files[at]!, await reads.shift()!)) {
+      if (object.number > number) yield object;
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/** Results of trying to restore a timeline, which are kept beside it. */
+import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
+import { decodeProof, encodeProof, type Proof } from "../format/manifests.ts";
+import { proofName, proofsOf } from "../format/names.ts";
+
+export interface Proofs {
+  /** Newest one that found the copy equal; null if there is none. */
+  readonly equal: Proof | null;
+  readonly newest: Proof | null;
+}
+
+/** Reads the results. At most the newest one and the last good one are kept. */
+export async function readProofs(archive: ArchiveFiles, timeline: string): Promise<Proofs> {
+  const objects = await archive.store.list(proofsOf(timeline));
+  const proofs = await Promise.all(objects.map(({ name }) => readProof(archive, name)));
+  return {
+    equal: proofs.findLast(({ problem }) => problem === "") ?? null,
+    newest: proofs.at(-1) ?? null,
+  };
+}
+
+async function readProof(archive: ArchiveFiles, name: string): Promise<Proof> {
+  const { content } = await openObject(
+    archive.tools,
+    name,
+    await archive.read(name),
+    ObjectKind.proof,
+  );
+  return decodeProof(name, content);
+}
+
+export async function storeProof(
+  archive: ArchiveFiles,
+  timeline: string,
+  proof: Proof,
+  { equal }: Proofs,
+): Promise<Proofs> {
+  const { bytes } = await sealObject(archive.tools, ObjectKind.proof, encodeProof(proof));
+  const name = proofName(timeline, proof.wallMs);
+  await archive.store.create(name, bytes);
+  const kept = { equal: proof.problem === "" ? proof : equal, newest: proof };
+  const names = [kept.equal, proof].map((each) => each && proofName(timeline, each.wallMs));
+  for (const old of await archive.store.list(proofsOf(timeline))) {
+    if (!names.includes(old.name)) await archive.store.remove(old.name);
+  }
+  return kept;
+}

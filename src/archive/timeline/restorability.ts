@@ -1,0 +1,22 @@
+/** Finds missing objects of a timeline from its listing, without reading them. */
+import { bytesToHex } from "../../base/bytes.ts";
+import type { Base } from "../format/manifests.ts";
+import type { Listing } from "../format/names.ts";
+import { logAfter } from "./log-files.ts";
+
+/** The listing must include the parts of the base. */
+export function hasAllParts({ parts }: Listing, { mark, digests, index }: Base): boolean {
+  const own = parts.filter((part) => part.index === mark.index);
+  const listed = new Set(own.map(({ name }) => name.slice(name.lastIndexOf("/") + 1)));
+  return [...digests, ...index.digests].every((digest) => listed.has(bytesToHex(digest)));
+}
+
+/** Returns why the log up to object `last` cannot be restored from a base, or null if it can. */
+export function findMissing(listing: Listing, base: Base | null, last: number = 0): string | null {
+  if (base === null) return "there is no copy of the database";
+  if (!hasAllParts(listing, base)) return `parts of base ${base.mark.index} are missing`;
+  const { files, gap } = logAfter(listing, base.logNumber);
+  if (gap !== null) return gap.message;
+  const reached = files.at(-1)?.last ?? base.logNumber;
+  return reached < last ? `log objects ${reached + 1} to ${last} are missing` : null;
+}

@@ -1,0 +1,133 @@
+/** Finds the end of an archived log, and creates the object after it. */
+import { paced } from "../../io/index.ts";
+import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
+import { ArchiveProblem, isDamage, MissingKey, MissingObject } from "../format/archive-problem.ts";
+import { FormatVersion, ObjectKind, sealObject } from "../format/envelope.ts";
+import { encodeLogObject, type LogObject, WriterState } from "../format/log-object.ts";
+import type { Timeline } from "../format/manifests.ts";
+import { type LogFile, logName, timelineObject } from "../format/names.ts";
+import { newestFile } from "../retention/retention.ts";
+import { TakenOver } from "./taken-over.ts";
+
+/** Duration of the ownership lease of an instance that acknowledges only archived writes. */
+export const OWNERSHIP_LEASE_MS = 3000;
+/** Attempts to read the last object, which the owner may merge and remove after it was listed. */
+const READ_ATTEMPTS = 3;
+
+/** End of the archived log: the header of its last object, whose number is 0 before the first. */
+export interface Position
+  extends Omit<ReadLogObject, "entries" | "marks" | "previousDigest" | "instance" | "writeIndex"> {
+  readonly timeline: string;
+}
+
+/** Returns the position of a timeline that has no log object yet. */
+export function startOfTimeline(timeline: string, begun: Timeline): Position {
+  const { start: last, isComplete, wallMs } = begun;
+  const leaseMs = isComplete ? OWNERSHIP_LEASE_MS : 0;
+  const empty = { number: 0, digest: new Uint8Array(0), epoch: 0, takeover: null };
+  return { timeline, ...empty, last, isComplete, wallMs, leaseMs, state: WriterState.running };
+}
+
+/** Throws MissingObject if there is no such timeline. */
+export async function endOfTimeline(archive: ArchiveFiles, timeline: string): Promise<Position> {
+  for (let attempt = 1; ; attempt++) {
+    const file = newestFile(await archive.listing(timeline, "log", "merged"));
+    if (file === undefined) return startOfTimeline(timeline, await archive.timeline(timeline));
+    try {
+      return endAfter(timeline, await lastObject(archive, file, await archive.read(file.name)));
+    } catch (error) {
+      if (isDamage(error) && !(error instanceof MissingObject)) {
+        throw new ArchiveProblem(
+          `${error.message}. You can remove the object if a member still has the object's entries ` +
+            "on disk, and no other instance has run since those entries were written. " +
+            "That member then archives the entries again",
+        );
+      }
+      if (!(error instanceof MissingObject) || attempt === READ_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** Returns the name of the object that the members of a timeline wrote last. */
+export async function latestObjectOf(archive: ArchiveFiles, timeline: string): Promise<string> {
+  const file = newestFile(await archive.listing(timeline, "log", "merged"));
+  return file?.name ?? timelineObject(timeline);
+}
+
+/** Like `endOfTimeline`, but returns null if there is no such timeline. */
+export async function findEnd(archive: ArchiveFiles, timeline: string): Promise<Position | null> {
+  try {
+    return await endOfTimeline(archive, timeline);
+  } catch (error) {
+    if (!(error instanceof MissingObject)) throw error;
+    if (newestFile(await archive.listing(timeline, "log", "merged")) !== undefined) throw error;
+    return null;
+  }
+}
+
+/** Reads the log object after a position. Returns null if there is none. */
+export async function readNextObject(
+  archive: ArchiveFiles,
+  { timeline, number }: Position,
+): Promise<ReadLogObject | null> {
+  const name = logName(timeline, number + 1);
+  const bytes = await archive.store.read(name);
+  if (bytes === null) return null;
+  const file = { name, first: number + 1, last: number + 1, bytes: bytes.length, modifiedMs: 0 };
+  return lastObject(archive, file, bytes);
+}
+
+/**
+ * Like `readNextObject`, for a single member that owns the timeline. It can decrypt all of its own objects, so one with
+ * an unknown key is another instance's takeover. Throws TakenOver.
+ */
+export async function readAfterOwn(
+  archive: ArchiveFiles,
+  position: Position,
+): Promise<ReadLogObject | null> {
+  try {
+    return await readNextObject(archive, position);
+  } catch (error) {
+    throw error instanceof MissingKey ? new TakenOver(error) : error;
+  }
+}
+
+/** A merged file may unpack to far more than the memory limit, so only its last object is kept. */
+async function lastObject(
+  archive: ArchiveFiles,
+  file: LogFile,
+  bytes: Uint8Array,
+): Promise<ReadLogObject> {
+  let object: ReadLogObject | undefined;
+  for await (object of archive.logObjects(file, bytes));
+  return object!;
+}
+
+export function endAfter(timeline: string, object: ReadLogObject): Position {
+  const { number, digest, last, epoch, isComplete, takeover, wallMs, leaseMs, state } = object;
+  return { timeline, number, digest, last, epoch, isComplete, takeover, wallMs, leaseMs, state };
+}
+
+export interface Appended {
+  readonly end: Position;
+  readonly file: LogFile;
+}
+
+/** Creates the next object. Returns null if another object has its number. */
+export async function appendObject(
+  archive: ArchiveFiles,
+  { timeline, number: previous, digest: previousDigest }: Position,
+  next: Omit<LogObject, "number" | "previousDigest">,
+): Promise<Appended | null> {
+  const number = previous + 1;
+  const object = { ...next, number, previousDigest };
+  const content = await paced(archive.tools, encodeLogObject(object));
+  // Release 0.2.0 continues the latest timeline, so it must refuse one that an earlier one has replaced.
+  const successor = next.takeover?.successor || timeline;
+  const version = successor < timeline ? FormatVersion.copy : FormatVersion.plain;
+  const { bytes, digest } = await sealObject(archive.tools, ObjectKind.log, content, version);
+  const name = logName(timeline, number);
+  if (!(await archive.store.create(name, bytes))) return null;
+  const file = { name, first: number, last: number, bytes: bytes.length, modifiedMs: 0 };
+  return { end: endAfter(timeline, { ...object, digest }), file };
+}

@@ -1,0 +1,18 @@
+import { expect, mock, test } from "bun:test";
+import { SimClock } from "../../io/testing/sim-clock.ts";
+import { ArchiveFixture } from "../testing/archive-fixture.ts";
+import { BaseWriter } from "./base-writer.ts";
+
+test("a base waits for a database that is behind the log without a busy loop", async () => {
+  const clock = new SimClock();
+  const startMs = clock.monotonicMs();
+  const applied = mock(() => ({ index: 1, revision: 1 }));
+  const writer = new BaseWriter(new ArchiveFixture().log.files, { applied }, clock);
+  void writer.write({ timeline: "any", number: 1, last: { index: 2 } });
+  for (let i = 0; i < 20; i++) {
+    clock.runNext(Number.POSITIVE_INFINITY);
+    await new Promise(setImmediate);
+  }
+  expect(applied).toHaveBeenCalledTimes(21);
+  expect(clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(100);
+});

@@ -1,0 +1,71 @@
+// A member that becomes the leader must continue its cluster's timeline, instead of taking itself for a restored copy.
+
+import { expect, spyOn, test } from "bun:test";
+import { readCurrent } from "../catalog/current-timeline.ts";
+import { ArchiveFixture } from "../testing/archive-fixture.ts";
+import { ArchivingMember } from "../testing/archived-log.ts";
+import { endOfTimeline } from "../timeline/timeline-end.ts";
+
+async function archivingLeader() {
+  const fixture = new ArchiveFixture();
+  const leader = Object.assign(new ArchivingMember(fixture.log), { isLeading: true });
+  fixture.write(leader);
+  await fixture.log.advance(5000);
+  return { fixture, log: fixture.log, leader };
+}
+
+/** Elects a member whose log begins with a snapshot at the last entry, and returns the end of the latest timeline. */
+async function electJoinedMember(fixture: ArchiveFixture) {
+  const { log } = fixture;
+  const joined = new ArchivingMember(log, null, { hasJoined: true });
+  Object.assign(joined, { isLeading: true, trimmedIndex: log.entries.length });
+  fixture.write(joined);
+  await log.advance(5000);
+  return endOfTimeline(log.files, (await log.files.timelines()).at(-1)!);
+}
+
+test("a member that has joined from a snapshot continues the current timeline", async () => {
+  const { fixture, log, leader } = await archivingLeader();
+  leader.isLeading = false;
+  const { timeline } = (await readCurrent(log.files))!;
+  expect(await electJoinedMember(fixture)).toMatchObject({ timeline, last: { index: 2 } });
+});
+
+test("a member that has joined continues a timeline whose leader crashed right after a gap", async () => {
+  const { fixture, log, leader } = await archivingLeader();
+  // The timeline after the gap becomes current only with its base, which this leader never writes.
+  spyOn(leader, "openDatabase").mockReturnValue(new Promise(() => {}));
+  for (let i = 0; i < 3; i++) fixture.write(leader);
+  leader.trimmedIndex = 3;
+  await log.advance(5000);
+  leader.isLeading = false;
+  const [before, timeline] = await log.files.timelines();
+  expect(await log.files.timeline(timeline!)).toMatchObject({ origin: "gap" });
+  expect(await readCurrent(log.files)).toMatchObject({ timeline: before });
+  expect(await electJoinedMember(fixture)).toMatchObject({ timeline, last: { index: 5 } });
+});
+
+test("a leader begins no timeline if another one has begun it since its search", async () => {
+  const fixture = new ArchiveFixture();
+  const { log } = fixture;
+  const [slow, fast] = [new ArchivingMember(log), new ArchivingMember(log)];
+  const overtaken = Promise.withResolvers<void>();
+  // After a search without a result, a leader reads the entry at which its timeline would begin.
+  const read = spyOn(slow, "read").mockImplementationOnce(async (after, bytesMax) => {
+    await overtaken.promise;
+    return slow.read(after, bytesMax);
+  });
+  slow.isLeading = true;
+  fixture.write(slow, fast);
+  await log.advance(2000);
+  expect(read).toHaveBeenCalledTimes(1);
+  expect(await log.files.timelines()).toEqual([]);
+  fast.isLeading = true;
+  await log.advance(5000);
+  fast.isLeading = false;
+  overtaken.resolve();
+  fixture.write(slow, fast);
+  await log.advance(5000);
+  expect(await log.files.timelines()).toHaveLength(1);
+  expect(await fixture.archived()).toBe(2);
+});

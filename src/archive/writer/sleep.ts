@@ -1,0 +1,158 @@
+/** Objects with which a self-managed cluster stops as a whole, and continues on empty disks. */
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { encodeCbor } from "../../base/cbor.ts";
+import type { StopRecord } from "../../self-managed/index.ts";
+import { gapAncestry, readCurrent } from "../catalog/current-timeline.ts";
+import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
+import type { Takeover } from "../format/log-object.ts";
+import { decode } from "../format/manifests.ts";
+import { stopsOf, tokenName } from "../format/names.ts";
+import { timelineOf } from "../timeline/find-moment.ts";
+import { findEnd, type Position, readNextObject } from "../timeline/timeline-end.ts";
+
+const WITHDRAWN = ".withdrawn";
+const WAKE_TOKEN = /^wake (\d+) (\d+)$/;
+
+export interface Wake {
+  readonly memberId: bigint;
+  readonly takeover: Takeover;
+}
+
+/** Records that a cluster has the token with this digest. */
+export async function recordToken(
+  { store }: ArchiveFiles,
+  clusterId: bigint,
+  digest: string,
+): Promise<void> {
+  await store.create(tokenName(clusterId, digest), EMPTY_BYTES);
+}
+
+export async function hasToken(
+  { store }: ArchiveFiles,
+  clusterId: bigint,
+  digest: string,
+): Promise<boolean> {
+  return (await store.list(tokenName(clusterId, digest))).length > 0;
+}
+
+export function newStopName(archive: ArchiveFiles, timeline: string, epoch: number): string {
+  return `${stopsOf(timeline, epoch)}${archive.randomId()}`;
+}
+
+export async function writeStop(
+  archive: ArchiveFiles,
+  name: string,
+  { memberId, voters, commit, lastIndex, uncommittedTerms, ledTerm }: StopRecord,
+): Promise<void> {
+  const row = [
+    `${memberId}`,
+    voters.map(String),
+    commit,
+    lastIndex,
+    [...uncommittedTerms],
+    ledTerm,
+  ];
+  const { bytes } = await sealObject(archive.tools, ObjectKind.stop, encodeCbor(row));
+  await archive.store.create(name, bytes);
+}
+
+/** The record is not removed, because the request that creates it may still arrive. */
+export async function withdrawStop({ store }: ArchiveFiles, name: string): Promise<void> {
+  await store.create(`${name}${WITHDRAWN}`, EMPTY_BYTES);
+}
+
+/**
+ * Returns the records of an epoch that were not withdrawn. A leader may begin a timeline after a gap while the
+ * cluster stops, so the epoch includes its part before that gap.
+ */
+export async function readStops(
+  archive: ArchiveFiles,
+  timeline: string,
+  epoch: number,
+): Promise<StopRecord[]> {
+  const names = (await archive.store.list(stopsOf(timeline, epoch))).map(({ name }) => name);
+  const valid = names.filter(
+    (name) => !name.endsWith(WITHDRAWN) && !names.includes(name + WITHDRAWN),
+  );
+  const records = await Promise.all(valid.map((name) => readStop(archive, name)));
+  const begun = epoch === 0 ? await timelineOf(archive, timeline) : null;
+  if (begun?.origin !== "gap" || begun.parent >= timeline) return records;
+  return [...records, ...(await readStops(archive, begun.parent, begun.parentEpoch))];
+}
+
+async function readStop(archive: ArchiveFiles, name: string): Promise<StopRecord> {
+  const bytes = await archive.read(name);
+  const { content } = await openObject(archive.tools, name, bytes, ObjectKind.stop);
+  return decode(name, content, (row) => {
+    const [id, ids, commit, lastIndex, uncommittedTerms, ledTerm] = row as [
+      string,
+      string[],
+      number,
+      number,
+      number[],
+      number,
+    ];
+    const voters = ids.map((each) => BigInt(each));
+    return { memberId: BigInt(id), voters, commit, lastIndex, uncommittedTerms, ledTerm };
+  });
+}
+
+/** Removes the records of all epochs before this one. */
+export async function removeStopsBefore(
+  { store }: ArchiveFiles,
+  timeline: string,
+  epoch: number,
+): Promise<void> {
+  for (const { name } of await store.list(stopsOf(timeline))) {
+    if (name < stopsOf(timeline, epoch)) await store.remove(name);
+  }
+}
+
+/** Returns the token of the takeover with which a member wakes the cluster that ran in an epoch. */
+export function wakeToken(memberId: bigint, epoch: number): string {
+  return `wake ${memberId} ${epoch}`;
+}
+
+/**
+ * Returns the epoch in which the cluster last ran. A member that wakes it serves no client before it has
+ * appended another object, so a wake at the end of the log has acknowledged nothing and is skipped.
+ */
+export function epochToWake({ epoch, takeover }: Position): number {
+  const earlier = WAKE_TOKEN.exec(takeover?.token ?? "")?.[2];
+  return earlier === undefined ? epoch : Number(earlier);
+}
+
+/** Returns the latest takeover after an epoch with which a member has woken the cluster, or null. */
+export async function findWake(
+  archive: ArchiveFiles,
+  end: Position,
+  epoch: number,
+): Promise<Wake | null> {
+  if (end.epoch <= epoch) return null;
+  const { takeovers } = await archive.listing(end.timeline, "takeover");
+  for (const number of new Set([end.epoch, ...[...takeovers].sort((one, other) => other - one)])) {
+    if (number <= epoch) continue;
+    const { takeover = null } =
+      (await readNextObject(archive, { ...end, number: number - 1 })) ?? {};
+    const waker = WAKE_TOKEN.exec(takeover?.token ?? "")?.[1];
+    if (waker !== undefined) return { memberId: BigInt(waker), takeover: takeover! };
+  }
+  return null;
+}
+
+/** Like `findWake`, but also searches the timelines that continue this one after gaps. */
+export async function findLaterWake(
+  archive: ArchiveFiles,
+  timeline: string,
+  epoch: number,
+): Promise<Wake | null> {
+  const ancestry = await gapAncestry(archive, (await readCurrent(archive))?.timeline || timeline);
+  const later = ancestry.slice(0, Math.max(0, ancestry.indexOf(timeline)));
+  for (const name of [...later, timeline]) {
+    const end = await findEnd(archive, name);
+    const wake = end && (await findWake(archive, end, name === timeline ? epoch : 0));
+    if (wake !== null) return wake;
+  }
+  return null;
+}

@@ -1,0 +1,33 @@
+// What a member with --archive-sync may show and skip before it has archived anything.
+
+import { expect, test } from "bun:test";
+import { ArchiveFixture } from "../testing/archive-fixture.ts";
+import { ArchivingMember } from "../testing/archived-log.ts";
+
+async function archivedEntry() {
+  const fixture = new ArchiveFixture();
+  const first = new ArchivingMember(fixture.log);
+  Object.assign(first, { isLeading: true, isAloneInCluster: true });
+  fixture.write(first);
+  await fixture.log.advance(5000);
+  await Promise.all([first.archiver.stop(1000), fixture.log.advance(1000)]);
+  return { fixture, epoch: first.epoch! };
+}
+
+test("a restarted member applies no unarchived entry before it is the leader", async () => {
+  const { fixture, epoch } = await archivedEntry();
+  const instance = { id: "restarted", host: "member", isSynced: true };
+  const restarted = new ArchivingMember(fixture.log, epoch, { instance });
+  restarted.isAloneInCluster = true;
+  fixture.write(restarted);
+  expect([restarted.committed(), await fixture.archived()]).toEqual([2, 1]);
+  expect(restarted.archiver.applyLimit()).toBeLessThan(2);
+});
+
+test("a takeover skips no revisions after a synced instance that wrote nothing", async () => {
+  const { fixture, epoch } = await archivedEntry();
+  const first = await fixture.takeOver(epoch.timeline, true);
+  expect(first.end.takeover!.revisionBump).toBeGreaterThan(0);
+  const second = await fixture.takeOver(epoch.timeline, true);
+  expect(second.end.takeover!.revisionBump).toBe(0);
+});
