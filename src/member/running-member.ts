@@ -4,9 +4,9 @@
  * clients at once and stops by itself.
  */
 import { assert } from "../base/assert.ts";
-import { isCorruption } from "../database/index.ts";
+import { type Corruption, isCorruption } from "../database/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import type { Member } from "../server/index.ts";
+import type { FetchedState, Member } from "../server/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
 import type { Config } from "./settings/flag-table.ts";
 import type { Tracing } from "./tracing/index.ts";
@@ -89,6 +89,18 @@ export class UnarchivedWrites extends Error {
   override name = "UnarchivedWrites";
 }
 
+/** The reason for which a member ends. After all but the first, the supervisor starts another one. */
+export type Ending =
+  | { readonly kind: "stop" }
+  /** A received snapshot does not fit into memory beside the current state. A start adopts it, as after a crash. */
+  | { readonly kind: "load-snapshot" }
+  /** The database is corrupt, and that of a peer is ready to replace it. */
+  | { readonly kind: "repair"; readonly cause: Corruption; readonly fetched: FetchedState }
+  /** A self-managed member sets its files aside, and joins again. */
+  | { readonly kind: "leave"; readonly reason: string }
+  /** A self-managed member continues as a cluster of one. */
+  | { readonly kind: "recover" };
+
 export interface RunningParts {
   readonly member: Member;
   readonly listeners: MemberListeners;
@@ -111,6 +123,7 @@ export class RunningMember {
   isStopRequested = false;
   #clientsClosed: Promise<unknown> | null = null;
   #stopped: Promise<void> | null = null;
+  readonly #ended = Promise.withResolvers<Ending>();
 
   constructor(config: Config, host: MemberHost, parts: RunningParts) {
     this.#config = config;
@@ -132,6 +145,15 @@ export class RunningMember {
   /** Returns whether the member has begun to stop, for whatever reason. */
   get isStopping(): boolean {
     return this.#stopped !== null;
+  }
+
+  /** Resolves with the first reason that is passed to `end`. */
+  get ended(): Promise<Ending> {
+    return this.#ended.promise;
+  }
+
+  end(ending: Ending): void {
+    this.#ended.resolve(ending);
   }
 
   /** Writes the pending lines of the audit log, for a process that ends at once. */
@@ -180,6 +202,7 @@ export class RunningMember {
   /** Stops once; later calls wait for the first one. */
   stop(graceMs = STOP_GRACE_MS): Promise<void> {
     this.isStopRequested = true;
+    this.end({ kind: "stop" });
     return this.#stopOnce(graceMs);
   }
 

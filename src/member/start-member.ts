@@ -1,20 +1,17 @@
 /**
- * Starts a member from its settings: checks, storage, log, services, listeners, in this order. Only
- * this file connects the server with the real clock, disk and network.
+ * The steps of one start, which `supervisor.ts` runs: checks, storage, log, services, listeners, in
+ * this order. Only this file connects the server with the real clock, disk and network.
  */
 import { byteSizeText } from "../base/byte-size.ts";
 import { memberPaths } from "../base/member-paths.ts";
-import { isCorruption } from "../database/index.ts";
 import type { Listener } from "../http/index.ts";
 import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import { type LogFields, type ProcessMemory, pause } from "../io/index.ts";
+import type { LogFields } from "../io/index.ts";
 import {
   Member,
   type MemberEdge,
   type MemberOptions,
-  RemovedMember,
-  ReplacedMember,
   StartProblem,
   takeOverEtcd,
   waitForDatabase,
@@ -26,16 +23,16 @@ import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
 import { retryingLookup } from "./cluster/resolved-url.ts";
 import { prepareDataDirectory } from "./data/data-directory.ts";
 import { CUT_OVER, FOLLOWS_ETCD, hasMark } from "./data/follow-mark.ts";
-import { noRepairs, type RepairHistory, type Restart, SelfRepair } from "./data/self-repair.ts";
+import type { MemberLocks } from "./data/member-locks.ts";
 import { openTracing } from "./monitoring/open-tracing.ts";
 import { startFields } from "./monitoring/start-fields.ts";
-import { membersOfCairn } from "./network/cairn-peers.ts";
 import { makeEdges, makeListeners } from "./network/listeners.ts";
 import type { FindPeers, PeerSide } from "./network/peer-side.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./network/prepare-tls.ts";
 import { memberOptions } from "./options-of-config.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
 import { warnOfPlatform } from "./runtime/platform-warning.ts";
+import type { ManagedStart } from "./self-managed/managed-start.ts";
 import { checkBinds } from "./settings/bind-check.ts";
 import { ConfigProblem } from "./settings/config-problem.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -64,26 +61,32 @@ export class ListenerProblem extends StartProblem {
   }
 }
 
-/**
- * Starts a member of a cluster of cairns. Resolves when it serves clients, and never if it is
- * stopped before. After an error (StartProblem, or that of a file), files may still be open, so the
- * process or worker must end.
- */
-export async function startMember(given: Config, host: MemberHost): Promise<RunningMember> {
-  const config = unlessProblem(await withDiscoveredMembers(given, host.log));
-  const dataDirectory = config["data-dir"];
-  const isCutOver = hasMark(dataDirectory, FOLLOWS_ETCD) && hasMark(dataDirectory, CUT_OVER);
-  const settings = isCutOver ? { ...config, "force-new-cluster": true } : config;
-  return startWithPeers(settings, host, membersOfCairn);
+/** A start whose settings are checked, and whose member has data or knows how to begin. */
+export interface Start extends PreparedTls {
+  readonly host: MemberHost;
+  readonly peers: PeerSide;
+  readonly options: MemberOptions;
+  /** Null without --self-managed. */
+  readonly managed: ManagedStart | null;
+  readonly connectionsMax: number;
 }
 
-/** Starts a member. `findPeers` finds the other members once the settings are checked. */
-export async function startWithPeers(
+/** Adds the discovered members to the settings, and finishes a cutover from etcd that was interrupted. */
+export async function completeConfig(given: Config, log: RootLogger): Promise<Config> {
+  const config = unlessProblem(await withDiscoveredMembers(given, log));
+  const dataDirectory = config["data-dir"];
+  const isCutOver = hasMark(dataDirectory, FOLLOWS_ETCD) && hasMark(dataDirectory, CUT_OVER);
+  return isCutOver ? { ...config, "force-new-cluster": true } : config;
+}
+
+/** Checks the settings, finds the peers, waits for the data directory, and converts the files of etcd. */
+export async function prepareStart(
   given: Config,
   host: MemberHost,
   findPeers: FindPeers,
-  history: RepairHistory = noRepairs(),
-): Promise<RunningMember> {
+  locks: MemberLocks,
+  onRemoved: () => void,
+): Promise<Start> {
   const { log } = host;
   const connectionsMax = clientConnectionsMax();
   await checkStart(given, log, host.sockets ?? []);
@@ -100,80 +103,25 @@ export async function startWithPeers(
     memberOptions(config, log, peers.remoteCluster, {
       transport: peers.transport,
       onDiskFailure: host.fail,
-      onRemoved: () => (managed ?? running).onRemoved(),
+      onRemoved,
     }),
   );
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const guarded = { ...plain, disk: history.lock.guard(plain.disk, paths) };
+  const guarded = { ...plain, disk: locks.guard(plain.disk, paths) };
   log.info("starting an etcd server", startFields(config, guarded));
   warnOfPlatform(process.platform, log);
   waitForDatabase(guarded, paths.databasePath);
   await takeOverEtcd(guarded, peers.beforeTakeover);
   const options = (await managed?.enter(guarded)) ?? guarded;
-  const restart = restarter(given, findPeers, options.memory);
-  // A member in memory would lose its log with the restart.
-  const canRepair = peers.identify !== undefined && !config["in-memory"];
-  const repair = canRepair
-    ? new SelfRepair({ config, options, host, peers, history, restart })
-    : null;
-  // A follower's log is etcd's, and its flags do not name the cluster that it will become.
-  const isFollower = peers.settings?.followsEtcd === true;
-  if (isFollower && config.archive !== "") log.info("archiving begins after the cutover");
-  const archiving =
-    config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
-  let opened: OpenedArchive | undefined;
-  let running: RunningMember;
-  try {
-    opened = await archiving?.openArchive(config, options, host);
-    const found = {
-      ...options,
-      takeEarlier: options.takeEarlier ?? opened?.takeEarlier,
-      onCorruption: repair?.onCorruption,
-      // The sockets of a supervisor cannot be opened again once they are closed.
-      onSnapshotTooLarge: (host.sockets ?? []).length > 0 ? undefined : repair?.onSnapshotTooLarge,
-      repairCount: history.count,
-    };
-    // A member that finds corruption while it opens its files closes them again.
-    history.lock.hold();
-    running = openMember(prepared, host, peers, found, connectionsMax);
-  } catch (error) {
-    const repaired =
-      repair !== null && isCorruption(error) ? repair.repairStopped(error) : Promise.reject(error);
-    return repaired.catch((failure: unknown) => {
-      history.lock.release();
-      const isOutdated = failure instanceof RemovedMember || failure instanceof ReplacedMember;
-      if (managed === null || !isOutdated) throw failure;
-      managed.setAside(options, failure.message);
-      return restart(host, history);
-    });
-  }
-  history.lock.release();
-  const serving = serve(config, host, peers, running, opened);
-  const watched = repair === null ? serving : repair.watch(running, serving);
-  return managed?.watch(running, watched, restart, history, opened?.files ?? null) ?? watched;
+  return { config, certificates, host, peers, options, managed, connectionsMax };
 }
 
-/**
- * Returns the function that starts the next member of this process. It is created here, because a
- * closure in `startWithPeers` would keep the previous member alive while the next one loads.
- */
-function restarter(given: Config, findPeers: FindPeers, memory: ProcessMemory): Restart {
-  return async (host, history, isForced = false) => {
-    // The callers still have the previous member on the stack.
-    await pause(new BunClock(), 1);
-    memory.collect();
-    return startWithPeers({ ...given, "force-new-cluster": isForced }, host, findPeers, history);
-  };
-}
-
-/** Starts an opened member, and resolves when it serves clients. */
-async function serve(
-  config: Config,
-  host: MemberHost,
-  peers: PeerSide,
+/** Starts an opened member. Returns true when it serves clients or was replaced, and false if it is stopping. */
+export async function serve(
+  { config, host, peers }: Start,
   running: RunningMember,
   opened: OpenedArchive | undefined,
-): Promise<RunningMember> {
+): Promise<boolean> {
   const { log } = host;
   const { member, listeners } = running;
   // Listen for peers first, because a member needs them to become ready. Serve probes as well, or
@@ -185,15 +133,16 @@ async function serve(
   await peers.meet?.(member.edge);
   running.archive = opened?.archive(running, host) ?? null;
   const isReady = await becomeReady(peers, running);
+  if (running.isStopping) return false;
   // Clients are admitted only now: the log is replayed and this member's own entries are applied.
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));
-  if (!isReady) return running;
+  if (!isReady) return true;
   running.isServingClients = true;
   const idleMs = config["idle-exit"];
   if (idleMs > 0) stopWhenIdle(running, idleMs, member.options.clock, log, host.stopped);
   announce(config, client, log);
-  return running;
+  return true;
 }
 
 /** Returns false if another instance replaces the member first. It must still respond to probes then. */
@@ -209,12 +158,9 @@ function becomeReady(peers: PeerSide, { member, archive }: RunningMember): Promi
 }
 
 /** Opens the member's files and builds its listeners. Nothing runs yet. */
-function openMember(
-  { config, certificates }: PreparedTls,
-  host: MemberHost,
-  peers: PeerSide,
+export function openMember(
+  { config, certificates, host, peers, connectionsMax }: Start,
   options: MemberOptions,
-  connectionsMax: number,
 ): RunningMember {
   const { log } = host;
   const { clock } = options;

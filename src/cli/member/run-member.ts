@@ -14,7 +14,6 @@ import {
   type MemberHost,
   type RunningMember,
   startMember,
-  startWithPeers,
 } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts";
@@ -67,8 +66,8 @@ export async function runMember(
   process.on("exit", () => running?.flushAuditLog());
   const showsHints = process.stderr.isTTY && allowsHints(config, process.argv0);
   try {
-    if (findPeers === undefined) await startMember(config, host);
-    else await startWithPeers(config, host, findPeers);
+    // Whatever has stopped the member also ends the process.
+    if ((await startMember(config, host, findPeers)) === null) return STAYS;
   } catch (error) {
     const status = failOf(error, log);
     if (showsHints) {

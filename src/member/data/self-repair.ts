@@ -1,18 +1,15 @@
 /**
  * Repairs a member whose database file is corrupt, without an operator and without ending the
- * process. The member fetches the database of a peer, puts it in the place of its own, and starts
- * again. Its log, term and vote are kept, so raft sees only a restart.
+ * process. The member fetches the database of a peer, and the supervisor installs it between two
+ * starts. The log, term and vote are kept, so raft sees only a restart.
  *
  * A running member takes part in raft while it fetches, but serves no clients. A member that finds
  * the corruption while it opens its files only connects to its peers.
- *
- * A member also restarts in this way if a received snapshot does not fit into memory beside its
- * current state. The start then adopts the snapshot, as it does after a crash.
  */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { type MemberPaths, memberPaths } from "../../base/member-paths.ts";
 import { type Corruption, DatabaseImage, isCorruption } from "../../database/index.ts";
-import { type DiskFile, pause } from "../../io/index.ts";
+import { pause } from "../../io/index.ts";
 import {
   corruptionFields,
   type FetchedState,
@@ -20,7 +17,6 @@ import {
   fetchedPath,
   hasSegments,
   installDatabase,
-  type MemberOptions,
   RemovedMember,
   repairPeers,
   storedMembersOf,
@@ -28,10 +24,9 @@ import {
 import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
 import { logLockPath, verifyLog, type WalReport } from "../../wal/index.ts";
 import { fetchMemberList } from "../cluster/remote-cluster.ts";
-import type { PeerSide } from "../network/peer-side.ts";
-import type { MemberHost, RunningMember } from "../running-member.ts";
-import type { Config } from "../settings/flag-table.ts";
-import { DatabaseLock } from "./database-lock.ts";
+import type { Ending, RunningMember } from "../running-member.ts";
+import type { Start } from "../start-member.ts";
+import type { MemberLocks } from "./member-locks.ts";
 
 /** Corruption within this time after a repair delays the next one, up to BACKOFF_MS_MAX. */
 const RELAPSE_MS = 600_000;
@@ -47,42 +42,23 @@ export interface RepairHistory {
   readonly count: number;
   /** Length of the latest series of repairs that each followed the previous one within RELAPSE_MS. */
   readonly streak: number;
-  /** Lock that each repair passes on to the restarted member. */
-  readonly lock: DatabaseLock;
 }
 
-export function noRepairs(): RepairHistory {
-  return { count: 0, streak: 0, lock: new DatabaseLock() };
-}
-
-/** Starts the member again. `isForced` stands for --force-new-cluster. */
-export type Restart = (
-  host: MemberHost,
-  history: RepairHistory,
-  isForced?: boolean,
-) => Promise<RunningMember>;
-
-export interface SelfRepairParts {
-  readonly config: Config;
-  readonly options: MemberOptions;
-  readonly host: MemberHost;
-  readonly peers: PeerSide;
-  readonly history: RepairHistory;
-  readonly restart: Restart;
-}
-
-type RestartCause = Corruption | "large snapshot";
+export const NO_REPAIRS: RepairHistory = { count: 0, streak: 0 };
 
 export class SelfRepair {
-  readonly #parts: SelfRepairParts;
+  readonly #parts: Start;
+  readonly #locks: MemberLocks;
+  readonly #history: RepairHistory;
   readonly #paths: MemberPaths;
   readonly #startMs: number;
-  readonly #found = Promise.withResolvers<RestartCause>();
-  readonly #locked: DiskFile[] = [];
+  readonly #found = Promise.withResolvers<Corruption>();
 
-  constructor(parts: SelfRepairParts) {
-    const { dataDirectory, walDirectory, clock } = parts.options;
-    this.#parts = parts;
+  constructor(start: Start, locks: MemberLocks, history: RepairHistory) {
+    const { dataDirectory, walDirectory, clock } = start.options;
+    this.#parts = start;
+    this.#locks = locks;
+    this.#history = history;
     this.#paths = memberPaths(dataDirectory, walDirectory);
     this.#startMs = clock.monotonicMs();
   }
@@ -90,87 +66,52 @@ export class SelfRepair {
   /** Called by the member when it has found corruption. */
   readonly onCorruption = (cause: Corruption): void => this.#found.resolve(cause);
 
-  /** Called by the member when it has no memory to load a snapshot beside its current state. */
-  readonly onSnapshotTooLarge = (): void => this.#found.resolve("large snapshot");
-
-  /**
-   * Watches over a member from its start on. Resolves like `serving`, or with the repaired member if
-   * corruption comes first. Rejects if the member has no peers then.
-   */
-  async watch(running: RunningMember, serving: Promise<unknown>): Promise<RunningMember> {
-    const early = await Promise.race([serving.then(() => null), this.#found.promise]);
-    if (early === "large snapshot") return this.#restartForSnapshot(running);
-    if (early !== null) {
-      if (peersOf(running).length === 0) throw early;
-      return this.#repairRunning(running, early);
-    }
-    this.#found.promise
-      .then((cause) => {
-        if (cause === "large snapshot") return this.#restartForSnapshot(running);
-        return peersOf(running).length > 0 ? this.#repairRunning(running, cause) : null;
-      })
-      .catch(this.#parts.host.fail);
-    return running;
+  /** Resolves with the first corruption that the running member finds. */
+  get corruption(): Promise<Corruption> {
+    return this.#found.promise;
   }
 
-  /** Repairs a member that could not be opened. Throws `cause` if no peer can help. */
-  async repairStopped(cause: Corruption): Promise<RunningMember> {
-    const { options, peers, host } = this.#parts;
+  hasPeers(running: RunningMember): boolean {
+    return peersOf(running).length > 0;
+  }
+
+  /** Fetches a database for a member that could not be opened. Throws `cause` if no peer can help. */
+  async fetchForUnopened(cause: Corruption): Promise<Ending> {
+    const { config, options, peers } = this.#parts;
     const { transport, logger } = options;
     logger.error("found corruption in the database file", corruptionFields(cause));
-    if (this.#parts.config["force-new-cluster"]) throw cause;
+    if (config["force-new-cluster"]) throw cause;
     this.#lock(cause);
-    try {
-      const log = this.#wholeLog(cause);
-      const { memberId, clusterId } = log.metadata!;
-      const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
-      const others = repairPeers(members, memberId);
-      if (others.length === 0) throw cause;
-      let isRemoved = false;
-      peers.identify!(memberId, clusterId);
-      transport.setPeers(others);
-      transport.start({
-        receive: () => {},
-        unreachable: () => {},
-        beginSnapshot: () => null,
-        request: () => {},
-        removed: () => {
-          isRemoved = true;
-        },
-      });
-      const ids = others.map(({ id }) => id);
-      const fetched = await this.#fetch(
-        ids,
-        () => log.previous.index,
-        () => isRemoved,
-      );
-      transport.stop();
-      if (fetched === null) throw new RemovedMember(memberId);
-      await this.#install(fetched, log, cause);
-    } finally {
-      this.#unlock();
-    }
-    return this.#parts.restart(host, this.#historyAfterRepair());
-  }
-
-  /** Never resolves if the member is stopped in the meantime. */
-  async #restartForSnapshot(running: RunningMember): Promise<RunningMember> {
-    const { host, history, options, restart } = this.#parts;
-    options.logger.warn(
-      "not enough memory to load the snapshot alongside the current state; restarting to load it",
+    const log = this.#wholeLog(cause);
+    const { memberId, clusterId } = log.metadata!;
+    const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
+    const others = repairPeers(members, memberId);
+    if (others.length === 0) throw cause;
+    let isRemoved = false;
+    peers.identify!(memberId, clusterId);
+    transport.setPeers(others);
+    transport.start({
+      receive: () => {},
+      unreachable: () => {},
+      beginSnapshot: () => null,
+      request: () => {},
+      removed: () => {
+        isRemoved = true;
+      },
+    });
+    const ids = others.map(({ id }) => id);
+    const fetched = await this.#fetch(
+      ids,
+      () => log.previous.index,
+      () => isRemoved,
     );
-    running.member.dropCheckpoint();
-    history.lock.hold();
-    await running.retire();
-    if (!running.isStopRequested) return restart(hostAfter(running, host), history);
-    history.lock.release();
-    return Promise.withResolvers<RunningMember>().promise;
+    transport.stop();
+    if (fetched === null) throw new RemovedMember(memberId);
+    return { kind: "repair", cause, fetched };
   }
 
-  /** Never resolves if the member is stopped in the meantime, like a start that is interrupted. */
-  async #repairRunning(running: RunningMember, cause: Corruption): Promise<RunningMember> {
-    const { host } = this.#parts;
-    const never = Promise.withResolvers<RunningMember>().promise;
+  /** Fetches a database for a member that has peers. Returns null if the member stops in the meantime. */
+  async fetchForRunning(running: RunningMember, cause: Corruption): Promise<Ending | null> {
     running.closeClients();
     // A current copy saves the replay of the log. But a peer that needs a snapshot never catches up
     // while all others are corrupt, so any copy from which the log continues is accepted later.
@@ -182,28 +123,27 @@ export class SelfRepair {
       }
       return index;
     };
-    const fetched = await this.#fetch(peersOf(running), indexMin, () => running.isStopRequested);
-    if (fetched === null) return never;
-    const { lock } = this.#parts.history;
-    lock.hold();
-    await running.retire();
-    if (running.isStopRequested) {
-      lock.release();
-      return never;
-    }
+    const fetched = await this.#fetch(peersOf(running), indexMin, () => running.isStopping);
+    return fetched && { kind: "repair", cause, fetched };
+  }
+
+  /**
+   * Replaces the database of the closed member, and returns the history for the next one. If the
+   * copy does not fit the log, nothing changes, and the next start tries again.
+   */
+  async install(fetched: FetchedState, cause: Corruption): Promise<RepairHistory> {
+    const { disk, logger } = this.#parts.options;
     this.#lock(cause);
-    try {
-      await this.#install(fetched, this.#wholeLog(cause), cause);
-    } finally {
-      this.#unlock();
-    }
-    if (running.isStopRequested) {
-      lock.release();
-      return never;
-    }
-    // The sockets of a supervisor are closed now. It passes them on again with the next process.
-    if ((host.sockets ?? []).length > 0) host.stopped();
-    return this.#parts.restart(hostAfter(running, host), this.#historyAfterRepair());
+    const error = await installDatabase(disk, this.#paths, fetched, this.#wholeLog(cause), () => {
+      // Windows does not replace an open file.
+      if (process.platform === "win32") this.#locks.release();
+    });
+    if (error === null) {
+      this.#locks.abandonReplaced(this.#paths.databasePath);
+      this.#lock(cause);
+      logger.info("replaced the corrupt database; restarting the member");
+    } else logger.warn("the fetched database does not match the write-ahead log", { error });
+    return { count: this.#history.count + 1, streak: this.#streak() + 1 };
   }
 
   async #fetch(
@@ -219,53 +159,26 @@ export class SelfRepair {
     return fetchDatabase({ disk, clock, logger, transport, peers, path, indexMin, isCancelled });
   }
 
-  /** If the copy does not fit the log, nothing changes, and the next start tries again. */
-  async #install(fetched: FetchedState, log: WalReport, cause: Corruption): Promise<void> {
-    const { disk, logger } = this.#parts.options;
-    const { lock } = this.#parts.history;
-    const refusal = await installDatabase(disk, this.#paths, fetched, log, () => {
-      this.#unlock();
-      // Windows does not replace an open file.
-      if (process.platform === "win32") lock.release();
-    });
-    lock.hold();
-    if (refusal === null) {
-      lock.abandonReplaced(this.#paths.databasePath);
-      this.#lock(cause);
-    }
-    if (refusal === null) logger.info("replaced the corrupt database; restarting the member");
-    else logger.warn("the fetched database does not match the write-ahead log", { error: refusal });
-  }
-
-  #historyAfterRepair(): RepairHistory {
-    const { count, lock } = this.#parts.history;
-    return { count: count + 1, streak: this.#streak() + 1, lock };
-  }
-
   #delayMs(): number {
     const streak = this.#streak();
     return streak === 0 ? 0 : backoffDelayMs(streak - 1, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
   }
 
   #streak(): number {
-    const { options, history } = this.#parts;
-    return options.clock.monotonicMs() - this.#startMs < RELAPSE_MS ? history.streak : 0;
+    const elapsedMs = this.#parts.options.clock.monotonicMs() - this.#startMs;
+    return elapsedMs < RELAPSE_MS ? this.#history.streak : 0;
   }
 
-  /** Takes the locks of the database and the log. Throws `cause` if another process has one. */
+  /** Holds the locks of the database and the log. Throws `cause` if another process has one. */
   #lock(cause: Corruption): void {
     const { disk } = this.#parts.options;
     const { databasePath, walDirectory } = this.#paths;
     if (!hasSegments(this.#parts.options)) throw cause;
-    this.#locked.push(disk.open(databasePath));
-    this.#locked.push(disk.open(logLockPath(walDirectory), { create: true }));
-    if (this.#locked.every((file) => file.tryLock())) return;
-    this.#unlock();
-    throw cause;
-  }
-
-  #unlock(): void {
-    for (const file of this.#locked.splice(0)) file.close();
+    this.#locks.hold();
+    const files = [disk.open(databasePath), disk.open(logLockPath(walDirectory), { create: true })];
+    const isLocked = files.every((file) => file.tryLock());
+    for (const file of files) file.close();
+    if (!isLocked) throw cause;
   }
 
   /** Throws `cause` unless the log is intact, because only then are this member's promises kept. */
@@ -302,17 +215,6 @@ export class SelfRepair {
     }
     return [];
   }
-}
-
-/** Returns the host of the next member, which inherits a request to stop the previous one. */
-export function hostAfter(previous: RunningMember, host: MemberHost): MemberHost {
-  return {
-    ...host,
-    opened: (next) => {
-      if (previous.isStopRequested) void next.stop();
-      else host.opened(next);
-    },
-  };
 }
 
 function peersOf({ member }: RunningMember): bigint[] {

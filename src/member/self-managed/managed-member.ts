@@ -9,7 +9,7 @@ import {
   type Surveyed,
 } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
-import { removedGraceMs } from "../running-member.ts";
+import { type Ending, removedGraceMs } from "../running-member.ts";
 import { findArchiveConflict } from "./archive-conflict.ts";
 import { MemberFiles } from "./member-files.ts";
 import {
@@ -33,8 +33,7 @@ const PROMOTION_CHECK_MS = 5000;
 const COMPARISON_TIMEOUT_MS = 20_000;
 
 /** The member must be stopped, and then started again without its files, or as a cluster of one. */
-export type Outcome =
-  { readonly kind: "leave"; readonly reason: string } | { readonly kind: "recover" };
+export type Outcome = Extract<Ending, { kind: "leave" | "recover" }>;
 
 export interface ManagedMemberParts {
   readonly member: Member;
@@ -123,13 +122,13 @@ export class ManagedMember {
     };
   }
 
-  /** Lets the member manage the cluster whenever it leads. Resolves once it is a voter. */
+  /** Lets the member manage the cluster whenever it leads. Resolves once it is a voter, or is stopping. */
   async admit(): Promise<void> {
     const { edge, node, options, parts } = this.#parts.member;
     if (node.raft.configuration.voters.length === 1) await this.#checkSoleVoter();
     if (!this.#isLeaving) edge.manager!.begin(foundersOf(options).length);
     while (!this.#isVoter() || this.#isLeaving) {
-      if (this.#parts.isStopping()) return Promise.withResolvers<void>().promise;
+      if (this.#parts.isStopping()) return;
       await pause(options.clock, VOTER_POLL_MS);
     }
     this.#isAdmitted = true;

@@ -10,11 +10,10 @@ import { BunClock } from "../../io/bun/index.ts";
 import { Background } from "../../io/index.ts";
 import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { openArchiveAt } from "../archive/index.ts";
-import { hostAfter, type RepairHistory, type Restart } from "../data/self-repair.ts";
 import { PEER_CONNECTIONS_MAX, peerHeaderTimeoutMs, peerHostsOf } from "../network/listeners.ts";
 import type { PeerSide } from "../network/peer-side.ts";
 import type { PreparedTls } from "../network/prepare-tls.ts";
-import type { MemberHost, RunningMember } from "../running-member.ts";
+import type { Ending, MemberHost, RunningMember } from "../running-member.ts";
 import { type Entered, Entrance, type Waker } from "./enter-cluster.ts";
 import { ManagedMember } from "./managed-member.ts";
 import { MemberFiles } from "./member-files.ts";
@@ -59,27 +58,17 @@ export class ManagedStart {
       ...options,
       initialClusterState: "existing",
       ...(hasSegments(options) ? {} : await this.#waitWithoutData(options)),
+      onRemoved: () => this.#managed!.onRemoved(),
       onLostLog: ({ message }) => this.#managed!.leave(`its log was rolled back: ${message}`),
     };
-  }
-
-  onRemoved(): void {
-    this.#managed!.onRemoved();
   }
 
   setAside(options: MemberOptions, reason: string): void {
     new MemberFiles(options).setAside(reason);
   }
 
-  /** Resolves like `serving`, or with the next member of this process if this one leaves before. */
-  watch(
-    running: RunningMember,
-    serving: Promise<RunningMember>,
-    restart: Restart,
-    history: RepairHistory,
-    archive: ArchiveFiles | null,
-  ): Promise<RunningMember> {
-    const { options } = running.member;
+  /** Begins to manage an opened member. Resolves if it must leave its cluster or recover it. */
+  watch(running: RunningMember, archive: ArchiveFiles | null): Promise<Ending> {
     this.#managed = new ManagedMember({
       member: running.member,
       finder: this.#finder,
@@ -92,18 +81,7 @@ export class ManagedStart {
           Promise.try(() => each.start()).catch(() => {});
       },
     });
-    const next = this.#managed.outcome.then(async (outcome) => {
-      const never = Promise.withResolvers<RunningMember>().promise;
-      if (running.isStopping) return never;
-      await running.retire();
-      this.#managed = null;
-      if (outcome.kind === "leave") this.setAside(options, outcome.reason);
-      if (running.isStopRequested) return never;
-      // The sockets of a supervisor are closed now. It passes them on again with the next process.
-      if (outcome.kind === "leave" && (this.#host.sockets ?? []).length > 0) this.#host.stopped();
-      return restart(hostAfter(running, this.#host), history, outcome.kind === "recover");
-    });
-    return Promise.race([serving, next.catch(this.#host.fail)]);
+    return this.#managed.outcome;
   }
 
   async #waitWithoutData(options: MemberOptions): Promise<Entered> {

@@ -1,6 +1,6 @@
 /**
  * One start of a member's process. This is the only file that wires the real member to its archive,
- * and it follows the order of src/member/start-member.ts and running-member.ts.
+ * and it follows the order of src/member/supervisor.ts and running-member.ts.
  */
 
 import type { ArchiveFiles } from "../../../src/archive/index.ts";

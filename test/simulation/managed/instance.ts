@@ -1,5 +1,5 @@
 /**
- * One start of a self-managed member. It follows the order of src/member/start-member.ts, managed-start.ts
+ * One start of a self-managed member. It follows the order of src/member/supervisor.ts, managed-start.ts
  * and running-member.ts. A restart within the process is a new instance here.
  */
 import type { LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
@@ -163,7 +163,8 @@ export class Instance {
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
     await this.#attached?.begin();
     await managed.admit();
-    this.isServing = this.isUp && !this.isStopping;
+    if (!this.isUp || this.isStopping) return;
+    this.isServing = true;
     this.#note(`serves as ${member.memberId.toString(16)}`);
   }
 

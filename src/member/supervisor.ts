@@ -1,0 +1,180 @@
+/**
+ * The loop that runs the members of one process, one after the other. Each member ends by returning an `Ending`. The
+ * loop then stops it, changes its files as the ending requires, and starts the next one.
+ */
+import { isCorruption } from "../database/index.ts";
+import { BunClock } from "../io/bun/index.ts";
+import { type ProcessMemory, pause } from "../io/index.ts";
+import { RemovedMember, ReplacedMember } from "../server/index.ts";
+import type { OpenedArchive } from "./archive/archive-member.ts";
+import { MemberLocks } from "./data/member-locks.ts";
+import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
+import { membersOfCairn } from "./network/cairn-peers.ts";
+import type { FindPeers } from "./network/peer-side.ts";
+import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
+import type { Config } from "./settings/flag-table.ts";
+import { completeConfig, openMember, prepareStart, type Start, serve } from "./start-member.ts";
+
+/**
+ * Starts a member, and restarts it whenever it needs that. Resolves when it first serves clients, or with null if it
+ * was stopped before. Later errors go to `host.fail`. After an error (StartProblem, or that of a file), files may still
+ * be open, so the process or worker must end. `findPeers` is absent for a member of a cluster of cairns.
+ */
+export async function startMember(
+  given: Config,
+  host: MemberHost,
+  findPeers?: FindPeers,
+): Promise<RunningMember | null> {
+  const config = findPeers === undefined ? await completeConfig(given, host.log) : given;
+  return new Promise((resolve, reject) => {
+    let onError: (error: Error) => void = reject;
+    const supervisor = new Supervisor(host, findPeers ?? membersOfCairn, (running) => {
+      onError = host.fail;
+      resolve(running);
+    });
+    supervisor.run(config).then(
+      () => resolve(null),
+      (error: Error) => onError(error),
+    );
+  });
+}
+
+class Supervisor {
+  readonly #host: MemberHost;
+  readonly #findPeers: FindPeers;
+  readonly #onServing: (running: RunningMember) => void;
+  readonly #locks = new MemberLocks();
+  #repairs = NO_REPAIRS;
+  #memory: ProcessMemory | null = null;
+  /** The member that was opened last. The host sends it any request to stop, even after it was retired. */
+  #latest: RunningMember | null = null;
+
+  constructor(host: MemberHost, findPeers: FindPeers, onServing: (running: RunningMember) => void) {
+    this.#host = host;
+    this.#findPeers = findPeers;
+    this.#onServing = onServing;
+  }
+
+  /** Resolves when a member has stopped and no other follows it. */
+  async run(given: Config): Promise<void> {
+    try {
+      for (let config = given; ; ) {
+        const ending = await this.#runOnce(config);
+        if (ending === "stop") return;
+        // The previous member can be collected only once its callbacks have left the stack.
+        await pause(new BunClock(), 1);
+        this.#memory!.collect();
+        config = { ...given, "force-new-cluster": ending === "recover" };
+      }
+    } finally {
+      this.#locks.release();
+    }
+  }
+
+  /** Runs one member, and leaves its files ready for the next. Nothing refers to the member afterwards. */
+  async #runOnce(config: Config): Promise<Ending["kind"]> {
+    const host = this.#host;
+    const locks = this.#locks;
+    const previous = this.#latest;
+    const onRemoved = (): void => this.#latest!.onRemoved();
+    const start = await prepareStart(config, host, this.#findPeers, locks, onRemoved);
+    const { options, peers, managed } = start;
+    this.#memory = options.memory;
+    // A member in memory would lose its log with the restart.
+    const canRepair = peers.identify !== undefined && !config["in-memory"];
+    const repair = canRepair ? new SelfRepair(start, locks, this.#repairs) : null;
+    const ending = await this.#runMember(start, repair);
+    const running = this.#latest === previous ? null : this.#latest;
+    if (ending.kind === "stop") {
+      await running?.stop();
+      return "stop";
+    }
+    if (ending.kind === "load-snapshot") {
+      options.logger.warn(
+        "not enough memory to load the snapshot alongside the current state; restarting to load it",
+      );
+      running!.member.dropCheckpoint();
+    }
+    locks.hold();
+    await running?.retire();
+    if (ending.kind === "leave") {
+      locks.release();
+      managed!.setAside(options, ending.reason);
+    }
+    if (ending.kind === "repair" && !this.#isStopRequested()) {
+      this.#repairs = await repair!.install(ending.fetched, ending.cause);
+    }
+    if (this.#isStopRequested()) return "stop";
+    // The host's sockets are closed now, and only a new process gets them again. It would not know of a recovery.
+    if (running === null || !hasSockets(host) || ending.kind === "recover") return ending.kind;
+    host.stopped();
+    return "stop";
+  }
+
+  /** Opens the member and serves clients until it must end. A member that cannot be opened may end at once. */
+  async #runMember(start: Start, repair: SelfRepair | null): Promise<Ending> {
+    const { config, host, options, peers, managed } = start;
+    // A follower's log is etcd's, and its flags do not name the cluster that it will become.
+    const isFollower = peers.settings?.followsEtcd === true;
+    if (isFollower && config.archive !== "") host.log.info("archiving begins after the cutover");
+    const archiving =
+      config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
+    let archive: OpenedArchive | undefined;
+    let running: RunningMember;
+    try {
+      archive = await archiving?.openArchive(config, options, host);
+      if (this.#isStopRequested()) return { kind: "stop" };
+      const canRestart = repair !== null && !hasSockets(host);
+      // A member that finds corruption while it opens its files closes them again.
+      this.#locks.hold();
+      running = openMember(start, {
+        ...options,
+        takeEarlier: options.takeEarlier ?? archive?.takeEarlier,
+        onCorruption: repair?.onCorruption,
+        onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
+        repairCount: this.#repairs.count,
+      });
+    } catch (error) {
+      const leave = (failure: unknown): Ending => {
+        const isOutdated = failure instanceof RemovedMember || failure instanceof ReplacedMember;
+        if (managed === null || !isOutdated) throw failure;
+        return { kind: "leave", reason: failure.message };
+      };
+      if (repair === null || !isCorruption(error)) return leave(error);
+      return repair.fetchForUnopened(error).catch(leave);
+    }
+    this.#latest = running;
+    this.#locks.release();
+    return this.#serve(start, running, archive, repair);
+  }
+
+  async #serve(
+    start: Start,
+    running: RunningMember,
+    archive: OpenedArchive | undefined,
+    repair: SelfRepair | null,
+  ): Promise<Ending> {
+    const outcome = start.managed?.watch(running, archive?.files ?? null);
+    const ended = outcome === undefined ? running.ended : Promise.race([running.ended, outcome]);
+    const interrupted = repair === null ? ended : Promise.race([ended, repair.corruption]);
+    const isReady = (await Promise.race([interrupted, serve(start, running, archive)])) === true;
+    if (isReady) this.#onServing(running);
+    const event = await interrupted;
+    if (!isCorruption(event)) return event;
+    // Without peers, a member that is ready keeps serving the data that is intact.
+    if (repair!.hasPeers(running)) {
+      return (await Promise.race([ended, repair!.fetchForRunning(running, event)])) ?? ended;
+    }
+    if (!isReady) throw event;
+    return ended;
+  }
+
+  #isStopRequested(): boolean {
+    return this.#latest?.isStopRequested === true;
+  }
+}
+
+/** Returns whether the client sockets come from outside, so that they cannot be opened again once they are closed. */
+function hasSockets({ sockets = [] }: MemberHost): boolean {
+  return sockets.length > 0;
+}
