@@ -1,5 +1,5 @@
 export { FENCE_ALARMS } from "./archive/lift-fence.ts";
-export { CUT_OVER, FOLLOWS_ETCD, hasMark, setMark } from "./data/follow-mark.ts";
+export { readMarkers, setMarker } from "./data/markers.ts";
 export { membersOfCairn } from "./network/cairn-peers.ts";
 export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export { tlsFilesOf } from "./options-of-config.ts";

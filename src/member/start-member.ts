@@ -22,7 +22,7 @@ import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
 import { retryingLookup } from "./cluster/resolved-url.ts";
 import { prepareDataDirectory } from "./data/data-directory.ts";
-import { CUT_OVER, FOLLOWS_ETCD, hasMark } from "./data/follow-mark.ts";
+import { readMarkers } from "./data/markers.ts";
 import type { MemberLocks } from "./data/member-locks.ts";
 import { openTracing } from "./monitoring/open-tracing.ts";
 import { startFields } from "./monitoring/start-fields.ts";
@@ -74,9 +74,8 @@ export interface Start extends PreparedTls {
 /** Adds the discovered members to the settings, and finishes a cutover from etcd that was interrupted. */
 export async function completeConfig(given: Config, log: RootLogger): Promise<Config> {
   const config = unlessProblem(await withDiscoveredMembers(given, log));
-  const dataDirectory = config["data-dir"];
-  const isCutOver = hasMark(dataDirectory, FOLLOWS_ETCD) && hasMark(dataDirectory, CUT_OVER);
-  return isCutOver ? { ...config, "force-new-cluster": true } : config;
+  const { followsEtcd, isCutOver } = readMarkers(config["data-dir"]);
+  return followsEtcd && isCutOver ? { ...config, "force-new-cluster": true } : config;
 }
 
 /** Checks the settings, finds the peers, waits for the data directory, and converts the files of etcd. */

@@ -28,8 +28,6 @@ export interface ArchiveSettings {
   readonly quality: StoreQuality;
 }
 
-const MEMBER_DIRECTORY = "/data/member";
-
 export class SimArchive {
   readonly store: SimStore;
   /** Without faults, for those who look at the archive from outside. */
@@ -87,7 +85,7 @@ export class SimArchive {
   attach(process: SimProcess, member: Member): (done: () => void) => void {
     const { intervalMs, retentionMs, objectsPerMerge } = this.#settings;
     const life = new Life(process);
-    const { disk } = member.options;
+    const { disk, dataDirectory } = member.options;
     const feed = member.openFeed();
     const { begin, stop } = attachArchiver({
       archive: this.filesIn(this.#storeOf(process, life), life.clock),
@@ -100,7 +98,7 @@ export class SimArchive {
       feed,
       start: this.#starts.get(process)!,
       disk,
-      memberDirectory: MEMBER_DIRECTORY,
+      dataDirectory,
       isInMemory: false,
       isForced: false,
       // Copies are restored at the end of a run.

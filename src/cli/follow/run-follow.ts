@@ -3,14 +3,7 @@ import { takeOnce } from "../../base/once.ts";
 import { BunClock, BunRandom } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hasLog } from "../../member/cluster/index.ts";
-import {
-  CUT_OVER,
-  FOLLOWS_ETCD,
-  hasMark,
-  membersOfCairn,
-  type PeerSide,
-  setMark,
-} from "../../member/index.ts";
+import { membersOfCairn, type PeerSide, readMarkers, setMarker } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { EtcdTransport, Identity } from "../../migrate/follow/index.ts";
 import { dialWith } from "../../peer/index.ts";
@@ -38,7 +31,7 @@ export async function runFollow(args: readonly string[]): Promise<number> {
   const settings = await readSettings(given.rest);
   if (typeof settings === "number") return settings;
   const { config, log } = settings;
-  if (hasMark(config["data-dir"], CUT_OVER)) {
+  if (readMarkers(config["data-dir"]).isCutOver) {
     log.warn(
       "this member has already completed its cutover from etcd; " +
         "start it with `cairn server` from now on",
@@ -72,7 +65,7 @@ async function finishLeaving(
     log.info(
       "this member had already left etcd with all the data, and is now an independent cluster",
     );
-    setMark(dataDirectory, CUT_OVER);
+    setMarker(dataDirectory, "isCutOver");
     source.close();
   }
   removeLeaveNote(dataDirectory);
@@ -87,14 +80,14 @@ async function membersOfEtcd(
 ): Promise<PeerSide> {
   const dataDirectory = config["data-dir"];
   const isRestart = hasLog(config["wal-dir"]);
-  if (isRestart && !hasMark(dataDirectory, FOLLOWS_ETCD)) {
+  if (isRestart && !readMarkers(dataDirectory).followsEtcd) {
     throw new StartProblem(
       `${dataDirectory} belongs to a regular cairn member, not to a ` +
         "`cairn follow` member; use an empty data directory",
     );
   }
   const joined = isRestart ? undefined : await source.join(config["initial-advertise-peer-urls"]);
-  if (!isRestart) setMark(dataDirectory, FOLLOWS_ETCD);
+  if (!isRestart) setMarker(dataDirectory, "followsEtcd");
   const transport = new EtcdTransport({
     clock: new BunClock(),
     logger: log.named("follow"),
@@ -140,7 +133,7 @@ async function membersOfEtcd(
         noteLeaving: (revision) => {
           writeLeaveNote(dataDirectory, { memberId: member.memberId, revision });
         },
-        noteLeft: () => setMark(dataDirectory, CUT_OVER),
+        noteLeft: () => setMarker(dataDirectory, "isCutOver"),
         end,
         goAlone: () => goAlone(member).catch((error: Error) => end(error.message)),
       });

@@ -90,7 +90,7 @@ function archiveMember(
     source: feed,
     start,
     disk,
-    memberDirectory: `${dataDirectory}/member`,
+    dataDirectory,
     isInMemory: config["in-memory"],
     mayHaveBacklog,
     isForced: config["force-new-cluster"] && start.hasPeers === true,

@@ -5,15 +5,9 @@ import type { Disk } from "../../io/index.ts";
 import { ForkedHistory } from "../../raft/index.ts";
 import type { StateFeed } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
+import { clearMarker, readMarkers, setMarker } from "../data/markers.ts";
 import type { ArchivedStart } from "../data/take-over.ts";
-import {
-  isForkPending,
-  isRestored,
-  readEpoch,
-  rememberJoin,
-  setForkPending,
-  writeEpoch,
-} from "./epoch-file.ts";
+import { isRestored, readEpoch, writeEpoch } from "./epoch-file.ts";
 import { flushArchive } from "./flush-archive.ts";
 
 /** Maximum wait for the archive before a member that can do without it serves clients. */
@@ -35,7 +29,7 @@ export interface AttachOptions extends Omit<ArchiverOptions, Derived> {
   readonly feed: StateFeed;
   readonly start: ArchivedStart;
   readonly disk: Disk;
-  readonly memberDirectory: string;
+  readonly dataDirectory: string;
   readonly isInMemory: boolean;
   /** Whether --force-new-cluster has just removed other members. */
   readonly isForced: boolean;
@@ -57,7 +51,8 @@ export interface AttachedArchiver {
 
 /** Must be called before the member starts. */
 export function attachArchiver(options: AttachOptions): AttachedArchiver {
-  const { feed, start, disk, memberDirectory, clock, logger } = options;
+  const { feed, start, disk, dataDirectory, clock, logger } = options;
+  const memberDirectory = `${dataDirectory}/member`;
   const { needsArchive } = start;
   const stored = readEpoch(disk, memberDirectory);
   const wasRestored = isRestored(stored);
@@ -73,7 +68,9 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       isRestored: wasRestored,
     });
   // The member may acknowledge writes and restart before it reaches the store. A takeover would discard those writes.
-  if (options.isForced || start.mustFork === true) setForkPending(disk, memberDirectory, true);
+  if (options.isForced || start.mustFork === true) setMarker(dataDirectory, "isForkPending", disk);
+  if (start.hasJoined === true) setMarker(dataDirectory, "hasJoined", disk);
+  const markers = readMarkers(dataDirectory, disk);
   const ready = Promise.withResolvers<void>();
   const replaced = Promise.withResolvers<void>();
   const archiver: Archiver = new Archiver({
@@ -84,12 +81,12 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       if (archiver.isReady()) ready.resolve();
     },
     keepsNeedingArchive,
-    isForced: isForkPending(disk, memberDirectory),
-    hasJoined: rememberJoin(disk, memberDirectory, start.hasJoined === true),
+    isForced: markers.isForkPending,
+    hasJoined: markers.hasJoined,
     // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
     onEpoch: (epoch) => {
       save(epoch, epoch.pendingToken === undefined ? keepsNeedingArchive : needsTakeover);
-      setForkPending(disk, memberDirectory, false);
+      clearMarker(dataDirectory, "isForkPending", disk);
     },
     onDiskFailure: options.exit,
     onTakenOver: (error) => {
@@ -151,7 +148,8 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
  * deployment and take the cluster back.
  */
 function stepDown(options: AttachOptions, error: TakenOver): void {
-  const { feed, disk, memberDirectory, isInMemory, logger, exit } = options;
+  const { feed, disk, dataDirectory, isInMemory, logger, exit } = options;
+  const memberDirectory = `${dataDirectory}/member`;
   feed.reject(
     new EtcdError(GrpcCode.Unavailable, `etcdserver: member was replaced: ${error.message}`),
   );

@@ -45,16 +45,10 @@ import {
 } from "../../server/index.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
 import { LogReader } from "../../wal/index.ts";
-import {
-  isForkPending,
-  isRestored,
-  readEpoch,
-  type StoredEpoch,
-  setForkPending,
-  writeEpoch,
-} from "../archive/epoch-file.ts";
+import { isRestored, readEpoch, type StoredEpoch, writeEpoch } from "../archive/epoch-file.ts";
 import { type MembersCheck, REPLACED, restoreMember } from "../archive/restore-member.ts";
 import { resumeAfterStop } from "../self-managed/sleep.ts";
+import { readMarkers, setMarker } from "./markers.ts";
 
 /** Time for the archive to tell whether a member that can do without it was replaced. */
 const ANSWER_MS = 10_000;
@@ -156,7 +150,7 @@ async function startReplaced(start: Start, own: StoredEpoch): Promise<ArchivedSt
   }
   const forced = await catchUp(start, own.timeline, [], new StartProblem(refusal));
   // The pending timeline is recorded first, so that a crash cannot turn this start into a takeover.
-  setForkPending(disk, `${dataDirectory}/member`, true);
+  setMarker(dataDirectory, "isForkPending", disk);
   writeEpoch(disk, `${dataDirectory}/member`, { ...own, takenOver: undefined });
   return forced;
 }
@@ -179,7 +173,7 @@ async function startWithLog(start: Start): Promise<ArchivedStart> {
   if (memberCount > 1 || mayHavePeers)
     return { ...asBefore, needsArchive: instance.isSynced, hasPeers: true };
   const { logger, clock, disk, dataDirectory } = options;
-  const mustFork = isForkPending(disk, `${dataDirectory}/member`);
+  const mustFork = readMarkers(dataDirectory, disk).isForkPending;
   const end = await awaitArchive(start, findOwnEnd(archive, mustFork ? null : own));
   if (own === null || end === null) return asBefore;
   if (end.takeover?.isPromotion === true) {

@@ -13,7 +13,7 @@ import { meetingOf, meetOthers, removeBeginning } from "../cluster/first-meeting
 import { dialTimeoutMs } from "../cluster/peer-timeouts.ts";
 import { runningCluster } from "../cluster/prepare-cluster.ts";
 import { checkEtcdPeers } from "../cluster/running-etcd.ts";
-import { FOLLOWS_ETCD, hasMark, removeMark } from "../data/follow-mark.ts";
+import { clearMarker, readMarkers } from "../data/markers.ts";
 import { memoryLimitOf } from "../runtime/memory-limit.ts";
 import { readGates } from "../settings/feature-gates.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -23,7 +23,7 @@ import type { FindPeers } from "./peer-side.ts";
 
 export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
   const dataDirectory = config["data-dir"];
-  const isFirstAlone = hasMark(dataDirectory, FOLLOWS_ETCD);
+  const isFirstAlone = readMarkers(dataDirectory).followsEtcd;
   if (isFirstAlone && !config["force-new-cluster"]) {
     throw new StartProblem(
       `${dataDirectory} belongs to a follower of an etcd cluster: start it ` +
@@ -58,7 +58,7 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
     ready: async (member) => {
       if (!isFirstAlone) return;
       await liftFence(member);
-      removeMark(dataDirectory, FOLLOWS_ETCD);
+      clearMarker(dataDirectory, "followsEtcd");
     },
     listen: (member, clientFetch) => ({
       fetch: peerFetch(member, clientFetch),

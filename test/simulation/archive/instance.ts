@@ -230,7 +230,7 @@ export class Instance {
       source: feed,
       start,
       disk: this.disk,
-      memberDirectory: `${DATA_DIRECTORY}/member`,
+      dataDirectory: DATA_DIRECTORY,
       isInMemory,
       isForced: this.options.isForced && start.hasPeers === true,
       clock: this.process,

@@ -90,7 +90,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "cluster",
     edit(
       "member/archive/attach-archiver.ts",
-      "isForced: isForkPending(disk, memberDirectory),",
+      "isForced: markers.isForkPending,",
       "isForced: options.isForced,",
     ),
   ],

@@ -142,7 +142,7 @@ export class Instance {
         source: feed,
         start,
         disk: this.disk,
-        memberDirectory: `${DATA_DIRECTORY}/member`,
+        dataDirectory: DATA_DIRECTORY,
         isInMemory: false,
         isForced: options.forceNewCluster === true && start.hasPeers === true,
         clock: this.process,
