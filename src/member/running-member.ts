@@ -96,10 +96,15 @@ export type Ending =
   | { readonly kind: "load-snapshot" }
   /** The database is corrupt, and that of a peer is ready to replace it. */
   | { readonly kind: "repair"; readonly cause: Corruption; readonly fetched: FetchedState }
-  /** A self-managed member sets its files aside, and joins again. */
-  | { readonly kind: "leave"; readonly reason: string }
+  | Leave
   /** A self-managed member continues as a cluster of one. */
   | { readonly kind: "recover" };
+
+/** A self-managed member sets its files aside, and joins again. */
+export interface Leave {
+  readonly kind: "leave";
+  readonly reason: string;
+}
 
 export interface RunningParts {
   readonly member: Member;

@@ -5,7 +5,7 @@
 import { isCorruption } from "../database/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type ProcessMemory, pause } from "../io/index.ts";
-import { RemovedMember, ReplacedMember } from "../server/index.ts";
+import { RemovedMember } from "../server/index.ts";
 import type { OpenedArchive } from "./archive/archive-member.ts";
 import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
@@ -122,7 +122,9 @@ class Supervisor {
     let archive: OpenedArchive | undefined;
     let running: RunningMember;
     try {
-      archive = await archiving?.openArchive(config, options, host);
+      const opened = await archiving?.openArchive(config, options, host, managed?.archive);
+      if (opened !== undefined && "reason" in opened) return opened;
+      archive = opened;
       if (this.#isStopRequested()) return { kind: "stop" };
       const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
@@ -136,8 +138,7 @@ class Supervisor {
       });
     } catch (error) {
       const leave = (failure: unknown): Ending => {
-        const isOutdated = failure instanceof RemovedMember || failure instanceof ReplacedMember;
-        if (managed === null || !isOutdated) throw failure;
+        if (managed === null || !(failure instanceof RemovedMember)) throw failure;
         return { kind: "leave", reason: failure.message };
       };
       if (repair === null || !isCorruption(error)) return leave(error);

@@ -24,7 +24,6 @@ export { recordRestoredRevision } from "./start/restored-revision.ts";
 export {
   DamagedFiles,
   RemovedMember,
-  ReplacedMember,
   StartProblem,
 } from "./start/start-problem.ts";
 export { type EtcdCluster, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";

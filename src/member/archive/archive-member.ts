@@ -4,6 +4,7 @@ import { takeOnce } from "../../base/once.ts";
 import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { type ArchivedStart, takeOver } from "../data/take-over.ts";
 import {
+  type Leave,
   type MemberHost,
   type RunningArchive,
   type RunningMember,
@@ -15,6 +16,7 @@ import { readArchiveMount } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
 import { comparePlaces } from "./compare-places.ts";
 import { openArchiveAt } from "./index.ts";
+import type { OpenedArchive as OpenedFiles } from "./open-archive.ts";
 import { canRestoreCopy, removeCopy, restoreCopy } from "./restore-copy.ts";
 
 /** Time without a client after which a stop counts as scaling to zero, unless --idle-exit is shorter. */
@@ -30,19 +32,23 @@ export interface OpenedArchive {
   archive(running: RunningMember, host: MemberHost): RunningArchive;
 }
 
-/** Opens the archive, and brings back from it what this member has lost. Throws StartProblem. */
+/**
+ * Opens the archive unless this start has already done so, and brings back from it what this member
+ * has lost. Throws StartProblem.
+ */
 export async function openArchive(
   config: Config,
   options: MemberOptions,
   { failOnStop }: MemberHost,
-): Promise<OpenedArchive> {
+  alreadyOpened: OpenedFiles | undefined,
+): Promise<OpenedArchive | Leave> {
   const { clock, logger } = options;
   const mount = await readArchiveMount(
     options.disk,
     `${options.dataDirectory}/member`,
     config.archive,
   );
-  const opened = await openArchiveAt(config, clock, logger, mount.expected);
+  const opened = alreadyOpened ?? (await openArchiveAt(config, clock, logger, mount.expected));
   if (typeof opened === "string") throw new StartProblem(opened);
   const { files, keyId } = opened;
   if (keyId !== null) logger.info("encrypting the archive", { "key-id": keyId });
@@ -50,9 +56,9 @@ export async function openArchive(
   const mayHaveBacklog = !config["archive-sync"] && !config["self-managed"] && hasSegments(options);
   const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
   const release = mayHaveBacklog ? failOnStop?.(new UnarchivedWrites(loss)) : undefined;
-  const { earlier, ...found } = await takeOver(files, options, config["archive-sync"]).finally(
-    release,
-  );
+  const start = await takeOver(files, options, config["archive-sync"]).finally(release);
+  if ("reason" in start) return start;
+  const { earlier, ...found } = start;
   return {
     files,
     takeEarlier: takeOnce(earlier),

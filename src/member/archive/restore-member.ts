@@ -28,7 +28,6 @@ import {
   storedMembersOf,
   wakingEntries,
 } from "../../server/index.ts";
-import type { Member } from "../../state/cluster/index.ts";
 import { moveMemberAside, moveMemberIn } from "../data/move-member.ts";
 import { writeEpoch } from "./epoch-file.ts";
 
@@ -69,17 +68,23 @@ class Retired extends Error {
   }
 }
 
-/** Called with the members of the archived cluster before the takeover. May throw to prevent it. */
-export type MembersCheck = (members: readonly Member[]) => void;
+/** Ends a download after `mayTakeOver` has returned false. */
+class Declined extends Error {}
 
-/** Begins an epoch on a timeline, or on the one that replaced it. Throws StartProblem. */
+interface RestoreHooks {
+  readonly waking?: Waking;
+  /** Called with the members of the archived cluster before the takeover. */
+  readonly mayTakeOver?: (memberIds: readonly bigint[]) => boolean;
+}
+
+/** Begins an epoch on a timeline, or on its successor. Returns null if that is declined. Throws StartProblem. */
 export async function restoreMember(
   archive: ArchiveFiles,
   options: MemberOptions,
   instance: Instance,
   first: string,
-  { waking, checkMembers }: { readonly waking?: Waking; readonly checkMembers?: MembersCheck },
-): Promise<RestoredMember> {
+  hooks: RestoreHooks,
+): Promise<RestoredMember | null> {
   if (options.walDirectory !== `${options.dataDirectory}/member/wal`) {
     throw new StartProblem(
       "a member with --wal-dir cannot restore itself from an archive: move its " +
@@ -93,10 +98,11 @@ export async function restoreMember(
       );
     }
     try {
-      return await restoreFrom(archive, options, instance, timeline, waking, checkMembers);
+      return await restoreFrom(archive, options, instance, timeline, hooks);
     } catch (error) {
       // Only a retry after an error of the store can reuse the download.
       if (!(error instanceof ObjectStoreError)) discardUnfinishedRestore(options);
+      if (error instanceof Declined) return null;
       if (error instanceof MissingMoment) throw missingBase(archive);
       if (!(error instanceof Retired)) throw error;
       // The command that replaced the timeline may have been interrupted.
@@ -130,8 +136,7 @@ async function restoreFrom(
   options: MemberOptions,
   instance: Instance,
   timeline: string,
-  waking: Waking | undefined,
-  checkMembers: MembersCheck | undefined,
+  { waking, mayTakeOver }: RestoreHooks,
 ): Promise<RestoredMember> {
   const { disk, dataDirectory, logger } = options;
   // A disk in memory begins without it.
@@ -157,8 +162,7 @@ async function restoreFrom(
     onProgress: () => {},
     // A new epoch ends the instance before, so it begins only when this one can go on.
     takeOver: async (members, { end: known, base, begun }) => {
-      checkMembers?.(members);
-      if (waking === undefined) checkAlone(members);
+      if (mayTakeOver?.(members.map(({ id }) => id)) === false) throw new Declined();
       checkRoom(options);
       const end = known ?? (await endOfTimeline(archive, timeline));
       const claim = waking?.claim ?? { keepsRevision: false, check: rejectRetired };
@@ -197,14 +201,6 @@ async function restoreFrom(
 
 function rejectRetired(end: Position): void {
   if (successorOf(end) !== "") throw new Retired(successorOf(end));
-}
-
-function checkAlone(members: readonly Member[]): void {
-  if (members.length < 2) return;
-  throw new StartProblem(
-    `the archive contains a cluster of ${members.length} members, which ` +
-      "a single member cannot take over: use cairn util restore",
-  );
 }
 
 /** Throws DiskError if the disk has no room for the beginning of a log beside the database. */

@@ -10,6 +10,7 @@ import { BunClock } from "../../io/bun/index.ts";
 import { Background } from "../../io/index.ts";
 import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { openArchiveAt } from "../archive/index.ts";
+import type { OpenedArchive } from "../archive/open-archive.ts";
 import { PEER_CONNECTIONS_MAX, peerHeaderTimeoutMs, peerHostsOf } from "../network/listeners.ts";
 import type { PeerSide } from "../network/peer-side.ts";
 import type { PreparedTls } from "../network/prepare-tls.ts";
@@ -27,6 +28,8 @@ export class ManagedStart {
   readonly #finder: PeerFinder;
   /** Set by `watch`, before the listeners of the member open. */
   #managed: ManagedMember | null = null;
+  /** Set if the member has opened its archive while it waited without data. */
+  archive: OpenedArchive | undefined;
 
   constructor(prepared: PreparedTls, host: MemberHost) {
     this.#prepared = prepared;
@@ -107,6 +110,7 @@ export class ManagedStart {
     if (config.archive === "") return null;
     const opened = await openArchiveAt(config, options.clock, options.logger);
     if (typeof opened === "string") throw new StartProblem(opened);
+    this.archive = opened;
     return new ArchiveWaker(opened.files, options);
   }
 

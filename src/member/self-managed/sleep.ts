@@ -16,7 +16,7 @@ import {
 import { memberPaths } from "../../base/member-paths.ts";
 import { Backoff, pause } from "../../io/index.ts";
 import type { StopRecord } from "../../self-managed/index.ts";
-import { type Member, type MemberOptions, ReplacedMember } from "../../server/index.ts";
+import type { Member, MemberOptions } from "../../server/index.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
 import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
 import { tokenDigest } from "./token-digest.ts";
@@ -113,24 +113,28 @@ export class Sleeper {
   }
 }
 
+/** Returns the name of the record of this member's last stop, or null if there is none to withdraw. */
+export function readStopRecord({ disk, dataDirectory }: MemberOptions): string | null {
+  return readJsonFile(disk, `${dataDirectory}/member`, FILE, STORED)?.record ?? null;
+}
+
 /**
- * Withdraws the record of this member's last stop, if it wrote one. Throws ReplacedMember if the cluster
- * has been woken without this member, and the errors of the archive.
+ * Withdraws the record of this member's last stop. Returns a description of the wake if the cluster has
+ * been woken without this member, and otherwise null. Throws the errors of the archive.
  */
 export async function resumeAfterStop(
   archive: ArchiveFiles,
-  options: MemberOptions,
-): Promise<void> {
-  const { disk, dataDirectory, logger } = options;
+  { disk, dataDirectory, logger }: MemberOptions,
+  record: string,
+): Promise<string | null> {
   const { memberDirectory } = memberPaths(dataDirectory, "");
-  const stored = readJsonFile(disk, memberDirectory, FILE, STORED);
-  if (stored === null) return;
   logger.info(
     "clearing the record of the last clean stop; the archive must be reachable for this step",
   );
-  await withdrawStop(archive, stored.record);
+  await withdrawStop(archive, record);
   const own = readEpoch(disk, memberDirectory);
   const wake = own && (await findLaterWake(archive, own.timeline, own.epoch));
-  if (wake !== null) throw new ReplacedMember(new TakenOver(wake.takeover).message);
+  if (wake !== null) return new TakenOver(wake.takeover).message;
   removeFile(disk, memberDirectory, FILE);
+  return null;
 }

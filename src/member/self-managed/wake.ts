@@ -82,10 +82,10 @@ export class ArchiveWaker implements Waker {
       await archive.prepare();
       await removeStopsBefore(archive, end.timeline, epoch);
       const waking = { self, claim, confirm };
-      const { earlier } = await restoreMember(archive, this.#options, instance, end.timeline, {
+      const restored = await restoreMember(archive, this.#options, instance, end.timeline, {
         waking,
       });
-      return { takeEarlier: takeOnce(earlier) };
+      return { takeEarlier: takeOnce(restored!.earlier) };
     } catch (error) {
       if (!isArchiveError(error) && !(error instanceof StartProblem)) throw error;
       return error.message;

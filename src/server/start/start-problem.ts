@@ -17,11 +17,6 @@ export class RemovedMember extends StartProblem {
   }
 }
 
-/** The error for a self-managed member whose cluster has continued from its archive without it. */
-export class ReplacedMember extends StartProblem {
-  override name = "ReplacedMember";
-}
-
 /** The error for files of a member that are missing or do not belong together. */
 export class DamagedFiles extends StartProblem {
   override name = "DamagedFiles";

@@ -83,7 +83,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "three empty members start an empty cluster over a full archive",
     "cluster",
-    edit("member/data/take-over.ts", "await rejectFullArchive(archive, options);", ";"),
+    edit("member/data/plan-start.ts", "if (timelines.length === 0)", "if (true)"),
   ],
   [
     "a restart makes a member forget that it was forced to form a new cluster",
@@ -207,7 +207,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a start compares only the length of its log with the archive",
     testIn("lifecycle", "a cloned disk whose log has diverged is restored"),
-    edit("member/data/take-over.ts", " || hasDiverged(start, end)", ""),
+    edit("member/data/inspect-start.ts", " || hasDiverged(start, end)", ""),
   ],
   [
     "a stop during an upload skips its audit",
@@ -231,7 +231,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "an entry that a stop left behind is taken for a later run",
     testIn("lifecycle", "a lease that expires during an idle stop does not keep the others alive"),
-    edit("member/data/take-over.ts", "({ term }) => term > last.term", "() => true"),
+    edit("member/data/inspect-start.ts", "({ term }) => term > last.term", "() => true"),
   ],
   [
     "the retention overlooks the objects of removed timelines",
@@ -304,7 +304,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a member's clock alone decides how long it was scaled to zero",
     testIn("clocks", "a slow clock at an idle stop does not expire a lease"),
-    edit("member/data/take-over.ts", "Math.min(idleMs, await storedAge(archive, end))", "idleMs"),
+    edit(
+      "member/data/inspect-start.ts",
+      "Math.min(idleMs, await storedAge(archive, end))",
+      "idleMs",
+    ),
   ],
   [
     "the timeline is always ambiguous",

@@ -21,7 +21,6 @@ import {
   Member,
   type MemberOptions,
   RemovedMember,
-  ReplacedMember,
   StartProblem,
 } from "../../../src/server/index.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
@@ -114,6 +113,7 @@ export class Instance {
     }
     const start = archive && (await takeOver(archive, options, false));
     if (!this.isUp) return;
+    if (start && "reason" in start) return this.#leaveUnopened(start.reason);
     const member = new Member(options);
     this.member = member;
     this.#transport.memberId = member.memberId;
@@ -166,6 +166,11 @@ export class Instance {
     if (!this.isUp || this.isStopping) return;
     this.isServing = true;
     this.#note(`serves as ${member.memberId.toString(16)}`);
+  }
+
+  #leaveUnopened(reason: string): void {
+    new MemberFiles(this.#memberOptions()).setAside(reason);
+    this.#end("left");
   }
 
   async #followOutcome(managed: ManagedMember, options: MemberOptions): Promise<void> {
@@ -240,10 +245,8 @@ export class Instance {
     this.process.input(0, () => {
       task().catch((error: unknown) => {
         if (!this.isUp) return;
-        if (error instanceof RemovedMember || error instanceof ReplacedMember) {
-          new MemberFiles(this.#memberOptions()).setAside(error.message);
-          this.#end("left");
-        } else if (error instanceof StartProblem && error.message.startsWith("--archive")) {
+        if (error instanceof RemovedMember) this.#leaveUnopened(error.message);
+        else if (error instanceof StartProblem && error.message.startsWith("--archive")) {
           this.#end("refused", error.message);
         } else this.#crash(error);
       });

@@ -122,7 +122,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a member starts again without withdrawing its stop record",
     "archive",
-    edit("member/self-managed/sleep.ts", "await withdrawStop(archive, stored.record);", ""),
+    edit("member/self-managed/sleep.ts", "await withdrawStop(archive, record);", ""),
   ],
   [
     "a wake after a crash keeps the revision",

@@ -1,0 +1,235 @@
+/** Reads the disk and the archive into the facts from which `plan-start.ts` decides. */
+import {
+  type ArchiveFiles,
+  checkKeys,
+  clusterOf,
+  type Epoch,
+  findEnd,
+  isArchiveError,
+  isSameEntry,
+  isSameTimeline,
+  isTakenOver,
+  MissingKey,
+  type Position,
+  readNextObject,
+  storedAge,
+  successorOf,
+  TakenOver,
+  timelineOf,
+  timelineToContinue,
+  UnsuitableStore,
+  WriterState,
+} from "../../archive/index.ts";
+import { runSteps } from "../../base/budget.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { DatabaseImage } from "../../database/index.ts";
+import { ObjectStoreError } from "../../io/index.ts";
+import { ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
+import { hasSegments, type MemberOptions, storedMembersOf } from "../../server/index.ts";
+import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
+import { LogReader } from "../../wal/index.ts";
+import { readEpoch } from "../archive/epoch-file.ts";
+import { readStopRecord } from "../self-managed/sleep.ts";
+import { readMarkers } from "./markers.ts";
+import type {
+  Comparison,
+  DatabaseFacts,
+  Founding,
+  RequestedFact,
+  StartFacts,
+} from "./plan-start.ts";
+
+/** Time for the archive to tell whether a member that can do without it was replaced. */
+const ANSWER_MS = 10_000;
+
+export interface Start {
+  readonly archive: ArchiveFiles;
+  readonly options: MemberOptions;
+  /** Whether the member must not start while the archive does not respond. */
+  readonly needsArchive: boolean;
+}
+
+/** Returns the facts that the flags and the small files tell. */
+export function inspectStart(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+  isSynced: boolean,
+): StartFacts {
+  const hasLog = hasSegments(options);
+  return {
+    archiveUrl: archive.store.url,
+    isSelfManaged: options.isSelfManaged === true,
+    isForced: options.forceNewCluster === true,
+    isSynced,
+    epoch: readEpoch(options.disk, `${options.dataDirectory}/member`),
+    stopRecord: readStopRecord(options),
+    hasLog,
+    founding: hasLog || options.initialClusterState !== "new" ? null : inspectFounding(options),
+  };
+}
+
+/** Returns the facts with the one that a plan has requested. Throws the errors of the archive. */
+export async function addFact(
+  start: Start,
+  facts: StartFacts,
+  fact: RequestedFact,
+): Promise<StartFacts> {
+  switch (fact) {
+    case "database":
+      return { ...facts, database: inspectDatabase(start.options) };
+    case "comparison":
+      return { ...facts, comparison: await compare(start, facts) };
+    case "timelines":
+      return { ...facts, timelines: await start.archive.timelines() };
+    case "current":
+      return { ...facts, current: await findCurrent(start, facts) };
+  }
+}
+
+function inspectFounding(options: MemberOptions): Founding {
+  const byName = parseInitialCluster(options.initialCluster);
+  const { clusterId } = initialClusterOf(byName, options.clusterToken, options.newDigest);
+  const runningClusterId = options.remoteCluster?.clusterId ?? null;
+  return { clusterId, founderCount: byName.size, runningClusterId };
+}
+
+async function findCurrent(
+  { archive, options }: Start,
+  { founding, epoch: own }: StartFacts,
+): Promise<Required<StartFacts>["current"]> {
+  if (founding !== null) await archive.prepare();
+  const clusterId = founding?.clusterId ?? clusterOf(own!.timeline);
+  const timeline = await timelineToContinue(archive, clusterId, (text) =>
+    options.logger.warn(text),
+  );
+  if (timeline === null) return null;
+  const mayBeUnused = founding !== null && own?.timeline === timeline;
+  const end = mayBeUnused ? await findEnd(archive, timeline) : null;
+  return { timeline, isUnused: end !== null && !isTakenOver(own!, end) && end.last.index === 0 };
+}
+
+async function compare(start: Start, facts: StartFacts): Promise<Comparison | null> {
+  const { archive, options } = start;
+  const { epoch: own, isSynced } = facts;
+  const { appliedIndex } = facts.database!;
+  const { isForkPending } = readMarkers(options.dataDirectory, options.disk);
+  const end = await awaitArchive(start, findOwnEnd(archive, isForkPending ? null : own));
+  if (own === null || end === null) return null;
+  if (end.takeover?.isPromotion === true) {
+    return { kind: "promoted", description: new TakenOver(end.takeover).message };
+  }
+  if (successorOf(end) !== "" || isTakenOver(own, end)) {
+    // The index costs a request, and matters only if the archive must have every acknowledged write.
+    const agreedIndex = isSynced ? await indexAtTakeover(archive, end) : end.last.index;
+    return { kind: successorOf(end) === "" ? "taken-over" : "rolled-back", agreedIndex };
+  }
+  if (!hasEntry(options, appliedIndex, end.last.index) || hasDiverged(start, end)) {
+    return { kind: "ahead", agreedIndex: end.last.index - 1 };
+  }
+  const hasRunSince = appliedIndex > end.last.index || hasLaterTerm(options, end);
+  const idleMs = hasRunSince ? 0 : idleSince(end, options.clock.wallMs());
+  if (idleMs === 0) return { kind: "contained", idleMs };
+  return { kind: "contained", idleMs: Math.min(idleMs, await storedAge(archive, end)) };
+}
+
+/** Returns the last entry that the archive had when its latest instance took over. */
+async function indexAtTakeover(archive: ArchiveFiles, end: Position): Promise<number> {
+  const takeover =
+    end.epoch === 0 ? null : await readNextObject(archive, { ...end, number: end.epoch - 1 });
+  return (takeover ?? end).last.index;
+}
+
+/** Returns null if the archive does not have the member's timeline. */
+async function findOwnEnd(archive: ArchiveFiles, own: Epoch | null): Promise<Position | null> {
+  await archive.prepare();
+  const isKnown = own !== null && isSameTimeline(own, await timelineOf(archive, own.timeline));
+  const end = isKnown ? await findEnd(archive, own.timeline) : null;
+  if (end === null) await checkKeys(archive);
+  return end;
+}
+
+export function idleSince({ state, wallMs }: Position, nowMs: number): number {
+  return state === WriterState.idle ? Math.max(0, nowMs - (wallMs ?? nowMs)) : 0;
+}
+
+/**
+ * Waits for the archive. A member whose disk is the source of truth also starts while the archive does
+ * not respond; the result is null then.
+ */
+async function awaitArchive(
+  { archive, options: { clock, logger }, needsArchive }: Start,
+  end: Promise<Position | null>,
+): Promise<Position | null> {
+  if (needsArchive) return end;
+  const late = Promise.withResolvers<never>();
+  const timer = clock.setTimer(ANSWER_MS, () => {
+    late.reject(new ObjectStoreError(`${archive.store.url} did not respond in time`));
+  });
+  try {
+    return await Promise.race([end, late.promise]);
+  } catch (error) {
+    const isPermanent = error instanceof MissingKey || error instanceof UnsuitableStore;
+    if (!isArchiveError(error) || isPermanent) throw error;
+    const fields = { error: error.message };
+    logger.warn("starting without checking whether another instance took over", fields);
+    return null;
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Returns what the database on the disk tells. If it cannot be read, the start says why. */
+function inspectDatabase(options: MemberOptions): DatabaseFacts {
+  const { disk, dataDirectory, walDirectory, isSelfManaged = false } = options;
+  const image = DatabaseImage.open(disk, memberPaths(dataDirectory, walDirectory).databasePath);
+  if (typeof image === "string") {
+    const appliedIndex = Number.POSITIVE_INFINITY;
+    return { appliedIndex, memberCount: 1, removedIds: [], mayHaveGrown: isSelfManaged };
+  }
+  const { appliedIndex } = image;
+  const { members, removedIds } = storedMembersOf(image);
+  image.close();
+  const mayHaveGrown =
+    isSelfManaged && (members.length === 0 || hasMembershipChange(options, appliedIndex));
+  return { appliedIndex, memberCount: members.length, removedIds, mayHaveGrown };
+}
+
+/** Returns whether the log on the disk has another entry than the archive, as that of a cloned disk may. */
+function hasDiverged({ archive, options }: Start, { last }: Position): boolean {
+  if (last.index === 0) return false;
+  const reader = new LogReader(options.disk, options.walDirectory, last.index - 1);
+  const [entry] = runSteps(reader.read(last.index)) ?? [];
+  return entry !== undefined && !isSameEntry(archive.tools, entry, last);
+}
+
+/** Every start begins a new term. A stop may leave entries of its own term, such as expired leases. */
+function hasLaterTerm(options: MemberOptions, { last }: Position): boolean {
+  return hasEntryAfter(options, last.index, ({ term }) => term > last.term);
+}
+
+function hasMembershipChange(options: MemberOptions, after: number): boolean {
+  return hasEntryAfter(options, after, ({ kind }) => kind === ENTRY_MEMBERSHIP);
+}
+
+function hasEntryAfter(
+  { disk, walDirectory }: MemberOptions,
+  index: number,
+  isWanted: (entry: Entry) => boolean,
+): boolean {
+  const reader = new LogReader(disk, walDirectory, index);
+  for (;;) {
+    const entries = runSteps(reader.read(reader.after + 1));
+    if (entries === null) return false;
+    if (entries.some(isWanted)) return true;
+  }
+}
+
+/** Returns whether the database or the log on the disk has an entry. */
+function hasEntry(
+  { disk, walDirectory }: MemberOptions,
+  appliedIndex: number,
+  index: number,
+): boolean {
+  if (appliedIndex >= index) return true;
+  return runSteps(new LogReader(disk, walDirectory, index - 1).read(index)) !== null;
+}

@@ -1,0 +1,105 @@
+import { expect, test } from "bun:test";
+import { planStart } from "./plan-start.ts";
+
+const EMPTY = {
+  archiveUrl: "s3://bucket",
+  isSelfManaged: false,
+  isForced: false,
+  isSynced: false,
+  epoch: null,
+  stopRecord: null,
+  hasLog: false,
+  founding: null,
+};
+const epoch = { timeline: "own", epoch: 3 };
+const database = { appliedIndex: 10, memberCount: 1, removedIds: [2n], mayHaveGrown: false };
+const alone = { hasLog: true, epoch, database };
+const single = { founding: { clusterId: 7n, founderCount: 1, runningClusterId: null } };
+const founder = (runningClusterId, timelines?) => ({
+  founding: { clusterId: 7n, founderCount: 3, runningClusterId },
+  timelines,
+});
+const current = { timeline: "next", isUnused: false };
+const compared = (kind, more = {}) => ({ ...alone, comparison: { kind, agreedIndex: 9 }, ...more });
+const replaced = (more = {}) => ({ ...alone, epoch: { ...epoch, takenOver: "by B" }, ...more });
+const synced = (more = {}) => ({
+  isSynced: true,
+  epoch: { ...epoch, needsArchive: true },
+  ...more,
+});
+const woken = { ...alone, stopRecord: "stop", laterWake: "woken by B" };
+
+const inspect = (fact) => ({ kind: "inspect", fact });
+const reject = (text) => ({ kind: "reject", reason: expect.stringContaining(text) });
+const restore = (timeline) => ({ kind: "restore", timeline });
+const FORK = { kind: "fork", timeline: "own" };
+const JOIN = { kind: "join" };
+const RESTART = { kind: "restart", hasPeers: false, idleMs: 0 };
+const WITH_PEERS = { kind: "restart", hasPeers: true };
+
+test.each([
+  ["joins without reading the archive", {}, JOIN],
+  ["is empty and single", single, inspect("current")],
+  ["is empty, like its archive", { ...single, current: null }, { kind: "found" }],
+  ["has lost its disk", { ...single, current }, restore("next")],
+  ["has downloaded one member", { ...single, current, archivedIds: [1n] }, restore("next")],
+  ["has downloaded two", { ...single, current, archivedIds: [1n, 2n] }, reject("of 2 members")],
+  ["began an unused timeline", { ...single, current: { ...current, isUnused: true } }, RESTART],
+  ["is a late founder", founder(7n), JOIN],
+  ["is the first founder", founder(null), inspect("timelines")],
+  ["founds over an empty archive", founder(null, []), JOIN],
+  ["founds over a full archive", founder(null, ["old"]), reject("no other member is running")],
+  ["founds beside a restored cluster", founder(8n, ["old"]), reject("after a restore")],
+
+  ["has a log", { hasLog: true }, inspect("database")],
+  ["has peers", { ...alone, database: { ...database, memberCount: 3 } }, WITH_PEERS],
+  ["may have peers", { ...alone, database: { ...database, mayHaveGrown: true } }, WITH_PEERS],
+  ["is alone", alone, inspect("comparison")],
+  ["has no timeline in the archive", { ...alone, comparison: null }, RESTART],
+  [
+    "was scaled to zero",
+    { ...alone, comparison: { kind: "contained", idleMs: 5 } },
+    { ...RESTART, idleMs: 5 },
+  ],
+  ["lost a promotion", compared("promoted"), reject("promote s3://bucket --timeline own")],
+  ["is behind", compared("ahead"), restore("own")],
+  ["was taken over", compared("taken-over"), restore("own")],
+  ["was rolled back", compared("rolled-back"), inspect("current")],
+  ["knows the successor", compared("rolled-back", { current }), restore("next")],
+  ["finds no successor", compared("rolled-back", { current: null }), restore("own")],
+  ["is self-managed and behind", compared("ahead", { isSelfManaged: true }), { kind: "set-aside" }],
+  ["would lose synced writes", compared("taken-over", synced()), reject("older copy")],
+  ["was not synced before", compared("taken-over", { isSynced: true }), restore("own")],
+  [
+    "loses no synced write",
+    compared("ahead", synced({ database: { ...database, appliedIndex: 9 } })),
+    restore("own"),
+  ],
+  [
+    "is synced and cannot read its database",
+    compared("ahead", synced({ database: { ...database, appliedIndex: Infinity } })),
+    restore("own"),
+  ],
+  ["has removed an archived member", compared("ahead", { archivedIds: [1n, 2n] }), FORK],
+  [
+    "was rolled back to a removed member",
+    compared("rolled-back", { current, archivedIds: [2n] }),
+    restore("next"),
+  ],
+  ["is behind a grown cluster", compared("ahead", { archivedIds: [1n, 3n] }), reject("2 members")],
+  ["is forced out of it", compared("ahead", { isForced: true, archivedIds: [1n, 3n] }), FORK],
+  ["is forced in vain", compared("ahead", { isForced: true, archivedIds: [1n] }), restore("own")],
+
+  ["was replaced", replaced({ stopRecord: "stop" }), reject("--force-new-cluster")],
+  ["was replaced by a wake", replaced({ isSelfManaged: true, isForced: true }), reject("by B")],
+  ["was replaced and is forced", replaced({ isForced: true }), restore("own")],
+  ["would take the cluster back", replaced({ isForced: true, archivedIds: [1n] }), reject("by B")],
+  ["leaves a grown successor", replaced({ isForced: true, archivedIds: [1n, 3n] }), FORK],
+
+  ["has stopped cleanly", { ...alone, stopRecord: "stop" }, { kind: "resume" }],
+  ["has resumed", { ...woken, laterWake: null }, inspect("comparison")],
+  ["has missed a wake", { ...woken, isSelfManaged: true }, { kind: "set-aside" }],
+  ["has missed a wake and is no longer self-managed", woken, reject("woken by B")],
+])("the plan for a member that %s", (_name, facts, plan) => {
+  expect(planStart({ ...EMPTY, ...facts })).toMatchObject(plan);
+});

@@ -1,0 +1,201 @@
+/**
+ * Decides how a member with an archive starts: from its own files, or from the archive if its disk is
+ * empty or another instance went on without it. So for a cluster of one the disk is only a cache, and
+ * any machine can be the next one. The decision depends only on its argument.
+ */
+import type { StoredEpoch } from "../archive/epoch-file.ts";
+
+/** What a start knows. An optional fact is slow or may fail, so it is absent until a plan has requested it. */
+export interface StartFacts {
+  readonly archiveUrl: string;
+  readonly isSelfManaged: boolean;
+  /** Whether the member starts with --force-new-cluster. */
+  readonly isForced: boolean;
+  /** Whether nothing is acknowledged before it is archived. */
+  readonly isSynced: boolean;
+  readonly epoch: StoredEpoch | null;
+  /** Name of the record of a clean stop that the member has not withdrawn yet. */
+  readonly stopRecord: string | null;
+  readonly hasLog: boolean;
+  /** Null if the member has a log, or its flags say that it joins an existing cluster. */
+  readonly founding: Founding | null;
+  /** Description of a wake since the member's clean stop; null if there was none. */
+  readonly laterWake?: string | null;
+  readonly database?: DatabaseFacts;
+  /** Null if the member has no timeline in the archive, or can do without an archive that does not respond. */
+  readonly comparison?: Comparison | null;
+  readonly timelines?: readonly string[];
+  /** The timeline that the cluster continues. It is unused if this member began it, and nobody has served it. */
+  readonly current?: { readonly timeline: string; readonly isUnused: boolean } | null;
+  /** Members of the archived cluster. They are known once a restore has downloaded it, before its takeover. */
+  readonly archivedIds?: readonly bigint[];
+}
+
+export interface Founding {
+  readonly clusterId: bigint;
+  readonly founderCount: number;
+  /** Cluster ID that running members report; null if none responds. */
+  readonly runningClusterId: bigint | null;
+}
+
+export interface DatabaseFacts {
+  /** Infinity if the database cannot be read. */
+  readonly appliedIndex: number;
+  readonly memberCount: number;
+  readonly removedIds: readonly bigint[];
+  /** Whether the log may list other members than the database. Only checked for a self-managed member. */
+  readonly mayHaveGrown: boolean;
+}
+
+/** The member's timeline compared with its files. Both agree at most up to the entry `agreedIndex`. */
+export type Comparison =
+  | { readonly kind: "contained"; readonly idleMs: number }
+  | { readonly kind: "promoted"; readonly description: string }
+  | { readonly kind: "ahead" | "taken-over" | "rolled-back"; readonly agreedIndex: number };
+
+export type RequestedFact = "database" | "comparison" | "timelines" | "current";
+
+/** After `inspect`, `resume`, and a `found` or `restore` that has learned something new, the start plans again. */
+export type StartPlan = { readonly reason: string } & (
+  | { readonly kind: "inspect"; readonly fact: RequestedFact }
+  | { readonly kind: "restart"; readonly hasPeers: boolean; readonly idleMs: number }
+  | { readonly kind: "restore" | "fork"; readonly timeline: string }
+  | { readonly kind: "resume" | "found" | "join" | "set-aside" | "reject" }
+);
+
+export function planStart(facts: StartFacts): StartPlan {
+  const { epoch, stopRecord, laterWake } = facts;
+  if (epoch?.takenOver !== undefined) return planReplaced(facts, epoch);
+  if (stopRecord !== null && laterWake === undefined) {
+    return { kind: "resume", reason: "the archive has a record of this member's clean stop" };
+  }
+  if (typeof laterWake === "string") {
+    return { kind: facts.isSelfManaged ? "set-aside" : "reject", reason: laterWake };
+  }
+  return facts.hasLog ? planWithLog(facts) : planWithoutLog(facts);
+}
+
+/**
+ * A supervisor restarts a replaced instance at once. It must not take the cluster back, because the two instances would
+ * replace each other forever. A grown cluster cannot be taken back, so an operator may force a new one instead.
+ */
+function planReplaced(facts: StartFacts, { takenOver, timeline }: StoredEpoch): StartPlan {
+  const reason = `${takenOver}. To take the cluster back, start with an empty data directory`;
+  if (facts.isSelfManaged) return reject(reason);
+  if (!facts.isForced) {
+    return reject(
+      `${reason}. If the cluster has since grown and lost all its members, keep this directory ` +
+        "instead, and either restore the archive or start with --force-new-cluster",
+    );
+  }
+  if (facts.archivedIds === undefined) {
+    return { kind: "restore", timeline, reason: "checking whether the archived cluster has grown" };
+  }
+  return facts.archivedIds.length > 1 ? fork(timeline) : reject(reason);
+}
+
+function planWithLog(facts: StartFacts): StartPlan {
+  const { archiveUrl, epoch, database, comparison, current, archivedIds } = facts;
+  if (database === undefined) return inspect("database");
+  // One member cannot take over a cluster of several. A self-managed one grows faster than its database is written.
+  if (database.memberCount > 1 || database.mayHaveGrown) {
+    return { kind: "restart", hasPeers: true, idleMs: 0, reason: "the member has peers" };
+  }
+  if (comparison === undefined) return inspect("comparison");
+  if (epoch === null || comparison === null) return restart("no timeline contradicts the disk");
+  if (comparison.kind === "contained") {
+    return restart("the disk has every archived write", comparison.idleMs);
+  }
+  if (comparison.kind === "promoted") {
+    return reject(
+      `${comparison.description}. To continue the current timeline, start with an empty data directory. ` +
+        "To make this member's data current again, run: cairn archive promote " +
+        `${archiveUrl} --timeline ${epoch.timeline}`,
+    );
+  }
+  // A synced member applies only what is archived, so an archive that agrees only up to an earlier entry is a copy.
+  const wasSynced = facts.isSynced && epoch.needsArchive === true;
+  const { appliedIndex } = database;
+  const { agreedIndex } = comparison;
+  if (wasSynced && agreedIndex > 0 && agreedIndex < appliedIndex && Number.isFinite(appliedIndex)) {
+    return reject(
+      `${archiveUrl} lacks writes that this member has acknowledged, and contains ` +
+        "another instance's writes instead. It may be an older copy of this member's archive. " +
+        "To keep the acknowledged writes, set --archive to the previous location " +
+        "or to an empty location. To discard them, start with an empty data directory",
+    );
+  }
+  // The successor may have been replaced and pruned since.
+  const isRolledBack = comparison.kind === "rolled-back";
+  if (isRolledBack && current === undefined) return inspect("current");
+  const timeline = current?.timeline ?? epoch.timeline;
+  const reason =
+    comparison.kind === "ahead"
+      ? "the archive contains writes that are missing from the local disk"
+      : "another instance has taken over this member's archive";
+  // The cluster may have grown since, so a self-managed member asks its peers first.
+  if (facts.isSelfManaged) return { kind: "set-aside", reason };
+  // Removed members reveal a recovery from quorum loss, even if the member ran without --archive at the time. But after
+  // a rollback, the only member may be one that this member has since removed.
+  const hasRemoved = !isRolledBack && archivedIds?.some((id) => database.removedIds.includes(id));
+  const isForcedOut = facts.isForced && (archivedIds?.length ?? 0) > 1;
+  return hasRemoved || isForcedOut ? fork(timeline) : restore(facts, timeline, reason);
+}
+
+function planWithoutLog(facts: StartFacts): StartPlan {
+  const { founding, current } = facts;
+  if (founding === null) return { kind: "join", reason: "the member joins an existing cluster" };
+  if (founding.founderCount > 1) return planFounder(facts, founding);
+  if (current === undefined) return inspect("current");
+  if (current === null) return { kind: "found", reason: "the archive has no cluster" };
+  if (current.isUnused) return restart("the first start ended before it served anybody");
+  return restore(facts, current.timeline, "the member has no data");
+}
+
+/** Members that have all lost their disks must not serve an empty cluster in the place of a full one. */
+function planFounder({ archiveUrl: url, timelines }: StartFacts, founding: Founding): StartPlan {
+  // A founding member may start after the others have begun to archive.
+  if (founding.runningClusterId === founding.clusterId) {
+    return { kind: "join", reason: "the other founders are running" };
+  }
+  if (timelines === undefined) return inspect("timelines");
+  if (timelines.length === 0) return { kind: "join", reason: "the archive is empty" };
+  if (founding.runningClusterId !== null) {
+    return reject(
+      `${url} contains the data of a cluster. The cluster ID of the running members ` +
+        "differs from the ID derived from this member's flags. This is expected " +
+        "after a restore. To join the running members, remove this " +
+        "member, add it again, and start it with --initial-cluster-state=existing",
+    );
+  }
+  return reject(
+    `${url} contains the data of a cluster (${timelines.at(-1)}), but this member has no ` +
+      "data and no other member is running. If the others still have their data, start them " +
+      `first. If all disks are lost, restore each member: cairn util restore --from ${url}. ` +
+      `For a new cluster, choose another location, such as ${url}/new`,
+  );
+}
+
+function restore({ archivedIds = [] }: StartFacts, timeline: string, reason: string): StartPlan {
+  if (archivedIds.length < 2) return { kind: "restore", timeline, reason };
+  return reject(
+    `the archive contains a cluster of ${archivedIds.length} members, which ` +
+      "a single member cannot take over: use cairn util restore",
+  );
+}
+
+function fork(timeline: string): StartPlan {
+  return { kind: "fork", timeline, reason: "the archived cluster has other members" };
+}
+
+function restart(reason: string, idleMs = 0): StartPlan {
+  return { kind: "restart", hasPeers: false, idleMs, reason };
+}
+
+function inspect(fact: RequestedFact): StartPlan {
+  return { kind: "inspect", fact, reason: `the decision depends on the fact "${fact}"` };
+}
+
+function reject(reason: string): StartPlan {
+  return { kind: "reject", reason };
+}
