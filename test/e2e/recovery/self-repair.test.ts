@@ -73,6 +73,11 @@ async function expectRepair(member: ClusterMember, act: () => Promise<unknown>):
   );
   await cluster.waitHealthy();
   await cluster.ask(PUT, { key: "after", value: "the repair" });
+  // The client may still be backing off from the port that was closed during the repair.
+  await cluster.wait(
+    "the reconnection",
+    async () => "ok" in (await member.client.unary(method("Maintenance", "Status"), {})),
+  );
   const read = await member.client.unary(RANGE, { key: "account" });
   expect(read).toMatchObject({ ok: { kvs: [{ value: BALANCE }] } });
   expect(await checkSameState(cluster)).toEqual([]);
