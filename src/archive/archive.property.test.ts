@@ -183,8 +183,7 @@ test("pruning removes timelines that ended before the kept time, and keeps one t
   await log.advance(60_000);
   const timelines = await log.files.timelines();
   expect(timelines).toHaveLength(2);
-  const prune = async (cutoffMs: number) =>
-    (await pruneTimelines(log.files, { id: "", host: "", isSynced: false }, cutoffMs)).count;
+  const prune = (cutoffMs: number) => pruneTimelines(log.files, cutoffMs);
   expect(await prune(log.moments[0]!.wallMs)).toBe(0);
   expect(await prune(log.clock.wallMs())).toBeGreaterThan(0);
   expect(await log.files.timelines()).toEqual([timelines[1]!]);

@@ -1,10 +1,5 @@
 export { checkKeys } from "./catalog/check-keys.ts";
-export {
-  lineageOf,
-  readRecords,
-  surveyRecords,
-  timelineToContinue,
-} from "./catalog/choose-timeline.ts";
+export { lineageOf, timelineToContinue } from "./catalog/choose-timeline.ts";
 export {
   describeInterruptedSwitch,
   listTimelines,
@@ -13,8 +8,11 @@ export {
   readSwitches,
   successorOf,
 } from "./catalog/current-timeline.ts";
-export { locateOwn, ownTimelines } from "./catalog/locate-moment.ts";
+export { locateOwn } from "./catalog/locate-moment.ts";
+export { type Epoch, isSameTimeline, isTakenOver, ownTimelines } from "./catalog/own-timeline.ts";
 export { type Period, restorablePeriods } from "./catalog/periods.ts";
+export { readCatalog, surveyCatalog } from "./catalog/read-catalog.ts";
+export { awaitingPromotion } from "./catalog/unpromoted.ts";
 export { ArchiveFiles } from "./format/archive-files.ts";
 export {
   ArchiveProblem,
@@ -26,7 +24,7 @@ export {
 export { EncryptedStore } from "./format/encrypted-store.ts";
 export type { ObjectTools } from "./format/envelope.ts";
 export { type Mark, WriterState } from "./format/log-object.ts";
-export { clusterOf, timelinesOf } from "./format/names.ts";
+export { clusterOf } from "./format/names.ts";
 export { promoteTimeline } from "./promotion/promote.ts";
 export { rollBack } from "./promotion/rollback.ts";
 export {
@@ -75,4 +73,4 @@ export {
   withdrawStop,
   writeStop,
 } from "./writer/sleep.ts";
-export { type Epoch, isSameEntry, isSameTimeline, isTakenOver } from "./writer/timeline-writer.ts";
+export { isSameEntry } from "./writer/timeline-writer.ts";

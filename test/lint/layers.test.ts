@@ -4,7 +4,14 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path/posix";
 import { repositoryDirectory } from "../support/reference.ts";
-import { exceptions, innerDoors, layers, openFolders, serverFolders } from "./layers.ts";
+import {
+  archiveFolders,
+  exceptions,
+  innerDoors,
+  layers,
+  openFolders,
+  serverFolders,
+} from "./layers.ts";
 import { isTestSupport, sourceFiles } from "./source-files.ts";
 import { codeOf, type ImportOf, importsOf } from "./source-text.ts";
 
@@ -70,17 +77,20 @@ test("folders import only lower folders", () => {
   expect(wrong.map(at)).toEqual([]);
 });
 
-test("folders of the server import only from those above them in their list", () => {
+test.each([
+  ["server", serverFolders],
+  ["archive", archiveFolders],
+])("folders of the %s import only from those above them in their list", (name, folders) => {
   const place = (path: string) => {
     const [, layer, folder, file] = path.split("/");
-    return layer === "server" && file !== undefined ? serverFolders.indexOf(folder!) : null;
+    return layer === name && file !== undefined ? folders.indexOf(folder!) : null;
   };
   const files = product.filter(({ path }) => place(path) !== null);
   expect(files.filter(({ path }) => place(path) === -1).map(at)).toEqual([]);
   const wrong = files.filter((each) => {
     const target = targetOf(each);
-    if (target === null || !target.startsWith("src/server/")) return false;
-    return (place(target) ?? serverFolders.length) > place(each.path)!;
+    if (target === null || !target.startsWith(`src/${name}/`)) return false;
+    return (place(target) ?? folders.length) > place(each.path)!;
   });
   expect(wrong.map(at)).toEqual([]);
 });

@@ -127,6 +127,17 @@ export const serverFolders: readonly string[] = [
   "wiring",
 ];
 
+/** The folders inside src/archive: each imports only from those above it. */
+export const archiveFolders: readonly string[] = [
+  "format",
+  "timeline",
+  "catalog",
+  "restore",
+  "retention",
+  "writer",
+  "promotion",
+];
+
 /** Folders whose files are imported one by one: they are collections without a door. */
 export const openFolders: ReadonlySet<string> = new Set(["base"]);
 

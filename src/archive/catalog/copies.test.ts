@@ -14,13 +14,15 @@ import { CURRENT, timelineObject } from "../format/names.ts";
 import { promoteTimeline } from "../promotion/promote.ts";
 import { rollBack } from "../promotion/rollback.ts";
 import { restoreDatabase } from "../restore/restore-database.ts";
-import { pruneTimeline } from "../retention/prune-archive.ts";
+import { pruneTimeline, pruneTimelines } from "../retention/prune-archive.ts";
 import { discardTimeline } from "../retention/removal.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivedLog, ArchivingMember } from "../testing/archived-log.ts";
 import { chooseTimelines, timelineToContinue } from "./choose-timeline.ts";
 import { recordVerdicts } from "./copies.ts";
+import { readCatalog } from "./read-catalog.ts";
 import { maySucceed } from "./succession.ts";
+import { awaitingPromotion } from "./unpromoted.ts";
 
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
 
@@ -297,11 +299,7 @@ test("only the first timeline of release 0.2.0 becomes current without a promoti
   const copy = await Cluster.start(7, put());
   await forgetOrigins();
   const mayBecomeCurrent = ({ timeline }) =>
-    maySucceed(
-      fixture.log.files,
-      { timeline, begun: null, wasCurrent: false, soleInstance: null },
-      null,
-    );
+    maySucceed(fixture.log.files, { timeline, begun: null, wasCurrent: false }, null, null);
   expect(await mayBecomeCurrent(copy)).toBe(false);
   expect(await mayBecomeCurrent(production)).toBe(true);
 });
@@ -428,4 +426,21 @@ test("a rollback that fails does not remove its timeline if somebody has promote
   const options = { disk: new FaultDisk(), path: "db", moment, timeline: "", onProgress: () => {} };
   await expect(rollBack(log.files, OPERATOR, options)).rejects.toThrow("current timeline changed");
   expect(await log.files.timelines()).toHaveLength(2);
+});
+
+test("pruning does not promote a copy that has outlived a stopped cluster", async () => {
+  const { files } = fixture.log;
+  await Promise.all([production.member.archiver.stop(0), fixture.log.advance(5000)]);
+  const log = new ArchivedLog(fixture.store, fixture.clock);
+  const options = { isLeading: true, isAloneInCluster: true, clusterId: 6n };
+  const copy = Object.assign(new Cluster(7), {
+    log,
+    member: Object.assign(new ArchivingMember(log), options),
+  });
+  for (let i = 0; i < 5; i++) await copy.apply(put());
+  await pruneTimelines(files, fixture.clock.wallMs() - 5000);
+  const catalog = await readCatalog(files);
+  expect(catalog.names).toEqual([production.timeline, copy.timeline]);
+  expect(catalog.switches.map(({ timeline }) => timeline)).toEqual([production.timeline]);
+  expect(awaitingPromotion(catalog)).toEqual([copy.timeline]);
 });

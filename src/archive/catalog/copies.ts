@@ -2,6 +2,7 @@
  * Judges the timelines that were never current. Such a copy may be a test, or a restored cluster that serves the
  * clients although nobody promoted it. The current timeline must not be chosen silently over the latter.
  */
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { unlessKeyIsMissing } from "../format/archive-problem.ts";
@@ -12,10 +13,12 @@ import {
   verdictName,
   verdictsOf,
 } from "../format/names.ts";
-import { newestFile } from "../retention/retention.ts";
 import { findLastChange, type LastChange, provesWriteAfter } from "../timeline/client-changes.ts";
 import { damageOf, timelineOf } from "../timeline/find-moment.ts";
-import { gapAncestry, readSwitches } from "./current-timeline.ts";
+import { newestFile } from "../timeline/log-files.ts";
+import { ancestryOf } from "./catalog.ts";
+import { readSwitches } from "./current-timeline.ts";
+import { readCatalog } from "./read-catalog.ts";
 
 export interface CopyState {
   /** Last change that no operator has settled; null if there is none. */
@@ -113,11 +116,11 @@ export async function settleCopies(archive: ArchiveFiles, current: string): Prom
 
 /** Records which copies are harmless, before pruning removes the log objects that prove it. */
 export async function recordVerdicts(archive: ArchiveFiles): Promise<void> {
-  const timelines = await archive.timelines();
-  const switches = timelines.length > 1 ? await readSwitches(archive) : [];
+  const names = await archive.timelines();
+  const switches = names.length > 1 ? await readSwitches(archive) : [];
   if (!switches[0]?.timeline) return;
-  const lineage = (await unlessKeyIsMissing(gapAncestry(archive, switches[0].timeline))) ?? [];
-  for (const copy of timelines) {
+  const lineage = ancestryOf(await readCatalog(archive, { switches, names }), switches[0].timeline);
+  for (const copy of names) {
     if (lineage.includes(copy) || switches.some(({ timeline }) => timeline === copy)) continue;
     for (const trustsPromotions of [false, true]) {
       const state = await examineCopy(archive, copy, lineage, trustsPromotions);

@@ -2,13 +2,14 @@
  * Reads and changes which timeline is the current one: the one that a member without data continues,
  * and that a restore uses by default. It is never simply the latest one, which may be a test copy's.
  */
+
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "../format/manifests.ts";
 import { CURRENT, currentName, nextTimeline, timelineObject } from "../format/names.ts";
 import { beginEpoch, type Instance } from "../timeline/begin-epoch.ts";
-import { damageOf, timelineOf } from "../timeline/find-moment.ts";
+import { damageOf } from "../timeline/find-moment.ts";
 import { findEnd, type Position } from "../timeline/timeline-end.ts";
 
 export interface CurrentTimeline extends TimelineSwitch {
@@ -113,16 +114,6 @@ export async function listTimelines(
 /** Returns the timeline that replaced this one, or "". */
 export function successorOf({ takeover }: Position): string {
   return takeover?.successor ?? "";
-}
-
-/** Returns a timeline and those that it continues after gaps, the latest first. */
-export async function gapAncestry(archive: ArchiveFiles, timeline: string): Promise<string[]> {
-  const ancestry = [timeline];
-  for (;;) {
-    const begun = await timelineOf(archive, ancestry.at(-1)!);
-    if (begun?.origin !== "gap" || ancestry.includes(begun.parent)) return ancestry;
-    ancestry.push(begun.parent);
-  }
 }
 
 /**

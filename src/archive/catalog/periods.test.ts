@@ -1,4 +1,5 @@
 // Random histories of promotions, rollbacks and removals. A restore must return what really served, or refuse.
+
 import { expect, test } from "bun:test";
 import { decodeKeyValue } from "../../api/index.ts";
 import { utf8Text } from "../../base/bytes.ts";
@@ -19,9 +20,10 @@ import { pruneTimeline } from "../retention/prune-archive.ts";
 import { TEST_TOOLS } from "../testing/archived-log.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
 import type { Moment } from "../timeline/find-moment.ts";
-import { readRecords, surveyRecords } from "./choose-timeline.ts";
 import { markCurrent, readCurrent, retireTimeline } from "./current-timeline.ts";
-import { locateOwn, ownTimelines } from "./locate-moment.ts";
+import { locateOwn } from "./locate-moment.ts";
+import { ownTimelines } from "./own-timeline.ts";
+import { readCatalog, surveyCatalog } from "./read-catalog.ts";
 
 const OPERATOR = { id: "operator", host: "laptop", isSynced: false };
 const SEEDS = runs(40);
@@ -214,10 +216,10 @@ class World {
   async restore(moment: Moment, isOwn = false) {
     const options = restoreOptions(moment);
     try {
-      const records = isOwn ? await surveyRecords(this.files, await readRecords(this.files)) : null;
+      const catalog = isOwn ? await surveyCatalog(this.files, await readCatalog(this.files)) : null;
       const own =
-        records &&
-        locateOwn(records, ownTimelines(records, 5n, this.production.timeline).lineage, moment);
+        catalog &&
+        locateOwn(catalog, ownTimelines(catalog, 5n, this.production.timeline).lineage, moment);
       const restored = await restoreDatabase(this.files, {
         ...options,
         timeline: own?.timelines ?? "",

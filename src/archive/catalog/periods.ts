@@ -3,36 +3,10 @@
  * to. Where the records do not prove the answer, the result says so. This file does no I/O.
  */
 
-import { clusterOf, currentName } from "../format/names.ts";
+import { clusterOf } from "../format/names.ts";
 import { TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
-import type { TimelineSurvey } from "../timeline/survey.ts";
-import type { CurrentTimeline } from "./current-timeline.ts";
-
-export interface TimelineFacts
-  extends Pick<
-    TimelineSurvey,
-    "timeline" | "parent" | "origin" | "begunMs" | "moments" | "isUnusedRollback"
-  > {
-  /** False if the timeline is encrypted with a key that was not given. */
-  readonly isReadable: boolean;
-}
-
-export interface Records {
-  /** Changes of the current timeline, the latest first. */
-  readonly switches: readonly CurrentTimeline[];
-  readonly timelines: ReadonlyMap<string, TimelineFacts>;
-  /** Times of the last writes of removed timelines, as far as they are known. */
-  readonly removedEnds: ReadonlyMap<string, number>;
-}
-
-/** The time between two promotions or rollbacks. */
-export interface Tenure {
-  /** The current timeline and those that it continues after gaps, the latest first. Empty if the record is lost. */
-  readonly lineage: readonly string[];
-  readonly fromMs: number;
-  /** Why the archive has no data for this tenure; null if it has. */
-  readonly loss: string | null;
-}
+import { type Catalog, type Tenure, type TimelineFacts, tenuresOf } from "./catalog.ts";
+import { markedFromMs, unmarkedTimelines } from "./unmarked.ts";
 
 export interface Period {
   /**
@@ -64,80 +38,13 @@ interface Run extends Tenure {
   readonly endMs: number;
 }
 
-/** Returns a timeline and those that it continues after gaps, the latest first. The last one may have been removed. */
-export function ancestryOf({ timelines }: Records, timeline: string): string[] {
-  const ancestry = [timeline];
-  for (;;) {
-    const facts = timelines.get(ancestry.at(-1)!);
-    if (facts?.origin !== "gap" || facts.parent === "" || ancestry.includes(facts.parent))
-      return ancestry;
-    ancestry.push(facts.parent);
-  }
-}
-
-/** Returns the tenures, the latest first. */
-export function tenuresOf(records: Records): Tenure[] {
-  const { switches, timelines } = records;
-  const tenures: Tenure[] = [];
-  let expected = 1;
-  for (const { number, timeline, wallMs } of switches.toReversed()) {
-    // With only one timeline, a lost record leaves nothing to choose from.
-    if ((timeline === "" || number > expected) && timelines.size > 1) {
-      const state = number > expected ? "missing" : "corrupt";
-      const loss = `the promotion record ${currentName(expected)} is ${state}, so the timeline in use is unknown`;
-      // The lost change may have come right after the previous one.
-      tenures.unshift({ lineage: [], fromMs: tenures[0]?.fromMs ?? -Infinity, loss });
-    }
-    expected = number + 1;
-    if (timeline === "") continue;
-    const lineage = ancestryOf(records, timeline);
-    const loss = timelines.has(timeline)
-      ? null
-      : `timeline ${timeline} was current, but has been removed`;
-    const [previous] = tenures;
-    const head = previous?.lineage[0] ?? "";
-    // A timeline that is promoted again has writes from after the gap, so its end no longer shows where the gap is.
-    const isReused =
-      switches.some((each) => each.number > number && each.timeline === head) ||
-      tenures.some((tenure) => tenure.lineage.includes(timeline));
-    const isContinued = timeline === head || (lineage.includes(head) && !isReused);
-    if (isContinued) tenures[0] = { lineage, fromMs: previous!.fromMs, loss };
-    else tenures.unshift({ lineage, fromMs: previous === undefined ? -Infinity : wallMs, loss });
-  }
-  return tenures;
-}
-
-/** Returns the timelines of release 0.2.0 that precede the first current one, the latest first. */
-export function unmarkedTimelines(records: Records, tenures: readonly Tenure[]): TimelineFacts[] {
-  const all = [...records.timelines.values()];
-  const isEarlier = ({ timeline, origin, begunMs }: TimelineFacts): boolean =>
-    origin === "unknown" &&
-    begunMs < markedFromMs(records, tenures) &&
-    !tenures.some(({ lineage }) => lineage.includes(timeline));
-  return all
-    .filter((facts) => all.length === 1 || facts.moments !== null)
-    .filter((facts) => tenures.length === 0 || isEarlier(facts))
-    .sort(byRecency);
-}
-
-function markedFromMs({ timelines }: Records, tenures: readonly Tenure[]): number {
-  const first = tenures.at(-1);
-  return first === undefined ? Infinity : (timelines.get(first.lineage.at(-1)!)?.begunMs ?? 0);
-}
-
-/** Within a cluster the numbers count, because the members' clocks may differ. */
-function byRecency(one: TimelineFacts, other: TimelineFacts): number {
-  if (clusterOf(one.timeline) !== clusterOf(other.timeline)) return other.begunMs - one.begunMs;
-  return one.timeline < other.timeline ? 1 : -1;
-}
-
 /** Returns periods that cover all times without overlapping, the latest first. */
-function periodsOf(records: Records): Period[] {
-  const tenures = tenuresOf(records);
-  const runs = tenures.map((_, at) => runOf(records, tenures, at));
-  const unmarked = unmarkedTimelines(records, tenures).map(({ timeline }) => timeline);
+function periodsOf(catalog: Catalog): Period[] {
+  const tenures = tenuresOf(catalog);
+  const runs = tenures.map((_, at) => runOf(catalog, tenures, at));
+  const unmarked = unmarkedTimelines(catalog, tenures).map(({ timeline }) => timeline);
   const markedMs =
-    runs.length === 0 || unmarked.length > 0 ? markedFromMs(records, tenures) : -Infinity;
+    runs.length === 0 || unmarked.length > 0 ? markedFromMs(catalog, tenures) : -Infinity;
   const changes = runs.flatMap(({ fromMs, startMs, endMs }) => {
     return [fromMs, startMs, endMs, endMs + TIME_PRECISION_MS];
   });
@@ -148,7 +55,7 @@ function periodsOf(records: Records): Period[] {
     const verdict: Verdict =
       fromMs < markedMs && (runs.at(-2)?.fromMs ?? Infinity) > fromMs
         ? { kind: "unmarked", timelines: unmarked, reason: null }
-        : verdictAt(records, runs, fromMs);
+        : verdictAt(catalog, runs, fromMs);
     const later = periods.at(-1);
     const isSame = later?.reason === verdict.reason && later.timelines === verdict.timelines;
     if (isSame) periods[periods.length - 1] = { ...later, fromMs };
@@ -158,11 +65,11 @@ function periodsOf(records: Records): Period[] {
   return periods;
 }
 
-export function periodAt(records: Records, wallMs: number): Period {
-  return periodsOf(records).find(({ fromMs }) => fromMs <= wallMs)!;
+export function periodAt(catalog: Catalog, wallMs: number): Period {
+  return periodsOf(catalog).find(({ fromMs }) => fromMs <= wallMs)!;
 }
 
-function runOf({ timelines, removedEnds }: Records, tenures: readonly Tenure[], at: number): Run {
+function runOf({ timelines, removedEnds }: Catalog, tenures: readonly Tenure[], at: number): Run {
   const tenure = tenures[at]!;
   const isIn = (others: readonly Tenure[], name: string): boolean =>
     others.some(({ lineage }) => lineage.includes(name));
@@ -177,7 +84,7 @@ function runOf({ timelines, removedEnds }: Records, tenures: readonly Tenure[], 
   return { ...tenure, debut, startMs, isStartUnknown, endMs };
 }
 
-function verdictAt({ timelines }: Records, runs: readonly Run[], wallMs: number): Verdict {
+function verdictAt({ timelines }: Catalog, runs: readonly Run[], wallMs: number): Verdict {
   const at = runs.findIndex(({ fromMs }) => fromMs <= wallMs);
   const [run, next] = [runs[at]!, runs[at - 1]];
   const verdict = (kind: Verdict["kind"], reason: string | null, { lineage } = run): Verdict => {
@@ -233,9 +140,9 @@ export function continuesLog(later?: TimelineFacts, earlier?: TimelineFacts): bo
 }
 
 /** Returns the periods since the archive's earliest restorable time, the latest first. */
-export function restorablePeriods(records: Records): Period[] {
-  const starts = [...records.timelines.values()].map(
+export function restorablePeriods(catalog: Catalog): Period[] {
+  const starts = [...catalog.timelines.values()].map(
     ({ moments }) => moments?.oldest.wallMs ?? Infinity,
   );
-  return periodsOf(records).filter(({ untilMs }) => untilMs > Math.min(...starts));
+  return periodsOf(catalog).filter(({ untilMs }) => untilMs > Math.min(...starts));
 }

@@ -26,6 +26,20 @@ export class UnsuitableStore extends ArchiveProblem {
   override name = "UnsuitableStore";
 }
 
+export class AmbiguousTimeline extends ArchiveProblem {
+  /** The message without its advice. */
+  readonly summary: string;
+
+  constructor(candidates: readonly string[]) {
+    const summary = `the timeline is ambiguous: ${candidates.join(", ")}`;
+    super(
+      `${summary}. Choose one with ` +
+        '"cairn archive promote URL --timeline NAME", or pass --timeline for a single restore',
+    );
+    this.summary = summary;
+  }
+}
+
 /** Returns whether an error comes from the archive or its store, rather than from a bug. */
 export function isArchiveError(error: unknown): error is Error {
   return [ArchiveProblem, NewerFormat, ObjectStoreError].some((kind) => error instanceof kind);
@@ -45,4 +59,10 @@ export async function unlessKeyIsMissing<Result>(work: Promise<Result>): Promise
     if (error instanceof MissingKey) return null;
     throw error;
   }
+}
+
+export function noSuchTimeline(timeline: string, names: readonly string[]): ArchiveProblem {
+  return new ArchiveProblem(
+    `there is no timeline ${timeline}; available timelines: ${names.join(", ")}`,
+  );
 }

@@ -103,7 +103,7 @@ test.each([
     }
     const operator = { id: "operator", host: "laptop", isSynced: false };
     await expect(promoteTimeline(log.files, operator, timeline)).rejects.toThrow(id);
-    await expect(pruneTimelines(log.files, operator, 0)).rejects.toThrow(id);
+    await expect(pruneTimelines(log.files, 0)).rejects.toThrow(id);
     await expect(pruneTimeline(log.files, timeline, 0)).rejects.toThrow(id);
     expect([...store.objects.keys()]).toEqual(before);
   },

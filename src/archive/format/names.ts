@@ -51,6 +51,10 @@ export function clusterOf(timeline: string): bigint {
   return BigInt(`0x${timeline.slice(0, DIGITS)}`);
 }
 
+export function ofCluster(timelines: readonly string[], clusterId: bigint): string[] {
+  return timelines.filter((timeline) => clusterOf(timeline) === clusterId);
+}
+
 export function logName(timeline: string, number: number): string {
   return `${timeline}/log/${digits(number)}`;
 }

@@ -1,4 +1,5 @@
 /** Changes the current timeline at an operator's request. */
+
 import { ObjectStoreError, pause } from "../../io/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
 import { settleCopies } from "../catalog/copies.ts";
@@ -10,7 +11,7 @@ import {
   successorOf,
 } from "../catalog/current-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem } from "../format/archive-problem.ts";
+import { ArchiveProblem, noSuchTimeline } from "../format/archive-problem.ts";
 import { findCorruption } from "../restore/verify.ts";
 import {
   beginEpoch,
@@ -33,11 +34,7 @@ export async function promoteTimeline(
   isPromotion: boolean = true,
 ): Promise<string | null> {
   const timelines = await archive.timelines();
-  if (!timelines.includes(timeline)) {
-    throw new ArchiveProblem(
-      `there is no timeline ${timeline}; available timelines: ${timelines.join(", ")}`,
-    );
-  }
+  if (!timelines.includes(timeline)) throw noSuchTimeline(timeline, timelines);
   if (!(await hasDatabase(archive, timeline))) {
     throw new ArchiveProblem(
       `timeline ${timeline} cannot be restored yet: it has no copy of the database`,

@@ -1,4 +1,5 @@
 /** Makes an earlier state the current one, so that the next instance of a single member starts with it. */
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ENTRY_MEMBERSHIP } from "../../base/entry-kind.ts";
 import { Database, DatabaseImage } from "../../database/index.ts";
@@ -6,6 +7,7 @@ import type { Disk } from "../../io/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
 import { rejectChangedCopies } from "../catalog/choose-timeline.ts";
 import { markCurrent, readCurrent, unusedTimelineName } from "../catalog/current-timeline.ts";
+import { readCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import { type Mark, WriterState } from "../format/log-object.ts";
@@ -49,15 +51,16 @@ export async function rollBack(
   instance: Instance,
   options: RestoreOptions,
 ): Promise<RolledBack> {
-  const timelines = await given.timelines();
-  const current = await readCurrent(given);
-  const previous = current?.timeline || (timelines.length === 1 ? timelines[0] : undefined);
+  const catalog = await readCatalog(given);
+  const { names, switches } = catalog;
+  const current = switches[0] ?? null;
+  const previous = current?.timeline || (names.length === 1 ? names[0] : undefined);
   if (previous === undefined) {
     throw new ArchiveProblem('no timeline is marked as current: run "cairn archive promote" first');
   }
   await checkKeys(given);
   // The member to roll back may be a restored one that was never promoted, which would not notice.
-  if (current?.timeline) await rejectChangedCopies(given);
+  if (current?.timeline) await rejectChangedCopies(given, catalog);
   const archive = await withMemberClock(given, previous);
   const counted = await findEnd(archive, previous).catch(damageOf);
   const latestCount = await countLatestMembers(archive, previous, options);

@@ -1,21 +1,35 @@
 /** Reads every object of an archive and names what is damaged or missing. */
+
 import { crc32 } from "../../base/crc32.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import type { StoredObject } from "../../io/index.ts";
-import { readRecords, surveyRecords } from "../catalog/choose-timeline.ts";
+import { promotedTimelines } from "../catalog/catalog.ts";
 import { decodeSwitchObject, describeInterruptedSwitch } from "../catalog/current-timeline.ts";
-import { restorablePeriods, tenuresOf } from "../catalog/periods.ts";
+import { restorablePeriods } from "../catalog/periods.ts";
+import { readCatalog, surveyCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, MissingKey, MissingMoment } from "../format/archive-problem.ts";
 import { ObjectKind, openObjects } from "../format/envelope.ts";
 import type { Base } from "../format/manifests.ts";
-import { CURRENT, clusterOf, partName, timelineObject, timelinesOf } from "../format/names.ts";
-import type { Replacement } from "../retention/retention.ts";
+import {
+  CURRENT,
+  clusterOf,
+  type LogFile,
+  partName,
+  timelineObject,
+  timelinesOf,
+} from "../format/names.ts";
 import { damageOf, type FoundMoment, findMoment, hasDatabase } from "../timeline/find-moment.ts";
 import { type LogFiles, logAfter, readLog } from "../timeline/log-files.ts";
 import { readProofs } from "../timeline/proof.ts";
 
 const READS_AT_ONCE = 8;
+
+/** Objects of a timeline that must be intact before others are removed. */
+export interface Replacement {
+  readonly base: Base | null;
+  readonly logs: readonly LogFile[];
+}
 
 /** Returns one text for each problem. `onBytes` is called with the size of what was read. */
 export async function verifyTimeline(
@@ -31,14 +45,14 @@ export async function verifyTimeline(
  * for each problem. `verifyTimeline` checks the latest record and the objects of the listed timelines.
  */
 export async function verifyRecords(archive: ArchiveFiles): Promise<string[]> {
-  const records = await surveyRecords(archive, await readRecords(archive));
-  const { switches, timelines } = records;
+  const catalog = await surveyCatalog(archive, await readCatalog(archive));
+  const { switches, timelines } = catalog;
   // A lost record stops being a problem once retention has passed its time.
-  const problems = restorablePeriods(records)
+  const problems = restorablePeriods(catalog)
     .filter(({ kind, timelines: names }) => kind === "unknown" && names.length === 0)
     .map(({ reason }) => reason!);
   const named = switches.map(({ timeline }) => timeline);
-  for (const name of new Set(tenuresOf(records).flatMap(({ lineage }) => lineage))) {
+  for (const name of promotedTimelines(catalog)) {
     const isRestorable = await hasDatabase(archive, name);
     // Pruning removes the first object of a timeline after its bases.
     if (isRestorable && !timelines.has(name)) problems.push(`${timelineObject(name)} is missing`);

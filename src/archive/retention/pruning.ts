@@ -3,21 +3,20 @@
  * wrote its timestamp compared with the caller's, and the store's own.
  */
 
-import { readRecords } from "../catalog/choose-timeline.ts";
+import type { Catalog, CatalogListing } from "../catalog/catalog.ts";
 import { examineCopy } from "../catalog/copies.ts";
-import { type CurrentTimeline, readSwitches } from "../catalog/current-timeline.ts";
-import { ancestryOf, tenuresOf } from "../catalog/periods.ts";
+import { listCatalog, readCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { unlessKeyIsMissing } from "../format/archive-problem.ts";
 import type { Base } from "../format/manifests.ts";
-import { clusterOf, type Listing, timelineObject } from "../format/names.ts";
+import { type Listing, timelineObject } from "../format/names.ts";
 import { readTimeFilter } from "../timeline/clock-steps.ts";
 import { timelineOf, wholeBase } from "../timeline/find-moment.ts";
 import { hasAllParts } from "../timeline/restorability.ts";
 import { readStoreTime } from "../timeline/store-time.ts";
 import { surveyTimeline } from "../timeline/survey.ts";
 import { removeRedundant, removeTimelines } from "./removal.ts";
-import { outdated } from "./retention.ts";
+import { outdated, replacedTimelines } from "./retention.ts";
 
 /**
  * Called when a corrupt object keeps older ones from being removed.
@@ -69,39 +68,22 @@ export class Pruner {
     return 0;
   }
 
-  /**
-   * Removes what is old in the timelines that `own` replaced. If `own` is the current timeline, these
-   * are all earlier current ones, and copies of the same cluster that ended before it was promoted.
-   */
+  /** Removes what is old in the timelines that `own` has replaced. */
   async pruneOthers(own: string): Promise<number> {
     const archive = this.#archive;
-    const switches = await readSwitches(archive);
-    const others = (await withLeftovers(archive, switches)).filter((timeline) => timeline !== own);
+    const listing = await listCatalog(archive);
+    const others = (await withLeftovers(archive, listing)).filter((timeline) => timeline !== own);
     // The others may be all that is left.
     if (others.length === 0 || (await surveyTimeline(archive, own)).missing !== null) return 0;
-    const records = await readRecords(archive);
-    const tenures = tenuresOf(records);
-    const ancestry = ancestryOf(records, own);
-    const current = records.switches[0]?.timeline;
-    const isCurrent = current === own;
+    const catalog = await readCatalog(archive, listing);
     const expired: string[] = [];
     let count = 0;
-    for (const timeline of others) {
-      const at = tenures.findIndex(({ lineage }) => lineage.includes(timeline));
-      const isReplaced = at > 0 && isCurrent;
-      const isAncestor = timeline !== current && ancestry.includes(timeline);
-      const isCopy = isCurrent && at < 0 && clusterOf(timeline) === clusterOf(own);
-      if (!isReplaced && !isAncestor && !isCopy) continue;
+    for (const { timeline, isCopy, replacedMs } of replacedTimelines(catalog, own, others)) {
       const end = await unlessKeyIsMissing(this.#endOf(timeline));
-      if (end === null) continue;
-      // A copy that has run since the latest promotion may be what the clients really use, after a restore.
-      if (isCopy && !isAncestor && (await this.#mayBeUsed(timeline, end.wallMs, switches[0]!)))
+      if (end === null || (isCopy && (await this.#mayBeUsed(catalog, timeline, end.wallMs))))
         continue;
       // Its last state is the answer for all times until it was replaced.
-      const successor = tenures
-        .slice(0, Math.max(at, 0))
-        .findLast(({ lineage }) => lineage.length > 0);
-      const endedMs = Math.max(end.wallMs, successor?.fromMs ?? 0);
+      const endedMs = Math.max(end.wallMs, replacedMs);
       if (await this.#isOld(endedMs, end.modifiedMs)) expired.push(timeline);
       else count += await this.trim(timeline);
     }
@@ -116,10 +98,15 @@ export class Pruner {
     return 0;
   }
 
-  async #mayBeUsed(copy: string, endMs: number, latest: CurrentTimeline): Promise<boolean> {
-    if (endMs > latest.wallMs) return true;
+  /** A copy that has run since the latest promotion may be what the clients really use, after a restore. */
+  async #mayBeUsed(
+    { switches, timelines }: Catalog,
+    copy: string,
+    endMs: number,
+  ): Promise<boolean> {
+    if (endMs > switches[0]!.wallMs) return true;
     // The latest change of the current timeline may have been a member's own, after a gap.
-    const isRestored = (await timelineOf(this.#archive, copy))?.origin === "copy";
+    const isRestored = timelines.get(copy)?.origin === "copy";
     return isRestored && (await examineCopy(this.#archive, copy, [])).change !== null;
   }
 
@@ -129,11 +116,6 @@ export class Pruner {
     return this.#isOld(wallMs, modifiedMs);
   }
 
-  async #latestMs(timeline: string): Promise<number> {
-    const { moments, begunMs } = await surveyTimeline(this.#archive, timeline);
-    return moments?.newest.wallMs ?? begunMs;
-  }
-
   async #endOf(timeline: string): Promise<{ wallMs: number; modifiedMs: number }> {
     const { bases, parts, logs } = await this.#archive.listing(timeline);
     const first = await this.#archive.store.list(timelineObject(timeline));
@@ -141,7 +123,8 @@ export class Pruner {
     for (const file of [...bases, ...parts, ...logs, ...first]) {
       modifiedMs = Math.max(modifiedMs, file.modifiedMs);
     }
-    return { wallMs: await this.#latestMs(timeline), modifiedMs };
+    const { moments, begunMs } = await surveyTimeline(this.#archive, timeline);
+    return { wallMs: moments?.newest.wallMs ?? begunMs, modifiedMs };
   }
 
   async #isOld(wallMs: number, modifiedMs: number): Promise<boolean> {
@@ -155,12 +138,9 @@ export class Pruner {
 }
 
 /** Returns all timelines, and removed ones to which a late request has added data again. */
-async function withLeftovers(
-  archive: ArchiveFiles,
-  switches: readonly CurrentTimeline[],
-): Promise<string[]> {
-  const names = await archive.timelines();
-  for (const { timeline } of switches) {
+async function withLeftovers(archive: ArchiveFiles, listing: CatalogListing): Promise<string[]> {
+  const names = [...listing.names];
+  for (const { timeline } of listing.switches) {
     if (timeline === "" || names.includes(timeline)) continue;
     const { parts, merged, logs, takeovers } = await archive.listing(timeline);
     const hasEntries = merged.length > 0 || logs.some(({ first }) => !takeovers.has(first));

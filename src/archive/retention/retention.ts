@@ -1,8 +1,10 @@
 /** Decides what an archive no longer needs. Pure functions over its listing. */
 
+import { ancestryOf, type Catalog, tenuresOf } from "../catalog/catalog.ts";
 import type { Base } from "../format/manifests.ts";
-import type { BaseFile, Listing, LogFile } from "../format/names.ts";
-import { logAfter } from "../timeline/log-files.ts";
+import { type BaseFile, clusterOf, type Listing, type LogFile } from "../format/names.ts";
+import type { Replacement } from "../restore/verify.ts";
+import { logAfter, newestFile } from "../timeline/log-files.ts";
 
 const HOUR_MS = 3_600_000;
 /** The last objects of a log stay under their own names, so that a listing always shows its end. */
@@ -15,12 +17,6 @@ const OPEN_FILE_BYTES = 64 << 10;
 const MERGE_RATIO = 4;
 const MERGED_FILES_MAX = 1000;
 
-/** Objects of a timeline that must be intact before others are removed. */
-export interface Replacement {
-  readonly base: Base | null;
-  readonly logs: readonly LogFile[];
-}
-
 export interface Redundancy {
   /**
    * Manifests and parts in the order in which they can be removed, so that no base is left without
@@ -29,6 +25,30 @@ export interface Redundancy {
   readonly bases: readonly string[];
   readonly logs: readonly LogFile[];
   readonly replacement: Replacement;
+}
+
+/**
+ * Returns those of `others` that the retention of `own` reaches: its ancestors and, if it is the current timeline, all
+ * earlier current ones and the copies with its cluster ID. `replacedMs` is 0 unless another timeline was promoted.
+ */
+export function replacedTimelines(
+  catalog: Catalog,
+  own: string,
+  others: readonly string[],
+): { timeline: string; isCopy: boolean; replacedMs: number }[] {
+  const tenures = tenuresOf(catalog);
+  const ancestry = ancestryOf(catalog, own);
+  const current = catalog.switches[0]?.timeline;
+  const isCurrent = current === own;
+  return others.flatMap((timeline) => {
+    const at = tenures.findIndex(({ lineage }) => lineage.includes(timeline));
+    const isReplaced = at > 0 && isCurrent;
+    const isAncestor = timeline !== current && ancestry.includes(timeline);
+    const isCopy = isCurrent && at < 0 && !isAncestor && clusterOf(timeline) === clusterOf(own);
+    if (!isReplaced && !isAncestor && !isCopy) return [];
+    const next = tenures.slice(0, Math.max(at, 0)).findLast(({ lineage }) => lineage.length > 0);
+    return { timeline, isCopy, replacedMs: next?.fromMs ?? 0 };
+  });
 }
 
 /** Returns what no state since the base `oldest` needs. `bases` are those of the listing. */
@@ -109,13 +129,6 @@ export function crowded(listing: Listing, bases: readonly Base[], nowMs: number)
     const names = [...listing.bases, ...listing.parts].filter(isGone).map(({ name }) => name);
     return { bases: names, logs: [], replacement: { base, logs } };
   });
-}
-
-/** Returns the file with the end of the log. */
-export function newestFile({ logs, merged }: Listing): LogFile | undefined {
-  let newest = logs.at(-1);
-  for (const file of merged) if (file.last > (newest?.last ?? 0)) newest = file;
-  return newest;
 }
 
 /**

@@ -10,13 +10,13 @@ import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import type { Entry } from "../../raft/index.ts";
 import { MachineFixture } from "../../state/machine/testing/machine-fixture.ts";
+import type { Epoch } from "../catalog/own-timeline.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
 import type { ObjectTools } from "../format/envelope.ts";
 import { restoreDatabase } from "../restore/restore-database.ts";
 import type { LogSource } from "../timeline/log-source.ts";
 import type { TakenOver } from "../timeline/taken-over.ts";
 import { Archiver, type ArchiverOptions } from "../writer/archiver.ts";
-import type { Epoch } from "../writer/timeline-writer.ts";
 
 export const TEST_TOOLS: ObjectTools = {
   nextTurn: async () => {},

@@ -3,14 +3,15 @@
  * is an object of the log, created in place of the previous instance's next one. That instance
  * therefore finds it and acknowledges nothing more, however long it was paused.
  */
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import { BEFORE_ENTRIES, type Takeover, WriterState } from "../format/log-object.ts";
 import type { ReplaySettings, Timeline } from "../format/manifests.ts";
 import { type Listing, nextTimeline, takeoverName, yieldName } from "../format/names.ts";
-import { newestFile } from "../retention/retention.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "./clock-steps.ts";
+import { newestFile } from "./log-files.ts";
 import {
   appendObject,
   endOfTimeline,

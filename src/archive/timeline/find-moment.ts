@@ -1,6 +1,12 @@
 /** Finds the timeline and the base from which a moment of the past can be restored. */
+
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem, isDamage, MissingMoment } from "../format/archive-problem.ts";
+import {
+  ArchiveProblem,
+  isDamage,
+  MissingMoment,
+  noSuchTimeline,
+} from "../format/archive-problem.ts";
 import type { Mark } from "../format/log-object.ts";
 import { type Base, emptyBase, type Timeline } from "../format/manifests.ts";
 import { type BaseFile, clusterOf, type Listing } from "../format/names.ts";
@@ -141,9 +147,7 @@ async function unknownTimeline(archive: ArchiveFiles, name: string): Promise<Arc
   if (names.length === 0) return new ArchiveProblem(`${archive.store.url} contains no archive`);
   if (names.includes(name))
     return new ArchiveProblem(`timeline ${name} has no readable copy of the database`);
-  return new ArchiveProblem(
-    `there is no timeline ${name}; available timelines: ${names.join(", ")}`,
-  );
+  return noSuchTimeline(name, names);
 }
 
 /** Whether a timeline can be restored at all. */

@@ -1,4 +1,5 @@
 /** Decides which files of a timeline hold the log after a number, and reads them ahead. */
+
 import { equalBytes } from "../../base/bytes.ts";
 import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, MissingObject } from "../format/archive-problem.ts";
@@ -91,4 +92,11 @@ async function* readFiles(
       if (object.number > number) yield object;
     }
   }
+}
+
+/** Returns the file with the end of the log. */
+export function newestFile({ logs, merged }: Listing): LogFile | undefined {
+  let newest = logs.at(-1);
+  for (const file of merged) if (file.last > (newest?.last ?? 0)) newest = file;
+  return newest;
 }

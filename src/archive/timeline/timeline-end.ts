@@ -1,4 +1,5 @@
 /** Finds the end of an archived log, and creates the object after it. */
+
 import { paced } from "../../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, isDamage, MissingKey, MissingObject } from "../format/archive-problem.ts";
@@ -6,7 +7,7 @@ import { FormatVersion, ObjectKind, sealObject } from "../format/envelope.ts";
 import { encodeLogObject, type LogObject, WriterState } from "../format/log-object.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { type LogFile, logName, timelineObject } from "../format/names.ts";
-import { newestFile } from "../retention/retention.ts";
+import { newestFile } from "./log-files.ts";
 import { TakenOver } from "./taken-over.ts";
 
 /** Duration of the ownership lease of an instance that acknowledges only archived writes. */

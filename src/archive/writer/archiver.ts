@@ -3,7 +3,9 @@
  * only check how far the archive is, and keep the log after that. For a single member, the archiver
  * also decides when it may acknowledge writes and serve reads.
  */
+
 import { Backoff, DiskError, type Timer } from "../../io/index.ts";
+import type { Epoch } from "../catalog/own-timeline.ts";
 import { isArchiveError } from "../format/archive-problem.ts";
 import { WriterState } from "../format/log-object.ts";
 import type { Listing } from "../format/names.ts";
@@ -16,7 +18,7 @@ import { bufferSizes } from "./buffer-sizes.ts";
 import { Maintenance } from "./maintenance.ts";
 import { MarkSampler } from "./mark-sampler.ts";
 import { Prover, type ProverParts } from "./prover.ts";
-import { type Epoch, NoLeader, TimelineWriter } from "./timeline-writer.ts";
+import { NoLeader, TimelineWriter } from "./timeline-writer.ts";
 
 /** A timeline that this instance began or took over before its member was opened. */
 export interface StartedTimeline extends Acquired {

@@ -3,6 +3,7 @@
  * what this member wrote, and writes a new base if one is due, or if objects are missing or corrupt. It also
  * marks the timeline as current where that is this member's decision, and applies the retention.
  */
+
 import { Backoff, ObjectStoreError, pause } from "../../io/index.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { maySucceed } from "../catalog/succession.ts";
@@ -11,10 +12,11 @@ import type { Timeline } from "../format/manifests.ts";
 import { type BaseFile, clusterOf, type Listing, type LogFile, partsOf } from "../format/names.ts";
 import { PeriodicPruner, type PrunerDeps } from "../retention/periodic-pruner.ts";
 import { removeRedundant } from "../retention/removal.ts";
-import { newestFile, replaced } from "../retention/retention.ts";
+import { replaced } from "../retention/retention.ts";
 import { type Instance, LEASE_MARGIN } from "../timeline/begin-epoch.ts";
 import { TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
 import { beginningOf, timelineOf, wholeBase } from "../timeline/find-moment.ts";
+import { newestFile } from "../timeline/log-files.ts";
 import type { LogSource } from "../timeline/log-source.ts";
 import { findMissing } from "../timeline/restorability.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
@@ -364,15 +366,11 @@ export class Maintenance {
   async #settleCurrent(timeline: string): Promise<void> {
     const { archive, instance, source, logger, onChange } = this.#deps;
     const current = await readCurrent(archive);
-    const candidate = {
-      timeline,
-      begun: this.#begun,
-      wasCurrent: this.isCurrent === true,
-      soleInstance: source.isAlone() ? instance : null,
-    };
+    const candidate = { timeline, begun: this.#begun, wasCurrent: this.isCurrent === true };
+    const soleInstance = source.isAlone() ? instance : null;
     const isCurrent =
       current?.timeline === timeline ||
-      ((await maySucceed(archive, candidate, current?.timeline ?? null)) &&
+      ((await maySucceed(archive, candidate, current?.timeline ?? null, soleInstance)) &&
         (await markCurrent(archive, current, timeline)));
     if (timeline !== this.#deps.position()?.timeline) return;
     if (!isCurrent && this.isCurrent !== false) {

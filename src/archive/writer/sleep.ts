@@ -1,8 +1,11 @@
 /** Objects with which a self-managed cluster stops as a whole, and continues on empty disks. */
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { encodeCbor } from "../../base/cbor.ts";
 import type { StopRecord } from "../../self-managed/index.ts";
-import { gapAncestry, readCurrent } from "../catalog/current-timeline.ts";
+import { ancestryOf } from "../catalog/catalog.ts";
+import { readCurrent } from "../catalog/current-timeline.ts";
+import { readLineage } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
 import type { Takeover } from "../format/log-object.ts";
@@ -147,7 +150,11 @@ export async function findLaterWake(
   timeline: string,
   epoch: number,
 ): Promise<Wake | null> {
-  const ancestry = await gapAncestry(archive, (await readCurrent(archive))?.timeline || timeline);
+  const current = (await readCurrent(archive))?.timeline || timeline;
+  const ancestry = ancestryOf(
+    { timelines: await readLineage(archive, current, timeline) },
+    current,
+  );
   const later = ancestry.slice(0, Math.max(0, ancestry.indexOf(timeline)));
   for (const name of [...later, timeline]) {
     const end = await findEnd(archive, name);

@@ -3,25 +3,23 @@
  * number is free. If another member was faster, its object holds the same entries, so this one goes
  * on after them: a change of leaders needs no lock.
  */
+
 import { equalBytes } from "../../base/bytes.ts";
 import type { Entry } from "../../raft/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
-import {
-  gapAncestry,
-  readCurrent,
-  successorOf,
-  unusedTimelineName,
-} from "../catalog/current-timeline.ts";
+import { readCurrent, successorOf, unusedTimelineName } from "../catalog/current-timeline.ts";
+import { type Epoch, type Excerpt, isOwnTimeline, isTakenOver } from "../catalog/own-timeline.ts";
+import { readLineage } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, MissingKey, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import { type DigestTools, digestOf } from "../format/envelope.ts";
 import { type EntryIdentity, type Mark, type Takeover, WriterState } from "../format/log-object.ts";
 import type { Timeline, TimelineOrigin } from "../format/manifests.ts";
-import { clusterOf, type LogFile, logName, timelinesOf } from "../format/names.ts";
+import { clusterOf, type LogFile, logName, ofCluster, timelinesOf } from "../format/names.ts";
 import { type Acquired, beginEpoch, type Instance } from "../timeline/begin-epoch.ts";
 import { hasChanges } from "../timeline/client-changes.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
-import { damageOf, timelineOf } from "../timeline/find-moment.ts";
+import { damageOf } from "../timeline/find-moment.ts";
 import type { LogSource } from "../timeline/log-source.ts";
 import { currentInstant, type Instant } from "../timeline/ownership.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
@@ -37,16 +35,6 @@ import {
 } from "../timeline/timeline-end.ts";
 import type { MarkSampler } from "./mark-sampler.ts";
 import { findWake } from "./sleep.ts";
-
-/** Part of a timeline that a member wrote. It is kept beside the data, for the next start. */
-export interface Epoch {
-  readonly timeline: string;
-  readonly epoch: number;
-  /** See `Timeline.id`; absent if it is not known. */
-  readonly timelineId?: string | undefined;
-  /** Token of a takeover by this member whose outcome is not known yet. */
-  readonly pendingToken?: string | undefined;
-}
 
 /** The cluster has no leader, or this member cannot reach it. */
 export class NoLeader extends Error {
@@ -303,30 +291,38 @@ export class TimelineWriter {
     const isOfCluster = own !== null && clusterOf(own.timeline) === source.clusterId;
     const names = new Set([...listed, ...(isOfCluster ? [own.timeline] : [])].sort().reverse());
     this.#searched = names;
+    const needsCurrent = own === null && this.#deps.hasJoined === true && listed.length > 0;
+    const marked = needsCurrent ? await readCurrent(archive) : null;
+    const listing = { names: listed, current: marked?.timeline ?? null };
     for (const timeline of names) {
-      const found = await this.#compare(timeline, mayBeAhead);
+      const found = await this.#compare(listing, timeline, mayBeAhead);
       if (found === null) continue;
       if (found.begun !== null || source.isAlone()) return found;
       // The archive was emptied, and another member may have archived this cluster under a new name.
       const current = (await readCurrent(archive))?.timeline ?? timeline;
       const isOther = current !== timeline && names.has(current);
-      const other = isOther ? await this.#compare(current, false) : null;
+      const other = isOther ? await this.#compare(listing, current, false) : null;
       return other?.relation === "continues" ? other : found;
     }
     return null;
   }
 
   /** Returns null if the timeline is neither this member's own nor one that its log continues. */
-  async #compare(timeline: string, mayBeAhead: boolean): Promise<Found | null> {
+  async #compare(
+    listing: Omit<Excerpt, "timelines">,
+    timeline: string,
+    mayBeAhead: boolean,
+  ): Promise<Found | null> {
     const { archive, source } = this.#deps;
     const own = this.#own;
-    const begun = await timelineOf(archive, timeline).catch((error: unknown) => {
-      // A copy of this cluster may use keys of its own.
-      if (error instanceof MissingKey && own !== null && timeline !== own.timeline) return error;
-      throw error;
-    });
-    if (begun instanceof MissingKey) return null;
-    const isOwn = await this.#isOwn(timeline, begun);
+    const reading = readLineage(archive, timeline, own?.timeline ?? listing.current ?? timeline);
+    // A copy of this cluster may use keys of its own.
+    const mayBeCopy = own !== null && timeline !== own.timeline;
+    const timelines = await (mayBeCopy ? unlessKeyIsMissing(reading) : reading);
+    if (timelines === null) return null;
+    const { begun } = timelines.get(timeline)!;
+    const hasJoined = this.#deps.hasJoined === true && !source.isAlone();
+    const isOwn = isOwnTimeline({ ...listing, timelines }, timeline, own, hasJoined);
     // Corruption in a timeline of other members must not keep this one from archiving.
     const end = await findEnd(archive, timeline).catch((error: unknown) => {
       // The restart names the key, and finds out whether another instance has taken over with it.
@@ -343,31 +339,6 @@ export class TimelineWriter {
     }
     const relation = await this.#relationTo(end, isOwn);
     return relation === "continues" || isOwn ? { end, begun, relation } : null;
-  }
-
-  /** Returns whether this member wrote a timeline, or the one that it continues after a gap. */
-  async #isOwn(timeline: string, begun: Timeline | null): Promise<boolean> {
-    const own = this.#own;
-    if (own === null) return this.#isJoined(timeline);
-    if (timeline === own.timeline) return isSameTimeline(own, begun);
-    if (begun?.origin !== "gap") return false;
-    return (await gapAncestry(this.#deps.archive, timeline)).includes(own.timeline);
-  }
-
-  /**
-   * A member that has joined may have no entry to compare, because its log begins with a snapshot. It
-   * takes the current timeline for its cluster's, unless a later one may be that of a copy.
-   */
-  async #isJoined(timeline: string): Promise<boolean> {
-    const { archive, source, hasJoined } = this.#deps;
-    if (hasJoined !== true || source.isAlone()) return false;
-    const timelines = await archive.timelines(timelinesOf(source.clusterId));
-    if (timeline !== timelines.at(-1)) return false;
-    // The first timeline is marked as current only once it has a base, and the mark may be unreadable.
-    const current = await readCurrent(archive);
-    if (!current?.timeline) return timelines.length === 1;
-    // The same holds after a gap, and the leader that began that timeline may have crashed since.
-    return (await gapAncestry(archive, timeline)).includes(current.timeline);
   }
 
   /** Throws TakenOver if another instance took over this member's timeline. */
@@ -412,7 +383,7 @@ export class TimelineWriter {
     const timelines = await archive.timelines();
     // The archive may have been emptied since this member wrote its timeline.
     const used = [...timelines, ...(this.#own === null ? [] : [this.#own.timeline])];
-    const latest = used.filter((name) => clusterOf(name) === clusterId).sort();
+    const latest = ofCluster(used, clusterId).sort();
     // The previous leader may have begun this cluster's timeline since the search.
     if (!source.isAlone() && latest.some((name) => !this.#searched.has(name))) return false;
     const timeline = await unusedTimelineName(archive, clusterId, latest.at(-1) ?? "");
@@ -472,15 +443,4 @@ export class TimelineWriter {
 /** Returns whether a member's entry is the one that the archive has at the same index. */
 export function isSameEntry(tools: DigestTools, entry: Entry, archived: EntryIdentity): boolean {
   return entry.term === archived.term && equalBytes(digestOf(tools, entry.data), archived.digest);
-}
-
-/** Returns whether another instance has taken over since a member's epoch. */
-export function isTakenOver(own: Epoch, end: Position): boolean {
-  const isOwnAttempt = own.pendingToken !== undefined && end.takeover?.token === own.pendingToken;
-  return end.epoch > own.epoch && !isOwnAttempt;
-}
-
-/** Returns false if a timeline only has the name of a member's own one, as after the archive was emptied. */
-export function isSameTimeline({ timelineId }: Epoch, begun: Timeline | null): boolean {
-  return !timelineId || !begun?.id || timelineId === begun.id;
 }

@@ -3,6 +3,7 @@ import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import {
   ArchiveProblem,
+  awaitingPromotion,
   clusterOf,
   describeInterruptedSwitch,
   findEnd,
@@ -14,13 +15,13 @@ import {
   promoteTimeline,
   pruneTimeline,
   pruneTimelines,
+  readCatalog,
   readCurrent,
-  readRecords,
   readSwitches,
   restorablePeriods,
   successorOf,
   surveyArchive,
-  surveyRecords,
+  surveyCatalog,
   surveyTimeline,
   type TimelineSurvey,
   verifyRecords,
@@ -76,7 +77,7 @@ export function listArchive(context: ArchiveContext, flags: FlagSet): Promise<vo
     }
     io.stdout.write(`current timeline: ${current?.timeline ?? "none"}\n`);
     if (timelines.length > 1 && current !== null) {
-      const periods = restorablePeriods(await surveyRecords(files, await readRecords(files)));
+      const periods = restorablePeriods(await surveyCatalog(files, await readCatalog(files)));
       if (periods.length > 1) io.stdout.write(periods.reverse().map(periodText).join(""));
     }
     const interrupted =
@@ -176,25 +177,23 @@ export function pruneArchive(context: ArchiveContext, flags: FlagSet): Promise<v
   const { io, clock } = context;
   const keepFromMs = keepFromOf(flags.text("keep"), clock.wallMs());
   const timeline = flags.text("timeline");
-  return withArchive(context, flags, async (opened) => {
-    const { files } = opened;
-    const instance = commandInstance(files);
-    // Without --timeline, the command may promote a timeline, and the members must be able to read that record.
-    if (timeline === "") await useCurrentKey(opened);
+  return withArchive(context, flags, async ({ files }) => {
+    refuseRoot(files);
     const warn = (message: string): void => {
       io.stderr.write(`Warning: older objects were kept, because ${message}\n`);
     };
-    const { count, promoted } =
-      timeline === ""
-        ? await pruneTimelines(files, instance, keepFromMs, warn)
-        : { count: await pruneTimeline(files, timeline, keepFromMs, warn), promoted: null };
-    if (promoted !== null) {
-      io.stdout.write(
-        `${promoted} is now the current timeline, because the original cluster has stopped ` +
-          "and this timeline's cluster has replaced it\n",
+    const count = await (timeline === ""
+      ? pruneTimelines(files, keepFromMs, warn)
+      : pruneTimeline(files, timeline, keepFromMs, warn));
+    io.stdout.write(`removed ${count} objects\n`);
+    if (timeline !== "") return;
+    for (const name of awaitingPromotion(await readCatalog(files))) {
+      io.stderr.write(
+        `Warning: timeline ${name} began after the current one, but was never promoted. If production ` +
+          "writes to it, promote it so that the older timelines can expire: " +
+          `cairn archive promote ${files.store.url} --timeline ${name}\n`,
       );
     }
-    io.stdout.write(`removed ${count} objects\n`);
   });
 }
 

@@ -17,7 +17,7 @@ function throwBefore(file: string, from: string, error: string, condition = "tru
 }
 
 const AMBIGUOUS = "new AmbiguousTimeline([])";
-const CHOICE = "const current = records.switches[0]?.timeline;";
+const CHOICE = "const current = catalog.switches[0]?.timeline;";
 
 const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[]][] = [
   [
@@ -66,7 +66,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "an empty member continues the latest timeline, even that of a copy",
     "synced",
     edit(
-      "archive/catalog/choose-timeline.ts",
+      "archive/catalog/own-timeline.ts",
       "const current = switches[0]?.timeline || undefined;",
       "if (own.length > 0) return own.at(-1)!; const current = undefined;",
     ),
@@ -75,8 +75,8 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "the retention of a copy applies to production",
     "synced",
     edit(
-      "archive/retention/pruning.ts",
-      "if (!isReplaced && !isAncestor && !isCopy) continue;",
+      "archive/retention/retention.ts",
+      "if (!isReplaced && !isAncestor && !isCopy) return [];",
       "",
     ),
   ],
@@ -194,7 +194,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "the retention skips the timeline that a cluster was restored from",
     "synced",
     edit(
-      "archive/retention/pruning.ts",
+      "archive/retention/retention.ts",
       "const isReplaced = at > 0 && isCurrent;",
       "const isReplaced = false;",
     ),
@@ -221,7 +221,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a current timeline without data is never replaced",
     testIn("lifecycle", "a member replaces a current timeline of which only the name is left"),
-    edit("archive/catalog/succession.ts", "return isOnly &&", "return false &&"),
+    edit("archive/catalog/own-timeline.ts", "return isOnly &&", "return false &&"),
   ],
   [
     "a synced member holds back the log that its base waits for",
@@ -238,7 +238,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     testIn("lifecycle", "a part that arrives after its timeline was removed is pruned, too"),
     edit(
       "archive/retention/pruning.ts",
-      "await withLeftovers(archive, switches)",
+      "await withLeftovers(archive, listing)",
       "await archive.timelines()",
     ),
   ],
@@ -327,14 +327,14 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
       "archive/catalog/choose-timeline.ts",
       CHOICE,
       AMBIGUOUS,
-      "records.timelines.size > 1",
+      "catalog.timelines.size > 1",
     ),
   ],
   [
     "later writes to production never supersede a copy",
     "synced",
     edit(
-      "archive/catalog/choose-timeline.ts",
+      "archive/catalog/unpromoted.ts",
       "if (!isSuperseded) rivals.push(rival);",
       "if (true) rivals.push(rival);",
     ),
@@ -349,7 +349,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "synced",
     edit(
       "archive/catalog/choose-timeline.ts",
-      'await choose(archive, await readRecords(archive), { kind: "newest" }, () => {});',
+      "await choose(archive, catalog, LATEST, () => {});",
       `throw ${AMBIGUOUS};`,
     ),
   ],
@@ -358,8 +358,9 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "synced",
     throwBefore(
       "archive/catalog/choose-timeline.ts",
-      "if (own.length === 1) return current;",
+      "const names = ofCluster(listing.names, clusterId);",
       AMBIGUOUS,
+      "timeline !== null",
     ),
   ],
   [
@@ -387,7 +388,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
       "archive/catalog/locate-moment.ts",
       'if (period.kind === "served") return { timelines };',
       'unproven("")',
-      "timelines[0] !== records.switches[0]?.timeline",
+      "timelines[0] !== catalog.switches[0]?.timeline",
     ),
   ],
   [

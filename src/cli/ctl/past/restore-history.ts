@@ -6,9 +6,9 @@ import {
   MissingMoment,
   ownTimelines,
   type RestoreOptions,
-  readRecords,
+  readCatalog,
   restoreDatabase,
-  surveyRecords,
+  surveyCatalog,
 } from "../../../archive/index.ts";
 import type { ArchivePlace } from "./moment.ts";
 
@@ -38,12 +38,12 @@ export async function restoreHistory(
         "Retry once the member has connected to the archive, or choose a timeline with --timeline",
     );
   }
-  const known = await readRecords(files);
+  const known = await readCatalog(files);
   const { lineage, rivals } = ownTimelines(known, clusterId, ownTimeline ?? "");
   if (!isChosen) rejectUnclearLineage(files.store.url, lineage, rivals);
   const needsTimes = !isChosen && moment.kind === "time" && known.switches.length > 1;
-  const records = needsTimes ? await surveyRecords(files, known) : known;
-  const located = isChosen ? null : locateOwn(records, lineage, moment);
+  const catalog = needsTimes ? await surveyCatalog(files, known) : known;
+  const located = isChosen ? null : locateOwn(catalog, lineage, moment);
   const hasOthers = known.timelines.size > lineage.length;
   const missing = (message: string): MissingMoment =>
     new MissingMoment(hasOthers && !isChosen ? `${message}. ${OTHER_TIMELINES}` : message);
