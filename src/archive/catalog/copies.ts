@@ -43,7 +43,7 @@ export async function examineCopy(
 ): Promise<CopyState> {
   const listing = await archive.listing(copy, "log", "merged");
   const number = lastNumberOf(listing);
-  const verdicts = await archive.store.list(verdictsOf(copy));
+  const verdicts = await archive.list(verdictsOf(copy));
   const recordedUpTo = (verdict: Verdict): number => {
     const latest = verdicts.findLast(({ name }) => name.endsWith(verdict));
     return latest === undefined
@@ -88,7 +88,7 @@ async function withoutMergeDelay(
   if (!hasOwnTime || latest === undefined || latest.first < change.number) return change;
   const [begun, [first], objects] = await Promise.all([
     unlessKeyIsMissing(timelineOf(archive, copy)),
-    archive.store.list(timelineObject(copy)),
+    archive.list(timelineObject(copy)),
     unlessKeyIsMissing(archive.log(latest)).catch(damageOf),
   ]);
   const endMs = Array.isArray(objects) ? objects[0]?.wallMs : undefined;
@@ -101,7 +101,7 @@ async function withoutMergeDelay(
 async function findEarlyChange(archive: ArchiveFiles, copy: string): Promise<LastChange | null> {
   const begun = await unlessKeyIsMissing(timelineOf(archive, copy));
   if (begun?.hasChanges === false) return null;
-  const [{ modifiedMs: storedMs = 0 } = {}] = await archive.store.list(timelineObject(copy));
+  const [{ modifiedMs: storedMs = 0 } = {}] = await archive.list(timelineObject(copy));
   return { number: 0, wallMs: begun?.wallMs ?? storedMs, storedMs };
 }
 

@@ -18,13 +18,13 @@ export interface CurrentTimeline extends TimelineSwitch {
 
 /** Returns null if no timeline was ever marked, as in an archive of release 0.2.0. */
 export async function readCurrent(archive: ArchiveFiles): Promise<CurrentTimeline | null> {
-  const latest = (await archive.store.list(CURRENT)).at(-1);
+  const latest = (await archive.list(CURRENT)).at(-1);
   return latest === undefined ? null : readSwitch(archive, latest.name);
 }
 
 /** Returns every change of the current timeline, the latest first. */
 export async function readSwitches(archive: ArchiveFiles): Promise<CurrentTimeline[]> {
-  const objects = await archive.store.list(CURRENT);
+  const objects = await archive.list(CURRENT);
   return Promise.all(objects.reverse().map(({ name }) => readSwitch(archive, name)));
 }
 
@@ -125,11 +125,10 @@ export async function unusedTimelineName(
   clusterId: bigint,
   latest: string,
 ): Promise<string> {
-  const { store } = archive;
   const former = new Set((await readSwitches(archive)).map(({ timeline }) => timeline));
   for (let name = nextTimeline(clusterId, latest); ; name = nextTimeline(clusterId, name)) {
-    if (!former.has(name) && (await store.list(`${name}/`)).length === 0) return name;
+    if (!former.has(name) && (await archive.list(`${name}/`)).length === 0) return name;
     // Another member has just begun this one. The caller finds that out when it tries to create it.
-    if ((await store.list(timelineObject(name))).length > 0) return name;
+    if ((await archive.list(timelineObject(name))).length > 0) return name;
   }
 }

@@ -1,4 +1,5 @@
 /** Reads and writes the objects of an archive. Throws ArchiveProblem for damage. */
+
 import { bytesToHex, equalBytes } from "../../base/bytes.ts";
 import { encodeCbor } from "../../base/cbor.ts";
 import { type Clock, type ObjectStore, paced, type StoredObject } from "../../io/index.ts";
@@ -24,6 +25,7 @@ import {
   ARCHIVE,
   baseName,
   type Folder,
+  isKnownObject,
   type Listing,
   type LogFile,
   parseListing,
@@ -74,19 +76,20 @@ export class ArchiveFiles {
     return found !== null;
   }
 
+  /** Lists the objects with a prefix, and ignores unknown names. */
+  async list(prefix: string): Promise<StoredObject[]> {
+    return (await this.store.list(prefix)).filter(isKnownObject);
+  }
+
   /** Returns the names of timelines, oldest first: all, or those of one cluster. */
   async timelines(prefix = TIMELINES): Promise<string[]> {
-    const objects = await this.store.list(prefix);
-    // Other names belong to something else, such as an archive whose address ends in "timelines".
-    const listed = objects
-      .map(({ name }) => name.slice(TIMELINES.length))
-      .filter((name) => /^[0-9a-f]{16}-\d{4,}$/.test(name));
+    const listed = (await this.list(prefix)).map(({ name }) => name.slice(TIMELINES.length));
     if (listed.length > 0) return listed;
     // A rule of the bucket may have removed the first object of each, and left later ones. Even a log without
     // a base shows that a cluster has existed, which members without data must not hide.
-    const left = await this.store.list(prefix.slice(TIMELINES.length));
+    const left = await this.list(prefix.slice(TIMELINES.length));
     const names = left.flatMap(
-      ({ name }) => /^([0-9a-f]{16}-\d{4,})\/(?:base|log|merged)\//.exec(name)?.[1] ?? [],
+      ({ name }) => /^([^/]+)\/(?:base|log|merged)\//.exec(name)?.[1] ?? [],
     );
     return [...new Set(names)];
   }

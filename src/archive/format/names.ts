@@ -1,22 +1,4 @@
-/**
- * Names of the objects in an archive:
- *
- *   archive                      format of the archive; written first
- *   timelines/TIMELINE           start of one unbroken history
- *   current/NUMBER               the highest one names the current timeline
- *   clock/ID                     empty and short-lived; its timestamp is the store's time
- *   tokens/CLUSTER-SHA256        empty; a self-managed cluster has the token with this digest
- *   TIMELINE/stop/EPOCH-ID       a member stopped together with its cluster
- *   TIMELINE/log/NUMBER          entries of the log, numbered from 1 on
- *   TIMELINE/takeover/NUMBER     tells that this log object is a takeover
- *   TIMELINE/yield/EPOCH         asks the owner of this epoch to pause for a takeover
- *   TIMELINE/clock/ENTRY-FROM-TO the clock went back before this entry
- *   TIMELINE/merged/FIRST-LAST   several of them in one object
- *   TIMELINE/base/ENTRY          database after an entry: its parts; written after them
- *   TIMELINE/part/ENTRY/SHA256   piece of the database file
- *   TIMELINE/proof/TIME          whether a restore gave the right state
- *   TIMELINE/verdict/NUMBER-WORD a copy's log up to this object does not contradict the current timeline
- */
+/** Names of the objects in an archive. docs/internals/formats/archive.md describes each kind. */
 import { budget, type Steps } from "../../base/budget.ts";
 import { bytesToHex } from "../../base/bytes.ts";
 import type { StoredObject } from "../../io/index.ts";
@@ -27,6 +9,23 @@ export const TIMELINES = "timelines/";
 export const CURRENT = "current/";
 export const CLOCK_PROBES = "clock/";
 const DIGITS = 16;
+/** The objects that are found by listing. The time of a restore test may have a fraction. */
+const LISTED_NAMES = [
+  "timelines/TIMELINE|current/NUMBER|clock/HEX",
+  "TIMELINE/(?:log|takeover|yield|base)/NUMBER|TIMELINE/merged/NUMBER-NUMBER",
+  "TIMELINE/part/NUMBER/[0-9a-f]{64}|TIMELINE/clock/NUMBER-NUMBER-NUMBER|TIMELINE/proof/[0-9.]{16,}",
+  "TIMELINE/stop/NUMBER-HEX(?:[.]withdrawn)?|TIMELINE/verdict/NUMBER-(?:unchanged|settled|superseded)",
+]
+  .join("|")
+  .replaceAll("TIMELINE", "[0-9a-f]{16}-[0-9]{4,}")
+  .replaceAll("NUMBER", `[0-9]{${DIGITS}}`)
+  .replaceAll("HEX", "[0-9a-f]+");
+const KNOWN_NAME = new RegExp(`^(?:${LISTED_NAMES})$`);
+
+/** Returns false for what other programs leave in an archive, such as `.DS_Store` or the marker of a folder. */
+export function isKnownObject({ name }: StoredObject): boolean {
+  return KNOWN_NAME.test(name);
+}
 
 function digits(number: number, count = DIGITS): string {
   return String(number).padStart(count, "0");
@@ -160,8 +159,8 @@ export function* parseListing(objects: readonly StoredObject[]): Steps<Listing> 
   const takeovers = new Set<number>();
   const clockSteps: number[] = [];
   for (const object of objects) {
-    const [, folder, name = ""] = /^[^/]+\/(\w+)\/(.*)$/.exec(object.name) ?? [];
-    const [first = 0, second = 0] = name.split(/[-/]/, 2).map(Number);
+    const [, folder, name = ""] = isKnownObject(object) ? object.name.split("/") : [];
+    const [first = 0, second = 0] = name.split("-", 2).map(Number);
     if (folder === "log") logs.push({ ...object, first, last: first });
     else if (folder === "merged") merged.push({ ...object, first, last: second });
     else if (folder === "base") bases.push({ ...object, index: first });

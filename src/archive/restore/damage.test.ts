@@ -1,8 +1,11 @@
 // Objects are gone or damaged. Whatever the others still hold must come back.
+
 import { beforeEach, expect, test } from "bun:test";
 import { concatBytes } from "../../base/bytes.ts";
+import { readSwitches } from "../catalog/current-timeline.ts";
 import { mergedName } from "../format/names.ts";
 import { PeriodicPruner } from "../retention/periodic-pruner.ts";
+import { pruneTimelines } from "../retention/prune-archive.ts";
 import { Pruner } from "../retention/pruning.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
@@ -191,3 +194,26 @@ test("small log objects stay if the merged object is corrupt, and a new base is 
   store.objects.delete(corrupt);
   expect(await fixture.archived()).toBe(50);
 });
+
+test.each([".DS_Store", "Thumbs.db", "", "0000000000000NaN", "0000000000000001 (1)"])(
+  "a foreign object named %j is ignored in every folder",
+  async (stray) => {
+    const { log, store } = fixture;
+    await Promise.all([member.archiver.stop(0), log.advance(1000)]);
+    const before = await surveyTimeline(log.files, timeline);
+    const folders = ["log", "merged", "base", "part", "takeover", "clock", "proof", "verdict"];
+    const strays = [
+      "current",
+      "timelines",
+      "clock",
+      ...folders.map((each) => `${timeline}/${each}`),
+    ].map((folder) => `${folder}/${stray}`);
+    for (const name of strays) store.objects.set(name, new Uint8Array(1));
+    expect(await surveyTimeline(log.files, timeline)).toEqual(before);
+    expect(await readSwitches(log.files)).toMatchObject([{ timeline, number: 1 }]);
+    expect(await fixture.archived()).toBe(10);
+    expect((await fixture.restore({ kind: "time", wallMs: log.clock.wallMs() })).index).toBe(10);
+    expect(await pruneTimelines(log.files, log.clock.wallMs())).toBeGreaterThan(0);
+    expect(strays.filter((name) => !store.objects.has(name))).toEqual([]);
+  },
+);

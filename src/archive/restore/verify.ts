@@ -109,7 +109,7 @@ class Verification {
     const timeline = this.#timeline;
     const listing = await archive.listing(timeline);
     await this.#collect(() => archive.isPrepared());
-    const current = (await archive.store.list(CURRENT)).at(-1);
+    const current = (await archive.list(CURRENT)).at(-1);
     if (current !== undefined) await this.#collect(() => decodeSwitchObject(archive, current.name));
     await this.#collect(() => archive.timeline(timeline));
     await this.#collect(() => readProofs(archive, timeline));

@@ -118,7 +118,7 @@ export class Pruner {
 
   async #endOf(timeline: string): Promise<{ wallMs: number; modifiedMs: number }> {
     const { bases, parts, logs } = await this.#archive.listing(timeline);
-    const first = await this.#archive.store.list(timelineObject(timeline));
+    const first = await this.#archive.list(timelineObject(timeline));
     let modifiedMs = 0;
     for (const file of [...bases, ...parts, ...logs, ...first]) {
       modifiedMs = Math.max(modifiedMs, file.modifiedMs);

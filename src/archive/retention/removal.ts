@@ -62,7 +62,7 @@ export async function discardTimeline(archive: ArchiveFiles, timeline: string): 
   const kept = new Set([...listing.takeovers].map((number) => takeoverName(timeline, number)));
   for (const { name } of logs) kept.add(name);
   // Manifests sort before parts, so no base is left without its parts.
-  const others = (await store.list(`${timeline}/`)).filter(({ name }) => !kept.has(name));
+  const others = (await archive.list(`${timeline}/`)).filter(({ name }) => !kept.has(name));
   for (const { name } of others) await store.remove(name);
   const count = await removeLogs(archive, listing, logs);
   await store.remove(timelineObject(timeline));

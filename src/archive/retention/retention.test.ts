@@ -6,7 +6,7 @@ import { logAfter } from "../timeline/log-files.ts";
 import { isBaseDue } from "../writer/base-writer.ts";
 import { cautiousCutoff, crowded, mergeable, outdated, replaced } from "./retention.ts";
 
-const TIMELINE = "5-0001";
+const TIMELINE = "0000000000000005-0001";
 const NO_REPLAY = { leaseTtlSecondsMin: 1, previousEtcdVersion: 0 };
 
 function base(index: number, wallMs: number, logNumber: number): Base {

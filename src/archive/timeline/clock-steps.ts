@@ -3,6 +3,7 @@
  * log records that step. One of the two clocks was wrong, so readers ignore the timestamps of the
  * side that was, or of both sides if they cannot tell. The remaining timestamps never decrease.
  */
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import type { Mark } from "../format/log-object.ts";
@@ -34,7 +35,7 @@ export async function readTimeFilter(
   begunMs: number,
 ): Promise<TimeFilter> {
   const prefix = clockStepsPrefix(timeline);
-  const objects = await archive.store.list(prefix);
+  const objects = await archive.list(prefix);
   const futureMs = archive.clock.wallMs() + CLOCK_SKEW_MS_MAX;
   const steps = objects.map(({ name, modifiedMs }) => {
     const [index = 0, fromMs = 0, toMs = 0] = name.slice(prefix.length).split("-").map(Number);

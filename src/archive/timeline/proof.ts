@@ -1,4 +1,5 @@
 /** Results of trying to restore a timeline, which are kept beside it. */
+
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
 import { decodeProof, encodeProof, type Proof } from "../format/manifests.ts";
@@ -12,7 +13,7 @@ export interface Proofs {
 
 /** Reads the results. At most the newest one and the last good one are kept. */
 export async function readProofs(archive: ArchiveFiles, timeline: string): Promise<Proofs> {
-  const objects = await archive.store.list(proofsOf(timeline));
+  const objects = await archive.list(proofsOf(timeline));
   const proofs = await Promise.all(objects.map(({ name }) => readProof(archive, name)));
   return {
     equal: proofs.findLast(({ problem }) => problem === "") ?? null,
@@ -41,7 +42,7 @@ export async function storeProof(
   await archive.store.create(name, bytes);
   const kept = { equal: proof.problem === "" ? proof : equal, newest: proof };
   const names = [kept.equal, proof].map((each) => each && proofName(timeline, each.wallMs));
-  for (const old of await archive.store.list(proofsOf(timeline))) {
+  for (const old of await archive.list(proofsOf(timeline))) {
     if (!names.includes(old.name)) await archive.store.remove(old.name);
   }
   return kept;

@@ -1,4 +1,5 @@
 /** Reads the store's clock, as a second opinion on the time. */
+
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Clock } from "../../io/index.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
@@ -16,7 +17,7 @@ export async function readStoreTime(archive: ArchiveFiles): Promise<number> {
   const { store } = archive;
   const probe = `${CLOCK_PROBES}${archive.randomId()}`;
   await store.create(probe, EMPTY_BYTES);
-  const probes = await store.list(CLOCK_PROBES);
+  const probes = await archive.list(CLOCK_PROBES);
   const nowMs = probes.find(({ name }) => name === probe)?.modifiedMs ?? 0;
   for (const { name, modifiedMs } of probes) {
     if (name === probe || modifiedMs < nowMs - PROBE_MS_MAX) await store.remove(name);

@@ -7,6 +7,8 @@ import { TEST_TOOLS } from "../testing/archived-log.ts";
 import { appendObject, endOfTimeline } from "../timeline/timeline-end.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
 
+const TIMELINE = "0000000000000005-0001";
+
 const MIB = 1024 * 1024;
 
 test("a large log object is written and read back without hashing much in one turn", async () => {
@@ -46,10 +48,10 @@ test("a large log object is written and read back without hashing much in one tu
   };
   const written = await appendObject(
     files,
-    { timeline: "t", number: 0, digest: new Uint8Array(0), last },
+    { timeline: TIMELINE, number: 0, digest: new Uint8Array(0), last },
     object,
   );
-  expect((await endOfTimeline(files, "t")).digest).toEqual(written!.end.digest);
+  expect((await endOfTimeline(files, TIMELINE)).digest).toEqual(written!.end.digest);
   expect(hashed.all).toBeGreaterThan(8 * MIB);
   expect(hashed.mostInTurn).toBeLessThanOrEqual(MIB);
 });

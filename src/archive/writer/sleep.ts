@@ -74,7 +74,7 @@ export async function readStops(
   timeline: string,
   epoch: number,
 ): Promise<StopRecord[]> {
-  const names = (await archive.store.list(stopsOf(timeline, epoch))).map(({ name }) => name);
+  const names = (await archive.list(stopsOf(timeline, epoch))).map(({ name }) => name);
   const valid = names.filter(
     (name) => !name.endsWith(WITHDRAWN) && !names.includes(name + WITHDRAWN),
   );
@@ -103,12 +103,12 @@ async function readStop(archive: ArchiveFiles, name: string): Promise<StopRecord
 
 /** Removes the records of all epochs before this one. */
 export async function removeStopsBefore(
-  { store }: ArchiveFiles,
+  archive: ArchiveFiles,
   timeline: string,
   epoch: number,
 ): Promise<void> {
-  for (const { name } of await store.list(stopsOf(timeline))) {
-    if (name < stopsOf(timeline, epoch)) await store.remove(name);
+  for (const { name } of await archive.list(stopsOf(timeline))) {
+    if (name < stopsOf(timeline, epoch)) await archive.store.remove(name);
   }
 }
 
