@@ -1,4 +1,5 @@
 // A restored cluster that nobody promoted: when it keeps the current timeline from being chosen, and when not.
+
 import { beforeEach, expect, test } from "bun:test";
 import {
   encodeLeaseGrantRequest,
@@ -444,3 +445,26 @@ test("pruning does not promote a copy that has outlived a stopped cluster", asyn
   expect(catalog.switches.map(({ timeline }) => timeline)).toEqual([production.timeline]);
   expect(awaitingPromotion(catalog)).toEqual([copy.timeline]);
 });
+
+test.each([true, false])(
+  "a newer timeline without a base causes a warning (a timeline is current: %p)",
+  async (isMarked) => {
+    const { files } = fixture.log;
+    const beforeCopy = { kind: "time", wallMs: fixture.clock.wallMs() - 1000 };
+    const copy = await Cluster.start(7, put());
+    if (!isMarked) await forgetOrigins();
+    for (const { name } of (await files.listing(copy.timeline)).bases)
+      fixture.store.objects.delete(name);
+    const warningsAt = async (moment) => {
+      const warnings = [];
+      const { timelines } = await chooseTimelines(files, moment, (text) => warnings.push(text));
+      expect(timelines).toEqual([production.timeline]);
+      return warnings;
+    };
+    for (const moment of [{ kind: "newest" }, { kind: "time", wallMs: fixture.clock.wallMs() }]) {
+      expect(await warningsAt(moment)).toEqual([expect.stringContaining(copy.timeline)]);
+    }
+    expect(await warningsAt(beforeCopy)).toEqual([]);
+    if (isMarked) expect(await outcome()).toBe("warned");
+  },
+);

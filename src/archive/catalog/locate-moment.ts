@@ -15,7 +15,7 @@ import {
   tenuresOf,
 } from "./catalog.ts";
 import { type Period, periodAt } from "./periods.ts";
-import { mayFollowGap, rejectUnmarkedRivals, unmarkedTimelines } from "./unmarked.ts";
+import { mayContinue, rejectUnmarkedRivals, unmarkedTimelines } from "./unmarked.ts";
 
 /**
  * The most revisions or entries that a cluster is assumed to write before its first base. A restore raises the
@@ -112,7 +112,10 @@ function locateNumber(
     .filter(({ loss }) => loss !== null)
     .map(({ lineage: [name] }) => (name ? `${name} (removed)` : "an unknown timeline"));
   const isRival = (facts: TimelineFacts): boolean =>
-    !mayFollowGap(facts) && !continuing.includes(facts.timeline) && mayHaveUsed(facts, moment);
+    !continuing.includes(facts.timeline) &&
+    mayHaveUsed(facts, moment) &&
+    // The numbers before the first base of a timeline that continues this one are the same writes.
+    (reachesBack(facts, moment) || !mayContinue(facts, catalog.timelines.get(used)));
   const rivalsAmong = (names: readonly string[]): string =>
     [
       ...factsOf(names)
@@ -120,7 +123,8 @@ function locateNumber(
         .map(({ timeline }) => timeline),
       ...lost,
     ].join(" or ");
-  const reusing = found === 0 ? "" : rivalsAmong(promotedTimelines(catalog));
+  const earlier = found > 0 ? unmarked.map(({ timeline }) => timeline) : [];
+  const reusing = found === 0 ? "" : rivalsAmong([...promotedTimelines(catalog), ...earlier]);
   if (reusing !== "") {
     throw unproven(
       `${wanted} is ambiguous: timeline ${used} contains it but is no longer current, and ${reusing} ` +

@@ -369,3 +369,40 @@ test.each([
   damage(world.store.objects, timeline);
   expect(await verifyRecords(world.files)).toEqual([expect.stringContaining(problem)]);
 });
+
+/** Replaces the origin of a timeline with that of release 0.2.0. */
+async function forgetOrigin({ files, store }: World, timeline: string) {
+  const begun = await files.timeline(timeline);
+  store.objects.delete(timelineObject(timeline));
+  await files.createTimeline(timeline, { ...begun, origin: "unknown" });
+}
+
+test.each([true, false])(
+  "a revision that a timeline of release 0.2.0 also used is ambiguous (it was current: %p)",
+  async (wasCurrent) => {
+    const world = await World.start();
+    const { files } = world;
+    const { timeline: first, revision } = world.served.at(-1)!;
+    await forgetOrigin(world, first);
+    if (!wasCurrent) world.store.objects.delete(currentName(1));
+    for (const bump of [0, 1e9]) {
+      const cluster = await ScriptedCluster.restore(files, first, {
+        kind: "revision",
+        revision: revision - 1,
+      });
+      if (bump > 0) cluster.machine.store.raise(bump);
+      await cluster.begin("copy", false);
+      await cluster.put("other");
+      await promoteTimeline(files, OPERATOR, cluster.timeline);
+    }
+    expect(await world.restore({ kind: "revision", revision })).toContain(`${first} may have used`);
+  },
+);
+
+test("a revision before a gap in an archive of release 0.2.0 is not ambiguous", async () => {
+  const world = await World.start();
+  const { revision, key } = world.served[0]!;
+  await world.gap();
+  for (const timeline of await world.files.timelines()) await forgetOrigin(world, timeline);
+  expect(await world.restore({ kind: "revision", revision })).toMatchObject({ key });
+});

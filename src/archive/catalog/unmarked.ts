@@ -66,6 +66,11 @@ export function mayFollowGap({ origin }: TimelineFacts): boolean {
   return origin === "unknown";
 }
 
+/** Returns whether release 0.2.0 may have begun a timeline to continue the log of `other`. */
+export function mayContinue(facts: TimelineFacts, other: TimelineFacts | undefined): boolean {
+  return mayFollowGap(facts) && (other === undefined || byRecency(facts, other) < 0);
+}
+
 /** Returns the timelines that may be the original of `root`, because any but the first one may be a test copy's. */
 export function possibleOriginals(
   { timelines }: Pick<Catalog, "timelines">,

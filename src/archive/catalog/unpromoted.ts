@@ -33,14 +33,20 @@ export function findContest(
   const searched = timelines.map((name) => catalog.timelines.get(name)!);
   const used = searched.find((facts) => reachesBack(facts, moment)) ?? searched[0];
   // The log of every restored cluster starts over, so an entry is not looked for in copies.
-  if (promoted.length === 0 || !used?.moments || moment.kind === "entry") return null;
+  if (!used?.moments || moment.kind === "entry") return null;
   const mayContradict = (copy: TimelineFacts): boolean => {
     const { timeline, origin, parent, moments, begunMs } = copy;
     if (copy === used || promoted.includes(timeline) || copy.isUnusedRollback) return false;
-    if (moments === null) return !copy.isReadable && moment.kind !== "revision";
+    if (!copy.isReadable) return moment.kind !== "revision";
     // A member marks its own timeline as current after an upgrade from release 0.2.0, and after a gap.
     const isReplaceable = mayFollowGap(copy) || (origin === "gap" && promoted.includes(parent));
-    if (isReplaceable && moments.newest.wallMs <= catalog.switches[0]!.wallMs) return false;
+    const markedMs = catalog.switches[0]?.wallMs ?? used.begunMs;
+    if (isReplaceable && (moments?.newest.wallMs ?? begunMs) <= markedMs) return false;
+    // Without a base, a timeline shows neither its revisions nor a gap before it.
+    if (moments === null)
+      return moment.kind === "time" ? moment.wallMs >= begunMs : moment.kind === "newest";
+    // If no timeline is current, `locate` has compared all that can be restored.
+    if (promoted.length === 0) return false;
     if (moment.kind !== "time") return moment.kind === "newest" || mayHaveUsed(copy, moment);
     const gapMs = continuesLog(copy, used)
       ? used.moments!.newest.wallMs + TIME_PRECISION_MS
@@ -60,12 +66,18 @@ export function judgeContest(
 ): string[] {
   const rivals: string[] = [];
   const warnings: string[] = [];
-  for (const [at, { timeline, isReadable }] of copies.entries()) {
+  for (const [at, { timeline, isReadable, moments }] of copies.entries()) {
     const { change, isSuperseded } = states[at]!;
     if (change === null) continue;
     const time = new Date(change.wallMs).toISOString();
     const rival = `${timeline} (${isReadable ? "last changed" : "encrypted with another key, written"} ${time})`;
-    if (!isSuperseded) rivals.push(rival);
+    // A timeline that cannot be restored is no alternative, so an error would leave nothing to choose.
+    if (isReadable && moments === null && !isSuperseded) {
+      warnings.push(
+        `timeline ${rival} may have newer writes, but cannot be restored because it has no ` +
+          `copy of the database. Timeline ${used.timeline} does not include those writes`,
+      );
+    } else if (!isSuperseded) rivals.push(rival);
     else {
       warnings.push(
         `timeline ${rival} was never promoted. Clients later wrote to timeline ` +
