@@ -1,4 +1,5 @@
 // Restores by time around steps of the clock and changes of the current timeline.
+
 import { beforeEach, expect, mock, test } from "bun:test";
 import { encodePutRequest } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -41,7 +42,11 @@ function shiftClock(ms: number) {
 
 function restoreAt(wallMs: number) {
   const options = { disk: new FaultDisk(), path: "db", timeline: "", onProgress() {} };
-  return restoreDatabase(log.files, { ...options, moment: { kind: "time", wallMs } });
+  return restoreDatabase(log.files, {
+    ...options,
+    checksClock: true,
+    moment: { kind: "time", wallMs },
+  });
 }
 
 /** Expects the state after an entry or a rejection, but never another state. */
@@ -150,4 +155,20 @@ test("a promoted copy does not answer for the time before its promotion", async 
   // Production has a later entry, but it changes no key, so the clients may have moved to the copy.
   await expect(restoreAt(log.moments[6]!.wallMs + 1001)).rejects.toThrow("--timeline");
   expect((await restoreAt(log.moments[8]!.wallMs + 1001)).timeline).toBe(timeline);
+});
+
+test.each([
+  ["slow", () => 120_000, /clock seems to have been 12\d s behind/],
+  ["fast", () => -120_000, /clock seems to have been 1[12]\d s ahead/],
+  ["right, although an upload was late", (name) => (name.endsWith("2") ? 120_000 : 0), /^$/],
+  [
+    "right, although the archive was copied",
+    (_, storedMs) => log.clock.wallMs() + DAY_MS - storedMs,
+    /^$/,
+  ],
+])("the store's timestamps show that the member's clock was %s", async (_, offsetMs, warning) => {
+  await write(4);
+  const { modifiedMs } = fixture.store;
+  for (const [name, ms] of modifiedMs) modifiedMs.set(name, ms + offsetMs(name, ms));
+  expect((await restoreAt(log.moments[2]!.wallMs + 1001)).caveat ?? "").toMatch(warning);
 });

@@ -3,6 +3,7 @@
  * that. The file may hold the rest of an interrupted restore; parts that are whole are not fetched
  * again.
  */
+
 import { equalBytes } from "../../base/bytes.ts";
 import { CheckpointFile } from "../../database/index.ts";
 import type { Disk, DiskFile } from "../../io/index.ts";
@@ -17,6 +18,7 @@ import type { Base, ReplaySettings, StoredFile, Timeline } from "../format/manif
 import type { Listing } from "../format/names.ts";
 import { type FoundMoment, findMoment, type Moment } from "../timeline/find-moment.ts";
 import { logAfter, readLog } from "../timeline/log-files.ts";
+import { checkMemberClock } from "../timeline/store-time.ts";
 import { endAfter, type Position } from "../timeline/timeline-end.ts";
 import { replayLog } from "./replay-log.ts";
 
@@ -30,6 +32,8 @@ export interface RestoreOptions {
   readonly timeline: string | readonly string[];
   /** Leaves out compactions, so that the file has the history of keys since the base. */
   readonly keepsHistory?: boolean;
+  /** Adds a caveat if the store's timestamps contradict the member's around the requested time. */
+  readonly checksClock?: boolean;
   /** Called with what is wrong with a copy of the database, before an older one is tried. May throw to prevent that. */
   readonly onDamage?: (problem: ArchiveProblem) => void;
   /** Called often, with a fraction from 0 to 1. The restore continues when the promise resolves. */
@@ -139,6 +143,10 @@ export async function restoreDatabase(
   }
   located?.confirm?.({ mark, isReached, caveat });
   if (caveat !== null) caveats.push(caveat);
+  if (moment.kind === "time" && options.checksClock === true) {
+    const warning = await checkMemberClock(archive, timeline, begun?.wallMs ?? 0, moment.wallMs);
+    if (warning !== null) caveats.push(warning);
+  }
   if (moment.kind === "revision" && mark.revision < moment.revision && !options.keepsHistory) {
     caveats.push(
       `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +

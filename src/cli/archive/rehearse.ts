@@ -45,6 +45,7 @@ export async function rehearse(
       onDamage: (problem) => {
         throw problem;
       },
+      checksClock: true,
       onProgress: pause,
       ...(isBackground ? BACKGROUND : {}),
     });

@@ -26,6 +26,7 @@ export async function runRollback(
         path: join(directory, "db"),
         moment,
         timeline: flags.text("timeline"),
+        checksClock: true,
         onProgress: () => handleSignals(clock),
       }),
   );

@@ -247,7 +247,7 @@ async function restoreTo(
   const onDamage = ({ message }: ArchiveProblem): void => {
     log("a database copy in the archive is corrupt; using an older one", [["error", message]]);
   };
-  const options = { disk, path, moment, timeline, onProgress, onDamage };
+  const options = { disk, path, moment, timeline, onProgress, onDamage, checksClock: true };
   const restored = await restoreDatabase(files, options);
   const surveys = await surveyArchive(files);
   const others = besides(restored.timeline, surveys).join();
