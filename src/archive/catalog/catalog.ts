@@ -1,5 +1,4 @@
 /** The catalog is what an archive records about its timelines, as one value. This file does no I/O. */
-
 import type { Mark } from "../format/log-object.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { currentName } from "../format/names.ts";

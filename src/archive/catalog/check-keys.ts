@@ -3,8 +3,8 @@
  * nothing, because encryption may have been enabled, or the key rotated, after they were written.
  */
 import type { ArchiveFiles } from "../format/archive-files.ts";
+import { unlessDamaged } from "../format/archive-problem.ts";
 import { timelineObject } from "../format/names.ts";
-import { damageOf } from "../timeline/find-moment.ts";
 import { readCurrent } from "./current-timeline.ts";
 
 /** More than one object is read, because a corrupt object does not identify its key. */
@@ -22,7 +22,6 @@ export async function checkKeys(archive: ArchiveFiles, own?: string): Promise<vo
   for (const timeline of timelines) {
     const { logs } = await archive.listing(timeline, "log");
     const names = [timelineObject(timeline), ...logs.map(({ name }) => name)];
-    for (const name of names.slice(-CHECKED_OBJECTS))
-      await archive.store.read(name).catch(damageOf);
+    for (const name of names.slice(-CHECKED_OBJECTS)) await unlessDamaged(archive.store.read(name));
   }
 }

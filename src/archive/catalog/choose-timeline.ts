@@ -1,5 +1,4 @@
 /** Reads what the choice of a timeline needs, for a restore or a member without data, and fails rather than guess. */
-
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { AmbiguousTimeline, ArchiveProblem } from "../format/archive-problem.ts";
 import { ofCluster } from "../format/names.ts";

@@ -5,7 +5,7 @@
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { unlessKeyIsMissing } from "../format/archive-problem.ts";
+import { unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import {
   type Listing,
   timelineObject,
@@ -14,7 +14,7 @@ import {
   verdictsOf,
 } from "../format/names.ts";
 import { findLastChange, type LastChange, provesWriteAfter } from "../timeline/client-changes.ts";
-import { damageOf, timelineOf } from "../timeline/find-moment.ts";
+import { timelineOf } from "../timeline/find-moment.ts";
 import { newestFile } from "../timeline/log-files.ts";
 import { ancestryOf } from "./catalog.ts";
 import { readSwitches } from "./current-timeline.ts";
@@ -89,9 +89,9 @@ async function withoutMergeDelay(
   const [begun, [first], objects] = await Promise.all([
     unlessKeyIsMissing(timelineOf(archive, copy)),
     archive.list(timelineObject(copy)),
-    unlessKeyIsMissing(archive.log(latest)).catch(damageOf),
+    unlessKeyIsMissing(unlessDamaged(archive.log(latest))),
   ]);
-  const endMs = Array.isArray(objects) ? objects[0]?.wallMs : undefined;
+  const endMs = objects?.[0]?.wallMs;
   if (!begun || !first?.modifiedMs || !endMs) return change;
   const offsetMs = Math.max(first.modifiedMs - begun.wallMs, latest.modifiedMs - endMs);
   return { ...change, storedMs: Math.min(change.storedMs, change.wallMs + offsetMs) };

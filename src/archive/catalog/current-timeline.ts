@@ -4,12 +4,11 @@
  */
 
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem } from "../format/archive-problem.ts";
+import { unlessDamaged } from "../format/archive-problem.ts";
 import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "../format/manifests.ts";
 import { CURRENT, currentName, nextTimeline, timelineObject } from "../format/names.ts";
 import { beginEpoch, type Instance } from "../timeline/begin-epoch.ts";
-import { damageOf } from "../timeline/find-moment.ts";
 import { findEnd, type Position } from "../timeline/timeline-end.ts";
 
 export interface CurrentTimeline extends TimelineSwitch {
@@ -30,11 +29,9 @@ export async function readSwitches(archive: ArchiveFiles): Promise<CurrentTimeli
 
 /** A corrupt object names the timeline "", so that a promotion can still replace it. */
 async function readSwitch(archive: ArchiveFiles, name: string): Promise<CurrentTimeline> {
-  const found = await decodeSwitchObject(archive, name).catch(damageOf);
-  const number = Number(name.slice(CURRENT.length));
-  return found instanceof ArchiveProblem
-    ? { timeline: "", wallMs: 0, number }
-    : { ...found, number };
+  const { timeline = "", wallMs = 0 } =
+    (await unlessDamaged(decodeSwitchObject(archive, name))) ?? {};
+  return { timeline, wallMs, number: Number(name.slice(CURRENT.length)) };
 }
 
 /** Throws ArchiveProblem if the object is corrupt. */
@@ -86,8 +83,8 @@ export async function describeInterruptedSwitch(
   archive: ArchiveFiles,
   current: string,
 ): Promise<string | null> {
-  const end = await findEnd(archive, current).catch(damageOf);
-  const successor = end === null || end instanceof ArchiveProblem ? "" : successorOf(end);
+  const end = await unlessDamaged(findEnd(archive, current));
+  const successor = end === null ? "" : successorOf(end);
   if (successor === "") return null;
   const advice = howToSettle(archive, current, successor);
   return `the change from timeline ${current} to ${successor} was interrupted. ${advice}`;

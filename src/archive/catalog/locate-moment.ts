@@ -1,5 +1,4 @@
 /** Finds the timelines that hold a moment, or throws if the archive's records do not prove them. Does no I/O. */
-
 import { MissingMoment } from "../format/archive-problem.ts";
 import type { Mark } from "../format/log-object.ts";
 import type { Moment } from "../timeline/find-moment.ts";

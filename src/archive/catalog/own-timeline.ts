@@ -1,5 +1,4 @@
 /** Decides which timeline is a member's own, and whether it may become the current one. This file does no I/O. */
-
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { clusterOf, ofCluster } from "../format/names.ts";

@@ -2,7 +2,6 @@
  * Derives from an archive's records which timeline served the clients at each time, and which one a revision belongs
  * to. Where the records do not prove the answer, the result says so. This file does no I/O.
  */
-
 import { clusterOf } from "../format/names.ts";
 import { TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
 import { type Catalog, type Tenure, type TimelineFacts, tenuresOf } from "./catalog.ts";

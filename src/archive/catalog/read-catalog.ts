@@ -1,9 +1,9 @@
 /** Reads the catalog in stages, so that a starting member reads no more than its choice needs. */
 
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem, unlessKeyIsMissing } from "../format/archive-problem.ts";
+import { unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import type { Timeline } from "../format/manifests.ts";
-import { damageOf, timelineOf } from "../timeline/find-moment.ts";
+import { timelineOf } from "../timeline/find-moment.ts";
 import { surveyTimeline } from "../timeline/survey.ts";
 import { findEnd } from "../timeline/timeline-end.ts";
 import { ancestryOf, type Catalog, type CatalogListing, type TimelineFacts } from "./catalog.ts";
@@ -54,8 +54,8 @@ export async function surveyCatalog(archive: ArchiveFiles, catalog: Catalog): Pr
   for (const { timeline } of switches) {
     if (timeline === "" || names.includes(timeline)) continue;
     // The takeover that ended a timeline is never removed.
-    const end = await unlessKeyIsMissing(findEnd(archive, timeline).catch(damageOf));
-    if (!(end instanceof ArchiveProblem) && end?.wallMs) removedEnds.set(timeline, end.wallMs);
+    const end = await unlessKeyIsMissing(unlessDamaged(findEnd(archive, timeline)));
+    if (end?.wallMs) removedEnds.set(timeline, end.wallMs);
   }
   // A single timeline has no rival whose range would matter.
   if (names.length < 2) return { ...catalog, removedEnds };

@@ -1,5 +1,4 @@
 /** Finds out whether a member may mark its own timeline as current, without an operator's command. */
-
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import type { Instance } from "../timeline/begin-epoch.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";

@@ -2,7 +2,6 @@
  * Infers what release 0.2.0 did not record: which timeline was current, and why a timeline began. No other file
  * interprets the origin `unknown`. This file does no I/O.
  */
-
 import { AmbiguousTimeline } from "../format/archive-problem.ts";
 import { clusterOf } from "../format/names.ts";
 import type { Moment } from "../timeline/find-moment.ts";

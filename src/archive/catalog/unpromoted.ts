@@ -1,5 +1,4 @@
 /** Decides whether a timeline that was never current may have served the clients. This file does no I/O. */
-
 import { AmbiguousTimeline } from "../format/archive-problem.ts";
 import { TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
 import type { Moment } from "../timeline/find-moment.ts";

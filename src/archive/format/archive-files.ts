@@ -1,5 +1,4 @@
 /** Reads and writes the objects of an archive. Throws ArchiveProblem for damage. */
-
 import { bytesToHex, equalBytes } from "../../base/bytes.ts";
 import { encodeCbor } from "../../base/cbor.ts";
 import { type Clock, type ObjectStore, paced, type StoredObject } from "../../io/index.ts";

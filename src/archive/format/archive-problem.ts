@@ -66,3 +66,14 @@ export function noSuchTimeline(timeline: string, names: readonly string[]): Arch
     `there is no timeline ${timeline}; available timelines: ${names.join(", ")}`,
   );
 }
+
+/** Returns the error of a damaged object, and throws others. */
+export function damageOf(error: unknown): ArchiveProblem {
+  if (isDamage(error)) return error;
+  throw error;
+}
+
+/** Returns null if the work needs an object that is corrupt or missing. */
+export function unlessDamaged<Result>(work: Promise<Result>): Promise<Result | null> {
+  return work.catch((error: unknown) => (isDamage(error) ? null : Promise.reject(error)));
+}

@@ -1,5 +1,4 @@
 /** Changes the current timeline at an operator's request. */
-
 import { ObjectStoreError, pause } from "../../io/index.ts";
 import { checkKeys } from "../catalog/check-keys.ts";
 import { settleCopies } from "../catalog/copies.ts";

@@ -9,7 +9,7 @@ import { rejectChangedCopies } from "../catalog/choose-timeline.ts";
 import { markCurrent, readCurrent, unusedTimelineName } from "../catalog/current-timeline.ts";
 import { readCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem } from "../format/archive-problem.ts";
+import { ArchiveProblem, damageOf, unlessDamaged } from "../format/archive-problem.ts";
 import { type Mark, WriterState } from "../format/log-object.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { clusterOf, timelinesOf } from "../format/names.ts";
@@ -21,7 +21,6 @@ import {
 } from "../restore/restore-database.ts";
 import { discardTimeline } from "../retention/removal.ts";
 import type { Instance } from "../timeline/begin-epoch.ts";
-import { damageOf } from "../timeline/find-moment.ts";
 import { logAfter, readLog } from "../timeline/log-files.ts";
 import { withMemberClock } from "../timeline/store-time.ts";
 import {
@@ -62,7 +61,7 @@ export async function rollBack(
   // The member to roll back may be a restored one that was never promoted, which would not notice.
   if (current?.timeline) await rejectChangedCopies(given, catalog);
   const archive = await withMemberClock(given, previous);
-  const counted = await findEnd(archive, previous).catch(damageOf);
+  const counted = await unlessDamaged(findEnd(archive, previous));
   const latestCount = await countLatestMembers(archive, previous, options);
   if (latestCount > 1) throw notSingle(`the cluster has ${latestCount} members`);
   const restored = await restoreDatabase(archive, options);
@@ -82,8 +81,7 @@ export async function rollBack(
     await uploadBase(archive, start, { ...restored, mark }, options);
     await raiseRevision(archive, instance, start, restored.mark.revision, mark.revision);
     // The steps above may have taken minutes.
-    if (counted !== null && !(counted instanceof ArchiveProblem))
-      await rejectMemberChanges(archive, counted);
+    if (counted !== null) await rejectMemberChanges(archive, counted);
     if ((await readCurrent(archive))?.number !== switchNumber)
       throw overtaken("the current timeline");
   } catch (error) {

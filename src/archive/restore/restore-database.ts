@@ -3,7 +3,6 @@
  * that. The file may hold the rest of an interrupted restore; parts that are whole are not fetched
  * again.
  */
-
 import { equalBytes } from "../../base/bytes.ts";
 import { CheckpointFile } from "../../database/index.ts";
 import type { Disk, DiskFile } from "../../io/index.ts";

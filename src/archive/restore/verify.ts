@@ -8,7 +8,7 @@ import { decodeSwitchObject, describeInterruptedSwitch } from "../catalog/curren
 import { restorablePeriods } from "../catalog/periods.ts";
 import { readCatalog, surveyCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem, MissingKey, MissingMoment } from "../format/archive-problem.ts";
+import { ArchiveProblem, damageOf, MissingKey, MissingMoment } from "../format/archive-problem.ts";
 import { ObjectKind, openObjects } from "../format/envelope.ts";
 import type { Base } from "../format/manifests.ts";
 import {
@@ -19,7 +19,7 @@ import {
   timelineObject,
   timelinesOf,
 } from "../format/names.ts";
-import { damageOf, type FoundMoment, findMoment, hasDatabase } from "../timeline/find-moment.ts";
+import { type FoundMoment, findMoment, hasDatabase } from "../timeline/find-moment.ts";
 import { type LogFiles, logAfter, readLog } from "../timeline/log-files.ts";
 import { readProofs } from "../timeline/proof.ts";
 

@@ -1,5 +1,4 @@
 /** Prunes a whole archive at an operator's request. It never promotes a timeline, which may be a test copy's. */
-
 import { checkKeys } from "../catalog/check-keys.ts";
 import { readCurrent } from "../catalog/current-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";

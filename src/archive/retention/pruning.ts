@@ -2,7 +2,6 @@
  * Removes what is older than the retention. An object is old only if two clocks say so: the one that
  * wrote its timestamp compared with the caller's, and the store's own.
  */
-
 import type { Catalog, CatalogListing } from "../catalog/catalog.ts";
 import { examineCopy } from "../catalog/copies.ts";
 import { listCatalog, readCatalog } from "../catalog/read-catalog.ts";

@@ -2,7 +2,6 @@
  * Removes bases, log objects and timelines. Nothing is removed until the objects that replace it have been read and
  * found intact, because a listing does not show corruption.
  */
-
 import { recordVerdicts } from "../catalog/copies.ts";
 import { readCurrent } from "../catalog/current-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";

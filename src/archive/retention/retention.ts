@@ -1,5 +1,4 @@
 /** Decides what an archive no longer needs. Pure functions over its listing. */
-
 import { ancestryOf, type Catalog, tenuresOf } from "../catalog/catalog.ts";
 import type { Base } from "../format/manifests.ts";
 import { type BaseFile, clusterOf, type Listing, type LogFile } from "../format/names.ts";

@@ -3,7 +3,6 @@
  * is an object of the log, created in place of the previous instance's next one. That instance
  * therefore finds it and acknowledges nothing more, however long it was paused.
  */
-
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";

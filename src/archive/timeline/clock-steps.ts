@@ -3,7 +3,6 @@
  * log records that step. One of the two clocks was wrong, so readers ignore the timestamps of the
  * side that was, or of both sides if they cannot tell. The remaining timestamps never decrease.
  */
-
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import type { Mark } from "../format/log-object.ts";

@@ -3,9 +3,10 @@
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import {
   ArchiveProblem,
-  isDamage,
+  damageOf,
   MissingMoment,
   noSuchTimeline,
+  unlessDamaged,
 } from "../format/archive-problem.ts";
 import type { Mark } from "../format/log-object.ts";
 import { type Base, emptyBase, type Timeline } from "../format/manifests.ts";
@@ -164,8 +165,8 @@ export async function wholeBase(
   bases: readonly BaseFile[],
 ): Promise<Base | null> {
   for (const { index } of bases) {
-    const base = await archive.base(timeline, index).catch(damageOf);
-    if (!(base instanceof ArchiveProblem)) return base;
+    const base = await unlessDamaged(archive.base(timeline, index));
+    if (base !== null) return base;
   }
   return null;
 }
@@ -184,16 +185,9 @@ async function* newestFirst(
   if (beginning !== null) yield beginning;
 }
 
-/** Returns the error of a damaged object, and throws others. */
-export function damageOf(error: unknown): ArchiveProblem {
-  if (isDamage(error)) return error;
-  throw error;
-}
-
 /** Returns null if the object is damaged or gone: the others can do without it. */
-export async function timelineOf(archive: ArchiveFiles, name: string): Promise<Timeline | null> {
-  const timeline = await archive.timeline(name).catch(damageOf);
-  return timeline instanceof ArchiveProblem ? null : timeline;
+export function timelineOf(archive: ArchiveFiles, name: string): Promise<Timeline | null> {
+  return unlessDamaged(archive.timeline(name));
 }
 
 /** Returns the empty database with which a timeline began, as long as its log leads on from there. */
@@ -211,10 +205,7 @@ export async function newestMark(
   let { index } = mark;
   const files = [...merged, ...logs].filter(({ last }) => last > logNumber);
   for (const file of files.sort((one, other) => other.last - one.last || other.first - one.first)) {
-    const objects = await archive.log(file).catch((error) => {
-      damageOf(error);
-      return [];
-    });
+    const objects = (await unlessDamaged(archive.log(file))) ?? [];
     index = Math.max(index, objects.at(-1)?.last.index ?? 0);
     const marks = objects.flatMap((object) => object.marks);
     const latest = marks.at(-1);

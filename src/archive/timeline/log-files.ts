@@ -1,5 +1,4 @@
 /** Decides which files of a timeline hold the log after a number, and reads them ahead. */
-
 import { equalBytes } from "../../base/bytes.ts";
 import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, MissingObject } from "../format/archive-problem.ts";

@@ -1,5 +1,4 @@
 /** Results of trying to restore a timeline, which are kept beside it. */
-
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
 import { decodeProof, encodeProof, type Proof } from "../format/manifests.ts";

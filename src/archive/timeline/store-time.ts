@@ -3,9 +3,8 @@
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Clock } from "../../io/index.ts";
 import { ArchiveFiles } from "../format/archive-files.ts";
-import { isArchiveError, unlessKeyIsMissing } from "../format/archive-problem.ts";
+import { isArchiveError, unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import { CLOCK_PROBES, type LogFile, timelineObject } from "../format/names.ts";
-import { damageOf } from "./find-moment.ts";
 import { endOfTimeline, type Position } from "./timeline-end.ts";
 
 /** Age at which the probe of another process counts as left over. */
@@ -84,8 +83,7 @@ export async function checkMemberClock(
   );
   const offsets: number[] = [];
   for (const file of logs.sort((a, b) => distance(a) - distance(b)).slice(0, CLOCK_SAMPLES)) {
-    const objects = await unlessKeyIsMissing(archive.log(file).catch(damageOf));
-    const [object] = Array.isArray(objects) ? objects : [];
+    const [object] = (await unlessKeyIsMissing(unlessDamaged(archive.log(file)))) ?? [];
     const sentMs = object?.takeover?.wallMs ?? object?.marks.at(-1)?.wallMs;
     if (sentMs !== undefined) offsets.push(file.modifiedMs - sentMs);
   }

@@ -1,9 +1,9 @@
 /** Describes an archive for people: which moments it holds, and how large it is. */
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem, unlessKeyIsMissing } from "../format/archive-problem.ts";
+import { unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import type { Mark } from "../format/log-object.ts";
 import type { TimelineOrigin } from "../format/manifests.ts";
-import { beginningOf, damageOf, newestMark, timelineOf, wholeBase } from "./find-moment.ts";
+import { beginningOf, newestMark, timelineOf, wholeBase } from "./find-moment.ts";
 import { type Proofs, readProofs } from "./proof.ts";
 import { findMissing } from "./restorability.ts";
 
@@ -53,7 +53,7 @@ export async function surveyTimeline(
   const { bases, parts, logs, merged } = listing;
   const files = [...bases, ...parts, ...logs, ...merged];
   const beginning = beginningOf(begun, listing);
-  const proofs = await readProofs(archive, timeline).catch(damageOf);
+  const proofs = (await unlessDamaged(readProofs(archive, timeline))) ?? NO_PROOFS;
   const oldest = beginning ?? (await wholeBase(archive, timeline, bases));
   const newest = (await wholeBase(archive, timeline, bases.toReversed())) ?? beginning;
   const moments =
@@ -75,6 +75,6 @@ export async function surveyTimeline(
     bases: bases.length,
     objects: files.length,
     bytes: files.reduce((sum, file) => sum + file.bytes, 0),
-    proofs: proofs instanceof ArchiveProblem ? NO_PROOFS : proofs,
+    proofs,
   };
 }

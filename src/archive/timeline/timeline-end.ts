@@ -1,5 +1,4 @@
 /** Finds the end of an archived log, and creates the object after it. */
-
 import { paced } from "../../io/index.ts";
 import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, isDamage, MissingKey, MissingObject } from "../format/archive-problem.ts";

@@ -3,7 +3,6 @@
  * only check how far the archive is, and keep the log after that. For a single member, the archiver
  * also decides when it may acknowledge writes and serve reads.
  */
-
 import { Backoff, DiskError, type Timer } from "../../io/index.ts";
 import type { Epoch } from "../catalog/own-timeline.ts";
 import { isArchiveError } from "../format/archive-problem.ts";

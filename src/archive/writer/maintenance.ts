@@ -3,7 +3,6 @@
  * what this member wrote, and writes a new base if one is due, or if objects are missing or corrupt. It also
  * marks the timeline as current where that is this member's decision, and applies the retention.
  */
-
 import { Backoff, ObjectStoreError, pause } from "../../io/index.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { maySucceed } from "../catalog/succession.ts";

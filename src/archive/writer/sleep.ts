@@ -1,5 +1,4 @@
 /** Objects with which a self-managed cluster stops as a whole, and continues on empty disks. */
-
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { encodeCbor } from "../../base/cbor.ts";
 import type { StopRecord } from "../../self-managed/index.ts";

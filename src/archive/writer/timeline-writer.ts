@@ -11,7 +11,13 @@ import { readCurrent, successorOf, unusedTimelineName } from "../catalog/current
 import { type Epoch, type Excerpt, isOwnTimeline, isTakenOver } from "../catalog/own-timeline.ts";
 import { readLineage } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ArchiveProblem, MissingKey, unlessKeyIsMissing } from "../format/archive-problem.ts";
+import {
+  ArchiveProblem,
+  damageOf,
+  MissingKey,
+  unlessDamaged,
+  unlessKeyIsMissing,
+} from "../format/archive-problem.ts";
 import { type DigestTools, digestOf } from "../format/envelope.ts";
 import { type EntryIdentity, type Mark, type Takeover, WriterState } from "../format/log-object.ts";
 import type { Timeline, TimelineOrigin } from "../format/manifests.ts";
@@ -19,7 +25,6 @@ import { clusterOf, type LogFile, logName, ofCluster, timelinesOf } from "../for
 import { type Acquired, beginEpoch, type Instance } from "../timeline/begin-epoch.ts";
 import { hasChanges } from "../timeline/client-changes.ts";
 import { recordClockStep, TIME_PRECISION_MS } from "../timeline/clock-steps.ts";
-import { damageOf } from "../timeline/find-moment.ts";
 import type { LogSource } from "../timeline/log-source.ts";
 import { currentInstant, type Instant } from "../timeline/ownership.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
@@ -413,8 +418,8 @@ export class TimelineWriter {
   async #hasUnarchivedChanges(last: number): Promise<boolean> {
     const { archive, source } = this.#deps;
     const own = this.#own;
-    const end = own && (await unlessKeyIsMissing(findEnd(archive, own.timeline).catch(damageOf)));
-    const archived = end === null || end instanceof ArchiveProblem ? null : end.last;
+    const end = own && (await unlessKeyIsMissing(unlessDamaged(findEnd(archive, own.timeline))));
+    const archived = end?.last;
     const [entry] = archived?.index ? ((await source.read(archived.index - 1, 1)) ?? []) : [];
     const isSameLog = entry !== undefined && isSameEntry(archive.tools, entry, archived!);
     return hasChanges(source, isSameLog ? entry.index : 0, last);
