@@ -59,7 +59,8 @@ test("a member that lost its machine comes back from its archive, as of any mome
   for (const value of ["1", "2", "3"]) await etcdctl(endpoint, "put", "key", value);
   await etcdctl(endpoint, "put", "last", "one");
   const list = async () => (await run(...cairnCommand("archive"), "list", archive)).stdout;
-  while (!/ to 5 /.test(await list()));
+  // The log alone can be restored, but the test corrupts the base later, so it waits for one.
+  while (!/ to 5 +\| +[1-9]/.test(await list()));
   member.signal("SIGKILL");
   await member.ended;
   rmSync(join(place, "first"), { recursive: true });
