@@ -1,7 +1,7 @@
 // Programs of earlier releases, built out of the git history. They stay below .reference, so that a clone builds each
 // of them once.
 
-import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryDirectory } from "./reference.ts";
 
@@ -19,13 +19,13 @@ export function releasedProgram(commit: string): string | null {
   const program = join(releases, commit, "cairn");
   if (existsSync(program)) return program;
   if (!hasRelease(commit)) return null;
-  // Below this repository, so that its packages are found.
   const sources = join(releases, `${commit}.${process.pid}`);
   mkdirSync(sources, { recursive: true });
   try {
     const archive = join(sources, "sources.tar");
     run(["git", "archive", `--output=${archive}`, commit, ...SOURCES]);
     run(["tar", "-xf", archive, "-C", sources]);
+    symlinkSync(join(repositoryDirectory, "node_modules"), join(sources, "node_modules"));
     run([process.execPath, join(sources, "build", "compile.ts")]);
     mkdirSync(join(releases, commit), { recursive: true });
     renameSync(join(sources, "dist", "cairn"), program);

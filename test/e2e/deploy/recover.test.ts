@@ -246,6 +246,7 @@ describeLong("a cluster of three members", () => {
       // The cluster rejects new members until its voters have been connected for a few seconds.
       let added = await run("m1", add);
       while (added.output.includes("unhealthy cluster")) added = await run("m1", add);
+      expect(added).toMatchObject({ code: 0 });
       // The order of the members depends on their IDs, so it is fixed here to make both rounds identical.
       const cluster = HOSTS.map((host) => `${host}=${peerUrls[host]}`);
       const lines = added.output.replace(/(?<=ETCD_INITIAL_CLUSTER=).*/, `${cluster}`);
