@@ -27,6 +27,7 @@ export { type Mark, WriterState } from "./format/log-object.ts";
 export { clusterOf } from "./format/names.ts";
 export { promoteTimeline } from "./promotion/promote.ts";
 export { rollBack } from "./promotion/rollback.ts";
+export { buildImage, InvalidSource } from "./restore/build-image.ts";
 export {
   indexPathOf,
   type Restored,

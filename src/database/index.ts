@@ -19,6 +19,7 @@ export { type Corruption, DatabaseDamage, isCorruption } from "./database-damage
 export { DatabaseImage } from "./database-image.ts";
 export type { DatabaseSnapshot } from "./database-snapshot.ts";
 export type { Defragmentation } from "./defragmentation.ts";
+export { type LastRestore, readLastRestore, writeLastRestore } from "./last-restore.ts";
 export { LONG_ROW_BYTES } from "./revision-buffer.ts";
 export {
   isRevisionKey,

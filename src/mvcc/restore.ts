@@ -47,8 +47,8 @@ export class StoreLoader {
   /** File of that checkpoint, or null. */
   readonly checkpointExtent: FoundCheckpoint | null;
   /** Revisions of compactions, as `readCompactions` returns them. */
-  readonly scheduled: number;
-  readonly finished: number;
+  scheduled: number;
+  finished: number;
   readonly #database: Database;
   readonly #index: KeyIndex;
   readonly #leases: LeasesByEntry = new Map();
@@ -136,6 +136,27 @@ export class StoreLoader {
     // If the key was created again later, it looks like a new one without that deletion.
     if (wasDeleted) this.#hasRemovedKeys = true;
     return index.prune(id, wasDeleted ? Math.max(compactRevision, finished + 1) : compactRevision);
+  }
+
+  /** Returns whether a key exists at the latest revision. All rows must have been read. */
+  hasKey(key: Uint8Array): boolean {
+    const id = this.#index.find(key);
+    return id !== 0 && this.#index.isLive(id);
+  }
+
+  /** Returns whether a row is the latest one of its key. All rows must have been read. */
+  isLatestRow(key: Uint8Array, main: number, sub: number): boolean {
+    const index = this.#index;
+    const id = index.find(key);
+    return id !== 0 && index.mod(id) === main && index.sub(id) === sub;
+  }
+
+  /** Follows a loaded database without history that has since been raised to a revision and compacted there. */
+  raiseTo(revision: number): void {
+    assert(this.#isDone && revision >= this.#revision(), "a loaded store is raised");
+    this.scheduled = revision;
+    this.finished = revision;
+    this.#index.startToggles(revision);
   }
 
   /** Frees the keys of a load that is given up. */

@@ -370,6 +370,12 @@ export class AuthStore {
   }
 }
 
+/** Raises the auth revision of a database above its own and that of `other`, which invalidates the tokens of both. */
+export function raiseAuthRevision(database: Database, other: Database): void {
+  const revisions = [database, other].map((each) => readRevision(each.get("auth", REVISION_KEY)));
+  database.put("auth", REVISION_KEY, revisionBytes(Math.max(FIRST_REVISION, ...revisions) + 1));
+}
+
 function nameTooLong(kind: string): EtcdError {
   return new EtcdError(GrpcCode.InvalidArgument, `etcdserver: ${kind} name is too long`);
 }

@@ -1,7 +1,7 @@
 export type { Identity, KeyAccess, KeySetAccess, Need } from "./access.ts";
 export { MEMBER_ITSELF, NOBODY } from "./access.ts";
 export type { NarrowingListener, RevocationListener } from "./auth-store.ts";
-export { AuthStore } from "./auth-store.ts";
+export { AuthStore, raiseAuthRevision } from "./auth-store.ts";
 export type { KeyRange } from "./key-ranges.ts";
 export type { RangeOrder } from "./range-tree.ts";
 export type { Role } from "./role.ts";

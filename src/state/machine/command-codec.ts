@@ -137,6 +137,12 @@ function skipBytes(bytes: Uint8Array, major: number): number {
   return readPosition - length;
 }
 
+/** Returns whether an encoded command has a kind, without decoding the rest. */
+export function hasKind(bytes: Uint8Array, kind: number): boolean {
+  readPosition = 1;
+  return readHead(bytes, MAJOR_UNSIGNED) === kind;
+}
+
 /** Returns null for damaged bytes, or for those of a newer version. */
 export function decodeCommand(bytes: Uint8Array): Command | null {
   readPosition = 0;

@@ -30,6 +30,8 @@ export const CommandKind = {
   prefixQuotaSet: 25,
   /** Like `settingSet`. Release 0.2.0 would ignore all settings if it found this one among them. */
   clusterSizeSet: 26,
+  /** Replaces the keys and leases with those of an image (restore-image.ts). */
+  restore: 27,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -112,4 +114,5 @@ export const COMMAND_NAMES: readonly string[] = [
   "SettingSet",
   "PrefixQuotaSet",
   "ClusterSizeSet",
+  "Restore",
 ];

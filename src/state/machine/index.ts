@@ -52,6 +52,20 @@ export {
   txnCost,
 } from "./request-checks.ts";
 export {
+  AUTH_BUCKETS,
+  adoptImage,
+  type ImageSummary,
+  readImageSummary,
+  sealImage,
+} from "./restore-image.ts";
+export { previewRestore, type RestorePreview } from "./restore-preview.ts";
+export {
+  decodeRestoreRequest,
+  encodeRestoreRequest,
+  type RestoreRequest,
+  revisionAfterRestore,
+} from "./restore-request.ts";
+export {
   type LogEntry,
   type Reply,
   type ReplySink,

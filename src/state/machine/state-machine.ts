@@ -33,6 +33,7 @@ import {
   errLeaseExist,
   errLeaseNotFound,
   errLeaseTTLTooLarge,
+  GrpcCode,
   type LeaseGrantResponseInit,
   type TxnRequest,
 } from "../../api/index.ts";
@@ -40,7 +41,7 @@ import { assert } from "../../base/assert.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { ENTRY_MEMBERSHIP } from "../../base/entry-kind.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import type { Database } from "../../database/index.ts";
+import { type Database, readLastRestore } from "../../database/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import { type AuthStore, MEMBER_ITSELF, type Need } from "../auth/index.ts";
 import type { Alarms, Membership } from "../cluster/index.ts";
@@ -50,7 +51,7 @@ import { alarmGate } from "./alarm-gate.ts";
 import { applyGuardedPut, applyPlainPut } from "./apply-received.ts";
 import { applyAuthChange, isAuthChange } from "./auth-command.ts";
 import { type Command, CommandKind } from "./command.ts";
-import { decodeCommand } from "./command-codec.ts";
+import { decodeCommand, hasKind } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
 import { EtcdJudge } from "./etcd-judge.ts";
 import { KvWriter } from "./kv-writer.ts";
@@ -65,6 +66,7 @@ import { decodeMembershipEntry } from "./membership-entry.ts";
 import { deleteRangeNeed, leaseNeed, putNeed, txnNeed } from "./needs.ts";
 import { PendingResponse } from "./pending-response.ts";
 import { errorOfRevision } from "./range.ts";
+import { decodeRestoreRequest, type RestoreRequest } from "./restore-request.ts";
 import { checkPath, choosePath, runPath } from "./txn.ts";
 
 export interface StateMachineParts {
@@ -107,6 +109,15 @@ const SPILL_BYTES = 1 << 20;
 const SPILL_WRITES = 16_384;
 
 const PERMISSIONS_PER_STEP = 256;
+
+const errInvalidRestore = new EtcdError(
+  GrpcCode.InvalidArgument,
+  "etcdserver: invalid restore request",
+);
+const errRepeatedRestore = new EtcdError(
+  GrpcCode.FailedPrecondition,
+  "etcdserver: this restore has already been applied",
+);
 
 const NOTHING = (): void => {};
 
@@ -168,6 +179,25 @@ export class StateMachine {
       this.#finish(entry, command, reply, sink);
     }
     return true;
+  }
+
+  /**
+   * Returns the request of the next entry if that is a restore that takes effect. The caller must then adopt the image
+   * (restore-image.ts) instead of calling `apply`. A rejected restore is applied like any other entry.
+   */
+  restoreAt(entry: LogEntry): RestoreRequest | null {
+    if (!hasKind(entry.data, CommandKind.restore) || entry.kind === ENTRY_MEMBERSHIP) return null;
+    const command = entry.index === this.appliedIndex() + 1 ? decodeCommand(entry.data) : null;
+    const request = command === null ? null : this.#checkRestore(command);
+    return request instanceof EtcdError ? null : request;
+  }
+
+  #checkRestore(command: Command): RestoreRequest | EtcdError {
+    const request = decodeRestoreRequest(command.request);
+    if (request === null) return errInvalidRestore;
+    // A proposal may reach the log twice.
+    if (readLastRestore(this.#parts.database)?.id === request.id) return errRepeatedRestore;
+    return this.#refuse(command, () => "root") ?? request;
   }
 
   /** Applies an entry without a pause and drops its reply, for replays outside of a member. */
@@ -280,6 +310,11 @@ export class StateMachine {
       case CommandKind.memberAttributesSet:
         applyMemberAttributes(this.#parts.membership, command.request);
         return {};
+      case CommandKind.restore: {
+        const error = this.#checkRestore(command);
+        assert(error instanceof EtcdError, "a restore is applied by adopting its image");
+        return error;
+      }
       case CommandKind.authenticate:
         return this.#authenticate(command);
       case CommandKind.authRoleDelete:

@@ -1,0 +1,92 @@
+import { expect, test } from "bun:test";
+import { readLastRestore } from "../../database/index.ts";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { RestoreFixture } from "../testing/restore-fixture.ts";
+import { InvalidSource } from "./build-image.ts";
+
+function source() {
+  const state = new RestoreFixture();
+  state.grant(7n);
+  state.put("same", "1");
+  state.put("changed", "older");
+  state.put("changed", "old");
+  state.put("deleted", "1");
+  state.delete("deleted");
+  state.put("added\n", "1");
+  state.put("lock", "1", 7n);
+  state.addUser("alice");
+  return state;
+}
+
+function live() {
+  const state = new RestoreFixture();
+  state.put("same", "1");
+  state.put("changed", "new");
+  state.put("removed", "1");
+  state.addUser("bob");
+  state.machine.membership.settings.set("quota-backend-bytes", "1000000");
+  return state;
+}
+
+test("the preview counts what changes, and escapes its examples", async () => {
+  const cluster = live();
+  const summary = await cluster.prepare(source());
+  expect(summary).toMatchObject({ keys: 3, droppedKeys: 1, droppedLeases: 1, sourceRevision: 8 });
+  expect(cluster.preview()).toMatchObject({
+    revision: 4,
+    added: 1,
+    changed: 1,
+    removed: 1,
+    unchanged: 1,
+    examples: { added: ['"added\\n"'], changed: ['"changed"'], removed: ['"removed"'] },
+  });
+});
+
+test("a restore replaces the keys, drops the leases and keeps the cluster", async () => {
+  const cluster = live();
+  await cluster.prepare(source());
+  const entry = cluster.restore();
+  const { store, lessor, auth, membership, database } = cluster.machine;
+  expect(cluster.keys()).toEqual({ "added\n": "1", changed: "old", same: "1" });
+  expect([store.revision(), store.compactRevision()]).toEqual([1_000_000_008, 1_000_000_008]);
+  expect([store.isCompacting(), lessor.count(), auth.userNames()]).toEqual([false, 0, ["bob"]]);
+  expect(Buffer.from(database.get("cluster", Buffer.from("cairnSettings"))).toString()).toContain(
+    "1000000",
+  );
+  expect(membership.neededRelease.get().version).toBe("0.4.0");
+  expect(readLastRestore(database)).toMatchObject({ index: entry.index, previousRevision: 4 });
+
+  cluster.put("same", "2");
+  const repeated = { ...entry, index: entry.index + 2 };
+  expect(cluster.machine.machine.restoreAt(repeated)).toBeNull();
+  cluster.machine.apply(repeated);
+  expect(cluster.machine.replies.get(repeated.index)).toContain("already been applied");
+  const before = cluster.machine.state();
+  database.commitNow();
+  database.close();
+  cluster.machine.open();
+  expect(cluster.machine.state()).toEqual(before);
+  expect(cluster.keys().same).toBe("2");
+});
+
+test("users and leases are restored on request", async () => {
+  const cluster = live();
+  const authRevision = cluster.machine.auth.revision();
+  await cluster.prepare(source(), true);
+  cluster.restore(true);
+  const { auth, lessor } = cluster.machine;
+  expect([auth.userNames(), auth.revision()]).toEqual([["alice"], authRevision + 1]);
+  expect([...lessor.keysOf(7n)].map((key) => Buffer.from(key).toString())).toEqual(["lock"]);
+});
+
+test("a corrupt source is rejected, and leaves no image", async () => {
+  const cluster = new RestoreFixture(new FaultDisk());
+  const flip = (bytes) => {
+    for (let at = 2 * 4096 + 40; at < bytes.length; at += 4096) bytes[at] ^= 1;
+  };
+  await expect(cluster.prepare(source(), false, flip)).rejects.toBeInstanceOf(InvalidSource);
+  await expect(cluster.prepare(source(), false, (bytes) => bytes.fill(1))).rejects.toThrow(
+    "not a valid database",
+  );
+  expect(cluster.disk.exists("image")).toBe(false);
+});

@@ -1,0 +1,204 @@
+/** Builds the image of a restore (state/machine/restore-image.ts) from a database of cairn or etcd. */
+import { decodeLease, ProtoError } from "../../api/index.ts";
+import { budget, type Steps } from "../../base/budget.ts";
+import { NewerFormat } from "../../base/newer-format.ts";
+import { OWN_RELEASE } from "../../base/releases.ts";
+import { Database, DatabaseImage, isCorruption, latestRevision } from "../../database/index.ts";
+import { type Disk, type DiskError, type Pacing, paced } from "../../io/index.ts";
+import { isBareRevision, REVISION_LIMIT, RecordReader, StoreLoader } from "../../mvcc/index.ts";
+import { AuthStore } from "../../state/auth/index.ts";
+import { neededRelease } from "../../state/cluster/index.ts";
+import { AUTH_BUCKETS, type ImageSummary, sealImage } from "../../state/machine/index.ts";
+
+const PAGE_CACHE_BYTES = 4 << 20;
+const COMMIT_BYTES = 4 << 20;
+const COMMIT_WRITES = 10_000;
+
+/** The source of a restore is corrupt, or is not a database. */
+export class InvalidSource extends Error {
+  override name = "InvalidSource";
+
+  constructor(reason: string) {
+    super(`the source of the restore is not a valid database: ${reason}`);
+  }
+}
+
+export interface ImageOptions {
+  readonly disk: Disk;
+  readonly pacing: Pacing;
+  /** Database file, which is only read. */
+  readonly sourcePath: string;
+  readonly path: string;
+  /** Keeps the source's leases and their keys, which are otherwise dropped. */
+  readonly keepLeases: boolean;
+  readonly hashSeed?: number;
+  /** Called before each slice of work. It may throw to abandon the image. */
+  readonly onProgress?: (step: "verify" | "index" | "copy") => void;
+}
+
+/** Writes a durable image, or removes the file and throws InvalidSource, NewerFormat or DiskError. */
+export async function buildImage(
+  options: ImageOptions,
+): Promise<ImageSummary & { readonly sizeBytes: number }> {
+  const { disk, sourcePath, path } = options;
+  const builder = new ImageBuilder(options);
+  if (disk.exists(path)) disk.remove(path);
+  try {
+    await builder.verify(sourcePath);
+    return await builder.build();
+  } catch (error) {
+    await builder.abandon(error as Error);
+    if (disk.exists(path)) disk.remove(path);
+    const isInvalid = isCorruption(error) || error instanceof ProtoError;
+    if (!isInvalid) throw error;
+    throw new InvalidSource("reason" in error ? String(error.reason) : error.message);
+  }
+}
+
+class ImageBuilder {
+  readonly #options: ImageOptions;
+  readonly #opened: Database[] = [];
+  /** Rejects the commit that is running. */
+  #onFailure: (error: DiskError) => void = () => {};
+  #keys = 0;
+  #droppedKeys = 0;
+  #leases = 0;
+
+  constructor(options: ImageOptions) {
+    this.#options = options;
+  }
+
+  /** Checks the structure and the checksum of every page. */
+  async verify(path: string): Promise<void> {
+    const file = DatabaseImage.open(this.#options.disk, path);
+    if (typeof file === "string") throw new InvalidSource(file);
+    try {
+      await this.#repeat("verify", () => file.checkStep());
+      if (file.problems.length > 0) throw new InvalidSource(file.problems[0]!);
+    } finally {
+      file.close();
+    }
+  }
+
+  async build(): Promise<ImageSummary & { readonly sizeBytes: number }> {
+    const { sourcePath, path, keepLeases, hashSeed = 0 } = this.#options;
+    const source = await this.#open(sourcePath, true);
+    const { newestCommand, version } = neededRelease(source);
+    if (newestCommand > OWN_RELEASE.newestCommand) {
+      throw new NewerFormat("the source of the restore", version);
+    }
+    const sourceRevision = Math.max(1, latestRevision(source));
+    if (sourceRevision > REVISION_LIMIT / 2) {
+      throw new InvalidSource(`its revision ${sourceRevision} is too high to be raised`);
+    }
+    const index = new StoreLoader({ database: source, hashSeed });
+    await this.#repeat("index", () => index.step());
+    const image = await this.#open(path, false);
+    await this.#copy(image, this.#copyKeys(source, index, image));
+    index.discard();
+    await this.#copy(image, this.#copyLeasesAndUsers(source, image));
+    const auth = new AuthStore(image);
+    const summary = {
+      sourceRevision,
+      keys: this.#keys,
+      keptLeases: keepLeases ? this.#leases : 0,
+      droppedLeases: keepLeases ? 0 : this.#leases,
+      droppedKeys: this.#droppedKeys,
+      users: auth.userNames().length,
+      roles: auth.roleNames().length,
+      hasAuth: auth.isEnabled(),
+    };
+    sealImage(image, summary);
+    await this.#commit(image);
+    const sizeBytes = image.sizeBytes();
+    for (const database of this.#opened.splice(0)) database.close();
+    return { ...summary, sizeBytes };
+  }
+
+  async abandon(reason: Error): Promise<void> {
+    for (const database of this.#opened.splice(0)) {
+      await new Promise<void>((done) => database.abandon(reason, done));
+    }
+  }
+
+  async #open(path: string, readOnly: boolean): Promise<Database> {
+    const { disk, pacing } = this.#options;
+    const file = disk.open(path, readOnly ? { readOnly } : { create: true });
+    const onFailure = (error: DiskError): void => this.#onFailure(error);
+    const options = { file, readOnly, pageCacheBytes: PAGE_CACHE_BYTES, onFailure };
+    try {
+      this.#opened.push(await paced(pacing, Database.openSteps(options)));
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+    return this.#opened.at(-1)!;
+  }
+
+  /** Copies the latest row of each key that exists. The rows keep their revisions. */
+  *#copyKeys(source: Database, index: StoreLoader, image: Database): Steps<void> {
+    const reader = new RecordReader();
+    for (const rows = source.scanRows(0); rows.next(); ) {
+      const row = rows.value();
+      if (!rows.tombstone && !isBareRevision(row) && reader.read(row)) {
+        const key = row.subarray(reader.keyStart, reader.keyEnd);
+        const isLatest = index.isLatestRow(key, rows.main, rows.sub);
+        if (isLatest && reader.lease !== 0n && !this.#options.keepLeases) this.#droppedKeys++;
+        else if (isLatest) {
+          image.appendRevision(rows.main, rows.sub, false, row.slice());
+          this.#keys++;
+        }
+      }
+      budget.spendItem(row.length);
+      if (budget.isSpent()) yield;
+    }
+  }
+
+  *#copyLeasesAndUsers(source: Database, image: Database): Steps<void> {
+    for (const bucket of ["lease", ...AUTH_BUCKETS] as const) {
+      const cursor = source.cursor(bucket);
+      for (let more = cursor.first(); more; more = cursor.next()) {
+        const value = cursor.value();
+        if (bucket === "lease") {
+          // A lease that cannot be decoded would stop every member.
+          decodeLease(value);
+          this.#leases++;
+        }
+        if (bucket !== "lease" || this.#options.keepLeases) {
+          image.put(bucket, cursor.key().slice(), value.slice());
+        }
+        budget.spendItem(value.length);
+        if (budget.isSpent()) yield;
+      }
+    }
+  }
+
+  /** Runs steps that write to the image, and commits often enough to bound the memory. */
+  async #copy(image: Database, steps: Steps<void>): Promise<void> {
+    const isFull = (): boolean =>
+      image.pendingBytes() >= COMMIT_BYTES || image.pendingWrites() >= COMMIT_WRITES;
+    for (let isDone = false; !isDone; await this.#commit(image)) {
+      await this.#repeat("copy", () => {
+        isDone = steps.next().done === true;
+        return isDone || isFull();
+      });
+    }
+  }
+
+  #commit(image: Database): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#onFailure = reject;
+      image.commit(resolve);
+    });
+  }
+
+  /** Runs one slice per turn, until a slice returns true. */
+  async #repeat(step: "verify" | "index" | "copy", slice: () => boolean): Promise<void> {
+    const { pacing, onProgress } = this.#options;
+    do {
+      await pacing.nextTurn();
+      onProgress?.(step);
+      budget.renew();
+    } while (!slice());
+  }
+}

@@ -1,0 +1,117 @@
+/** Compares the image of a restore with the live state, so that the operator sees what would change. */
+import { budget, type Steps } from "../../base/budget.ts";
+import { concatBytes, equalBytes } from "../../base/bytes.ts";
+import { goQuote } from "../../base/go-quote.ts";
+import type { Database } from "../../database/index.ts";
+import {
+  RecordList,
+  RecordReader,
+  recordKey,
+  type Store,
+  type StoreLoader,
+} from "../../mvcc/index.ts";
+import type { ReplicatedState } from "./replicated-state.ts";
+import { type ImageSummary, readImageSummary } from "./restore-image.ts";
+
+const EXAMPLES_MAX = 5;
+const EXAMPLE_BYTES_MAX = 200;
+const KEYS_PER_PAGE = 128;
+/** As a key, this is the first possible one. As the end of a range, it means that there is no end. */
+const ZERO = Uint8Array.of(0);
+
+export interface RestorePreview {
+  readonly source: ImageSummary;
+  /** Revision of the cluster with which the image was compared. */
+  readonly revision: number;
+  readonly added: number;
+  /** Number of keys whose value or lease differs. */
+  readonly changed: number;
+  readonly removed: number;
+  readonly unchanged: number;
+  /** A few keys of each kind, quoted and escaped. */
+  readonly examples: Readonly<Record<"added" | "changed" | "removed", readonly string[]>>;
+  readonly liveLeases: number;
+  readonly liveUsers: number;
+  readonly liveHasAuth: boolean;
+}
+
+/** `imageKeys` must have loaded the whole image. The cluster may apply entries between the steps. */
+export function* previewRestore(
+  { store, lessor, auth }: Pick<ReplicatedState, "store" | "lessor" | "auth">,
+  image: Database,
+  imageKeys: StoreLoader,
+): Steps<RestorePreview> {
+  const source = readImageSummary(image);
+  const revision = store.revision();
+  const pin = store.pinHistory();
+  try {
+    const liveKeys = yield* store.view(revision).count(ZERO, ZERO);
+    const counts = { added: 0, changed: 0, unchanged: 0 };
+    const examples = { added: [] as string[], changed: [] as string[], removed: [] as string[] };
+    const restored = new RecordReader();
+    const current = new RecordReader();
+    for (const rows = image.scanRows(0); rows.next(); ) {
+      const row = rows.value();
+      restored.read(row);
+      const key = row.subarray(restored.keyStart, restored.keyEnd);
+      const record = store.recordAt(key, revision, pin);
+      const isSame =
+        record !== undefined &&
+        current.read(record) &&
+        current.lease === restored.lease &&
+        equalBytes(
+          record.subarray(current.valueStart, current.valueEnd),
+          row.subarray(restored.valueStart, restored.valueEnd),
+        );
+      const kind = record === undefined ? "added" : isSame ? "unchanged" : "changed";
+      counts[kind]++;
+      if (kind !== "unchanged" && counts[kind] <= EXAMPLES_MAX) examples[kind].push(quoteKey(key));
+      budget.spendItem(row.length);
+      if (budget.isSpent()) yield;
+    }
+    const { added, changed, unchanged } = counts;
+    const removed = Math.max(0, liveKeys - changed - unchanged);
+    examples.removed = yield* findRemoved(store, revision, imageKeys, removed);
+    return {
+      source,
+      revision,
+      added,
+      changed,
+      removed,
+      unchanged,
+      examples,
+      liveLeases: lessor.count(),
+      liveUsers: auth.userNames().length,
+      liveHasAuth: auth.isEnabled(),
+    };
+  } finally {
+    pin.release();
+  }
+}
+
+/** Returns the first few of the `count` live keys that the image lacks. */
+function* findRemoved(
+  store: Store,
+  revision: number,
+  imageKeys: StoreLoader,
+  count: number,
+): Steps<string[]> {
+  const found: string[] = [];
+  const view = store.view(revision);
+  for (let from: Uint8Array = ZERO; found.length < Math.min(count, EXAMPLES_MAX); ) {
+    const page = new RecordList(KEYS_PER_PAGE);
+    yield* view.readInto(page, from, ZERO, true);
+    const keys = page.records().map(recordKey);
+    if (keys.length === 0) break;
+    for (const key of keys) if (!imageKeys.hasKey(key)) found.push(quoteKey(key));
+    from = concatBytes([keys.at(-1)!, ZERO]);
+    budget.spend(keys.length);
+    if (budget.isSpent()) yield;
+  }
+  return found.slice(0, EXAMPLES_MAX);
+}
+
+function quoteKey(key: Uint8Array): string {
+  const quoted = goQuote(key.subarray(0, EXAMPLE_BYTES_MAX));
+  return key.length > EXAMPLE_BYTES_MAX ? `${quoted}...` : quoted;
+}
