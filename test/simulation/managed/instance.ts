@@ -2,6 +2,7 @@
  * One start of a self-managed member. It follows the order of src/member/supervisor.ts, managed-start.ts
  * and running-member.ts. A restart within the process is a new instance here.
  */
+import { isCorruption } from "../../../src/database/index.ts";
 import type { LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
 import {
   type AttachedArchiver,
@@ -30,6 +31,7 @@ import { SimDisk } from "../sim-disk.ts";
 import { FIXED_OPTIONS } from "../sim-member.ts";
 import { SimProcess } from "../sim-process.ts";
 import { SimTransport } from "../sim-transport.ts";
+import { createRepair } from "./repair.ts";
 import { type Machine, peerUrlOf, type Site } from "./site.ts";
 
 /** Like the real transport, it sends nothing after it was stopped, and rejects the messages of other clusters. */
@@ -64,6 +66,7 @@ export class Instance {
   #attached: AttachedArchiver | null = null;
   #sleeper: Sleeper | null = null;
   #isLeaving = false;
+  #areClientsClosed = false;
 
   constructor(site: Site, machine: Machine) {
     this.site = site;
@@ -85,6 +88,12 @@ export class Instance {
 
   kill(): void {
     this.#end("killed");
+  }
+
+  /** Called by a repair. */
+  closeClients(): void {
+    this.#areClientsClosed = true;
+    this.isServing = false;
   }
 
   /** Sends SIGTERM, and resolves when the process has ended. */
@@ -114,11 +123,8 @@ export class Instance {
     const start = archive && (await takeOver(archive, options, false));
     if (!this.isUp) return;
     if (start && "reason" in start) return this.#leaveUnopened(start.reason);
-    const member = new Member(options);
-    this.member = member;
-    this.#transport.memberId = member.memberId;
-    this.#transport.clusterId = member.clusterId;
-    this.#transport.leaseSettings = SETTINGS;
+    const member = await this.#open(options);
+    if (member === null) return;
     site.ledger.watch(this, member);
     const managed = new ManagedMember({
       member,
@@ -163,9 +169,38 @@ export class Instance {
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
     await this.#attached?.begin();
     await managed.admit();
-    if (!this.isUp || this.isStopping) return;
+    if (!this.isUp || this.isStopping || this.#areClientsClosed) return;
     this.isServing = true;
     this.#note(`serves as ${member.memberId.toString(16)}`);
+  }
+
+  /** Returns null if the database was corrupt, in which case the process has repaired it and ended. */
+  async #open(options: MemberOptions): Promise<Member | null> {
+    const identify = (memberId: bigint, clusterId: bigint): void => {
+      Object.assign(this.#transport, { memberId, clusterId, leaseSettings: SETTINGS });
+    };
+    const repair = createRepair(options, identify);
+    const install = async ({ fetched, cause }): Promise<null> => {
+      await repair.install(fetched, cause);
+      this.#end("repaired");
+      return null;
+    };
+    try {
+      this.member = new Member({ ...options, onCorruption: repair.onCorruption });
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      return install(await repair.fetchForUnopened(error));
+    }
+    identify(this.member.memberId, this.member.clusterId);
+    this.#run(async () => {
+      const cause = await repair.corruption;
+      if (!repair.hasPeers(this)) return;
+      const ending = await repair.fetchForRunning(this, cause);
+      if (ending === null) return;
+      await this.#stop(false);
+      await install(ending);
+    });
+    return this.member;
   }
 
   #leaveUnopened(reason: string): void {
@@ -216,6 +251,7 @@ export class Instance {
       clusterToken: "token",
       clientUrls: [`http://${name}.test:2379`],
       isSelfManaged: true,
+      scrubIntervalMs: site.profile.scrubIntervalMs,
       forceNewCluster: isRecovering,
       disk: this.disk,
       clock: this.process,

@@ -20,6 +20,8 @@ export interface Profile {
   /** "unreliable" returns outdated and partial answers, and fails now and then. */
   readonly dns: "none" | "exact" | "unreliable";
   readonly hasArchive: boolean;
+  /** Absent if the members do not scrub their databases. */
+  readonly scrubIntervalMs?: number;
 }
 
 export interface Machine {
