@@ -135,6 +135,8 @@ settings() {
   echo "ETCD_INITIAL_CLUSTER=$cluster"
   echo "ETCD_INITIAL_CLUSTER_STATE=$state"
   echo "ETCD_INITIAL_CLUSTER_TOKEN=cairn"
+  # An empty machine with a copy of these settings must not replace this member.
+  echo "ETCD_ARCHIVE_TAKEOVER=false"
   [ "$secure" = yes ] || return 0
   echo "ETCD_CLIENT_CERT_AUTH=true"
   echo "ETCD_TRUSTED_CA_FILE=$ssl/ca.crt"

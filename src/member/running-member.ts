@@ -42,13 +42,11 @@ export interface MemberHost {
    * others to start.
    */
   opened(member: RunningMember): void;
-  /** Called when a self-managed member begins to wait without data. It can be ended at any time. */
-  waiting?(): void;
   /**
-   * Called before the member is opened. Until the returned function is called, a request to stop must
-   * fail with `error`.
+   * Called when a start begins to wait for peers or the archive. Until `opened`, a request to stop ends
+   * the process at once, and must fail with `loss` if that is given.
    */
-  failOnStop?(error: Error): () => void;
+  waiting?(loss?: Error): void;
   /**
    * Ends the process or worker at once. Called after a failed write or sync: acknowledged data must
    * be on disk, so nothing may be acknowledged from then on.

@@ -17,6 +17,7 @@ import {
   waitForDatabase,
 } from "../server/index.ts";
 import type { OpenedArchive } from "./archive/archive-member.ts";
+import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
@@ -133,6 +134,7 @@ export async function serve(
   running.archive = opened?.archive(running, host) ?? null;
   const isReady = await becomeReady(peers, running);
   if (running.isStopping) return false;
+  unmarkArchived(member.options);
   // Clients are admitted only now: the log is replayed and this member's own entries are applied.
   const { client } = running.listeners;
   await Promise.all(client.map((listener) => listener.start()));

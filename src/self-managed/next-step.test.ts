@@ -40,6 +40,11 @@ test.each([
   ["a founder is rejected", rejected, "u3 (another token)"],
   ["a joiner is rejected", { ...rejected, founders: FOUNDERS.slice(1) }, "u3 (another token)"],
   ["a former member is rejected", { ...rejected, isFormer: true }, "u3 (another token)"],
+  [
+    "only a follower responds",
+    peers({ u2: running("unknown"), u3: { kind: "unknown", error: "refused" } }),
+    "add this member; there is no response from u3 (refused)",
+  ],
   ["the founders are not recorded yet", { recorded: [] }, "record"],
   ["a founder has a new ID", peers({ u3: { ...empty(3), id: 9n } }), "record"],
   [

@@ -59,9 +59,9 @@ export function nextStep(observation: Observation): Step {
   const afterSleep = stepAfterCleanStop(observation);
   if (afterSleep !== null) return afterSleep;
   const running = runningPeers(peers);
-  if (running.length > 0) return joinStep(self, running);
   const failures = failuresOf(peers);
   const detail = failures === "" ? "" : `; there is no response from ${failures}`;
+  if (running.length > 0) return joinStep(self, running, detail);
   if (observation.isFormer) return wait(formerReason(self.name) + detail);
   if (!observation.founders.some(({ name }) => name === self.name)) {
     return wait(`a running member, because this member is not a founder${detail}`);
@@ -94,14 +94,17 @@ function stepAfterCleanStop(observation: Observation): Step | null {
   return isEmpty ? wait(`${first.name} to restore the archive`) : null;
 }
 
-function joinStep(self: Identity, running: readonly Running[]): Step {
+/** `failures` is appended to the reason for a wait. */
+function joinStep(self: Identity, running: readonly Running[], failures: string): Step {
   if (running.some(({ caller }) => caller === "started" || caller === "removed")) {
     return { kind: "renew-id" };
   }
   const cluster = running.find(({ caller }) => caller === "added");
   if (cluster !== undefined) return { kind: "join", cluster };
   if (!running.some(({ hasLeader }) => hasLeader)) {
-    return wait("the cluster to elect a leader; if it has lost its quorum, run: cairn ctl doctor");
+    return wait(
+      `the cluster to elect a leader; if it has lost its quorum, run: cairn ctl doctor${failures}`,
+    );
   }
   const activity = running.find((peer) => peer.activity !== "")?.activity;
   // A leader without --self-managed reports no activity.
@@ -109,11 +112,13 @@ function joinStep(self: Identity, running: readonly Running[]): Step {
     const old = running.flatMap(({ members }) => members).find((each) => isSamePlace(each, self));
     return wait(old ? manualRemovalOf(old) : "all members to run with --self-managed");
   }
-  const detail =
-    activity === undefined
-      ? "if the cluster is already at its configured size, run: cairn ctl cluster resize N"
-      : `the cluster is ${activity}`;
-  return wait(`the leader to add this member; ${detail}`);
+  const reason = "the leader to add this member";
+  if (activity !== undefined) return wait(`${reason}; the cluster is ${activity}${failures}`);
+  // The peer that failed may be the leader, which then does not know of this member.
+  if (failures !== "") return wait(reason + failures);
+  return wait(
+    `${reason}; if the cluster is already at its configured size, run: cairn ctl cluster resize N`,
+  );
 }
 
 /** Lists all peers that failed, so that one that is down does not hide one that rejects this member. */

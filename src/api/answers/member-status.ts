@@ -34,6 +34,9 @@ export const management = z.strictObject({
   emptyMembers: z
     .array(z.string())
     .check(z.describe("IDs of the members that are running but have no data.")),
+  applicants: z
+    .optional(z.array(z.object({ name: z.string(), activity: z.string() })))
+    .check(z.describe("Processes without data that want to join, and what each is waiting for.")),
   archiveConflict: z
     .nullable(archiveConflict)
     .check(

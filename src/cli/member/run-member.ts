@@ -41,22 +41,16 @@ export async function runMember(
 ): Promise<number> {
   hostLookups.limit(lookupsAtOnceMax());
   let running: RunningMember | null = null;
+  const onStop = stopOnSignals(log);
   const host: MemberHost = {
     log,
     commandLine: [process.argv0, ...shownArguments(process.argv.slice(2), "public")],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
       running = member;
-      stopOnSignals(member, log);
+      onStop(() => member.stop());
     },
-    waiting: () => stopOnSignals(null, log),
-    failOnStop: (error) => {
-      const fail = (): never => host.fail(error);
-      for (const signal of Object.keys(SIGNALS)) process.on(signal, fail);
-      return () => {
-        for (const signal of Object.keys(SIGNALS)) process.off(signal, fail);
-      };
-    },
+    waiting: (loss) => onStop(() => loss && host.fail(loss)),
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     program: ownProgram(),
@@ -120,26 +114,33 @@ function problemText(error: unknown): string {
 }
 
 /**
- * Stops the member on SIGTERM or SIGINT and then dies of the signal, like etcd. Replaces the
- * handlers of an earlier member in this process.
+ * Returns a function that sets how the member stops on SIGTERM or SIGINT. The process then dies of the
+ * signal, like etcd. Before the first call it dies at once, because a start may block on a lock.
  */
-function stopOnSignals(member: RunningMember | null, log: RootLogger): void {
+function stopOnSignals(log: RootLogger): (stopMember: () => unknown) => void {
+  let stopMember: (() => unknown) | null = null;
   let isStopping = false;
   const stop = async (signal: keyof typeof SIGNALS): Promise<void> => {
     // Further signals have no effect during the shutdown.
     if (isStopping) return;
     isStopping = true;
     log.info("received signal; shutting down", { signal: SIGNALS[signal] });
-    await member?.stop();
+    await stopMember!();
     // A signal cannot kill the first process of a container, so it exits instead.
     if (process.pid === 1) process.exit(EXIT_OK);
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   };
-  for (const signal of ["SIGTERM", "SIGINT"] as const) {
-    process.removeAllListeners(signal);
-    process.on(signal, () => void stop(signal));
-  }
+  return (next) => {
+    // The handlers are installed once, because replacing them could drop a pending signal.
+    if (stopMember === null) {
+      for (const signal of ["SIGTERM", "SIGINT"] as const) {
+        process.removeAllListeners(signal);
+        process.on(signal, () => void stop(signal));
+      }
+    }
+    stopMember = next;
+  };
 }
 
 /**

@@ -122,6 +122,23 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       ],
     ],
     [
+      "a member without data cannot reach the leader",
+      {
+        members: [
+          managing(1, {}),
+          managing(2, {
+            emptyMembers: ["3"],
+            applicants: [{ name: "m3", activity: "waiting for m1 (refused)" }],
+          }),
+          member(3, down),
+        ],
+      },
+      [
+        ["members", /lost its data. It is waiting for m1 \(refused\)/, /reach the leader/],
+        ["quorum", /2 of 3 /, /Bring the missing/],
+      ],
+    ],
+    [
       "the only member with data is behind the archive",
       {
         members: [

@@ -38,13 +38,18 @@ export function survivorOf(facts: ClusterFacts): Management | undefined {
 export function emptyMemberFinding(member: MemberFacts, facts: ClusterFacts): Finding | null {
   const id = hexId(member.id);
   if (!managementsOf(facts).some(({ emptyMembers }) => emptyMembers?.includes(id))) return null;
-  const what = `${member.name || id} is running, but has lost its data.`;
+  const activity = managementsOf(facts)
+    .flatMap(({ applicants = [] }) => applicants)
+    .find(({ name }) => name === member.name)?.activity;
+  const what = `${member.name || id} is running, but has lost its data.${activity ? ` It is ${activity}.` : ""}`;
   if (facts.hasQuorum === false) {
     const remedy = "Leave it running. It can rejoin only after the cluster has a quorum again.";
     return { severity: "fault", what, remedy };
   }
   if (isSelfManaged(facts)) {
-    return { severity: "risk", what, remedy: "No action is required. The leader will replace it." };
+    const remedy =
+      "Make sure that it can reach the leader's peer URL. The leader will then replace it.";
+    return { severity: "risk", what, remedy };
   }
   const remedy =
     "The cluster is not self-managed yet, so it does not replace members. Keep this member " +

@@ -1,7 +1,7 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 import type { ArchiveFiles } from "../../archive/index.ts";
 import { takeOnce } from "../../base/once.ts";
-import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
+import { type MemberOptions, StartProblem } from "../../server/index.ts";
 import { type ArchivedStart, takeOver } from "../data/take-over.ts";
 import {
   type Leave,
@@ -14,6 +14,7 @@ import { Sleeper } from "../self-managed/sleep.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { readArchiveMount } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
+import { hasPossibleBacklog, markArchived } from "./backlog-file.ts";
 import { comparePlaces } from "./compare-places.ts";
 import { openArchiveAt } from "./index.ts";
 import type { OpenedArchive as OpenedFiles } from "./open-archive.ts";
@@ -39,7 +40,7 @@ export interface OpenedArchive {
 export async function openArchive(
   config: Config,
   options: MemberOptions,
-  { failOnStop }: MemberHost,
+  { waiting }: MemberHost,
   alreadyOpened: OpenedFiles | undefined,
 ): Promise<OpenedArchive | Leave> {
   const { clock, logger } = options;
@@ -51,13 +52,15 @@ export async function openArchive(
   const opened = alreadyOpened ?? (await openArchiveAt(config, clock, logger, mount.expected));
   if (typeof opened === "string") throw new StartProblem(opened);
   const { files, keyId } = opened;
-  if (keyId !== null) logger.info("encrypting the archive", { "key-id": keyId });
   // A self-managed member cannot tell yet whether it is alone, or whether others archive its writes.
-  const mayHaveBacklog = !config["archive-sync"] && !config["self-managed"] && hasSegments(options);
+  const isBackup = !config["archive-sync"] && !config["self-managed"];
+  const mayHaveBacklog = isBackup && hasPossibleBacklog(options, files.store.url);
   const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
-  const release = mayHaveBacklog ? failOnStop?.(new UnarchivedWrites(loss)) : undefined;
-  const start = await takeOver(files, options, config["archive-sync"]).finally(release);
+  waiting?.(mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
+  if (keyId !== null) logger.info("encrypting the archive", { "key-id": keyId });
+  const start = await takeOver(files, options, config["archive-sync"], config["archive-takeover"]);
   if ("reason" in start) return start;
+  if (start.started !== undefined) markArchived(options, files.store.url);
   const { earlier, ...found } = start;
   return {
     files,
@@ -128,10 +131,15 @@ function archiveMember(
     begin,
     replaced,
     isCaughtUp: () => archiver.isCaughtUp(),
-    stop: (idleMs) => {
+    stop: async (idleMs) => {
       place.stop();
       const isIdle = mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS);
-      return sleeper?.stop(() => stop(isIdle)) ?? stop(isIdle);
+      if (sleeper !== null) return sleeper.stop(() => stop(isIdle));
+      const loss = await stop(isIdle);
+      if (loss === null && running.isServingClients && feed.isAlone()) {
+        markArchived(member.options, archive.store.url);
+      }
+      return loss;
     },
     abandon: async () => {
       place.stop();

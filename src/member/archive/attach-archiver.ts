@@ -7,7 +7,7 @@ import type { StateFeed } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { clearMarker, readMarkers, setMarker } from "../data/markers.ts";
 import type { ArchivedStart } from "../data/take-over.ts";
-import { isRestored, readEpoch, writeEpoch } from "./epoch-file.ts";
+import { readEpoch, writeEpoch } from "./epoch-file.ts";
 import { flushArchive } from "./flush-archive.ts";
 
 /** Maximum wait for the archive before a member that can do without it serves clients. */
@@ -55,18 +55,12 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   const memberDirectory = `${dataDirectory}/member`;
   const { needsArchive } = start;
   const stored = readEpoch(disk, memberDirectory);
-  const wasRestored = isRestored(stored);
   const isSelfManaged = feed.wasMember !== undefined;
   // A member that has woken its cluster must not serve before its next takeover; see `epochToWake`.
   const needsTakeover = needsArchive || (isSelfManaged && stored?.needsArchive === true);
-  const keepsNeedingArchive =
-    needsArchive && (start.instance.isSynced || options.isInMemory || wasRestored);
+  const keepsNeedingArchive = needsArchive && (start.instance.isSynced || options.isInMemory);
   const save = (epoch: Epoch, isNeeded: boolean): void =>
-    writeEpoch(disk, memberDirectory, {
-      ...epoch,
-      needsArchive: isNeeded,
-      isRestored: wasRestored,
-    });
+    writeEpoch(disk, memberDirectory, { ...epoch, needsArchive: isNeeded });
   // The member may acknowledge writes and restart before it reaches the store. A takeover would discard those writes.
   if (options.isForced || start.mustFork === true) setMarker(dataDirectory, "isForkPending", disk);
   if (start.hasJoined === true) setMarker(dataDirectory, "hasJoined", disk);

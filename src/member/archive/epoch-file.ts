@@ -10,7 +10,7 @@ const FILE = "archive.json";
 
 /**
  * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
- * files must not serve before the archive has recorded it, and `isRestored` that they came from it.
+ * files must not serve before the archive has recorded it.
  */
 const STORED = z.object({
   timeline: z.string(),
@@ -18,7 +18,6 @@ const STORED = z.object({
   timelineId: z.optional(z.string()),
   pendingToken: z.optional(z.string()),
   needsArchive: z.optional(z.boolean()),
-  isRestored: z.optional(z.boolean()),
   takenOver: z.optional(z.string()),
 });
 
@@ -33,8 +32,7 @@ export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpo
   writeJsonFile(disk, memberDirectory, FILE, epoch);
 }
 
-/** Returns whether a member's files came from the archive. In release 0.2.0, only those had an epoch. */
-export function isRestored(stored: StoredEpoch | null): boolean {
-  if (stored === null) return false;
-  return stored.needsArchive === undefined ? stored.epoch > 0 : stored.isRestored === true;
+/** Returns whether the archive may rely on a promise of the previous run. In release 0.2.0, every restored member made it. */
+export function hasPromisedArchive(stored: StoredEpoch | null): boolean {
+  return stored !== null && (stored.needsArchive ?? stored.epoch > 0);
 }

@@ -192,8 +192,9 @@ async function restoreFrom(
   if (disk.exists(indexPath)) disk.rename(indexPath, `${next}/snap/index.cairn`);
   disk.syncDirectory(`${next}/snap`);
   makeLog(options, timeline, next, waking?.self);
-  // A woken member needs the archive only until its next takeover. Its disk is the source of truth after that.
-  writeEpoch(disk, next, { ...taken!.epoch, needsArchive: true, isRestored: waking === undefined });
+  // A woken member needs the archive only until its next takeover. Any other member needs it if its flags say so.
+  const needsArchive = waking !== undefined || instance.isSynced || options.isInMemory === true;
+  writeEpoch(disk, next, { ...taken!.epoch, needsArchive });
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });
   return { ...taken!, earlier };

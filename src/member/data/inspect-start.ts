@@ -54,6 +54,7 @@ export function inspectStart(
   archive: ArchiveFiles,
   options: MemberOptions,
   isSynced: boolean,
+  allowsTakeover: boolean,
 ): StartFacts {
   const hasLog = hasSegments(options);
   return {
@@ -61,6 +62,7 @@ export function inspectStart(
     isSelfManaged: options.isSelfManaged === true,
     isForced: options.forceNewCluster === true,
     isSynced,
+    allowsTakeover,
     epoch: readEpoch(options.disk, `${options.dataDirectory}/member`),
     stopRecord: readStopRecord(options),
     hasLog,

@@ -13,6 +13,8 @@ export interface StartFacts {
   readonly isForced: boolean;
   /** Whether nothing is acknowledged before it is archived. */
   readonly isSynced: boolean;
+  /** Whether the member may take the archived cluster over if it has no data. */
+  readonly allowsTakeover: boolean;
   readonly epoch: StoredEpoch | null;
   /** Name of the record of a clean stop that the member has not withdrawn yet. */
   readonly stopRecord: string | null;
@@ -149,7 +151,13 @@ function planWithoutLog(facts: StartFacts): StartPlan {
   if (current === undefined) return inspect("current");
   if (current === null) return { kind: "found", reason: "the archive has no cluster" };
   if (current.isUnused) return restart("the first start ended before it served anybody");
-  return restore(facts, current.timeline, "the member has no data");
+  if (facts.allowsTakeover) return restore(facts, current.timeline, "the member has no data");
+  return reject(
+    `${facts.archiveUrl} contains the data of a cluster, but this member has no data and ` +
+      "--archive-takeover is false. If the cluster's member is permanently lost, start this " +
+      "member once with --archive-takeover=true. To run a copy of the cluster, use " +
+      "cairn util restore and another archive location",
+  );
 }
 
 /** Members that have all lost their disks must not serve an empty cluster in the place of a full one. */

@@ -57,6 +57,24 @@ test("a member in memory goes on from the archive", async () => {
   expect(options.disk.exists("/memory/member/snap/db")).toBe(true);
 });
 
+test("an empty member that may not take over changes nothing", async () => {
+  const { archive, options, timeline } = await archivedCluster(1);
+  const before = await endOfTimeline(archive, timeline);
+  await expect(takeOver(archive, options, false, false)).rejects.toThrow("--archive-takeover");
+  expect(options.disk.exists("/memory/member")).toBe(false);
+  expect(await endOfTimeline(archive, timeline)).toEqual(before);
+});
+
+test("a restored member in backup mode restarts without the store", async () => {
+  const { archive, store, options } = await archivedCluster(1);
+  const onDisk = { ...options, isInMemory: false };
+  await takeOver(archive, onDisk, false);
+  onDisk.disk.makeDirectory(options.walDirectory);
+  onDisk.disk.open(`${options.walDirectory}/1.wal`, { create: true }).close();
+  store.faults = { next: () => "refused" };
+  expect(await takeOver(archive, onDisk, false)).toMatchObject({ needsArchive: false });
+});
+
 test("a start that cannot take a cluster over leaves its leader alone", async () => {
   const { archive, options, timeline } = await archivedCluster(2);
   const before = await endOfTimeline(archive, timeline);

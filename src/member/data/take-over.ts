@@ -15,7 +15,7 @@ import {
   replaySettingsOf,
   StartProblem,
 } from "../../server/index.ts";
-import { isRestored, writeEpoch } from "../archive/epoch-file.ts";
+import { hasPromisedArchive, writeEpoch } from "../archive/epoch-file.ts";
 import { REPLACED, type RestoredMember, restoreMember } from "../archive/restore-member.ts";
 import type { Leave } from "../running-member.ts";
 import { resumeAfterStop } from "../self-managed/sleep.ts";
@@ -55,6 +55,7 @@ export async function takeOver(
   archive: ArchiveFiles,
   options: MemberOptions,
   isSynced: boolean,
+  allowsTakeover = true,
 ): Promise<ArchivedStart | Leave> {
   const { clock, logger, random } = options;
   const instance = { id: archive.randomId(), host: hostname(), isSynced };
@@ -62,7 +63,7 @@ export async function takeOver(
   const untilMs = clock.monotonicMs() + RETRY_FOR_MS;
   for (;;) {
     try {
-      return await followPlan(archive, options, instance);
+      return await followPlan(archive, options, instance, allowsTakeover);
     } catch (error) {
       if (!(error instanceof ObjectStoreError || error instanceof ArchiveProblem)) throw error;
       // A store that cannot be reached at all is more likely misconfigured than busy.
@@ -81,14 +82,14 @@ async function followPlan(
   archive: ArchiveFiles,
   options: MemberOptions,
   instance: Instance,
+  allowsTakeover: boolean,
 ): Promise<ArchivedStart | Leave> {
   const { disk, dataDirectory, logger, clock } = options;
   const { isSynced } = instance;
   const memberDirectory = `${dataDirectory}/member`;
-  let facts = inspectStart(archive, options, isSynced);
+  let facts = inspectStart(archive, options, isSynced, allowsTakeover);
   const own = facts.epoch;
-  const needsArchive =
-    isSynced || options.isInMemory === true || own?.needsArchive === true || isRestored(own);
+  const needsArchive = isSynced || options.isInMemory === true || hasPromisedArchive(own);
   for (;;) {
     const plan = planStart(facts);
     logger.debug("planned the next step of the start", { action: plan.kind, reason: plan.reason });

@@ -15,6 +15,7 @@ export function managementOf({
     founders: voters.filter(({ name }) => founders.has(name)).length,
     activity: member.manager.activity(),
     emptyMembers: member.manager.emptyMembers().map(hexId),
+    applicants: member.manager.applicantActivities(),
     archiveConflict: member.manager.archiveConflict,
   };
 }

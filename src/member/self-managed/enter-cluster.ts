@@ -18,6 +18,7 @@ import { hexId } from "../../state/cluster/index.ts";
 import { discardUnfinishedRestore } from "../archive/restore-member.ts";
 import { MemberFiles, type Newcomer, randomMemberId } from "./member-files.ts";
 import {
+  ACTIVITY_LENGTH_MAX,
   foundersOf,
   identityOf,
   LISTEN_MS,
@@ -95,7 +96,9 @@ export class Entrance {
       const known = [...founders, { peerUrls: contacts }];
       // The first rounds are short, because members with data may be about to make contact.
       const slowPeers = options.clock.monotonicMs() >= listenedMs ? options : undefined;
-      const peers = await survey(finder, known, { caller: self, isApplying: true }, slowPeers);
+      const activity = this.activity.slice(0, ACTIVITY_LENGTH_MAX);
+      const request = { caller: self, isApplying: true, activity };
+      const peers = await survey(finder, known, request, slowPeers);
       // A member that made contact during the survey may be missing from it.
       if (this.#contacts.size > contacts.length) continue;
       const isFormer = this.#isFormer;

@@ -95,10 +95,10 @@ export class ManagedMember {
     return this.#outcome.promise;
   }
 
-  respond({ caller, isApplying, isAnnouncing, isRecovering }: SurveyRequest): PeerState {
+  respond({ caller, isApplying, activity, isAnnouncing, isRecovering }: SurveyRequest): PeerState {
     const { clusterId, state, edge, node, options } = this.#parts.member;
     const { membership } = state;
-    if (isApplying) edge.manager!.noteApplicant(caller);
+    if (isApplying) edge.manager!.noteApplicant(caller, activity);
     if (isAnnouncing && !membership.hasHad(caller.id)) this.#inquire(caller);
     const known = membership.member(caller.id);
     if (isRecovering && known !== undefined) {

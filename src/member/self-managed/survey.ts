@@ -20,6 +20,9 @@ export const QUERY_TIMEOUT_MS = 2000;
 /** Timeout for a member that cannot proceed without a response. It allows ten seconds for the connection. */
 const SLOW_QUERY_TIMEOUT_MS = 12_000;
 
+/** Longer activities are truncated in an application. */
+export const ACTIVITY_LENGTH_MAX = 1000;
+
 const TEXT = z.string().check(z.maxLength(MEMBER_URL_LENGTH_MAX));
 export const IDENTITY = z.object({
   id: JSON_ID,
@@ -32,6 +35,7 @@ export const SURVEY_REQUEST = z
   .object({
     caller: IDENTITY,
     isApplying: z.boolean(),
+    activity: z.optional(z.string().check(z.maxLength(ACTIVITY_LENGTH_MAX))),
     isAnnouncing: z.optional(z.boolean()),
     isRecovering: z.optional(z.boolean()),
   })
@@ -65,6 +69,8 @@ export interface SurveyRequest {
   readonly caller: Identity;
   /** False if the caller has data. */
   readonly isApplying: boolean;
+  /** What a caller without data is doing or waiting for. */
+  readonly activity?: string | undefined;
   /** Whether the caller expects a member of its cluster at this URL, and has no connection to it. */
   readonly isAnnouncing?: boolean | undefined;
   /** Whether the caller will recover the quorum unless this survey shows an obstacle. */

@@ -34,6 +34,13 @@ export const archive = [
     "cairn: interval at which new writes are uploaded to the archive.",
   ),
   row(
+    "archive-takeover",
+    "bool",
+    "true",
+    "cairn: allow a single member without data to take over the cluster in the archive, which " +
+      "stops the member that ran it. Does not apply to self-managed members.",
+  ),
+  row(
     "archive-sync",
     "bool",
     "false",

@@ -56,7 +56,10 @@ export interface ClusterManagerParts extends HandOverParts {
 export class ClusterManager {
   readonly #parts: ClusterManagerParts;
   /** Latest application of each name. */
-  readonly #applications = new Map<string, { applicant: Identity; atMs: number }>();
+  readonly #applications = new Map<
+    string,
+    { applicant: Identity; activity: string; atMs: number }
+  >();
   /** Null before `begin`, and during a round. */
   #timer: Timer | null = null;
   #isStopping = false;
@@ -101,6 +104,14 @@ export class ClusterManager {
       .map(({ id }) => id);
   }
 
+  /** Returns what each process without data says that it is doing or waiting for. */
+  applicantActivities(): { name: string; activity: string }[] {
+    return this.#applicants().map(({ name }) => ({
+      name,
+      activity: this.#applications.get(name)!.activity,
+    }));
+  }
+
   /** `founderCount` is the number of members in --initial-cluster. */
   begin(founderCount: number): void {
     this.#founderCount = founderCount;
@@ -114,10 +125,14 @@ export class ClusterManager {
   }
 
   /** Notes that a process without data wants to join. */
-  noteApplicant(applicant: Identity): void {
+  noteApplicant(applicant: Identity, activity = ""): void {
     const isNew = !this.#applicants().some(({ id }) => id === applicant.id);
     if (isNew && this.#applications.size >= APPLICANTS_MAX) return;
-    this.#applications.set(applicant.name, { applicant, atMs: this.#parts.clock.monotonicMs() });
+    this.#applications.set(applicant.name, {
+      applicant,
+      activity,
+      atMs: this.#parts.clock.monotonicMs(),
+    });
     if (isNew && this.#timer !== null) this.#schedule(0);
   }
 

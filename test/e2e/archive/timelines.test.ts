@@ -166,6 +166,20 @@ longTest("a stop while the start waits for the store exits with status 1", async
   }
 });
 
+longTest("a stop during a start is clean if the previous run has archived everything", async () => {
+  const place = newDirectory();
+  const flags = [`--data-dir=${place}/data`, `--archive=file://${place}/archive`];
+  const first = await startMember(...flags);
+  await first.put("archived");
+  await first.stop();
+  for (const awaited of [/starting an etcd server/, /bootstrap successfully/]) {
+    const member = await start([...(await memberFlags()), ...flags], {}, {}, awaited);
+    member.signal("SIGTERM");
+    expect((await member.ended).code).not.toBe(1);
+    expect(member.log()).not.toContain("may be missing");
+  }
+});
+
 longTest("promote warns of a higher revision in any timeline that was current", async () => {
   const place = newDirectory();
   const archive = `file://${place}/archive`;
