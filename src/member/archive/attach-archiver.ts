@@ -58,7 +58,9 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   const isSelfManaged = feed.wasMember !== undefined;
   // A member that has woken its cluster must not serve before its next takeover; see `epochToWake`.
   const needsTakeover = needsArchive || (isSelfManaged && stored?.needsArchive === true);
-  const keepsNeedingArchive = needsArchive && (start.instance.isSynced || options.isInMemory);
+  const hasPromised = start.started !== undefined && stored?.needsArchive === true;
+  const keepsNeedingArchive =
+    needsArchive && (start.instance.isSynced || options.isInMemory || hasPromised);
   const save = (epoch: Epoch, isNeeded: boolean): void =>
     writeEpoch(disk, memberDirectory, { ...epoch, needsArchive: isNeeded });
   // The member may acknowledge writes and restart before it reaches the store. A takeover would discard those writes.

@@ -32,7 +32,7 @@ export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpo
   writeJsonFile(disk, memberDirectory, FILE, epoch);
 }
 
-/** Returns whether the archive may rely on a promise of the previous run. In release 0.2.0, every restored member made it. */
+/** Returns whether the previous run has promised to wait for the archive. In 0.2.0, every restored member did. */
 export function hasPromisedArchive(stored: StoredEpoch | null): boolean {
   return stored !== null && (stored.needsArchive ?? stored.epoch > 0);
 }

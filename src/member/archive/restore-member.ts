@@ -23,6 +23,7 @@ import type { Identity } from "../../self-managed/index.ts";
 import {
   continueLog,
   type EarlierState,
+  hasSegments,
   type MemberOptions,
   StartProblem,
   storedMembersOf,
@@ -192,8 +193,9 @@ async function restoreFrom(
   if (disk.exists(indexPath)) disk.rename(indexPath, `${next}/snap/index.cairn`);
   disk.syncDirectory(`${next}/snap`);
   makeLog(options, timeline, next, waking?.self);
-  // A woken member needs the archive only until its next takeover. Any other member needs it if its flags say so.
-  const needsArchive = waking !== undefined || instance.isSynced || options.isInMemory === true;
+  // A member without data may never keep its disk. It promises that its next start waits for the archive, so
+  // that a successor need not skip revisions. The start after that depends on the flags alone.
+  const needsArchive = !hasSegments(options) || instance.isSynced || options.isInMemory === true;
   writeEpoch(disk, next, { ...taken!.epoch, needsArchive });
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });

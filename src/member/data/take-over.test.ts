@@ -65,14 +65,20 @@ test("an empty member that may not take over changes nothing", async () => {
   expect(await endOfTimeline(archive, timeline)).toEqual(before);
 });
 
-test("a restored member in backup mode restarts without the store", async () => {
-  const { archive, store, options } = await archivedCluster(1);
-  const onDisk = { ...options, isInMemory: false };
-  await takeOver(archive, onDisk, false);
-  onDisk.disk.makeDirectory(options.walDirectory);
-  onDisk.disk.open(`${options.walDirectory}/1.wal`, { create: true }).close();
+test("a member in backup mode whose data was replaced restarts without the store", async () => {
+  const { archive, store, options, timeline } = await archivedCluster(1);
+  const { disk, walDirectory } = options;
+  const createLog = () => {
+    disk.makeDirectory(walDirectory);
+    disk.open(`${walDirectory}/1.wal`, { create: true }).close();
+  };
+  createLog();
+  writeEpoch(disk, "/memory/member", { timeline, epoch: 0 });
+  await takeOver(archive, { ...options, disk: new MemoryDisk() }, false);
+  expect((await takeOver(archive, options, false)).started).toBeDefined();
+  createLog();
   store.faults = { next: () => "refused" };
-  expect(await takeOver(archive, onDisk, false)).toMatchObject({ needsArchive: false });
+  expect(await takeOver(archive, options, false)).toMatchObject({ needsArchive: false });
 });
 
 test("a start that cannot take a cluster over leaves its leader alone", async () => {
