@@ -115,10 +115,9 @@ function joinStep(self: Identity, running: readonly Running[], failures: string)
   const reason = "the leader to add this member";
   if (activity !== undefined) return wait(`${reason}; the cluster is ${activity}${failures}`);
   // The peer that failed may be the leader, which then does not know of this member.
-  if (failures !== "") return wait(reason + failures);
-  return wait(
-    `${reason}; if the cluster is already at its configured size, run: cairn ctl cluster resize N`,
-  );
+  const advice =
+    "; if the cluster is already at its configured size, run: cairn ctl cluster resize N";
+  return wait(reason + (failures || advice));
 }
 
 /** Lists all peers that failed, so that one that is down does not hide one that rejects this member. */
