@@ -208,6 +208,7 @@ export function promoteArchive(context: ArchiveContext, flags: FlagSet): Promise
     context.io.stdout.write(`${timeline} is the current timeline${replaced}\n`);
     if (end === null || successorOf(end) === "") {
       if (previous === timeline) return;
+      if (previous !== null) await warnOfDroppedWrites(context, files, timeline, previous);
       await warnOfLowerRevision(context, files, timeline, timelines);
       await warnOfLaterTimeline(context, files, timeline, timelines);
       return;
@@ -220,6 +221,24 @@ export function promoteArchive(context: ArchiveContext, flags: FlagSet): Promise
         "its members started from their old disks, they would reuse revisions.\n",
     );
   });
+}
+
+/** A member that was forced into a new cluster may have lagged behind the members that wrote the archive. */
+async function warnOfDroppedWrites(
+  { io }: ArchiveContext,
+  files: OpenedArchive["files"],
+  timeline: string,
+  previous: string,
+): Promise<void> {
+  if (clusterOf(timeline) !== clusterOf(previous) || timeline < previous) return;
+  const first = (await surveyTimeline(files, timeline)).moments?.oldest.revision;
+  const archived = (await surveyTimeline(files, previous)).moments?.newest.revision;
+  if (first === undefined || archived === undefined || archived <= first) return;
+  io.stderr.write(
+    `Warning: ${timeline} begins at revision ${first}, but ${previous} has writes up to revision ` +
+      `${archived}, so the promoted timeline may lack acknowledged writes. To get them back, ` +
+      `restore the cluster with: cairn util restore --from ${files.store.url} --timeline ${previous}\n`,
+  );
 }
 
 /** Compares a timeline with every timeline that was ever current, because clients may remember any of them. */

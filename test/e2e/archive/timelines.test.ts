@@ -212,6 +212,24 @@ longTest("promote warns of a higher revision in any timeline that was current", 
   expect((await promote(low)).stderr).toContain(`clients of ${high} have seen revision 1000000003`);
 });
 
+longTest("promote warns if a forced member lacks writes that the archive has", async () => {
+  const place = newDirectory();
+  const archive = `file://${place}/archive`;
+  const startOn = (name: string, ...more: string[]) =>
+    startMember(...CLUSTER, `--data-dir=${place}/${name}`, `--archive=${archive}`, ...more);
+  const first = await startOn("old");
+  await first.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
+  await first.stop();
+  cpSync(`${place}/old`, `${place}/survivor`, { recursive: true });
+  const second = await startOn("old");
+  const revision = await second.put("only in the archive");
+  await second.stop();
+  await (await startOn("survivor", "--force-new-cluster")).stop();
+  const [old, forced] = readdirSync(`${place}/archive/timelines`).sort();
+  const { stderr } = await run("archive", "promote", archive, `--timeline=${forced}`);
+  expect(stderr).toContain(`${old} has writes up to revision ${revision}`);
+});
+
 longTest("members without data do not start a new cluster on a full archive", async () => {
   const place = newDirectory();
   const archive = `--archive=file://${place}/archive`;
