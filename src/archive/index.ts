@@ -71,6 +71,7 @@ export {
   recordToken,
   removeStopsBefore,
   wakeToken,
+  withdrawAllStops,
   withdrawStop,
   writeStop,
 } from "./writer/sleep.ts";

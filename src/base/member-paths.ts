@@ -36,3 +36,5 @@ export const RECOVERY_COMPLETED = "recover-quorum.completed";
 
 /** File with the reason for which the member has rejected the request. */
 export const RECOVERY_REJECTED = "recover-quorum.rejected";
+/** Accompanies a request whose operator accepts the risks of an unreachable archive. */
+export const RECOVERY_WITHOUT_ARCHIVE = "recover-quorum.without-archive";

@@ -64,6 +64,13 @@ export async function withdrawStop({ store }: ArchiveFiles, name: string): Promi
   await store.create(`${name}${WITHDRAWN}`, EMPTY_BYTES);
 }
 
+/** Withdraws all records of a timeline, because a recovery commits entries without a quorum of their voters. */
+export async function withdrawAllStops(archive: ArchiveFiles, timeline: string): Promise<void> {
+  for (const { name } of await archive.list(stopsOf(timeline))) {
+    if (!name.endsWith(WITHDRAWN)) await withdrawStop(archive, name);
+  }
+}
+
 /**
  * Returns the records of an epoch that were not withdrawn. A leader may begin a timeline after a gap while the
  * cluster stops, so the epoch includes its part before that gap.

@@ -23,7 +23,7 @@ afterEach(() => {
 });
 
 /** Calls `member` with the path of the request whenever the command waits. */
-async function request(member) {
+async function request(member, allowsUnreachableArchive = false) {
   const path = `${paths.memberDirectory}/recover-quorum`;
   let nowMs = 0;
   const clock = {
@@ -35,7 +35,7 @@ async function request(member) {
       return { cancel() {} };
     },
   };
-  const problem = await requestRecovery({ disk, clock }, paths);
+  const problem = await requestRecovery({ disk, clock }, paths, allowsUnreachableArchive);
   expect(disk.exists(path)).toBe(false);
   return problem;
 }
@@ -78,4 +78,16 @@ test("the command succeeds only once the member has completed the recovery", asy
   expect(await request(acceptThen(complete))).toBeNull();
   expect(await request(acceptThen((accepted) => disk.remove(accepted)))).toContain("restarted");
   expect(await request(acceptThen(() => {}))).toContain("not completed the recovery in time");
+});
+
+test("the permission to recover without the archive applies to one request only", async () => {
+  database.tryLock();
+  const seen = [];
+  const reject = (path) => {
+    seen.push(disk.exists(`${path}.without-archive`));
+    rmSync(path);
+  };
+  await request(reject, true);
+  await request(reject);
+  expect(seen).toEqual([true, false]);
 });

@@ -9,9 +9,10 @@ import {
   RECOVERY_COMPLETED,
   RECOVERY_REJECTED,
   RECOVERY_REQUEST,
+  RECOVERY_WITHOUT_ARCHIVE,
 } from "../../base/member-paths.ts";
 import { type Disk, DiskError, pause } from "../../io/index.ts";
-import { type Command, ExitCode, ExitError, stringFlag } from "../args/index.ts";
+import { boolFlag, type Command, ExitCode, ExitError, stringFlag } from "../args/index.ts";
 import type { UtilityContext } from "./context.ts";
 import { mayBeInUse } from "./snapshot-status-command.ts";
 
@@ -29,7 +30,11 @@ will be lost. If the cluster has an archive, also promote its new timeline immed
 
 The member must be running. It rejects the request if it still has a leader, or if any of its peers does.
 It also rejects the request if a peer or the archive has a more recent log, or if a peer is also
-recovering the quorum. The command succeeds only once the recovery is durable and the member serves clients.`;
+recovering the quorum. The command succeeds only once the recovery is durable and the member serves clients.
+
+If the member cannot reach its archive, it rejects the request unless you add --allow-unreachable-archive.
+The archive may then have writes that the member lacks. Also, if the member loses its disk before it reaches
+the archive again, empty members may restore the archive without the writes since the recovery.`;
 
 const RECOVERED = `The member has removed all other members, and the cluster accepts writes again.
 Wipe the disks of the removed members, or make sure that those members never start while this member is down.
@@ -42,12 +47,15 @@ export const recoverQuorumCommand: Command<UtilityContext> = {
   name: "recover-quorum",
   short: "Recovers a self-managed cluster from permanent quorum loss",
   long: LONG,
-  flags: [{ ...stringFlag("data-dir", "the member's data directory"), required: true }],
+  flags: [
+    { ...stringFlag("data-dir", "the member's data directory"), required: true },
+    boolFlag("allow-unreachable-archive", "recover even if the member cannot reach its archive"),
+  ],
   async run(context, flags) {
     const paths = memberPaths(withoutEndSlash(flags.text("data-dir")), "");
     let problem: string | null;
     try {
-      problem = await requestRecovery(context, paths);
+      problem = await requestRecovery(context, paths, flags.flag("allow-unreachable-archive"));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       problem = error.message;
@@ -61,6 +69,7 @@ export const recoverQuorumCommand: Command<UtilityContext> = {
 export async function requestRecovery(
   { disk, clock }: Pick<UtilityContext, "disk" | "clock">,
   paths: MemberPaths,
+  allowsUnreachableArchive: boolean = false,
 ): Promise<string | null> {
   if (!disk.exists(paths.walDirectory)) return `${paths.dataDirectory} has no data to recover from`;
   if (!isRunning(disk, paths)) {
@@ -73,9 +82,12 @@ export async function requestRecovery(
     pathOf(RECOVERY_REJECTED),
     `${paths.dataDirectory}/${FORMER_MEMBER}/${RECOVERY_REJECTED}`,
   ];
-  for (const path of [pathOf(RECOVERY_ACCEPTED), pathOf(RECOVERY_COMPLETED), ...rejections]) {
+  const leftovers = [RECOVERY_ACCEPTED, RECOVERY_COMPLETED, RECOVERY_WITHOUT_ARCHIVE].map(pathOf);
+  for (const path of [...leftovers, ...rejections]) {
     if (disk.exists(path)) disk.remove(path);
   }
+  if (allowsUnreachableArchive)
+    disk.open(pathOf(RECOVERY_WITHOUT_ARCHIVE), { create: true }).close();
   disk.open(pathOf(RECOVERY_REQUEST), { create: true }).close();
   const untilMs = clock.monotonicMs() + DECISION_TIMEOUT_MS;
   while (has(RECOVERY_REQUEST) && isRunning(disk, paths) && clock.monotonicMs() < untilMs) {

@@ -11,6 +11,7 @@ import {
   readCurrent,
   surveyTimeline,
   timelineOf,
+  withdrawAllStops,
 } from "../../archive/index.ts";
 import { runSteps } from "../../base/budget.ts";
 import { memberPaths } from "../../base/member-paths.ts";
@@ -19,17 +20,31 @@ import type { Member } from "../../server/index.ts";
 import { LogReader } from "../../wal/index.ts";
 import { readEpoch, type StoredEpoch } from "../archive/epoch-file.ts";
 
+export interface ConflictQuery {
+  readonly timeoutMs: number;
+  readonly comparesLogs: boolean;
+  /** Whether the member is about to recover the quorum. Without a conflict, all records of a stop are withdrawn. */
+  readonly isRecovering?: boolean;
+}
+
 /** Returns the conflict, null if there is none, or an error message if the archive fails or takes too long. */
 export async function findArchiveConflict(
   archive: ArchiveFiles,
   member: Member,
-  { timeoutMs, comparesLogs }: { readonly timeoutMs: number; readonly comparesLogs: boolean },
+  { timeoutMs, comparesLogs, isRecovering = false }: ConflictQuery,
 ): Promise<ArchiveConflict | string | null> {
   const { clock, disk, dataDirectory } = member.options;
   const own = readEpoch(disk, memberPaths(dataDirectory, "").memberDirectory);
-  const find = async (): Promise<ArchiveConflict | null> =>
-    (await findPromotion(archive, member, own)) ??
-    (comparesLogs ? findLaterLog(archive, member, own) : null);
+  const find = async (): Promise<ArchiveConflict | null> => {
+    const conflict =
+      (await findPromotion(archive, member, own)) ??
+      (comparesLogs ? await findLaterLog(archive, member, own) : null);
+    if (conflict !== null || !isRecovering) return conflict;
+    for (const timeline of await lineageOf(archive, member.clusterId, own?.timeline)) {
+      await withdrawAllStops(archive, timeline);
+    }
+    return null;
+  };
   const timeout = Promise.withResolvers<string>();
   const timer = clock.setTimer(timeoutMs, () => timeout.resolve("it did not respond in time"));
   timer.unref?.();

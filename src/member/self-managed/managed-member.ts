@@ -206,18 +206,23 @@ export class ManagedMember {
     if (!this.#isLeaving && !this.#parts.isStopping()) node.raft.suspendCampaigns(false);
   }
 
-  /** Lets the doctor and a recovery know whether the archive has writes that this member lacks. */
-  async #compareWithArchive(): Promise<void> {
+  /**
+   * Lets the doctor and a recovery know whether the archive has writes that this member lacks. Returns the
+   * error of the archive, if any.
+   */
+  async #compareWithArchive(isRecovering: boolean = false): Promise<string | null> {
     const { archive, member, isStopping } = this.#parts;
-    if (archive === null) return;
-    const query = { timeoutMs: COMPARISON_TIMEOUT_MS, comparesLogs: true };
+    if (archive === null) return null;
+    const query = { timeoutMs: COMPARISON_TIMEOUT_MS, comparesLogs: true, isRecovering };
     const conflict = await findArchiveConflict(archive, member, query);
-    if (isStopping() || this.#hasLeader()) return;
-    if (typeof conflict !== "string") member.edge.manager!.archiveConflict = conflict;
-    else {
-      const text = "failed to compare this member's log with the archive";
-      member.options.logger.warn(text, { error: conflict });
+    if (isStopping() || this.#hasLeader()) return null;
+    if (typeof conflict !== "string") {
+      member.edge.manager!.archiveConflict = conflict;
+      return null;
     }
+    const text = "failed to compare this member's log with the archive";
+    member.options.logger.warn(text, { error: conflict });
+    return conflict;
   }
 
   /** Keeps an empty or outdated disk at the URL of a member from becoming a second cluster. */
@@ -282,13 +287,15 @@ export class ManagedMember {
     while (await this.#isRunningAfter(CHECK_MS)) {
       const isRequested = wasLost && this.#files.hasRecoveryRequest();
       // The archive may be slow, and the survey must be recent when the member decides.
-      if (isRequested) await this.#compareWithArchive();
+      const archiveError = isRequested ? await this.#compareWithArchive(true) : null;
       if (isStopping()) return;
       const known = [...foundersOf(options), ...state.membership.members()];
       const request = { ...this.#request, isRecovering: isRequested };
       const surveyStartMs = clock.monotonicMs();
       if (isRequested) this.#isRecovering = true;
-      const peers = this.#hasLeader() ? new Map() : await survey(finder, known, request);
+      // A recovery must not take a slow peer for a lost one.
+      const slowPeers = isRequested ? { clock } : undefined;
+      const peers = this.#hasLeader() ? new Map() : await survey(finder, known, request, slowPeers);
       if (this.#isLeaving || isStopping()) return;
       if (isRequested) this.#isRecovering = false;
       const otherRecovery = this.#otherRecoveries.obstacleAfter(peers, surveyStartMs);
@@ -309,7 +316,10 @@ export class ManagedMember {
       const obstacle =
         otherRecovery ??
         step.obstacle ??
-        (conflict && `${conflict.description}. ${conflict.remedy}`);
+        (conflict && `${conflict.description}. ${conflict.remedy}`) ??
+        (archiveError === null || this.#files.allowsUnreachableArchive()
+          ? null
+          : describeUnreachableArchive(archiveError));
       if (obstacle !== null) this.#rejectRecovery(obstacle);
       else if (this.#files.acceptRecovery()) {
         this.#isRecovering = true;
@@ -338,4 +348,13 @@ export class ManagedMember {
     const { logger } = this.#parts.member.options;
     logger.warn("rejected the request to recover the quorum", { reason });
   }
+}
+
+function describeUnreachableArchive(error: string): string {
+  return (
+    `it cannot use the archive (${error}). The archive may have writes that this member lacks. It may also ` +
+    "have records of a clean stop, so if this member lost its disk after the recovery, empty members " +
+    "would restore the archive without the new writes. Make the archive reachable, or accept " +
+    "these risks with --allow-unreachable-archive"
+  );
 }

@@ -8,6 +8,7 @@ import {
   RECOVERY_COMPLETED,
   RECOVERY_REJECTED,
   RECOVERY_REQUEST,
+  RECOVERY_WITHOUT_ARCHIVE,
 } from "../../base/member-paths.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
@@ -90,6 +91,10 @@ export class MemberFiles {
 
   hasRecoveryRequest(): boolean {
     return this.#options.disk.exists(`${this.#directory}/${RECOVERY_REQUEST}`);
+  }
+
+  allowsUnreachableArchive(): boolean {
+    return this.#options.disk.exists(`${this.#directory}/${RECOVERY_WITHOUT_ARCHIVE}`);
   }
 
   /** Returns false if there is no request. */

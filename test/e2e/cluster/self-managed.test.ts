@@ -1,7 +1,8 @@
 // Self-managed clusters of real processes. test/soak/managed-faults.ts runs many more faults.
 
 import { afterEach, describe, expect, test } from "bun:test";
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
@@ -99,6 +100,37 @@ describe("a self-managed cluster", () => {
         "The desired cluster size is 3.\nVoters: m1, m2, m3.\n",
       );
       await expectAllWrites();
+    },
+    TEST_MS,
+  );
+
+  longTest(
+    "recovers without its archive only if the operator allows it",
+    async () => {
+      await found({ hasArchive: true });
+      const [survivor, ...lost] = cluster.founders;
+      await Promise.all(lost.map((member) => member.kill()));
+      const archive = join(cluster.processes.directory, "archive");
+      renameSync(archive, `${archive}.away`);
+      // The member may create the directory again before the file takes its place.
+      await cluster.processes.wait("the outage", async () => {
+        rmSync(archive, { recursive: true, force: true });
+        return writeFile(archive, "").then(
+          () => true,
+          () => false,
+        );
+      });
+      await waitForDoctor("Only 1 of 3 voting members");
+      const recover = (...flags: string[]) =>
+        cluster.run("util", ["recover-quorum", "--data-dir", survivor.dataDirectory, ...flags]);
+      let rejection = "";
+      await cluster.processes.wait("the loss of the leader", async () => {
+        rejection = (await recover()).text;
+        return !rejection.includes("has a leader");
+      });
+      expect(rejection).toContain("--allow-unreachable-archive");
+      expect((await recover("--allow-unreachable-archive")).code).toBe(0);
+      await write(survivor);
     },
     TEST_MS,
   );

@@ -4,6 +4,7 @@ import {
   FORMER_MEMBER,
   RECOVERY_REJECTED,
   RECOVERY_REQUEST,
+  RECOVERY_WITHOUT_ARCHIVE,
 } from "../../../src/base/member-paths.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { quorumOf } from "../../../src/self-managed/index.ts";
@@ -690,7 +691,9 @@ export class Operator {
     this.#faults.destroyOldDisks();
     // The recovery removes members that have their data.
     this.#ledger.sizeMin = 0;
-    best.disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
+    for (const name of [RECOVERY_WITHOUT_ARCHIVE, RECOVERY_REQUEST]) {
+      best.disk.open(`${DATA_DIRECTORY}/member/${name}`, { create: true }).close();
+    }
     return true;
   }
 
