@@ -95,6 +95,8 @@ export type Ending =
   /** The database is corrupt, and that of a peer is ready to replace it. */
   | { readonly kind: "repair"; readonly cause: Corruption; readonly fetched: FetchedState }
   | Leave
+  /** A follower has left etcd, and continues as a cluster of one. `served` is settled by that start. */
+  | { readonly kind: "cut-over"; readonly served: PromiseWithResolvers<void> }
   /** A self-managed member continues as a cluster of one. */
   | { readonly kind: "recover" };
 
@@ -213,14 +215,22 @@ export class RunningMember {
   async retire(): Promise<void> {
     await this.#stopOnce(LAST_CALLS_MS);
     this.member.discardState();
-    this.release();
+    this.#release();
+  }
+
+  /** Stops the member and returns its state, from which the next member of this process continues. */
+  async retireWithState(): Promise<Member["state"]> {
+    const { state } = this.member;
+    await this.#stopOnce(0);
+    this.#release();
+    return state;
   }
 
   /**
    * Drops all references to a stopped member. Signal handlers and promises may keep this object for
    * the life of the process, and must not keep the member with it.
    */
-  release(): void {
+  #release(): void {
     this.#parts = null;
     this.#listeners = { peer: [], metrics: [], client: [] };
     this.archive = null;

@@ -183,9 +183,10 @@ export function openMember(
   const ownParts = { clock, log, connectionsMax, sockets: host.sockets ?? [] };
   const listeners = makeListeners(config, member.edge, peers, edges, ownParts);
   const running = new RunningMember(config, host, { member, listeners, tracing });
-  peers.opened(member.edge, async () => {
-    await running.stop(0);
-    running.release();
+  peers.opened(member.edge, () => {
+    const served = Promise.withResolvers<void>();
+    running.end({ kind: "cut-over", served });
+    return served.promise;
   });
   host.opened(running);
   return running;

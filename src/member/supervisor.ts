@@ -2,10 +2,11 @@
  * The loop that runs the members of one process, one after the other. Each member ends by returning an `Ending`. The
  * loop then stops it, changes its files as the ending requires, and starts the next one.
  */
+import { takeOnce } from "../base/once.ts";
 import { isCorruption } from "../database/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type ProcessMemory, pause } from "../io/index.ts";
-import { RemovedMember } from "../server/index.ts";
+import { type MemberOptions, RemovedMember } from "../server/index.ts";
 import type { OpenedArchive } from "./archive/archive-member.ts";
 import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
@@ -41,10 +42,13 @@ export async function startMember(
 
 class Supervisor {
   readonly #host: MemberHost;
-  readonly #findPeers: FindPeers;
+  #findPeers: FindPeers;
   readonly #onServing: (running: RunningMember) => void;
   readonly #locks = new MemberLocks();
   #repairs = NO_REPAIRS;
+  /** Set from a cutover until the next member serves clients. */
+  #cutover: PromiseWithResolvers<void> | null = null;
+  #takeEarlier: MemberOptions["takeEarlier"];
   #memory: ProcessMemory | null = null;
   /** The member that was opened last. The host sends it any request to stop, even after it was retired. */
   #latest: RunningMember | null = null;
@@ -61,11 +65,17 @@ class Supervisor {
       for (let config = given; ; ) {
         const ending = await this.#runOnce(config);
         if (ending === "stop") return;
+        const isForced = ending === "recover" || ending === "cut-over";
+        config = { ...given, "force-new-cluster": isForced };
+        // A cutover keeps the state in memory, and its clients are waiting.
+        if (ending === "cut-over") continue;
         // The previous member can be collected only once its callbacks have left the stack.
         await pause(new BunClock(), 1);
         this.#memory!.collect();
-        config = { ...given, "force-new-cluster": ending === "recover" };
       }
+    } catch (error) {
+      if (this.#cutover === null) throw error;
+      this.#cutover.reject(error);
     } finally {
       this.#locks.release();
     }
@@ -96,6 +106,12 @@ class Supervisor {
       running!.member.dropCheckpoint();
     }
     locks.hold();
+    if (ending.kind === "cut-over") {
+      this.#cutover = ending.served;
+      this.#findPeers = membersOfCairn;
+      this.#takeEarlier = takeOnce(await running!.retireWithState());
+      return this.#isStopRequested() ? "stop" : ending.kind;
+    }
     await running?.retire();
     if (ending.kind === "leave") {
       locks.release();
@@ -131,7 +147,7 @@ class Supervisor {
       this.#locks.hold();
       running = openMember(start, {
         ...options,
-        takeEarlier: options.takeEarlier ?? archive?.takeEarlier,
+        takeEarlier: this.#takeEarlier ?? options.takeEarlier ?? archive?.takeEarlier,
         onCorruption: repair?.onCorruption,
         onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count,
@@ -159,7 +175,12 @@ class Supervisor {
     const ended = outcome === undefined ? running.ended : Promise.race([running.ended, outcome]);
     const interrupted = repair === null ? ended : Promise.race([ended, repair.corruption]);
     const isReady = (await Promise.race([interrupted, serve(start, running, archive)])) === true;
-    if (isReady) this.#onServing(running);
+    if (isReady) {
+      this.#onServing(running);
+      this.#cutover?.resolve();
+      this.#cutover = null;
+      this.#takeEarlier = undefined;
+    }
     const event = await interrupted;
     if (!isCorruption(event)) return event;
     // Without peers, a member that is ready keeps serving the data that is intact.

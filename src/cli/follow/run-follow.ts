@@ -1,9 +1,8 @@
 /** `cairn follow`: runs a member that joins an etcd cluster as a learner. */
-import { takeOnce } from "../../base/once.ts";
 import { BunClock, BunRandom } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hasLog } from "../../member/cluster/index.ts";
-import { membersOfCairn, type PeerSide, readMarkers, setMarker } from "../../member/index.ts";
+import { type PeerSide, readMarkers, setMarker } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { EtcdTransport, Identity } from "../../migrate/follow/index.ts";
 import { dialWith } from "../../peer/index.ts";
@@ -99,7 +98,7 @@ async function membersOfEtcd(
       process.exit(EXIT_FAILED);
     },
   });
-  let retire = (): Promise<void> => Promise.resolve();
+  let cutOver = (): Promise<void> => Promise.resolve();
   let control: ControlSocket | null = null;
   const end = (why: string): never => {
     log.fatal("the cutover is incomplete", { error: why });
@@ -108,9 +107,8 @@ async function membersOfEtcd(
   const goAlone = async (member: MemberEdge): Promise<void> => {
     migration?.stop();
     member.endCheckpoints();
-    await retire();
     source.close();
-    await startAlone(config, log, takeOnce(member.state));
+    await cutOver();
     control?.stop();
     removeLeaveNote(dataDirectory);
   };
@@ -119,8 +117,8 @@ async function membersOfEtcd(
     remoteCluster: joined,
     transport,
     settings: { ...FOLLOWING, ...(joined === undefined ? {} : joiningSettings(config, joined)) },
-    opened: (member, retireMember) => {
-      retire = retireMember;
+    opened: (member, restartAlone) => {
+      cutOver = restartAlone;
       transport.identify(identityOf(member, config, joined), member.isSettled);
     },
     ready: async (member) => {
@@ -155,20 +153,6 @@ function identityOf(
     etcdVersion: joined?.etcdVersion ?? membership.clusterVersion(),
     clusterVersion: () => membership.clusterVersion(),
   });
-}
-
-/** Starts a cluster of one with the state that the follower has in memory. */
-async function startAlone(
-  config: Config,
-  log: RootLogger,
-  takeEarlier: MemberOptions["takeEarlier"],
-): Promise<void> {
-  const alone = { ...config, "force-new-cluster": true };
-  const status = await runMember(alone, log, async (...found) => ({
-    ...(await membersOfCairn(...found)),
-    settings: { takeEarlier },
-  }));
-  if (status >= 0) process.exit(status);
 }
 
 /** Options that turn off the actions that a guest in etcd's cluster must not take by itself. */

@@ -18,10 +18,10 @@ export interface PeerSide {
   /** Called before a data directory of etcd is converted. Throws StartProblem to prevent that. */
   readonly beforeTakeover?: (cluster: EtcdCluster) => Promise<void>;
   /**
-   * Called when the member's files are open and its id is known, before anything runs. `retire`
-   * ends the member but not the process, which the next member can use.
+   * Called when the member's files are open and its id is known, before anything runs. `cutOver`
+   * restarts a follower as a cluster of one, and resolves when that serves clients.
    */
-  opened(member: MemberEdge, retire: () => Promise<void>): void;
+  opened(member: MemberEdge, cutOver: () => Promise<void>): void;
   /**
    * Called instead of `opened` if the database is corrupt, so that the transport can fetch another.
    * Absent if the peers cannot send theirs.
