@@ -31,6 +31,8 @@ spec:
             - --archive=gs://BUCKET/cairn
             # Between requests an instance has no processor, so a write must be archived when it is acknowledged.
             - --archive-sync
+            # Cloud Run sends SIGKILL 10 seconds after SIGTERM.
+            - --shutdown-grace-period=10s
             # These limits fit 1 GiB of memory. Change them together: see deploy/cloud/README.md.
             - --quota-backend-bytes=268435456
             - --memory-limit=900M

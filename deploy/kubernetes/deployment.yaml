@@ -43,6 +43,8 @@ spec:
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --archive=s3://BUCKET/cairn
             - --archive-sync
+            # Change it together with terminationGracePeriodSeconds.
+            - --shutdown-grace-period=30s
             # These limits fit 1 GiB of memory. Change them together: see deploy/cloud/README.md.
             - --quota-backend-bytes=268435456
             - --memory-limit=900M

@@ -22,6 +22,8 @@ const REMOVED_GRACE_ELECTIONS = 4;
 const REMOVED_GRACE_MS_MIN = 1000;
 /** Time for the last answers of a corrupt or removed member, including the answer to its removal. */
 const LAST_CALLS_MS = 200;
+/** Part of --shutdown-grace-period that is reserved for closing the files and reporting a loss. */
+const EXIT_MS = 2000;
 
 export function removedGraceMs(electionTimeoutMs: number): number {
   return Math.max(REMOVED_GRACE_MS_MIN, REMOVED_GRACE_ELECTIONS * electionTimeoutMs);
@@ -74,10 +76,10 @@ export interface RunningArchive {
   /** Returns whether the archive has every write. */
   isCaughtUp(): boolean;
   /**
-   * Archives the rest of the log. `idleMs` is the time since the last client left. Returns a message
-   * that names the writes which could not be archived, or null.
+   * Archives the rest of the log. `idleMs` is the time since the last client left, and `untilMs` is the end
+   * of the grace period. Returns a message that names the writes which could not be archived, or null.
    */
-  stop(idleMs: number): Promise<string | null>;
+  stop(idleMs: number, untilMs: number): Promise<string | null>;
   /** Stops at once, and leaves the rest to the other members. */
   abandon(): Promise<void>;
 }
@@ -253,6 +255,7 @@ export class RunningMember {
       "advertise-client-urls": config["advertise-client-urls"],
     };
     log.info("closing etcd server", fields);
+    const untilMs = member.options.clock.monotonicMs() + config["shutdown-grace-period"] - EXIT_MS;
     // The clients are still connected, so their writes continue through the next leader.
     await new Promise<void>((done) => member.handOver(done));
     const { client, metrics, peer } = this.#listeners;
@@ -267,7 +270,7 @@ export class RunningMember {
     await this.#clientsClosed;
     // The other members continue after a removal or a repair.
     const isFinal = this.isStopRequested && !this.#isRemoved;
-    const loss = await (isFinal ? this.archive?.stop(idleMs) : this.archive?.abandon());
+    const loss = await (isFinal ? this.archive?.stop(idleMs, untilMs) : this.archive?.abandon());
     await new Promise<void>((done) => member.stop(done));
     await Promise.all([...peer.map((listener) => listener.stop(0)), tracing?.stop()]);
     log.info("closed etcd server", fields);

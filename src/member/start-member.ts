@@ -140,8 +140,7 @@ export async function serve(
   await Promise.all(client.map((listener) => listener.start()));
   if (!isReady) return true;
   running.isServingClients = true;
-  const idleMs = config["idle-exit"];
-  if (idleMs > 0) stopWhenIdle(running, idleMs, member.options.clock, log, host.stopped);
+  stopWhenIdle(running, config["idle-exit"], member.options.clock, log, host.stopped);
   announce(config, client, log);
   return true;
 }

@@ -136,7 +136,12 @@ function emptyFounders({ self, founders, peers }: Observation): Identity[] | str
   for (const founder of founders.toSorted(byName)) {
     const url = founder.peerUrls[0]!;
     const peer = founder.name === self.name ? { ...self, kind: "empty" } : peers.get(url);
-    if (peer === undefined || !("id" in peer) || peer.name !== founder.name) {
+    if (
+      peer === undefined ||
+      !("id" in peer) ||
+      peer.id === undefined ||
+      peer.name !== founder.name
+    ) {
       return `${founder.name} to respond at ${url}`;
     }
     found.push({ ...founder, id: peer.id });

@@ -19,6 +19,8 @@ interface Empty {
 /** A process that has set the data of a cluster aside. It only joins. */
 interface Former {
   readonly kind: "former";
+  /** The ID with which it applies. Release 0.3.0 does not send it. */
+  readonly id?: bigint | undefined;
   readonly name: string;
 }
 

@@ -290,10 +290,15 @@ export class Archiver {
 
   /**
    * Archives what this member knows to be committed, whether it leads or not, and ends. It retries
-   * for `limitMs`. Returns null if no acknowledged write is missing in the archive, or else a message
-   * that says which are. `isIdle` makes the downtime count against leases.
+   * for `limitMs`, and then for as long as a write is missing and `mayContinue` returns true. Returns
+   * null if no acknowledged write is missing in the archive, or else a message that says which are.
+   * `isIdle` makes the downtime count against leases.
    */
-  async stop(limitMs: number, isIdle: boolean = false): Promise<string | null> {
+  async stop(
+    limitMs: number,
+    isIdle: boolean = false,
+    mayContinue?: () => boolean,
+  ): Promise<string | null> {
     const { source, clock } = this.#options;
     const state = isIdle ? WriterState.idle : WriterState.stopped;
     this.#marks.sample();
@@ -305,11 +310,17 @@ export class Archiver {
     this.#maintenance.requestAudit(0);
     this.#wake();
     const deadline = Promise.withResolvers<void>();
-    const timer = clock.setTimer(limitMs, deadline.resolve);
+    const { index } = this.#stop;
+    const expire = (): void => {
+      if (mayContinue?.() && this.#describeLoss(index) !== null)
+        timer = clock.setTimer(FIRST_MS, expire);
+      else deadline.resolve();
+    };
+    let timer = clock.setTimer(limitMs, expire);
     await Promise.race([this.#running, deadline.promise]);
     timer.cancel();
     this.#finish();
-    return this.#describeLoss(this.#stop.index);
+    return this.#describeLoss(index);
   }
 
   #finish(): void {

@@ -131,11 +131,11 @@ function archiveMember(
     begin,
     replaced,
     isCaughtUp: () => archiver.isCaughtUp(),
-    stop: async (idleMs) => {
+    stop: async (idleMs, untilMs) => {
       place.stop();
       const isIdle = mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS);
-      if (sleeper !== null) return sleeper.stop(() => stop(isIdle));
-      const loss = await stop(isIdle);
+      if (sleeper !== null) return sleeper.stop((isLast) => stop(isIdle, untilMs, isLast), untilMs);
+      const loss = await stop(isIdle, untilMs);
       if (loss === null && running.isServingClients && feed.isAlone()) {
         markArchived(member.options, archive.store.url);
       }

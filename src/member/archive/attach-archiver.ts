@@ -12,8 +12,10 @@ import { flushArchive } from "./flush-archive.ts";
 
 /** Maximum wait for the archive before a member that can do without it serves clients. */
 const BEGIN_MS = 10_000;
-/** Time for the last objects when a member stops. Cloud Run kills a container after 10 s. */
+/** Time for the last objects when a member stops, unless it holds the last copy of a write. */
 const STOP_MS = 7000;
+/** Time for the last objects if the grace period has already ended. */
+const STOP_MS_MIN = 1000;
 /** Maximum wait for the remaining time of all leases to be recorded. */
 const CHECKPOINT_MS = 1000;
 
@@ -45,8 +47,11 @@ export interface AttachedArchiver {
   begin(): Promise<void>;
   /** Resolves when this instance was replaced and stays up to reject requests. It may never have been ready. */
   readonly replaced: Promise<void>;
-  /** See `Archiver.stop`. */
-  stop(isIdle: boolean): Promise<string | null>;
+  /**
+   * See `Archiver.stop`. `untilMs` is the end of the grace period, and `isLast` says whether the cluster stops
+   * with this member. Without `isLast`, the member assumes that it does unless it follows a leader.
+   */
+  stop(isIdle: boolean, untilMs?: number, isLast?: boolean): Promise<string | null>;
 }
 
 /** Must be called before the member starts. */
@@ -126,7 +131,11 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     if (feed.isAlone() && !archiver.isReady()) await awaitArchive();
     hasServed = true;
   };
-  const stop = async (isIdle: boolean): Promise<string | null> => {
+  const stop = async (
+    isIdle: boolean,
+    untilMs: number = clock.monotonicMs() + STOP_MS,
+    isLast?: boolean,
+  ): Promise<string | null> => {
     // The stop record of a self-managed leader counts only if its log is archived.
     if (!hasServed && !(isSelfManaged && feed.leads())) {
       // This process has acknowledged nothing, and may have no leader to archive with.
@@ -134,7 +143,10 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       return options.mayHaveBacklog === true && feed.isAlone() ? loss : null;
     }
     if (isIdle && feed.isAlone()) await feed.checkpointLeases(CHECKPOINT_MS);
-    return archiver.stop(STOP_MS, isIdle);
+    const leftMs = (): number => untilMs - clock.monotonicMs();
+    const mayHoldLastCopy = (): boolean => isLast ?? (feed.leads() || !feed.hasLeader());
+    const limitMs = Math.max(STOP_MS_MIN, Math.min(STOP_MS, leftMs()));
+    return archiver.stop(limitMs, isIdle, () => leftMs() > 0 && mayHoldLastCopy());
   };
   return { archiver, begin, replaced: replaced.promise, stop };
 }

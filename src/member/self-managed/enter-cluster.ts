@@ -75,7 +75,9 @@ export class Entrance {
       for (const url of caller.peerUrls) this.#contacts.add(url);
     }
     const { name } = this.#parts.options;
-    return this.#isFormer ? { kind: "former", name } : { kind: "empty", name, ...this.#newcomer };
+    return this.#isFormer
+      ? { kind: "former", name, id: this.#newcomer.id }
+      : { kind: "empty", name, ...this.#newcomer };
   }
 
   /** Must be called once the peer port is open. */

@@ -11,6 +11,7 @@ import {
 import type { Member } from "../../server/index.ts";
 import { type Ending, removedGraceMs } from "../running-member.ts";
 import { findArchiveConflict } from "./archive-conflict.ts";
+import { CallBacks } from "./call-backs.ts";
 import { MemberFiles } from "./member-files.ts";
 import {
   ANNOUNCE_MS,
@@ -51,6 +52,7 @@ export class ManagedMember {
   readonly #files: MemberFiles;
   readonly #outcome = Promise.withResolvers<Outcome>();
   readonly #request: SurveyRequest;
+  readonly #callBacks: CallBacks;
   /** Time before which the member must not serve as the only voter; null if its disk cannot be outdated. */
   readonly #listenedMs: number | null;
   /** Surveys of the unknown members that have announced themselves, by their ID. */
@@ -68,6 +70,7 @@ export class ManagedMember {
     const { options, memberId, node, edge } = parts.member;
     this.#files = new MemberFiles(options);
     this.#request = { caller: identityOf(memberId, options), isApplying: false };
+    this.#callBacks = new CallBacks(parts.member, parts.finder, this.#request);
     this.#isRecovering = options.forceNewCluster === true;
     const isNew = this.#files.forgetNewcomer() || options.forceNewCluster === true;
     this.#listenedMs = isNew ? null : options.clock.monotonicMs() + LISTEN_MS;
@@ -96,9 +99,9 @@ export class ManagedMember {
   }
 
   respond({ caller, isApplying, activity, isAnnouncing, isRecovering }: SurveyRequest): PeerState {
-    const { clusterId, state, edge, node, options } = this.#parts.member;
+    const { clusterId, state, node, options } = this.#parts.member;
     const { membership } = state;
-    if (isApplying) edge.manager!.noteApplicant(caller, activity);
+    if (isApplying) this.#callBacks.verify(caller, activity).catch(this.#outcome.reject);
     if (isAnnouncing && !membership.hasHad(caller.id)) this.#inquire(caller);
     const known = membership.member(caller.id);
     if (isRecovering && known !== undefined) {
@@ -116,7 +119,7 @@ export class ManagedMember {
       caller: membership.isRemoved(caller.id) ? "removed" : role,
       isVoter: this.#isVoter(),
       hasLeader: this.#hasLeader(),
-      activity: edge.manager!.activity(),
+      activity: this.#callBacks.activityFor(caller),
       isSwitching: membership.settings.clusterSize() === null,
       isRecovering: this.#isRecovering,
     };

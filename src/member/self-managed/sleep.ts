@@ -44,8 +44,14 @@ export class Sleeper {
     void this.#retry(() => this.#recordToken(), RETRY_MS_MAX);
   }
 
-  /** Wraps the stop of the archiver, and returns its result. The member serves no clients any more. */
-  async stop(stopArchiver: () => Promise<string | null>): Promise<string | null> {
+  /**
+   * Wraps the stop of the archiver, and returns its result. The member serves no clients any more.
+   * `untilMs` is the end of the grace period.
+   */
+  async stop(
+    stopArchiver: (isLast: boolean) => Promise<string | null>,
+    untilMs: number = 0,
+  ): Promise<string | null> {
     const member = this.#member;
     const { clock, logger } = member.options;
     const manager = member.edge.manager!;
@@ -53,9 +59,10 @@ export class Sleeper {
     // Even a member without a record must not become the leader now, or nobody could vouch for its entries.
     member.disconnect();
     const record = isLast ? manager.stopRecord() : null;
-    const loss = await stopArchiver();
+    const loss = await stopArchiver(isLast);
     if (isLast) {
-      const deadline = pause(clock, RECORD_MS, this.#ended.signal).then(() => false);
+      const limitMs = Math.max(RECORD_MS, untilMs - clock.monotonicMs());
+      const deadline = pause(clock, limitMs, this.#ended.signal).then(() => false);
       const isRecorded =
         record !== null && loss === null && (await Promise.race([this.#record(record), deadline]));
       if (isRecorded) logger.info("recorded this member's clean stop in the archive");

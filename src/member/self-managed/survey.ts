@@ -18,7 +18,7 @@ export const LISTEN_MS = 3 * ANNOUNCE_MS;
 /** A round of a survey should end before the leader forgets the application from the previous one. */
 export const QUERY_TIMEOUT_MS = 2000;
 /** Timeout for a member that cannot proceed without a response. It allows ten seconds for the connection. */
-const SLOW_QUERY_TIMEOUT_MS = 12_000;
+export const SLOW_QUERY_TIMEOUT_MS = 12_000;
 
 /** Longer activities are truncated in an application. */
 export const ACTIVITY_LENGTH_MAX = 1000;
@@ -48,7 +48,7 @@ export const SURVEY_REQUEST = z
 
 export const SURVEY_RESPONSE = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("empty"), id: JSON_ID, name: TEXT, founders: z.array(IDENTITY) }),
-  z.object({ kind: z.literal("former"), name: TEXT }),
+  z.object({ kind: z.literal("former"), id: z.optional(JSON_ID), name: TEXT }),
   z.object({
     kind: z.literal("running"),
     name: TEXT,

@@ -60,10 +60,17 @@ export const archive = [
     "cairn: interval between automatic restore tests of the archive; 0 disables them.",
   ),
   row(
+    "shutdown-grace-period",
+    "duration",
+    "30s",
+    "cairn: time between SIGTERM and SIGKILL on this platform. A member with the " +
+      "last copy of a write tries to archive it until 2s before this time ends.",
+  ),
+  row(
     "idle-exit",
     "duration",
     "0s",
-    "cairn: exit when the member has had no clients for this long; 0 means never.",
+    "cairn: exit when no member has had clients for this long; 0 means never.",
   ),
   row(
     "archive-retention",

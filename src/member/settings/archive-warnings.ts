@@ -53,7 +53,7 @@ function idleExitWarnings(config: Config): string[] {
   if (idleMs === 0) return [];
   if (parseInitialCluster(config["initial-cluster"]).size > 1) {
     return [
-      "--idle-exit stops each member that has no clients, which can make the cluster lose quorum",
+      "--idle-exit stops each member once the whole cluster is idle, so a client must start a quorum again",
     ];
   }
   const isVolatile = config["in-memory"] && config.archive === "";

@@ -225,7 +225,11 @@ export class Instance {
     this.isServing = false;
     const attached = this.#attached;
     if (attached !== null && isRequested && !this.#isLeaving) {
-      const loss = await this.#sleeper!.stop(() => attached.stop(false));
+      const untilMs = this.process.monotonicMs() + this.site.graceMs;
+      const loss = await this.#sleeper!.stop(
+        (isLast) => attached.stop(false, untilMs, isLast),
+        untilMs,
+      );
       if (loss !== null) this.site.stage.announce("stop reported a loss", loss);
     } else {
       this.#sleeper?.abandon();

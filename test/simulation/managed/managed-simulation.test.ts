@@ -69,3 +69,10 @@ test("a learner that still knows a former leader does not prevent a recovery", (
     runManagedSeed({ seed: testSeed, focus: "volumes" }, "recovery beside a learner"),
   );
 });
+
+test.each([
+  ["application from a replaced process", "volumes"],
+  ["archive outage during a sleep", "archive"],
+])("a cluster keeps its members and its writes: %s", (action, focus) => {
+  expectNoViolation(runManagedSeed({ seed: testSeed, focus }, action));
+});

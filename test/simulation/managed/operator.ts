@@ -17,7 +17,7 @@ import { SimDisk } from "../sim-disk.ts";
 import { Faults } from "./faults.ts";
 import type { Instance } from "./instance.ts";
 import { Ledger } from "./ledger.ts";
-import { type Profile, Site } from "./site.ts";
+import { type Profile, peerUrlOf, Site } from "./site.ts";
 
 const POLL_MS = 250;
 /** Interval for a state that lasts only for a few requests. */
@@ -125,10 +125,36 @@ export class Operator {
       ["recovery from a disk that is behind the archive", () => this.#recoverFromStaleDisk()],
       [SLOW_CONNECTIONS, () => this.#rollingUpdate()],
       ["replacement beside a member that ignores surveys", () => this.#replaceBesideSilentMember()],
+      ["application from a replaced process", () => this.#applyFromElsewhere()],
+      ["archive outage during a sleep", () => this.#sleepDuringOutage()],
       ["recovery beside a learner", () => this.#recoverBesideLearner()],
       ["recovery on two members at once", () => this.#recoverTwice(false)],
       ["recovery while another member restarts for its own", () => this.#recoverTwice(true)],
     ];
+  }
+
+  /** A process claims the name and URL of a member that is restarting, but the URL does not lead to it. */
+  async #applyFromElsewhere(): Promise<void> {
+    const leader = this.#site.leader()!;
+    const { machine } = this.#site.serving().find((each) => each !== leader)!;
+    const caller = { id: 1n, name: machine.name, peerUrls: [peerUrlOf(machine.name)] };
+    machine.downUntilMs = this.#stage.nowMs + 5000;
+    machine.instance!.kill();
+    for (let left = 20; left > 0; left--) {
+      leader.process.input(0, () => leader.respond({ caller, isApplying: true }));
+      await this.#stage.sleep(500);
+    }
+  }
+
+  /** The archive returns late in the grace period, and the members lose their disks afterwards. */
+  async #sleepDuringOutage(): Promise<void> {
+    const site = this.#site;
+    await this.#awaitBase();
+    site.graceMs = 28_000;
+    site.bucket!.disturb("rejecting", 20_000, null);
+    await this.#ledger.write(site.leader()!);
+    await this.#stopAll();
+    await this.#wake(true);
   }
 
   /** The leader loses its disk, so its replacement needs several rounds of surveys. */

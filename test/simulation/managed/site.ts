@@ -57,6 +57,8 @@ export class Site {
   hidden: Machine | null = null;
   isDnsFaulty = false;
   mayWakeAfterCrash = false;
+  /** Time for which a stopping member may try to archive its writes. */
+  graceMs = 7000;
   readonly #random: SeededRandom;
 
   constructor(stage: Stage, profile: Profile, bucket: Bucket | null, ledger: Ledger) {

@@ -119,6 +119,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # Must match terminationGracePeriodSeconds.
+            - { name: ETCD_SHUTDOWN_GRACE_PERIOD, value: 60s }
             # The ETCDCTL variables are for `kubectl exec`.
             - { name: ETCDCTL_ENDPOINTS, value: {{ include "cairn.clientUrl" (list . "$(POD_NAME)") | quote }} }
             {{- include "cairn.clientEnv" . | trim | nindent 12 }}
