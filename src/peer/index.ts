@@ -1,6 +1,7 @@
 export { dialWith } from "./connection/dial.ts";
 export type { PeerPage, PeerPageFailure } from "./connection/fetch-peer-page.ts";
 export { fetchPeerPage } from "./connection/fetch-peer-page.ts";
+export { checkJoinSecret, JOIN_SECRETS_MAX, type JoinSecrets } from "./connection/join-secret.ts";
 export type { PeerCounters, PeerStatistics } from "./connection/peer-counters.ts";
 export type { PeerLimits } from "./connection/peer-services.ts";
 export { PEER_LIMITS } from "./connection/peer-services.ts";

@@ -31,6 +31,9 @@ export const management = z.strictObject({
           "cluster is idle, or if this member is not the leader.",
       ),
     ),
+  admitsAnyPeer: z
+    .optional(z.boolean())
+    .check(z.describe("True if peers need neither a certificate nor a join secret.")),
   emptyMembers: z
     .array(z.string())
     .check(z.describe("IDs of the members that are running but have no data.")),

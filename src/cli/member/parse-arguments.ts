@@ -71,6 +71,10 @@ function setNamed(
     warnOf(given, `--${name} has no effect`);
     return null;
   }
+  if (name === "join-secret") {
+    const text = "--join-secret would be visible to all users of this machine";
+    return new ConfigProblem("verify", `${text}; use --join-secret-file or ETCD_JOIN_SECRET`);
+  }
   const failure = setFlag(given, name, value);
   if (failure === null) return null;
   const text =

@@ -65,6 +65,7 @@ export const selfManagement: Check<ClusterFacts> = {
     ...activityFindings(facts),
     ...flagFindings(facts),
     ...founderFindings(facts),
+    ...admissionFindings(facts),
   ],
 };
 
@@ -89,6 +90,16 @@ function activityFindings(facts: ClusterFacts): Finding[] {
     ? ofWait
     : "No action is required. To follow the progress, run: cairn ctl cluster status";
   return [{ severity: "risk", what: `The cluster is ${busy.activity}.`, remedy }];
+}
+
+function admissionFindings(facts: ClusterFacts): Finding[] {
+  const open = managementsOf(facts).filter(({ admitsAnyPeer }) => admitsAnyPeer);
+  if (open.length === 0) return [];
+  const what = `Anybody who can reach the peer port of ${open.map(({ name }) => name).join(", ")} can join the cluster and read its data.`;
+  const remedy =
+    "Require peer certificates, or restart the members one at a time with a --join-secret-file " +
+    'that contains a secret and the word "none". Then remove that word and restart them again.';
+  return [{ severity: "risk", what, remedy }];
 }
 
 function flagFindings(facts: ClusterFacts): Finding[] {

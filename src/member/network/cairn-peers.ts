@@ -15,6 +15,7 @@ import { runningCluster } from "../cluster/prepare-cluster.ts";
 import { checkEtcdPeers } from "../cluster/running-etcd.ts";
 import { clearMarker, readMarkers } from "../data/markers.ts";
 import { memoryLimitOf } from "../runtime/memory-limit.ts";
+import { joinSecrets } from "../self-managed/join-secrets.ts";
 import { readGates } from "../settings/feature-gates.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { localAddressOf } from "../settings/local-address.ts";
@@ -97,6 +98,7 @@ function peerTransport(
       heartbeatIntervalMs: config["heartbeat-interval"],
     },
     peerTls,
+    joinSecrets: joinSecrets(config),
     localAddress: setsAddress ? localAddressOf(peerUrls, log) : undefined,
     limits: { dialTimeoutMs: dialTimeoutMs(config), silentChecksMax, frameBytesMax, bulkBytesMax },
   });

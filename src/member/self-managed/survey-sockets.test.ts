@@ -47,8 +47,8 @@ async function configOf(flags = {}, leafOptions = {}) {
 }
 
 /** Returns the response to a survey, and the requests that have reached the member. */
-async function query(caller, request = REQUEST) {
-  const config = await configOf();
+async function query(caller, request = REQUEST, flags = {}) {
+  const config = await configOf(flags);
   const clock = new BunClock();
   const seen = [];
   listener = new Listener({
@@ -98,6 +98,22 @@ test.each([
     state: { kind: "unknown", error: expect.stringMatching(error) },
     seen: [],
   });
+});
+
+const [OLD, NEW] = ["old", "new"].map((word) => word.repeat(6));
+test.each([
+  [OLD, `${NEW} ${OLD}`, undefined, 1],
+  [`${NEW} ${OLD}`, OLD, undefined, 1],
+  ["", `${NEW} none`, undefined, 1],
+  [`${NEW} none`, "", undefined, 1],
+  ["", NEW, "it requires a join secret", 0],
+  [OLD, NEW, "it has a different join secret", 0],
+  [NEW, "", "it has no join secret", 1],
+  [NEW, `${OLD} none`, "it has a different join secret", 1],
+])("the join secrets %p meet %p", async (own, other, error, count) => {
+  const caller = await configOf({ "join-secret": own });
+  const { state, seen } = await query(caller, REQUEST, { "join-secret": other });
+  expect([state.error, seen.length]).toEqual([error, count]);
 });
 
 test("a caller whose certificate is not trusted is told so", async () => {

@@ -7,7 +7,7 @@ import type { ListenerOptions } from "../../http/index.ts";
 import { newBunDigest } from "../../io/bun/index.ts";
 import { lookupSrv, Nameservers, type SrvResolver, srvUrl } from "../../io/dns/index.ts";
 import type { Clock } from "../../io/index.ts";
-import { fetchPeerPage, PEER_PATH, refuseUpgrade } from "../../peer/index.ts";
+import { checkJoinSecret, fetchPeerPage, PEER_PATH, refuseUpgrade } from "../../peer/index.ts";
 import type { PeerState } from "../../self-managed/index.ts";
 import { memberCertificateProblem } from "../../tls/index.ts";
 import { jsonText } from "../data/json-ids.ts";
@@ -15,6 +15,7 @@ import { tlsFilesOf } from "../options-of-config.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { SRV_PREFIX } from "../settings/self-managed-checks.ts";
 import { isSecureUrl } from "../settings/urls.ts";
+import { joinSecrets } from "./join-secrets.ts";
 import {
   type PeerFinder,
   QUERY_TIMEOUT_MS,
@@ -37,6 +38,7 @@ export function socketFinder(
 ): PeerFinder {
   const tlsFiles = tlsFilesOf(config, "peer");
   const token = proofOf(config);
+  const join = joinSecrets(config);
   const scheme = isSecureUrl(config["initial-advertise-peer-urls"][0]!) ? "https" : "http";
   const items = config["peer-discovery"];
   const names = items.filter((item) => item.startsWith(SRV_PREFIX));
@@ -52,10 +54,17 @@ export function socketFinder(
       return { urls, errors };
     },
     async query(url, request, timeoutMs = QUERY_TIMEOUT_MS) {
-      const page = await fetchPeerPage(url, PEER_PATH, tlsFiles, timeoutMs, [
-        [SURVEY_FIELD, encode(request)],
-        [TOKEN_FIELD, token],
-      ]);
+      const page = await fetchPeerPage(
+        url,
+        PEER_PATH,
+        tlsFiles,
+        timeoutMs,
+        [
+          [SURVEY_FIELD, encode(request)],
+          [TOKEN_FIELD, token],
+        ],
+        join,
+      );
       if ("error" in page) return { kind: "unknown", error: withCertificateHint(url, page.error) };
       const state = page.status === 200 ? decode(page.body, SURVEY_RESPONSE) : null;
       const error =
@@ -67,7 +76,10 @@ export function socketFinder(
   };
 }
 
-/** Returns a handler that answers surveys. Other connections go to `next`, or are rejected without it. */
+/**
+ * Returns a handler that answers surveys. Other connections go to `next`, or are rejected without it.
+ * All of them must first prove the join secret, because a Raft connection can read and change everything.
+ */
 export function surveyHandler(
   config: Config,
   clock: Clock,
@@ -90,16 +102,23 @@ export function surveyHandler(
       ? [412, "the status request is malformed"]
       : [200, encode(respond(request))];
   };
+  const join = joinSecrets(config);
   return {
     path: PEER_PATH,
     accept(request, socket, head) {
-      if (next !== undefined && !request.headers.has(SURVEY_FIELD)) {
-        next.accept(request, socket, head);
-        return;
-      }
-      socket.on("error", () => socket.destroy());
-      refuseUpgrade(socket, ...responseTo(request.headers, socket));
-      clock.setTimer(LINGER_MS, () => socket.destroy()).unref?.();
+      const { headers } = request;
+      const serve = (isAccepted: boolean): void => {
+        if (isAccepted && next !== undefined && !headers.has(SURVEY_FIELD)) {
+          next.accept(request, socket, head);
+          return;
+        }
+        socket.on("error", () => socket.destroy());
+        if (isAccepted) refuseUpgrade(socket, ...responseTo(headers, socket));
+        else refuseUpgrade(socket, 403, "it requires a join secret");
+        clock.setTimer(LINGER_MS, () => socket.destroy()).unref?.();
+      };
+      if (join === undefined) serve(true);
+      else checkJoinSecret(join, clock, headers, socket, serve);
     },
   };
 }

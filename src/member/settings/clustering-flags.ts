@@ -174,6 +174,19 @@ export const clustering = [
       "looks for peers: peer URLs, or srv:DNS-NAME.",
   ),
   row(
+    "join-secret-file",
+    "string",
+    "",
+    "cairn: file with the secrets of which a self-managed member's peers need one. " +
+      "The word none also admits peers without a secret.",
+  ),
+  row(
+    "join-secret",
+    "string",
+    "",
+    "cairn: like the contents of --join-secret-file. Not allowed on the command line.",
+  ),
+  row(
     "wake-after-crash",
     "bool",
     "false",

@@ -14,6 +14,8 @@ export function selfManagedProblem(config: Config, given: GivenFlags): ConfigPro
 
 function unmanagedProblem(config: Config): string | null {
   if (config["peer-discovery"].length > 0) return "--peer-discovery requires --self-managed";
+  if (config["join-secret"] || config["join-secret-file"])
+    return "a join secret requires --self-managed";
   return config["wake-after-crash"] ? "--wake-after-crash requires --self-managed" : null;
 }
 
@@ -26,6 +28,8 @@ function managedProblem(config: Config, given: GivenFlags): string | null {
   if (token === "" || token === FLAGS.get("initial-cluster-token")!.fallback) {
     return "--self-managed requires an --initial-cluster-token that is unique to this cluster";
   }
+  if (config["join-secret"] && config["join-secret-file"])
+    return "ETCD_JOIN_SECRET and --join-secret-file are mutually exclusive";
   if (config["force-new-cluster"]) {
     return (
       "--force-new-cluster cannot be used with --self-managed, because it would " +

@@ -44,7 +44,7 @@ const OPERATOR_FLAGS = namesIn(`
   discovery-cacert discovery-server-name peer-discovery client-cert-allowed-cn
   client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname auth-token archive
   archive-endpoint archive-key-file audit-log audit-log-prefix audit-log-users audit-log-methods
-  log-outputs distributed-tracing-address experimental-enable-v2v3
+  log-outputs distributed-tracing-address experimental-enable-v2v3 join-secret-file
 `);
 
 export type Audience = "public" | "operator";

@@ -81,7 +81,7 @@ export class ChannelRace implements Dialing {
   }
 
   #dial(): void {
-    const { clock, dial, limits } = this.#services.options;
+    const { clock, dial, limits, joinSecrets } = this.#services.options;
     // On a slow line only the first attempt has time to succeed, so a younger one makes room.
     if (this.#attempts.length >= limits.dialsMax) this.#attempts.splice(1, 1)[0]?.dialing?.cancel();
     const { member, channel, urls, firstUrlIndex } = this.#target;
@@ -89,11 +89,12 @@ export class ChannelRace implements Dialing {
     this.#attempts.push(attempt);
     const url = urls[(firstUrlIndex + this.#started++) % urls.length]!;
     const hello = this.#services.helloTo(member, channel);
-    attempt.dialing = openChannel(dial, url, hello, this.#leftMs(), (outcome) => {
+    const done = (outcome: OpenChannel | ChannelFailure): void => {
       this.#attempts.splice(this.#attempts.indexOf(attempt), 1);
       if (!(outcome instanceof ChannelFailure)) this.#end({ ...outcome, url });
       else if (this.#attempts.length === 0 || outcome.kind === "removed") this.#end(outcome);
-    });
+    };
+    attempt.dialing = openChannel(dial, url, hello, this.#leftMs(), done, joinSecrets);
   }
 
   /** Starts another attempt after `delayMs`, and then continues the backoff at `nextStep`. */

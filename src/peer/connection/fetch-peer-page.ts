@@ -6,6 +6,7 @@
 import { dialingTls, type TlsFiles } from "../../tls/index.ts";
 import { parseResponseHead, type ResponseHead, requestHead } from "../wire/http-head.ts";
 import { dialWith } from "./dial.ts";
+import { type JoinSecrets, SecretExchange } from "./join-secret.ts";
 import { DialFailure, type PeerSocket } from "./peer-socket.ts";
 import { hostField, parsePeerUrl } from "./peer-url.ts";
 
@@ -29,13 +30,15 @@ export function fetchPeerPage(
   tlsFiles: TlsFiles | undefined,
   timeoutMs: number,
   fields: readonly (readonly [string, string])[] = [],
+  join?: JoinSecrets,
 ): Promise<PeerPage | PeerPageFailure> {
   return new Promise((resolve) => {
     const startMs = performance.now();
     const tls = tlsFiles === undefined ? undefined : dialingTls(tlsFiles);
     dialWith(tls)(url, timeoutMs, (outcome) => {
       if (outcome instanceof DialFailure) resolve({ error: outcome.reason });
-      else ask(outcome, url, path, fields, timeoutMs - (performance.now() - startMs), resolve);
+      else
+        ask(outcome, url, path, fields, join, timeoutMs - (performance.now() - startMs), resolve);
     });
   });
 }
@@ -45,6 +48,7 @@ function ask(
   url: string,
   path: string,
   fields: readonly (readonly [string, string])[],
+  join: JoinSecrets | undefined,
   timeoutMs: number,
   resolve: (outcome: PeerPage | PeerPageFailure) => void,
 ): void {
@@ -68,7 +72,10 @@ function ask(
       else if (isEnd) fail("connection closed in the middle of the response");
     } else if (isEnd) fail("connection closed without a response");
   };
-  socket.on("data", (chunk) => {
+  const exchange = new SecretExchange(join, socket);
+  socket.on("data", (bytes) => {
+    const chunk = exchange.receive(bytes);
+    if (typeof chunk === "string") return settle({ error: chunk });
     const needed = length + chunk.length;
     if (needed > PAGE_BYTES_MAX) {
       fail(`the response is longer than ${PAGE_BYTES_MAX} bytes`);
@@ -86,6 +93,7 @@ function ask(
     requestHead(path, target === null ? "" : hostField(target), [
       ["Connection", "close"],
       ...fields,
+      ...exchange.fields,
     ]),
   );
 }

@@ -13,6 +13,7 @@ import {
 } from "../wire/hello.ts";
 import { parseResponseHead, type ResponseHead, requestHead } from "../wire/http-head.ts";
 import { type LeaseSettings, parseLeaseSettings } from "../wire/lease-settings.ts";
+import { type JoinSecrets, SecretExchange } from "./join-secret.ts";
 import {
   type AgreedSocket,
   type Dial,
@@ -59,6 +60,7 @@ export function openChannel(
   hello: Hello,
   timeoutMs: number,
   done: (outcome: OpenChannel | ChannelFailure) => void,
+  join?: JoinSecrets,
 ): Dialing {
   let socket: PeerSocket | null = null;
   let cancelled = false;
@@ -69,7 +71,7 @@ export function openChannel(
       return;
     }
     socket = outcome;
-    shakeHands(outcome, url, hello, (result) => {
+    shakeHands(outcome, url, hello, join, (result) => {
       if (!cancelled) done(result);
     });
   });
@@ -87,6 +89,7 @@ function shakeHands(
   socket: PeerSocket,
   url: string,
   hello: Hello,
+  join: JoinSecrets | undefined,
   done: (outcome: OpenChannel | ChannelFailure) => void,
 ): void {
   let received: Uint8Array = new Uint8Array(0);
@@ -106,8 +109,11 @@ function shakeHands(
     } else if (head.status === 101) settle(opened(socket, head, received, url, hello));
     else if (isEnd || isWhole(head, received)) settle(refused(head, received, url, hello));
   };
-  socket.on("data", (chunk) => {
+  const exchange = new SecretExchange(join, socket);
+  socket.on("data", (bytes) => {
     if (!isOpen) return;
+    const chunk = exchange.receive(bytes);
+    if (typeof chunk === "string") return settle(new ChannelFailure(`${url}: ${chunk}`, "refused"));
     received = received.length === 0 ? chunk : concatBytes([received, chunk]);
     look(false);
   });
@@ -117,7 +123,7 @@ function shakeHands(
   });
   const target = parsePeerUrl(url);
   const host = target === null ? "" : hostField(target);
-  socket.write(requestHead(PEER_PATH, host, helloFields(hello)));
+  socket.write(requestHead(PEER_PATH, host, [...helloFields(hello), ...exchange.fields]));
 }
 
 function opened(

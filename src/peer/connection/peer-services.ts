@@ -3,6 +3,7 @@
 import type { Clock, Logger, Random } from "../../io/index.ts";
 import type { ChannelKind, Hello } from "../wire/hello.ts";
 import type { LeaseSettings } from "../wire/lease-settings.ts";
+import type { JoinSecrets } from "./join-secret.ts";
 import type { FailureKind } from "./open-channel.ts";
 import type { ConnectionServices } from "./peer-connection.ts";
 import type { Dial } from "./peer-socket.ts";
@@ -82,6 +83,7 @@ export interface PeerParts {
   readonly logger: Logger;
   readonly random: Random;
   readonly dial: Dial;
+  readonly joinSecrets?: JoinSecrets | undefined;
   readonly limits: PeerLimits;
 }
 

@@ -61,6 +61,8 @@ export interface SocketPeerTransportOptions {
   readonly peerTls?: DialingTls | undefined;
   /** The address from which other members are dialed; the system chooses without it. */
   readonly localAddress?: string | undefined;
+  /** Proved on each connection that this member opens. The listener checks the incoming ones. */
+  readonly joinSecrets?: PeerParts["joinSecrets"];
   readonly limits?: Partial<PeerLimits>;
   /** Replaces the sockets of the system in tests. */
   readonly dial?: Dial;
@@ -97,7 +99,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     const { clock, logger, random } = options;
     const limits = { ...PEER_LIMITS, ...options.limits };
     const dial = options.dial ?? dialWith(options.peerTls, options.localAddress);
-    this.options = { clock, logger, random, dial, limits };
+    this.options = { clock, logger, random, dial, limits, joinSecrets: options.joinSecrets };
     this.peerTls = options.peerTls;
     this.serverVersion = options.serverVersion;
     this.leaseSettings = options.leaseSettings;
