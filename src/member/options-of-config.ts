@@ -74,6 +74,7 @@ export function memberOptions(
     strictReconfigCheck: config["strict-reconfig-check"],
     // The leader of a self-managed cluster promotes learners itself, when that is safe.
     autoPromote: config["auto-promote"] && !config["self-managed"],
+    ignoredClusters: config["ignore-cluster"],
     isSelfManaged: config["self-managed"],
     ...changingLimits(config),
     quotaBytes: quotaOf(config, log),

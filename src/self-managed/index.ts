@@ -12,4 +12,5 @@ export {
   type PeerState,
   type Surveyed,
 } from "./peer-state.ts";
+export { mustYield } from "./rivals.ts";
 export { isSuperseded } from "./superseded.ts";

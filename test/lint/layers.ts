@@ -187,6 +187,11 @@ export const exceptions: readonly Exception[] = [
     reason: "the fake timers of test frameworks replace the global functions",
   },
   {
+    path: /^src\/peer\/connection\/join-secret\.ts$/,
+    imports: /^node:crypto$/,
+    reason: "nonces and proofs of the join secret",
+  },
+  {
     path: /^src\/tls\/reloaded-files\.ts$/,
     imports: /^node:util$/,
     reason: "it compares the contents of files with the previous ones",

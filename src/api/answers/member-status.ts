@@ -34,6 +34,12 @@ export const management = z.strictObject({
   admitsAnyPeer: z
     .optional(z.boolean())
     .check(z.describe("True if peers need neither a certificate nor a join secret.")),
+  otherCluster: z
+    .optional(z.strictObject({ id: z.string(), member: z.string() }))
+    .check(z.describe("Another cluster with the same token that this member has met.")),
+  yieldsTo: z
+    .optional(z.string())
+    .check(z.describe("ID of the cluster because of which this one accepts no writes.")),
   emptyMembers: z
     .array(z.string())
     .check(z.describe("IDs of the members that are running but have no data.")),

@@ -61,6 +61,7 @@ export const selfManagement: Check<ClusterFacts> = {
   name: "management",
   question: "Does the self-managed cluster have its desired members?",
   look: (facts) => [
+    ...rivalFindings(facts),
     ...timelineFindings(facts),
     ...activityFindings(facts),
     ...flagFindings(facts),
@@ -95,11 +96,30 @@ function activityFindings(facts: ClusterFacts): Finding[] {
 function admissionFindings(facts: ClusterFacts): Finding[] {
   const open = managementsOf(facts).filter(({ admitsAnyPeer }) => admitsAnyPeer);
   if (open.length === 0) return [];
-  const what = `Anybody who can reach the peer port of ${open.map(({ name }) => name).join(", ")} can join the cluster and read its data.`;
+  const names = open.map(({ name }) => name).join(", ");
+  const what = `Anybody who can reach the peer port of ${names} can join the cluster and read its data.`;
   const remedy =
     "Require peer certificates, or restart the members one at a time with a --join-secret-file " +
     'that contains a secret and the word "none". Then remove that word and restart them again.';
   return [{ severity: "risk", what, remedy }];
+}
+
+function rivalFindings(facts: ClusterFacts): Finding[] {
+  const all = managementsOf(facts);
+  const id = all.find(({ yieldsTo }) => yieldsTo)?.yieldsTo;
+  if (id !== undefined) {
+    const what = `This cluster accepts no writes, because a founder is a member of cluster ${id}.`;
+    const remedy =
+      "Save any keys that you need, and restart the members of this cluster with empty data " +
+      `directories. To keep this cluster instead, restart all of them with --ignore-cluster=${id}`;
+    return [{ severity: "fault", what, remedy }];
+  }
+  const other = all.find(({ otherCluster }) => otherCluster)?.otherCluster;
+  if (other === undefined) return [];
+  const what = `${other.member} belongs to cluster ${other.id}, which has the same token as this one.`;
+  const remedy =
+    "Decide which cluster to keep, and restart the members of the other with empty data directories.";
+  return [{ severity: "fault", what, remedy }];
 }
 
 function flagFindings(facts: ClusterFacts): Finding[] {

@@ -9,6 +9,7 @@ test.each([
     manager: {
       activity: () => "",
       emptyMembers: () => [],
+      otherCluster() {},
       applicantActivities: () => [],
       archiveConflict: null,
     },

@@ -22,6 +22,8 @@ export function managementOf({
     activity: member.manager.activity(),
     emptyMembers: member.manager.emptyMembers().map(hexId),
     applicants: member.manager.applicantActivities(),
+    otherCluster: member.manager.otherCluster(),
+    yieldsTo: member.manager.yieldsTo,
     archiveConflict: member.manager.archiveConflict,
   };
 }

@@ -13,6 +13,7 @@ import { type Ending, removedGraceMs } from "../running-member.ts";
 import { findArchiveConflict } from "./archive-conflict.ts";
 import { CallBacks } from "./call-backs.ts";
 import { MemberFiles } from "./member-files.ts";
+import { RivalWatch } from "./rival-watch.ts";
 import {
   ANNOUNCE_MS,
   foundersOf,
@@ -52,6 +53,7 @@ export class ManagedMember {
   readonly #files: MemberFiles;
   readonly #outcome = Promise.withResolvers<Outcome>();
   readonly #request: SurveyRequest;
+  readonly #rivals: RivalWatch;
   readonly #callBacks: CallBacks;
   /** Time before which the member must not serve as the only voter; null if its disk cannot be outdated. */
   readonly #listenedMs: number | null;
@@ -66,7 +68,8 @@ export class ManagedMember {
 
   /** Must be called before the member starts. */
   constructor(parts: ManagedMemberParts) {
-    this.#parts = parts;
+    this.#rivals = new RivalWatch(parts.member, parts.finder, parts.isStopping);
+    this.#parts = { ...parts, finder: this.#rivals.finder };
     const { options, memberId, node, edge } = parts.member;
     this.#files = new MemberFiles(options);
     this.#request = { caller: identityOf(memberId, options), isApplying: false };
@@ -98,10 +101,13 @@ export class ManagedMember {
     return this.#outcome.promise;
   }
 
-  respond({ caller, isApplying, activity, isAnnouncing, isRecovering }: SurveyRequest): PeerState {
+  respond(request: SurveyRequest): PeerState {
+    const { caller, isApplying, activity, isAnnouncing, isRecovering } = request;
+    this.#rivals.noteRequest(request);
     const { clusterId, state, node, options } = this.#parts.member;
     const { membership } = state;
-    if (isApplying) this.#callBacks.verify(caller, activity).catch(this.#outcome.reject);
+    if (isApplying && !this.#rivals.isYielding)
+      this.#callBacks.verify(caller, activity).catch(this.#outcome.reject);
     if (isAnnouncing && !membership.hasHad(caller.id)) this.#inquire(caller);
     const known = membership.member(caller.id);
     if (isRecovering && known !== undefined) {
@@ -237,7 +243,9 @@ export class ManagedMember {
     while (await this.#isRunningAfter(ANNOUNCE_MS)) {
       const members = state.membership.members();
       const missing = members.filter(
-        ({ id }) => id !== memberId && Number.isNaN(options.transport.activeSinceMs(id)),
+        ({ id }) =>
+          id !== memberId &&
+          (this.#rivals.isYielding || Number.isNaN(options.transport.activeSinceMs(id))),
       );
       // A founding needs all founders, so it is enough that one of them is a member.
       const hasFounder = members.some(({ name }) => founders.some((each) => each.name === name));

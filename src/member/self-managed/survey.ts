@@ -36,6 +36,8 @@ export const SURVEY_REQUEST = z
     caller: IDENTITY,
     isApplying: z.boolean(),
     activity: z.optional(z.string().check(z.maxLength(ACTIVITY_LENGTH_MAX))),
+    clusterId: z.optional(JSON_ID),
+    yieldsTo: z.optional(JSON_ID),
     isAnnouncing: z.optional(z.boolean()),
     isRecovering: z.optional(z.boolean()),
   })
@@ -71,6 +73,9 @@ export interface SurveyRequest {
   readonly isApplying: boolean;
   /** What a caller without data is doing or waiting for. */
   readonly activity?: string | undefined;
+  /** The cluster of a caller with data, and the cluster because of which it accepts no writes. */
+  readonly clusterId?: bigint | undefined;
+  readonly yieldsTo?: bigint | undefined;
   /** Whether the caller expects a member of its cluster at this URL, and has no connection to it. */
   readonly isAnnouncing?: boolean | undefined;
   /** Whether the caller will recover the quorum unless this survey shows an obstacle. */

@@ -187,6 +187,12 @@ export const clustering = [
     "cairn: like the contents of --join-secret-file. Not allowed on the command line.",
   ),
   row(
+    "ignore-cluster",
+    "list",
+    "",
+    "cairn: IDs of other clusters that must not stop the writes of this self-managed cluster.",
+  ),
+  row(
     "wake-after-crash",
     "bool",
     "false",

@@ -16,6 +16,7 @@ function unmanagedProblem(config: Config): string | null {
   if (config["peer-discovery"].length > 0) return "--peer-discovery requires --self-managed";
   if (config["join-secret"] || config["join-secret-file"])
     return "a join secret requires --self-managed";
+  if (config["ignore-cluster"].length > 0) return "--ignore-cluster requires --self-managed";
   return config["wake-after-crash"] ? "--wake-after-crash requires --self-managed" : null;
 }
 
@@ -30,6 +31,8 @@ function managedProblem(config: Config, given: GivenFlags): string | null {
   }
   if (config["join-secret"] && config["join-secret-file"])
     return "ETCD_JOIN_SECRET and --join-secret-file are mutually exclusive";
+  if (!config["ignore-cluster"].every((id) => /^[1-9a-f][0-9a-f]{0,15}$/.test(id)))
+    return "--ignore-cluster takes hexadecimal cluster IDs, as cairn ctl doctor prints them";
   if (config["force-new-cluster"]) {
     return (
       "--force-new-cluster cannot be used with --self-managed, because it would " +

@@ -3,6 +3,7 @@ import { type ActiveAlarm, ALARM_NAMES, alarmText, type HealthService } from "..
 import { CAIRN_VERSION, ETCD_VERSION } from "../../base/version.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
+import type { Fence } from "../replication/fence.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { CorruptionState } from "../requests/call-gate.ts";
@@ -13,6 +14,7 @@ export interface HealthParts {
   readonly membership: Membership;
   readonly reads: Reads;
   readonly corruption: Pick<CorruptionState, "rejection">;
+  readonly fence?: Pick<Fence, "writeRejection">;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
   readonly memory: Pick<MemoryGuard, "isFull">;
@@ -57,7 +59,9 @@ export class MemberHealth implements HealthService {
       done(null);
       return;
     }
-    this.#parts.reads.wait((failure) => done(failure === null ? null : failure.message));
+    const rejection = this.#parts.fence?.writeRejection;
+    if (rejection) done(rejection.message);
+    else this.#parts.reads.wait((failure) => done(failure === null ? null : failure.message));
   }
 
   versions() {

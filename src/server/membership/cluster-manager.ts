@@ -43,6 +43,8 @@ const LAG_ENTRIES_MAX = 1000;
 /** Election timeouts for which a member that stops with its cluster waits for a leader. */
 const STOP_ELECTIONS = 3;
 const STOP_POLL_MS = 10;
+/** Time for which another cluster is reported after the last contact. */
+const OTHER_CLUSTER_MS = 30_000;
 const READ_BYTES = 1 << 20;
 
 export interface ClusterManagerParts extends HandOverParts {
@@ -70,6 +72,9 @@ export class ClusterManager {
   #activity = "";
   /** Set while this member has no leader, and the archive shows that its data is outdated. */
   archiveConflict: ArchiveConflict | null = null;
+  /** ID of the cluster because of which this one accepts no writes. */
+  yieldsTo: string | undefined;
+  #otherCluster: { id: string; member: string; atMs: number } | undefined;
 
   constructor(parts: ClusterManagerParts) {
     const { node, membership, peerRequests } = parts;
@@ -110,6 +115,22 @@ export class ClusterManager {
       name,
       activity: this.#applications.get(name)!.activity,
     }));
+  }
+
+  /** Returns the other cluster with the same token that this member has recently met. */
+  otherCluster(): { id: string; member: string } | undefined {
+    const other = this.#otherCluster;
+    const isRecent = other && this.#parts.clock.monotonicMs() < other.atMs + OTHER_CLUSTER_MS;
+    return isRecent ? { id: other.id, member: other.member } : undefined;
+  }
+
+  noteOtherCluster(clusterId: bigint, member: string): void {
+    const { clock, logger } = this.#parts;
+    const id = hexId(clusterId);
+    if (this.otherCluster() === undefined) {
+      logger.warn("another cluster is running with the same token", { "cluster-id": id, member });
+    }
+    this.#otherCluster = { id, member, atMs: clock.monotonicMs() };
   }
 
   /** `founderCount` is the number of members in --initial-cluster. */

@@ -24,6 +24,8 @@ export class Fence {
   splitGuard: SplitGuard | null = null;
   /** Error for all requests once the member has been replaced; null before. */
   rejection: EtcdError | null = null;
+  /** Error for all requests but reads, while the cluster yields to another one; otherwise null. */
+  writeRejection: EtcdError | null = null;
   /** Whether clients can connect to a member that is not ready, only to find out what it is waiting for. */
   servesOnlyStatus = false;
 

@@ -50,7 +50,7 @@ export interface CallGateParts {
   /** Counts calls by type and by the API version that the client reports. */
   readonly clientRequests: Labelled<Counter>;
   readonly corruption: CorruptionState;
-  readonly fence: Pick<Fence, "rejection" | "servesOnlyStatus">;
+  readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
 }
 
 /** Tells the gate whether the member's database file is corrupt. */
@@ -182,7 +182,10 @@ export class CallGate {
   }
 
   #rejectUnready(name: MethodName): EtcdError | null {
-    return this.#parts.fence.servesOnlyStatus && !DIAGNOSTIC_METHODS.has(name) ? errNoLeader : null;
+    const { servesOnlyStatus, writeRejection } = this.#parts.fence;
+    if ((!servesOnlyStatus && !writeRejection) || DIAGNOSTIC_METHODS.has(name)) return null;
+    if (servesOnlyStatus) return errNoLeader;
+    return READ_METHODS.has(name) || name === "Snapshot" ? null : writeRejection;
   }
 
   #count(type: string, counters: Map<string, Counter>, { clientApiVersion }: CallContext): void {

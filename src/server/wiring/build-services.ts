@@ -295,6 +295,7 @@ export function buildServices(
     store,
   });
   const health = new MemberHealth({
+    fence: core.fence,
     corruption: core.corruption,
     node,
     alarms,

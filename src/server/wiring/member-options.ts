@@ -76,6 +76,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly autoPromote?: boolean;
   /** Lets the leader change the membership by itself. */
   readonly isSelfManaged?: boolean;
+  /** IDs, in hex, of the clusters that do not make this one stop accepting writes. */
+  readonly ignoredClusters?: readonly string[];
   /**
    * Called if the log lacks entries that this member has acknowledged, after it has ceased to take
    * part. Without this option, LostLog is thrown and ends the process.

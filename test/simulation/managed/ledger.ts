@@ -61,7 +61,9 @@ export class Ledger {
   /** Returns whether the write was acknowledged. */
   async write(instance: Instance): Promise<boolean> {
     const key = `k${++this.#writeCount}`;
-    const { clusterId } = instance.member!;
+    const { clusterId, parts } = instance.member!;
+    // The simulation calls the services without the call gate, which would return this error.
+    if (parts.fence.writeRejection !== null) return false;
     const request = decodePutRequest(encoded(encodePutRequest, { key: utf8(key) }));
     const response = await this.call(instance, ({ kv }, call) => kv.put(request, call));
     if (response === null) return false;

@@ -72,6 +72,7 @@ test("a learner that still knows a former leader does not prevent a recovery", (
 
 test.each([
   ["application from a replaced process", "volumes"],
+  ["second founding during a partition", "volumes"],
   ["archive outage during a sleep", "archive"],
 ])("a cluster keeps its members and its writes: %s", (action, focus) => {
   expectNoViolation(runManagedSeed({ seed: testSeed, focus }, action));

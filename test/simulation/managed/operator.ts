@@ -126,6 +126,7 @@ export class Operator {
       [SLOW_CONNECTIONS, () => this.#rollingUpdate()],
       ["replacement beside a member that ignores surveys", () => this.#replaceBesideSilentMember()],
       ["application from a replaced process", () => this.#applyFromElsewhere()],
+      ["second founding during a partition", () => this.#foundRival()],
       ["archive outage during a sleep", () => this.#sleepDuringOutage()],
       ["recovery beside a learner", () => this.#recoverBesideLearner()],
       ["recovery on two members at once", () => this.#recoverTwice(false)],
@@ -143,6 +144,36 @@ export class Operator {
     for (let left = 20; left > 0; left--) {
       leader.process.input(0, () => leader.respond({ caller, isApplying: true }));
       await this.#stage.sleep(500);
+    }
+  }
+
+  /** A member that is the only founder in its settings loses its disk while it is cut off. */
+  async #foundRival(): Promise<void> {
+    const site = this.#site;
+    const [first, ...others] = site.machines;
+    this.#isOver = true;
+    this.#mayLoseWrites = true;
+    await this.#stage.sleep(1000);
+    site.profile.founderCount = 1;
+    site.profile.dns = "none";
+    for (const { name } of others) site.network.cut(name, first!.name);
+    for (const { name } of others) site.network.cut(first!.name, name);
+    site.swapDisk(first!, null);
+    if (!(await this.#until(() => first!.instance?.isServing === true)))
+      throw new Error("no rival");
+    site.heal();
+    await this.#stage.sleep(10_000);
+    for (const isRestarted of [false, true]) {
+      if (isRestarted) {
+        for (const { name } of others) site.network.cut(name, first!.name);
+        first!.instance!.kill();
+        await this.#stage.sleep(10_000);
+      }
+      for (const instance of site.serving()) {
+        const isWritten = await this.#ledger.write(instance);
+        if (isWritten === (instance.machine === first))
+          this.#stage.report("not-fenced", "the wrong cluster serves");
+      }
     }
   }
 
