@@ -35,6 +35,7 @@ export {
   restoreDatabase,
 } from "./restore/restore-database.ts";
 export { verifyRecords, verifyTimeline } from "./restore/verify.ts";
+export { removeImage } from "./retention/images.ts";
 export { pruneTimeline, pruneTimelines } from "./retention/prune-archive.ts";
 export {
   type BegunEpoch,
@@ -75,4 +76,5 @@ export {
   withdrawStop,
   writeStop,
 } from "./writer/sleep.ts";
+export { storeImage } from "./writer/store-image.ts";
 export { isSameEntry } from "./writer/timeline-writer.ts";

@@ -33,6 +33,7 @@ export const ObjectKind = {
   proof: 8,
   current: 9,
   stop: 10,
+  image: 11,
 } as const;
 /** `copy` has the same content as `plain`. It keeps release 0.2.0 from taking a copy for the current timeline. */
 export const FormatVersion = { plain: 1, encrypted: 2, copy: 3 } as const;

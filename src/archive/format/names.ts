@@ -8,10 +8,12 @@ export const ARCHIVE = "archive";
 export const TIMELINES = "timelines/";
 export const CURRENT = "current/";
 export const CLOCK_PROBES = "clock/";
+export const IMAGES = "images/";
 const DIGITS = 16;
 /** The objects that are found by listing. The time of a restore test may have a fraction. */
 const LISTED_NAMES = [
   "timelines/TIMELINE|current/NUMBER|clock/HEX",
+  "images/HEX/HEX/(?:manifest|part/[0-9a-f]{64})",
   "TIMELINE/(?:log|takeover|yield|base)/NUMBER|TIMELINE/merged/NUMBER-NUMBER",
   "TIMELINE/part/NUMBER/[0-9a-f]{64}|TIMELINE/clock/NUMBER-NUMBER-NUMBER|TIMELINE/proof/[0-9.]{16,}",
   "TIMELINE/stop/NUMBER-HEX(?:[.]withdrawn)?|TIMELINE/verdict/NUMBER-(?:unchanged|settled|superseded)",
@@ -98,6 +100,19 @@ export function baseName(timeline: string, index: number): string {
 /** Named by its content, so that two writers of one base cannot disturb each other. */
 export function partName(timeline: string, index: number, digest: Uint8Array): string {
   return `${timeline}/part/${digits(index)}/${bytesToHex(digest)}`;
+}
+
+/** Returns the prefix of the objects of a restore's image. */
+export function imagePrefix(clusterId: bigint, id: string): string {
+  return `${IMAGES}${hexId(clusterId).padStart(DIGITS, "0")}/${id}/`;
+}
+
+export function imageManifestName(prefix: string): string {
+  return `${prefix}manifest`;
+}
+
+export function imagePartName(prefix: string, digest: Uint8Array): string {
+  return `${prefix}part/${bytesToHex(digest)}`;
 }
 
 /** Folder of a timeline, or the one with the parts of a base. */

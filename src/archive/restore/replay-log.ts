@@ -5,16 +5,19 @@ import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { OWN_RELEASE } from "../../base/releases.ts";
 import { Database } from "../../database/index.ts";
-import type { DiskFile } from "../../io/index.ts";
+import type { Disk, DiskFile } from "../../io/index.ts";
 import type { CheckpointSource } from "../../mvcc/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { type Member, neededRelease } from "../../state/cluster/index.ts";
 import {
+  adoptImage,
   CommandKind,
   decodeCommand,
   encodeCommand,
   openReplicatedState,
   type ReplicatedState,
+  type RestoreRequest,
+  revisionAfterRestore,
 } from "../../state/machine/index.ts";
 import type { ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
@@ -32,7 +35,10 @@ const WAITING_BYTES_MAX = 256 << 20;
 const NO_EFFECT = encodeCommand(CommandKind.leaseCheckpoint, 1, 0, "", 0, EMPTY_BYTES);
 
 export interface ReplayOptions {
-  readonly file: DiskFile;
+  readonly disk: Disk;
+  readonly path: string;
+  /** Writes the image of a restore into an empty file. */
+  readonly fetchImage: (id: string, file: DiskFile) => Promise<void>;
   readonly pageCacheBytes: number | undefined;
   readonly hashSeed: number | undefined;
   readonly keepsHistory: boolean;
@@ -60,34 +66,36 @@ export interface Replayed {
   readonly mark: Mark;
   /** False if the log ends before the moment. */
   readonly isReached: boolean;
+  /** Whether the moment is the revision just below that of a restore, which selects the state before it. */
+  readonly isBeforeRestore: boolean;
   /** See `Restored.caveat`. */
   readonly caveat: string | null;
   /** State in memory, for a member that starts from the file at once. */
   readonly state: ReplicatedState;
 }
 
-/** Applies the log to the database in `file`. */
+/** Applies the log to the database at `path`. */
 export async function replayLog(options: ReplayOptions): Promise<Replayed> {
-  const { file, pageCacheBytes = PAGE_CACHE_BYTES, onObject, takeOver } = options;
-  const database = Database.open({
-    file,
-    pageCacheBytes,
-    onFailure: (error) => {
-      throw error;
-    },
-  });
+  const { disk, path, onObject, takeOver } = options;
+  let database = openDatabase(disk.open(path), options);
+  const restore: Restorer = async (entry, request) => {
+    const restored = await replaceByImage(database, entry, request, options);
+    database.close();
+    database = restored;
+    return openState(database, { ...options, checkpoint: undefined });
+  };
   try {
-    const replay = new Replay(openState(database, options), options);
+    const replay = new Replay(openState(database, options), options, restore);
     const apply = async (log: AsyncIterable<ReadLogObject>): Promise<void> => {
       for await (const object of log) {
-        const isDone = replay.add(object);
+        const isDone = await replay.add(object);
         await onObject(object);
         if (isDone) break;
       }
-      replay.endLog(options.storedMs);
+      await replay.endLog(options.storedMs);
     };
     // The database alone may be the moment.
-    replay.applyRest();
+    await replay.applyRest();
     if (!replay.isDone) await apply(options.log);
     if (takeOver === undefined) replay.finishCompactions();
     else {
@@ -100,10 +108,52 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
     const revision = state.store.revision();
     const mark = { ...replay.mark, index: database.appliedIndex(), revision };
     database.close();
-    return { mark, isReached: replay.isDone, caveat: replay.caveat, state };
+    const { isDone: isReached, isBeforeRestore, caveat } = replay;
+    return { mark, isReached, isBeforeRestore, caveat, state };
   } catch (error) {
     // A commit may have failed halfway, so the database cannot be closed as usual.
     await new Promise<void>((done) => database.abandon(error as Error, done));
+    throw error;
+  }
+}
+
+/** Applies the entry of a restore, and returns the state that replaces the previous one. */
+type Restorer = (entry: Entry, request: RestoreRequest) => Promise<ReplicatedState>;
+
+function openDatabase(
+  file: DiskFile,
+  { pageCacheBytes = PAGE_CACHE_BYTES }: ReplayOptions,
+): Database {
+  return Database.open({
+    file,
+    pageCacheBytes,
+    onFailure: (error) => {
+      throw error;
+    },
+  });
+}
+
+/** Fetches and adopts the image of a restore, and moves it to the path of the database. */
+async function replaceByImage(
+  database: Database,
+  entry: Entry,
+  request: RestoreRequest,
+  options: ReplayOptions,
+): Promise<Database> {
+  const { disk, path, fetchImage } = options;
+  const imagePath = `${path}.image`;
+  const file = disk.open(imagePath, { create: true });
+  try {
+    file.truncate(0);
+    await fetchImage(request.id, file);
+    const image = openDatabase(file, options);
+    adoptImage(image, database, entry, request);
+    image.commitNow();
+    disk.rename(imagePath, path);
+    return image;
+  } catch (error) {
+    file.close();
+    disk.remove(imagePath);
     throw error;
   }
 }
@@ -136,7 +186,8 @@ function withoutCompaction(entry: Entry): Entry {
 class Replay {
   /** Newest mark whose entries were applied. */
   mark: Mark;
-  readonly state: ReplicatedState;
+  state: ReplicatedState;
+  readonly #restore: Restorer;
   readonly #moment: Moment;
   readonly #keepsHistory: boolean;
   /** Entries after the newest mark. */
@@ -144,6 +195,7 @@ class Replay {
   #waitingBytes = 0;
   /** Whether the moment is reached. */
   isDone = false;
+  isBeforeRestore = false;
   caveat: string | null = null;
   readonly #isTrusted: TimeFilter;
   /** Latest time by which exactly the applied entries had been acknowledged. */
@@ -159,7 +211,12 @@ class Replay {
   /** Whether the latest object records a clean shutdown. */
   #isStopped = false;
 
-  constructor(state: ReplicatedState, { base, moment, keepsHistory, isTrusted }: ReplayOptions) {
+  constructor(
+    state: ReplicatedState,
+    { base, moment, keepsHistory, isTrusted }: ReplayOptions,
+    restore: Restorer,
+  ) {
+    this.#restore = restore;
     this.#isTrusted = isTrusted;
     const isUndated = !isTrusted(base.mark);
     this.#exactMs = isUndated ? 0 : base.mark.wallMs;
@@ -172,7 +229,14 @@ class Replay {
   }
 
   /** Returns true when the moment is reached. */
-  add({ entries, marks, takeover, isComplete, state, wallMs = 0 }: ReadLogObject): boolean {
+  async add({
+    entries,
+    marks,
+    takeover,
+    isComplete,
+    state,
+    wallMs = 0,
+  }: ReadLogObject): Promise<boolean> {
     // The command that ends a timeline acknowledges no writes.
     if (!takeover?.successor) {
       this.#isComplete = isComplete;
@@ -192,7 +256,7 @@ class Replay {
         if (this.isDone) return true;
         continue;
       }
-      this.#applyTo(mark.index);
+      await this.#applyTo(mark.index);
       if (this.isDone) {
         // The last applied entry has the time of this mark, even if the mark covers later ones.
         if (this.state.database.appliedIndex() > this.mark.index) this.mark = mark;
@@ -203,7 +267,7 @@ class Replay {
     // Only a moment in time needs the marks.
     const isTimed = this.#moment.kind === "time";
     this.#isAheadOfMarks ||= isTimed && this.#waitingBytes > WAITING_BYTES_MAX;
-    if (!isTimed || this.#isAheadOfMarks) this.applyRest();
+    if (!isTimed || this.#isAheadOfMarks) await this.applyRest();
     return this.isDone;
   }
 
@@ -244,13 +308,13 @@ class Replay {
   }
 
   /** Handles the entries after the last mark. Release 0.2.0 wrote a mark only with the next object. */
-  endLog(storedMs: number): void {
+  async endLog(storedMs: number): Promise<void> {
     const moment = this.#moment;
-    if (moment.kind !== "time") this.applyRest();
+    if (moment.kind !== "time") await this.applyRest();
     if (this.isDone || moment.kind !== "time") return;
     const certainMs = this.#exactMs + TIME_PRECISION_MS;
     const isStoredBefore = !this.#hasWrongTimes && storedMs > 0 && storedMs <= moment.wallMs;
-    if (isStoredBefore) this.applyRest();
+    if (isStoredBefore) await this.applyRest();
     else if (
       this.#isAheadOfMarks ||
       (moment.wallMs > certainMs && this.#hasWaitingCommand(Infinity))
@@ -281,12 +345,11 @@ class Replay {
   }
 
   /** The instance that took over saw everything up to here, and may have raised the revision. */
-  #takeOver({ wallMs, revisionBump }: Takeover): boolean {
+  async #takeOver({ wallMs, revisionBump }: Takeover): Promise<boolean> {
     const moment = this.#moment;
-    const { store, database } = this.state;
     const isEffective = revisionBump > 0 || this.#waiting.length > 0;
     if (!isEffective) return false;
-    const index = (this.#waiting.at(-1)?.index ?? database.appliedIndex()) + 1;
+    const index = (this.#waiting.at(-1)?.index ?? this.state.database.appliedIndex()) + 1;
     const mark = { wallMs, index, revision: 0, sinceMs: 0 };
     if (moment.kind === "time" && !this.#isBefore(mark, moment.wallMs)) {
       if (!this.#isTrusted(mark)) {
@@ -302,7 +365,8 @@ class Replay {
       this.isDone = true;
       return true;
     }
-    this.applyRest();
+    await this.applyRest();
+    const { store, database } = this.state;
     // Revisions in between never existed.
     this.isDone ||= moment.kind === "revision" && store.revision() + revisionBump > moment.revision;
     if (this.isDone || revisionBump === 0) return this.isDone;
@@ -320,8 +384,8 @@ class Replay {
   }
 
   /** Applies the entries after the last mark. */
-  applyRest(): void {
-    if (!this.isDone) this.#applyTo(Number.POSITIVE_INFINITY);
+  async applyRest(): Promise<void> {
+    if (!this.isDone) await this.#applyTo(Number.POSITIVE_INFINITY);
   }
 
   #isReached(): boolean {
@@ -330,10 +394,24 @@ class Replay {
     return moment.kind === "revision" && this.state.store.revision() >= moment.revision;
   }
 
-  #applyTo(index: number): void {
-    const { stateMachine, database } = this.state;
+  /** Returns false if the moment is one of the revisions that the restore skipped. */
+  async #applyRestore(entry: Entry, request: RestoreRequest): Promise<boolean> {
+    const moment = this.#moment;
+    const { store } = this.state;
+    const revision = revisionAfterRestore(store.revision(), request);
+    if (moment.kind === "revision" && revision > moment.revision) {
+      this.isBeforeRestore = revision === moment.revision + 1;
+      return false;
+    }
+    store.discard();
+    this.state = await this.#restore(entry, request);
+    return true;
+  }
+
+  async #applyTo(index: number): Promise<void> {
     let at = 0;
     for (; at < this.#waiting.length; at++) {
+      const { stateMachine, database } = this.state;
       const entry = this.#waiting[at]!;
       if (entry.index > index) break;
       this.isDone = this.#isReached();
@@ -344,6 +422,12 @@ class Replay {
         throw new ArchiveProblem(`entries ${applied + 1} to ${entry.index - 1} are missing`);
       }
       this.#raiseBefore(entry.index);
+      const restore = stateMachine.restoreAt(entry);
+      if (restore !== null) {
+        this.isDone = !(await this.#applyRestore(entry, restore));
+        if (this.isDone) return;
+        continue;
+      }
       const applying = this.#keepsHistory ? withoutCompaction(entry) : entry;
       stateMachine.applyNow(applying);
       if (database.pendingWrites() > COMMIT_WRITES || database.pendingBytes() > COMMIT_BYTES) {

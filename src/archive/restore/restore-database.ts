@@ -12,9 +12,10 @@ import { chooseTimelines } from "../catalog/choose-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, isDamage, MissingMoment } from "../format/archive-problem.ts";
 import { digestOf } from "../format/envelope.ts";
+import { readImage, readImagePart } from "../format/images.ts";
 import type { Mark } from "../format/log-object.ts";
 import type { Base, ReplaySettings, StoredFile, Timeline } from "../format/manifests.ts";
-import type { Listing } from "../format/names.ts";
+import { clusterOf, imagePrefix, type Listing } from "../format/names.ts";
 import { type FoundMoment, findMoment, type Moment } from "../timeline/find-moment.ts";
 import { logAfter, readLog } from "../timeline/log-files.ts";
 import { checkMemberClock } from "../timeline/store-time.ts";
@@ -99,8 +100,11 @@ export async function restoreDatabase(
   let entry = base.mark.index;
   let isApplied = false;
   let end: Position | null = null;
-  const { mark, isReached, caveat, state } = await replayLog({
-    file: disk.open(path),
+  const { mark, isReached, isBeforeRestore, caveat, state } = await replayLog({
+    disk,
+    path,
+    fetchImage: (id, file) =>
+      fetchImage(archive, imagePrefix(clusterOf(timeline), id), file, options),
     pageCacheBytes,
     hashSeed: options.hashSeed,
     keepsHistory: options.keepsHistory === true,
@@ -146,7 +150,8 @@ export async function restoreDatabase(
     const warning = await checkMemberClock(archive, timeline, begun?.wallMs ?? 0, moment.wallMs);
     if (warning !== null) caveats.push(warning);
   }
-  if (moment.kind === "revision" && mark.revision < moment.revision && !options.keepsHistory) {
+  const isSkipped = moment.kind === "revision" && mark.revision < moment.revision;
+  if (isSkipped && !isBeforeRestore && !options.keepsHistory) {
     caveats.push(
       `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +
         `the closest earlier revision, ${mark.revision}, was restored instead`,
@@ -166,7 +171,9 @@ async function fetchBase(
   const fetchTo = async (filePath: string, found: FoundMoment, stored: StoredFile) => {
     const file = disk.open(filePath, { create: true });
     try {
-      await fetchFile(archive, found, stored, file, options);
+      const { timeline, base } = found;
+      const readPart = (digest: Uint8Array) => archive.part(timeline, base, digest);
+      await fetchFile(archive, base, stored, readPart, file, options);
     } finally {
       file.close();
     }
@@ -191,14 +198,25 @@ async function fetchBase(
   throw damage!;
 }
 
+async function fetchImage(
+  archive: ArchiveFiles,
+  prefix: string,
+  file: DiskFile,
+  options: RestoreOptions,
+): Promise<void> {
+  const image = await readImage(archive, prefix);
+  const readPart = (digest: Uint8Array) => readImagePart(archive, prefix, image, digest);
+  await fetchFile(archive, image, image, readPart, file, options);
+}
+
 async function fetchFile(
   archive: ArchiveFiles,
-  { timeline, base }: FoundMoment,
+  { partBytes, salt }: Pick<Base, "partBytes" | "salt">,
   { sizeBytes, digests }: StoredFile,
+  readPart: (digest: Uint8Array) => Promise<Uint8Array>,
   file: DiskFile,
   { onProgress, fetchesAtOnce = FETCHES_AT_ONCE }: RestoreOptions,
 ): Promise<void> {
-  const { partBytes, salt } = base;
   const buffer = new Uint8Array(partBytes);
   let next = 0;
   let done = 0;
@@ -210,7 +228,7 @@ async function fetchFile(
     while (next < digests.length) {
       const number = next++;
       if (!isThere(number)) {
-        const bytes = await archive.part(timeline, base, digests[number]!);
+        const bytes = await readPart(digests[number]!);
         file.writeAt(bytes, 0, bytes.length, number * partBytes);
       }
       await onProgress("base", ++done / digests.length);

@@ -3,17 +3,21 @@
 import { crc32 } from "../../base/crc32.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import type { StoredObject } from "../../io/index.ts";
+import { restoreRequestOf } from "../../state/machine/index.ts";
 import { promotedTimelines } from "../catalog/catalog.ts";
 import { decodeSwitchObject, describeInterruptedSwitch } from "../catalog/current-timeline.ts";
 import { restorablePeriods } from "../catalog/periods.ts";
 import { readCatalog, surveyCatalog } from "../catalog/read-catalog.ts";
-import type { ArchiveFiles } from "../format/archive-files.ts";
+import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, damageOf, MissingKey, MissingMoment } from "../format/archive-problem.ts";
 import { ObjectKind, openObjects } from "../format/envelope.ts";
+import { readImage, readImagePart } from "../format/images.ts";
 import type { Base } from "../format/manifests.ts";
 import {
   CURRENT,
   clusterOf,
+  IMAGES,
+  imagePrefix,
   type LogFile,
   partName,
   timelineObject,
@@ -120,7 +124,7 @@ class Verification {
       const [oldest] = listing.bases;
       const base = oldest && (await archive.base(timeline, oldest.index));
       const before = base?.logNumber ?? 0;
-      await this.#verifyLog(logAfter(listing, before), before);
+      await this.#verifyLog(logAfter(listing, before), before, base?.mark.index ?? 0);
     });
     await this.#collect(async () => {
       // A timeline may be abandoned for the next one before its first base is complete.
@@ -139,7 +143,7 @@ class Verification {
   /** Checks one base and the log after it. */
   async runFrom({ base, log }: FoundMoment): Promise<string[]> {
     await this.#verifyBase(base);
-    await this.#collect(() => this.#verifyLog(log, base.logNumber));
+    await this.#collect(() => this.#verifyLog(log, base.logNumber, base.mark.index));
     return [...this.#problems];
   }
 
@@ -147,6 +151,8 @@ class Verification {
   async runOn({ base, logs }: Replacement): Promise<string[]> {
     if (base !== null) await this.#verifyBase(base, 1);
     for (const file of logs) await this.#collect(() => this.#archive.checkedLog(file));
+    if (base !== null && logs.length > 0)
+      await this.#collect(() => this.#verifyRestores(base, logs));
     return [...this.#problems];
   }
 
@@ -174,8 +180,11 @@ class Verification {
     }
   }
 
-  /** Each object after `before` must name the one before it, and continue its entries. */
-  async #verifyLog(log: LogFiles, before: number): Promise<void> {
+  /**
+   * Each object after `before` must name the one before it, and continue its entries.
+   * Restores after the entry `baseIndex` need their images.
+   */
+  async #verifyLog(log: LogFiles, before: number, baseIndex: number): Promise<void> {
     let previousIndex: number | null = null;
     for await (const object of readLog(this.#archive, this.#timeline, log, before)) {
       const { number, entries, last } = object;
@@ -183,11 +192,38 @@ class Verification {
         throw new ArchiveProblem(`log object ${number} does not continue the one before it`);
       }
       previousIndex = last.index;
+      await this.#verifyImages(entries, baseIndex);
       this.#checksums.set(number, crc32(object.digest));
       this.#onBytes(entries.reduce((sum, { data }) => sum + data.length, 0));
     }
     // After damage, all of them are looked at one by one.
     for (const { name } of log.files) this.#seen.add(name);
+  }
+
+  /** Checks the images that a replay from a base needs. The log is only unpacked if the archive has any. */
+  async #verifyRestores(base: Base, logs: readonly LogFile[]): Promise<void> {
+    const archive = this.#archive;
+    if ((await archive.list(IMAGES)).length === 0) return;
+    for (const file of logs) {
+      for await (const { entries } of archive.logObjects(file, await archive.read(file.name))) {
+        await this.#verifyImages(entries, base.mark.index);
+      }
+    }
+  }
+
+  async #verifyImages(entries: ReadLogObject["entries"], baseIndex: number): Promise<void> {
+    for (const entry of entries) {
+      const restore = entry.index > baseIndex ? restoreRequestOf(entry) : null;
+      if (restore !== null) await this.#collect(() => this.#verifyImage(restore.id));
+    }
+  }
+
+  async #verifyImage(id: string): Promise<void> {
+    const prefix = imagePrefix(clusterOf(this.#timeline), id);
+    const image = await readImage(this.#archive, prefix);
+    for (const digest of image.digests) {
+      this.#onBytes((await readImagePart(this.#archive, prefix, image, digest)).length);
+    }
   }
 
   /** Checks objects that are merged already, or left over. They may be removed at any time. */

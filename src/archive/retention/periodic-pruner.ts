@@ -71,6 +71,7 @@ export class PeriodicPruner {
         if (latestOf === timeline) this.#onCorruption(error);
       });
       count += (await pruner.trim(timeline)) + (await pruner.pruneOthers(timeline));
+      count += await pruner.pruneImages();
       if (Math.abs(pruner.skewMs) > CLOCK_SKEW_MS_MAX) {
         logger.warn(
           "the local clock differs from the object store's; " +

@@ -20,7 +20,7 @@ export async function pruneTimelines(
     const isCopy = !!current && timeline !== current;
     count += (await (isCopy ? unlessKeyIsMissing(trimming) : trimming)) ?? 0;
   }
-  return count;
+  return count + (await pruner.pruneImages());
 }
 
 /** Removes a timeline that is not the current one, if it was not written since `cutoffMs`. */

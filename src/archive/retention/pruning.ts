@@ -14,6 +14,7 @@ import { timelineOf, wholeBase } from "../timeline/find-moment.ts";
 import { hasAllParts } from "../timeline/restorability.ts";
 import { readStoreTime } from "../timeline/store-time.ts";
 import { surveyTimeline } from "../timeline/survey.ts";
+import { pruneImages } from "./images.ts";
 import { removeRedundant, removeTimelines } from "./removal.ts";
 import { outdated, replacedTimelines } from "./retention.ts";
 
@@ -87,6 +88,11 @@ export class Pruner {
       else count += await this.trim(timeline);
     }
     return count + (await this.remove(expired, own));
+  }
+
+  /** Removes the expired images of restores. Returns the number of removed objects. */
+  pruneImages(): Promise<number> {
+    return pruneImages(this.#archive, (wallMs, modifiedMs) => this.#isOld(wallMs, modifiedMs));
   }
 
   /** Removes whole timelines, if the latest state of `replacement` is intact. Returns the number of removed objects. */

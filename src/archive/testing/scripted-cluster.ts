@@ -56,7 +56,7 @@ export class ScriptedCluster {
   /** Starts a new timeline with a base. */
   async begin(origin: TimelineOrigin, hasChanges: boolean): Promise<void> {
     const archive = this.#archive;
-    const { database, store, machine } = this.machine;
+    const { machine } = this.machine;
     const parent = origin === "gap" ? this.timeline : "";
     this.timeline = await unusedTimelineName(
       archive,
@@ -81,6 +81,13 @@ export class ScriptedCluster {
       hasChanges,
     };
     await archive.createTimeline(this.timeline, { ...identity, ...begun });
+    await this.writeBase();
+  }
+
+  async writeBase(): Promise<void> {
+    const archive = this.#archive;
+    const { database, store, machine } = this.machine;
+    const index = machine.appliedIndex();
     database.commitNow();
     const source = {
       replay: REPLAY,
@@ -102,8 +109,12 @@ export class ScriptedCluster {
   }
 
   async put(key: string): Promise<void> {
+    await this.archiveEntry(this.putLocally(key));
+  }
+
+  /** Archives the entry that was applied last. */
+  async archiveEntry(entry: Entry): Promise<void> {
     const archive = this.#archive;
-    const entry = this.putLocally(key);
     const { index } = entry;
     const end = await endOfTimeline(archive, this.timeline);
     const wallMs = archive.clock.wallMs();

@@ -2,36 +2,24 @@
  * Writes bases: the database file in parts, and at last the manifest that makes them count. A restore
  * begins with one, so a base is due when the log since the last one is longer than the database.
  */
-import {
-  Backoff,
-  type Clock,
-  ObjectStoreError,
-  paced,
-  pause,
-  type StoredObject,
-} from "../../io/index.ts";
+import { type Clock, pause, type StoredObject } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { FormatVersion, ObjectKind, pacedDigestOf, sealObject } from "../format/envelope.ts";
-import { type Base, encodeBase, NO_FILE, type StoredFile } from "../format/manifests.ts";
+import { FormatVersion, ObjectKind } from "../format/envelope.ts";
+import { type Base, encodeBase, NO_FILE } from "../format/manifests.ts";
 import { baseName, type Listing, partName } from "../format/names.ts";
-import { forEachSlice } from "../format/slices.ts";
 import { logAfter } from "../timeline/log-files.ts";
 import type { FileImage, LogSource } from "../timeline/log-source.ts";
 import { endOfTimeline, type Position } from "../timeline/timeline-end.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
+import { FileUploader, PART_BYTES } from "./file-uploader.ts";
 
-const PART_BYTES = 4 << 20;
 /** Log after which a base is due, however small the database is. */
 const LOG_BYTES_MIN = 64 << 20;
-const SALT_BYTES = 32;
 /** Time between two looks whether the database is new enough. */
 const APPLY_MS = 10;
 /** Time between two looks whether the log has the last entry of the database, and time for it to get there. */
 const LOG_MS = 500;
 const LOG_MS_MAX = 600_000;
-const RETRY_MS = 250;
-const RETRY_MS_MAX = 10_000;
-const ATTEMPTS_MAX = 6;
 
 const DAY_MS = 86_400_000;
 
@@ -83,13 +71,12 @@ export class BaseWriter {
   readonly #archive: ArchiveFiles;
   readonly #source: BaseSource;
   readonly #clock: Clock;
-  readonly #uploads: number;
+  readonly #uploader: FileUploader;
   #images: FileImage[] = [];
   /** Duration of the last base; 0 before the first. */
   tookMs = 0;
   /** Last entry of the database that is being archived; 0 if there is none. The base waits for its log. */
   index = 0;
-  #isStopped = false;
 
   constructor(
     archive: ArchiveFiles,
@@ -97,7 +84,7 @@ export class BaseWriter {
     clock: Clock,
     uploads: number = bufferSizes().uploads,
   ) {
-    this.#uploads = uploads;
+    this.#uploader = new FileUploader(archive, clock, uploads);
     this.#archive = archive;
     this.#source = source;
     this.#clock = clock;
@@ -112,9 +99,9 @@ export class BaseWriter {
   ): Promise<boolean> {
     const { timeline, number: logNumber, last } = end;
     // The log after `end` must continue the database, so that has to reach as far.
-    while (this.#source.applied().index < last.index && !this.#isStopped)
+    while (this.#source.applied().index < last.index && !this.#uploader.isStopped)
       await pause(this.#clock, APPLY_MS);
-    if (this.#isStopped) return false;
+    if (this.#uploader.isStopped) return false;
     const checkpoint = this.#source.openIndex();
     if (checkpoint !== null) this.#images.push(checkpoint);
     const image = await this.#source.openDatabase();
@@ -127,10 +114,10 @@ export class BaseWriter {
     const mark = { wallMs: Math.max(this.#clock.wallMs(), earliestMs), index, revision };
     this.index = index;
     const startMs = this.#clock.monotonicMs();
-    const salt = new Uint8Array(SALT_BYTES);
-    this.#archive.tools.random.fill(salt);
+    const salt = this.#uploader.newSalt();
     try {
-      const upload = (file: FileImage) => this.#uploadParts(timeline, index, file, salt);
+      const upload = (file: FileImage) =>
+        this.#uploader.upload(file, salt, (digest) => partName(timeline, index, digest));
       const base = {
         mark,
         logNumber,
@@ -143,7 +130,12 @@ export class BaseWriter {
       if (!(await this.#isArchived(end, index))) return false;
       await beforeManifest?.(index);
       const version = isOfCopy ? FormatVersion.copy : FormatVersion.plain;
-      await this.#create(ObjectKind.base, baseName(timeline, index), encodeBase(base), version);
+      await this.#uploader.create(
+        ObjectKind.base,
+        baseName(timeline, index),
+        encodeBase(base),
+        version,
+      );
       this.tookMs = this.#clock.monotonicMs() - startMs;
       return true;
     } finally {
@@ -158,8 +150,8 @@ export class BaseWriter {
    */
   async #isArchived({ timeline, epoch }: Position, index: number): Promise<boolean> {
     const untilMs = this.#clock.monotonicMs() + LOG_MS_MAX;
-    while (!this.#isStopped && this.#clock.monotonicMs() < untilMs) {
-      const end = await this.#repeat(() => endOfTimeline(this.#archive, timeline));
+    while (!this.#uploader.isStopped && this.#clock.monotonicMs() < untilMs) {
+      const end = await this.#uploader.repeat(() => endOfTimeline(this.#archive, timeline));
       if (end.epoch !== epoch) return false;
       if (end.last.index >= index) return true;
       await pause(this.#clock, LOG_MS);
@@ -169,75 +161,11 @@ export class BaseWriter {
 
   /** Releases the database at once. Uploads under way end later. */
   stop(): void {
-    this.#isStopped = true;
+    this.#uploader.isStopped = true;
     this.#closeImages();
   }
 
   #closeImages(): void {
     for (const image of this.#images.splice(0)) image.close();
-  }
-
-  async #uploadParts(
-    timeline: string,
-    index: number,
-    image: FileImage,
-    salt: Uint8Array,
-  ): Promise<StoredFile> {
-    const { totalBytes: sizeBytes } = image;
-    const digests: Uint8Array[] = new Array(Math.ceil(sizeBytes / PART_BYTES));
-    let next = 0;
-    // Parts are read one after the other, because a database verifies its pages in sequence.
-    let reading: Promise<Uint8Array | null> = Promise.resolve(null);
-    const upload = async (): Promise<void> => {
-      while (next < digests.length) {
-        const number = next++;
-        reading = reading.then(() => this.#readPart(image, number * PART_BYTES));
-        const part = await reading;
-        if (part === null) return;
-        const digest = await pacedDigestOf(this.#archive.tools, salt, part);
-        digests[number] = digest;
-        await this.#create(ObjectKind.part, partName(timeline, index, digest), part);
-      }
-    };
-    const stopAll = (error: unknown): never => {
-      next = digests.length;
-      throw error;
-    };
-    const uploads = Array.from({ length: this.#uploads }, () => upload().catch(stopAll));
-    // All of them end before the image is closed.
-    await Promise.allSettled(uploads);
-    await Promise.all(uploads);
-    return { sizeBytes, digests };
-  }
-
-  /** Reads a part in slices, with other work in between. Returns null after `stop`. */
-  async #readPart(image: FileImage, start: number): Promise<Uint8Array | null> {
-    const part = new Uint8Array(Math.min(PART_BYTES, image.totalBytes - start));
-    const reading = forEachSlice([part], (slice, at) => {
-      if (!this.#isStopped) image.readAt(start + at, slice);
-    });
-    await paced(this.#archive.tools, reading);
-    return this.#isStopped ? null : part;
-  }
-
-  /** An object that exists already is as good: an earlier try or another member wrote it. */
-  async #create(kind: number, name: string, content: Uint8Array, version?: number): Promise<void> {
-    const { store, tools } = this.#archive;
-    const { bytes } = await sealObject(tools, kind, content, version);
-    await this.#repeat(() => store.create(name, bytes));
-  }
-
-  /** A short outage must not cost the whole base, so this retries for longer than the store does. */
-  async #repeat<Result>(call: () => Promise<Result>): Promise<Result> {
-    const backoff = new Backoff(RETRY_MS, this.#archive.tools.random);
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await call();
-      } catch (error) {
-        const isTransient = error instanceof ObjectStoreError && error.isTransient;
-        if (!isTransient || attempt === ATTEMPTS_MAX || this.#isStopped) throw error;
-        await pause(this.#clock, backoff.nextMs(RETRY_MS_MAX));
-      }
-    }
   }
 }

@@ -63,6 +63,7 @@ export {
   decodeRestoreRequest,
   encodeRestoreRequest,
   type RestoreRequest,
+  restoreRequestOf,
   revisionAfterRestore,
 } from "./restore-request.ts";
 export {

@@ -1,5 +1,8 @@
 /** The request of a restore entry, encoded as the CBOR array [id, source revision, with users]. */
 import { CborError, decodeCbor, encodeCbor } from "../../base/cbor.ts";
+import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
+import { CommandKind } from "./command.ts";
+import { decodeCommand, hasKind } from "./command-codec.ts";
 
 /** Gap between the revisions before and after a restore. */
 const RESTORE_MARGIN_REVISIONS = 1_000_000_000;
@@ -30,6 +33,16 @@ export function decodeRestoreRequest(bytes: Uint8Array): RestoreRequest | null {
     if (error instanceof CborError) return null;
     throw error;
   }
+}
+
+/** Returns the request of a log entry if that is a restore, whether or not it takes effect. */
+export function restoreRequestOf(entry: {
+  readonly kind: number;
+  readonly data: Uint8Array;
+}): RestoreRequest | null {
+  if (entry.kind !== ENTRY_COMMAND || !hasKind(entry.data, CommandKind.restore)) return null;
+  const command = decodeCommand(entry.data);
+  return command === null ? null : decodeRestoreRequest(command.request);
 }
 
 /** Returns the revision after a restore, which is above those of both the cluster and the source. */

@@ -1,0 +1,88 @@
+import { expect, test } from "bun:test";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { removeImage } from "../retention/images.ts";
+import { pruneTimelines } from "../retention/prune-archive.ts";
+import { ArchiveFixture } from "../testing/archive-fixture.ts";
+import { RestoreFixture } from "../testing/restore-fixture.ts";
+import { ScriptedCluster } from "../testing/scripted-cluster.ts";
+import { storeImage } from "../writer/store-image.ts";
+import { restoreDatabase } from "./restore-database.ts";
+import { verifyTimeline } from "./verify.ts";
+
+const DAY_MS = 86_400_000;
+
+/** Writes `before` at revision 2, restores a state with only `restored`, and writes `after`. */
+async function restoredCluster() {
+  const { clock, store, log } = new ArchiveFixture();
+  const { files } = log;
+  const disk = new FaultDisk();
+  const cluster = new ScriptedCluster(files, disk);
+  const live = new RestoreFixture(disk, cluster.machine);
+  await cluster.begin("first", true);
+  await log.advance(10_000);
+  await cluster.put("before");
+  await log.advance(10_000);
+  const beforeMs = clock.wallMs();
+  await log.advance(10_000);
+  const source = new RestoreFixture();
+  source.put("restored", "1");
+  await live.prepare(source);
+  const upload = (id) => storeImage(files, { clusterId: 5n, id, disk, path: "image" });
+  await upload(live.id);
+  await upload("ffffffffffffffff");
+  await cluster.archiveEntry(live.restore());
+  await cluster.put("after");
+  const replay = async (moment) => {
+    const disk = new FaultDisk();
+    const options = { disk, path: "db", moment, timeline: "", onProgress: () => {} };
+    const { caveat } = await restoreDatabase(files, options);
+    expect(disk.exists("db.image")).toBe(false);
+    return Object.assign(new RestoreFixture(disk), { caveat });
+  };
+  const keysAt = async (moment) => Object.keys((await replay(moment)).keys());
+  const verify = () => verifyTimeline(files, cluster.timeline, () => {});
+  return { clock, store, log, cluster, live, beforeMs, replay, keysAt, verify };
+}
+
+test("a replay loads the image at its entry, and earlier states stay restorable", async () => {
+  const { live, beforeMs, replay, keysAt, verify } = await restoredCluster();
+  expect((await replay({ kind: "newest" })).machine.state()).toEqual(live.machine.state());
+  expect(await keysAt({ kind: "time", wallMs: beforeMs })).toEqual(["before"]);
+  expect(await keysAt({ kind: "revision", revision: 2 })).toEqual(["before"]);
+  expect((await replay({ kind: "revision", revision: 1000 })).caveat).toContain("skipped");
+  const undone = await replay({ kind: "revision", revision: 1_000_000_001 });
+  expect([undone.keys(), undone.caveat]).toEqual([{ before: "" }, null]);
+  expect(await keysAt({ kind: "revision", revision: 1_000_000_002 })).toEqual(["restored"]);
+  expect(await keysAt({ kind: "newest" })).toEqual(["after", "restored"]);
+  expect(await verify()).toEqual([]);
+});
+
+test("a missing image is reported, and only affects the states after it", async () => {
+  const { store, live, keysAt, verify } = await restoredCluster();
+  const [part] = await store.list(`images/0000000000000005/${live.id}/part/`);
+  await store.remove(part.name);
+  expect(await verify()).toEqual([expect.stringContaining(`${part.name} is missing`)]);
+  await expect(keysAt({ kind: "newest" })).rejects.toThrow(`${part.name} is missing`);
+  expect(await keysAt({ kind: "revision", revision: 2 })).toEqual(["before"]);
+});
+
+test("retention keeps images for as long as a replay can reach their entries", async () => {
+  const { clock, store, log, cluster, keysAt, verify } = await restoredCluster();
+  const prune = () => pruneTimelines(log.files, clock.wallMs() - DAY_MS);
+  await log.advance(10 * DAY_MS);
+  await cluster.writeBase();
+  await prune();
+  expect(await store.list("images/")).toHaveLength(4);
+  expect(await keysAt({ kind: "revision", revision: 1_000_000_002 })).toEqual(["restored"]);
+  await log.advance(2 * DAY_MS);
+  await prune();
+  expect(await store.list("images/")).toEqual([]);
+  expect(await keysAt({ kind: "newest" })).toEqual(["after", "restored"]);
+  expect(await verify()).toEqual([]);
+});
+
+test("an abandoned image is removed without affecting the others", async () => {
+  const { log, verify } = await restoredCluster();
+  expect(await removeImage(log.files, 5n, "ffffffffffffffff")).toBe(2);
+  expect(await verify()).toEqual([]);
+});

@@ -1,0 +1,43 @@
+/** Stores the image of a restore, which must be in the archive before its log entry is proposed. */
+import type { Disk } from "../../io/index.ts";
+import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ObjectKind } from "../format/envelope.ts";
+import { encodeImage } from "../format/images.ts";
+import { imageManifestName, imagePartName, imagePrefix } from "../format/names.ts";
+import { bufferSizes } from "./buffer-sizes.ts";
+import { FileUploader, PART_BYTES } from "./file-uploader.ts";
+
+export interface ImageUpload {
+  readonly clusterId: bigint;
+  readonly id: string;
+  readonly disk: Disk;
+  readonly path: string;
+  /** Called often, with a fraction from 0 to 1. It may throw to abandon the upload. */
+  readonly onProgress?: (fraction: number) => void;
+}
+
+/** Throws ObjectStoreError, DiskError. */
+export async function storeImage(
+  archive: ArchiveFiles,
+  { clusterId, id, disk, path, onProgress }: ImageUpload,
+): Promise<void> {
+  const prefix = imagePrefix(clusterId, id);
+  const uploader = new FileUploader(archive, archive.clock, bufferSizes().uploads);
+  const file = disk.open(path, { readOnly: true });
+  try {
+    const totalBytes = file.sizeBytes();
+    const readAt = (position: number, target: Uint8Array): number => {
+      onProgress?.(position / totalBytes);
+      return file.readAt(target, 0, target.length, position);
+    };
+    const salt = uploader.newSalt();
+    const { sizeBytes, digests } = await uploader.upload({ totalBytes, readAt }, salt, (digest) =>
+      imagePartName(prefix, digest),
+    );
+    const wallMs = archive.clock.wallMs();
+    const manifest = encodeImage({ wallMs, sizeBytes, partBytes: PART_BYTES, salt, digests });
+    await uploader.create(ObjectKind.image, imageManifestName(prefix), manifest);
+  } finally {
+    file.close();
+  }
+}
