@@ -27,6 +27,7 @@ export { countFields, decodeInSteps, FIELD_UNITS } from "./protobuf/stepwise-dec
 export { encoded, ProtoWriter } from "./protobuf/writer.ts";
 export { ReceivedWrite } from "./received-write.ts";
 export { OPEN_POLICY, RequestMeter, type RequestPolicy } from "./request-meter.ts";
+export * from "./restore.ts";
 export type * from "./services.ts";
 export type { SlowCall, SlowCallObserver } from "./slow-calls.ts";
 export type {

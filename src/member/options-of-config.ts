@@ -75,6 +75,7 @@ export function memberOptions(
     // The leader of a self-managed cluster promotes learners itself, when that is safe.
     autoPromote: config["auto-promote"] && !config["self-managed"],
     ignoredClusters: config["ignore-cluster"],
+    awaitsRestore: config["await-restore"],
     isSelfManaged: config["self-managed"],
     ...changingLimits(config),
     quotaBytes: quotaOf(config, log),

@@ -12,6 +12,7 @@ import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
 import type { FindPeers } from "./network/peer-side.ts";
+import { attachRestores } from "./restore/attach-restores.ts";
 import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { completeConfig, openMember, prepareStart, type Start, serve } from "./start-member.ts";
@@ -160,6 +161,7 @@ class Supervisor {
       if (repair === null || !isCorruption(error)) return leave(error);
       return repair.fetchForUnopened(error).catch(leave);
     }
+    attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#latest = running;
     this.#locks.release();
     return this.#serve(start, running, archive, repair);

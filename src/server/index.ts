@@ -5,6 +5,7 @@ export { repairPeers } from "./corruption/repair-peers.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";
 export { logShare, pageCacheShare } from "./memory/memory-shares.ts";
 export { AUDITED_METHODS } from "./methods/method-rules.ts";
+export type { RestoreArchive, RestorePorts } from "./restore/restore-ports.ts";
 export { ReceivedSnapshots } from "./snapshots/received-snapshots.ts";
 export { configurationOf, storedMembersOf } from "./snapshots/snapshot-metadata.ts";
 export { correctByLog } from "./start/agreed-members.ts";

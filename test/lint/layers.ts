@@ -124,6 +124,7 @@ export const serverFolders: readonly string[] = [
   "recipes",
   "membership",
   "corruption",
+  "restore",
   "wiring",
 ];
 

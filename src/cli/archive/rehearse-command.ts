@@ -30,6 +30,11 @@ export const rehearseCommand = {
       "background",
       "use at most a quarter of a CPU core, and exit when standard input is closed",
     ),
+    stringFlag(
+      "output",
+      "move the restored database to this file, on the same file system as --directory, " +
+        "and print its revision and time as JSON instead of the hash",
+    ),
     boolFlag("json", "print the hash as JSON"),
   ],
 };

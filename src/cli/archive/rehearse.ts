@@ -26,7 +26,9 @@ export async function rehearse(
   archive: ArchiveFiles,
 ): Promise<void> {
   const isBackground = flags.flag("background");
-  const pause = isBackground ? restsOf(clock) : () => handleSignals(clock);
+  const output = flags.text("output");
+  // An operator is waiting for the output, so that work takes no rests.
+  const pause = isBackground && output === "" ? restsOf(clock) : () => handleSignals(clock);
   if (isBackground) stayBehind();
   const revision = flags.number("revision");
   if (revision < 0) badArguments("--revision must not be negative");
@@ -43,12 +45,18 @@ export async function rehearse(
       moment,
       timeline: flags.text("timeline"),
       onDamage: (problem) => {
-        throw problem;
+        if (output === "") throw problem;
       },
       checksClock: true,
       onProgress: pause,
       ...(isBackground ? BACKGROUND : {}),
     });
+    if (output !== "") {
+      disk.rename(path, output);
+      const source = { revision: mark.revision, wallMs: mark.wallMs };
+      io.stdout.write(`${JSON.stringify({ source, warnings: caveat === null ? [] : [caveat] })}\n`);
+      return;
+    }
     if (caveat !== null) io.stderr.write(`${caveat}\n`);
     const found = await hashOf(disk, path, revision, pause);
     const { hash, hashRevision, compactRevision } = found;

@@ -32,6 +32,7 @@ import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
 import { checked, checkHeaders, checkUnusedBody, namedIn } from "./request-parts.ts";
 import { ResentWrites } from "./resent-writes.ts";
+import { restoreOperations } from "./restore.ts";
 import { transferOperations } from "./transfers.ts";
 import { txnOperation } from "./txn.ts";
 import { Users } from "./users.ts";
@@ -68,6 +69,7 @@ export const OPERATIONS: readonly Operation[] = [
   leasesOperation,
   accessOperation,
   ...transferOperations,
+  ...restoreOperations,
 ];
 
 export function restPart(options: RestOptions): Part {

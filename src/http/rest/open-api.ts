@@ -154,7 +154,8 @@ function describe(operation: Operation, name = NAME_IN_PATH): object {
 }
 
 /** Returns a name such as getKv. */
-function idOf({ method, path }: Operation): string {
+function idOf({ id, method, path }: Operation): string {
+  if (id !== undefined) return id;
   const route = path.split("/")[1]!;
   return method.toLowerCase() + route[0]!.toUpperCase() + route.slice(1);
 }

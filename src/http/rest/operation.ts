@@ -7,7 +7,7 @@ import {
   type MemberStatus,
   textOrBytes,
 } from "../../api/answers/index.ts";
-import type { EtcdError, RequestPolicy } from "../../api/index.ts";
+import type { EtcdError, RequestPolicy, RestoreAction, RestoreStatus } from "../../api/index.ts";
 import type { Steps } from "../../base/budget.ts";
 import { base64Bytes, utf8 } from "../../base/bytes.ts";
 import { parseDurationMs } from "../../base/go-duration.ts";
@@ -95,6 +95,8 @@ export interface MemberView {
   readCluster(caller: TopCaller): Promise<ClusterOverview | EtcdError>;
   /** Null if there is none. */
   readArchive(caller: TopCaller): Promise<ArchiveOverview | EtcdError | null>;
+  /** Throws EtcdError. */
+  restore(caller: TopCaller, request: RestoreAction): Promise<RestoreStatus>;
 }
 
 /** Description of an operation. */
@@ -102,6 +104,8 @@ export interface OperationText {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** `{name}` at its end stands for any bytes, slashes too. */
   readonly path: string;
+  /** Name in generated clients, if the method and the first part of the path do not identify the operation. */
+  readonly id?: string;
   readonly summary: string;
   /** Request headers that it heeds, each with its meaning. */
   readonly headers?: Readonly<Record<string, string>>;

@@ -43,10 +43,24 @@ export function removeCopy(disk: Disk, config: Config): void {
 
 /** Returns the hash of the copy. Throws an error that tells people why there is none. */
 export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash, "index">> {
-  const { config, member, program, timeline, state, signal } = request;
+  const { config, timeline, state } = request;
+  const flags = [
+    `--timeline=${timeline}`,
+    `--entry=${state.index}`,
+    `--revision=${state.revision}`,
+  ];
+  return JSON.parse(await runTestRestore(request, copyDirectory(config), flags));
+}
+
+/** Runs `archive test-restore` in a temporary directory, and returns the JSON that it prints. */
+export async function runTestRestore(
+  { config, member, program, signal }: Omit<CopyRequest, "timeline" | "state">,
+  directory: string,
+  flags: readonly string[],
+): Promise<string> {
   const dataDirectory = config["data-dir"];
-  const directory = copyDirectory(config);
-  removeCopy(member.options.disk, config);
+  const { disk } = member.options;
+  if (disk.exists(directory)) disk.remove(directory);
   const { database } = member.state.storage;
   checkDisk(dataDirectory, 2 * database.sizeBytes());
   checkMemory(member.options, COPY_BYTES + 2 * member.state.store.indexBytes());
@@ -57,7 +71,7 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
       ...first,
       ...["archive", "rehearse", config.archive, "--background", "--json"],
       ...[`--archive-endpoint=${config["archive-endpoint"]}`, `--directory=${directory}`],
-      ...[`--timeline=${timeline}`, `--entry=${state.index}`, `--revision=${state.revision}`],
+      ...flags,
     ],
     // Every user of the machine sees the arguments, and the command may hold a password.
     env: {
@@ -80,13 +94,13 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
     const [answer, words] = await Promise.all([child.stdout.text(), child.stderr.text()]);
     const code = await child.exited;
     if (shortage !== "") throw new Error(shortage);
-    if (code === 0) return JSON.parse(answer) as Omit<StateHash, "index">;
+    if (code === 0) return answer;
     throw new Error(
       words.trim() || `the restore exited with ${child.signalCode ?? `status ${code}`}`,
     );
   } finally {
     clearInterval(look);
-    removeCopy(member.options.disk, config);
+    if (disk.exists(directory)) disk.remove(directory);
   }
 }
 

@@ -82,6 +82,7 @@ export function memberPages(parts: PageParts): MemberPages {
       readStatus: (caller) => readMemberStatus(parts, caller),
       readCluster: (caller) => cluster.read(caller),
       readArchive: (caller) => archive.read(caller),
+      restore: ({ context }, request) => member.restoreAs(context, request),
     };
     const consoleMode = consoleOf(config, () => member.state.auth.isEnabled());
     const isConsoleReadOnly = !consoleMode.mayWrite;

@@ -205,6 +205,12 @@ export const clustering = [
     "false",
     "cairn: disarm the NOSPACE alarm automatically once space is available again.",
   ),
+  row(
+    "await-restore",
+    "bool",
+    "false",
+    "cairn: reject requests for keys while the cluster is empty, until `cairn ctl restore` has run.",
+  ),
   row("auto-promote", "bool", "false", "cairn: promote learners as soon as they have caught up."),
   row(
     "previous-etcd-version",

@@ -25,7 +25,7 @@ const PUBLIC_FLAGS = namesIn(`
   cors host-whitelist auth-token-ttl bcrypt-cost archive-interval archive-sync archive-sync-delay
   archive-takeover
   archive-restore-test-interval idle-exit archive-retention enable-pprof metrics listen-metrics-urls
-  logger log-level log-format enable-log-rotation log-rotation-config-json
+  await-restore logger log-level log-format enable-log-rotation log-rotation-config-json
   enable-distributed-tracing distributed-tracing-service-name distributed-tracing-instance-id
   distributed-tracing-sampling-rate corrupt-check-time scrub-interval compact-hash-check-time
   compaction-batch-limit compaction-sleep-interval watch-progress-notify-interval

@@ -69,6 +69,17 @@ export class AuditLog {
     return this.#observed({ name, receive: RECEIVERS[name], subjectOf }, handler, wrapped);
   }
 
+  /** Begins the line of a call outside etcd's API. The returned function completes it. */
+  begin(method: string, context: CallContext): (subject: string, error: EtcdError | null) => void {
+    const { clock, options } = this.#parts;
+    const { isAudited, fields } = this.#lateCallerOf(context);
+    const startMs = clock.monotonicMs();
+    return (subject, error) => {
+      if (!isAudited || options.methods.length > 0) return;
+      this.#writer.add(`"${method}"${fields}${subject}`, startMs, 0, error);
+    };
+  }
+
   flush(): void {
     this.#writer.flush();
   }

@@ -78,8 +78,9 @@ async function download(parts: FetchParts, peer: bigint, indexMin: number): Prom
   }
 }
 
-async function copyChunks(
-  { disk, path, isCancelled }: FetchParts,
+/** Writes the chunks that `read` returns to a durable file. Returns null, or the reason for a failure. */
+export async function copyChunks(
+  { disk, path, isCancelled }: Pick<FetchParts, "disk" | "path" | "isCancelled">,
   sizeBytes: number,
   read: (offset: number) => Promise<Uint8Array | string>,
 ): Promise<string | null> {

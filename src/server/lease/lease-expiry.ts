@@ -88,6 +88,15 @@ export class LeaseExpiry {
     return node.isLeader() && node.term() === this.#term ? this.#term : NOT_LEADING;
   }
 
+  /** Starts the expiry times again, after a restore has replaced the leases. */
+  onLeasesReplaced(): void {
+    const { lessor, background, electionTimeoutMs } = this.#parts;
+    if (this.#term === NOT_LEADING) return;
+    lessor.promote(this.#leaseClock, electionTimeoutMs);
+    background.run(lessor.schedule(), () => {});
+    this.#unvisited = null;
+  }
+
   #onLeadership({ term, isLeading }: Leadership): void {
     const { lessor, clock, background, electionTimeoutMs } = this.#parts;
     if (isLeading && term === this.#term) return;

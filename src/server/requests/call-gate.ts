@@ -7,10 +7,11 @@
  */
 import {
   type CallContext,
-  type EtcdError,
+  EtcdError,
   errContextCanceled,
   errNoLeader,
   errNotSupportedForLearner,
+  GrpcCode,
   type MethodHandler,
   type MethodName,
   type MethodRow,
@@ -51,6 +52,8 @@ export interface CallGateParts {
   readonly clientRequests: Labelled<Counter>;
   readonly corruption: CorruptionState;
   readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
+  /** Returns whether the cluster is still empty and waits for its restore. */
+  readonly awaitsRestore?: (() => boolean) | undefined;
 }
 
 /** Tells the gate whether the member's database file is corrupt. */
@@ -70,6 +73,29 @@ const READ_METHODS: ReadonlySet<MethodName> = new Set([
   "RangeStream",
   "KeyHistory",
 ]);
+/** Methods that a cluster rejects while it waits for its restore. */
+const KEY_METHODS: ReadonlySet<MethodName> = new Set([
+  "Range",
+  "RangeStream",
+  "Put",
+  "DeleteRange",
+  "Txn",
+  "Compact",
+  "Watch",
+  "KeyHistory",
+  "LeaseGrant",
+  "Lock",
+  "Unlock",
+  "Campaign",
+  "Proclaim",
+  "Leader",
+  "Observe",
+  "Resign",
+]);
+const errAwaitingRestore = new EtcdError(
+  GrpcCode.FailedPrecondition,
+  "etcdserver: the cluster was started with --await-restore, and serves no keys until `cairn ctl restore` has run",
+);
 /** Unary methods that wait for background work, which corruption ends without a response. */
 const BACKGROUND_METHODS: ReadonlySet<MethodName> = new Set([
   "Compact",
@@ -182,6 +208,7 @@ export class CallGate {
   }
 
   #rejectUnready(name: MethodName): EtcdError | null {
+    if (this.#parts.awaitsRestore?.() === true && KEY_METHODS.has(name)) return errAwaitingRestore;
     const { servesOnlyStatus, writeRejection } = this.#parts.fence;
     if ((!servesOnlyStatus && !writeRejection) || DIAGNOSTIC_METHODS.has(name)) return null;
     if (servesOnlyStatus) return errNoLeader;

@@ -1,6 +1,6 @@
 /**
- * Makes a received snapshot this member's state while the member serves. No other part renames,
- * opens or swaps the database (etcd#20271).
+ * Makes a received snapshot this member's state while the member serves. No other part swaps the
+ * database (etcd#20271); a restore uses `replaceNow`.
  *
  * At the beginning the file is complete and durable beside the database, and the log refers to it
  * durably (`replaceBySnapshot`, hard state, flush). From then on it counts as the state: after a
@@ -22,7 +22,7 @@
 
 import type { Steps } from "../../base/budget.ts";
 import { once } from "../../base/once.ts";
-import { Database, isCorruption } from "../../database/index.ts";
+import { Database, isCorruption, readLastRestore } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
 import {
   type Clock,
@@ -63,6 +63,8 @@ export interface StateReplacementParts {
   readonly memory: Pick<MemoryGuard, "isExhausted">;
   /** Restarts the member. Absent if it cannot restart, in which case step 2 always continues. */
   readonly onTooLarge?: (() => void) | undefined;
+  /** Called when a snapshot includes a restore that this member has not applied. */
+  readonly onMissedRestore?: () => void;
 }
 
 interface Installation {
@@ -71,7 +73,7 @@ interface Installation {
 }
 
 /** Loads key index and leases from the new database before anything changes. */
-class Loading {
+export class Loading {
   readonly rows: StoreLoader;
   readonly leases: LeaseLoader;
   #phase: "rows" | "leases" | "keys of leases";
@@ -127,6 +129,20 @@ export class StateReplacement {
     if (this.#stopped) return;
     this.#installations.push({ metadata, done: once(done) });
     if (this.#installations.length === 1) this.#start();
+  }
+
+  /** Begins to load a database for `replaceNow`. */
+  loadingOf(next: Database): Loading {
+    return new Loading(this.#parts, next, null);
+  }
+
+  /** Makes a loaded database the state. It must have the database's name, and no commit may be running. */
+  replaceNow(next: Database, loading: Loading): void {
+    const { database } = this.#parts;
+    database.suspend(() => {
+      this.#swap(next, loading);
+      database.resume();
+    });
   }
 
   /** Stops the installation. The next start finishes it. */
@@ -196,18 +212,26 @@ export class StateReplacement {
   #swapWhenIdle(loading: Loading): void {
     const { database } = this.#parts;
     database.suspend(() => {
-      if (!this.#stopped) this.#swap(loading);
+      if (!this.#stopped) this.#swapSnapshot(loading);
       database.resume();
       if (!this.#stopped) this.#ended();
     });
   }
 
-  /** Replaces all parts of the state within one turn, so that no request sees a mixture. */
-  #swap({ rows, leases }: Loading): void {
-    const { database, store, lessor, membership, alarms, auth, hub } = this.#parts;
+  #swapSnapshot(loading: Loading): void {
+    const { database, onMissedRestore } = this.#parts;
+    const next = this.#next!;
     this.#loading = null;
-    database.replaceBy(this.#next!);
     this.#next = null;
+    const hasMissedRestore = readLastRestore(next)?.id !== readLastRestore(database)?.id;
+    this.#swap(next, loading);
+    if (hasMissedRestore) onMissedRestore?.();
+  }
+
+  /** Replaces all parts of the state within one turn, so that no request sees a mixture. */
+  #swap(next: Database, { rows, leases }: Loading): void {
+    const { database, store, lessor, membership, alarms, auth, hub } = this.#parts;
+    database.replaceBy(next);
     // Derived facts are computed again, as at a start (etcd#14571).
     store.replaceBy(rows);
     lessor.replaceBy(leases);

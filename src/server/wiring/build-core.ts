@@ -4,7 +4,7 @@
  */
 
 import { errStopped } from "../../api/index.ts";
-import { Background } from "../../io/index.ts";
+import { Background, type Pacing } from "../../io/index.ts";
 import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { Access } from "../access/access.ts";
@@ -34,6 +34,8 @@ import { Proposer } from "../requests/proposer.ts";
 import { RequestTimes } from "../requests/request-times.ts";
 import { SlowCalls } from "../requests/slow-calls.ts";
 import { neverProposed, timeoutError } from "../requests/timeout-error.ts";
+import { RestoreApplier } from "../restore/restore-applier.ts";
+import { RestoreImages } from "../restore/restore-images.ts";
 import { ReceivedSnapshots } from "../snapshots/received-snapshots.ts";
 import { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
 import { SnapshotSender } from "../snapshots/snapshot-sender.ts";
@@ -223,6 +225,8 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     onDiskFailure: options.onDiskFailure,
     memory,
     onTooLarge: options.onSnapshotTooLarge,
+    // The restore may have replaced the users.
+    onMissedRestore: () => tokens.shared?.revoke(null),
     database,
     store,
     lessor,
@@ -234,6 +238,35 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     hashSeed: () => random.uint32(),
   });
   parts.add(stateReplacement);
+
+  // The images of restores, which replace the database at their log entries.
+  const pacing: Pacing = { nextTurn: () => new Promise((resolve) => clock.soon(resolve)) };
+  const restoreImages = new RestoreImages({
+    disk,
+    directory: storage.snapshotDirectory,
+    pageCacheBytes: options.pageCacheBytes,
+    pacing,
+    memory,
+    replacement: stateReplacement,
+    onDiskFailure: options.onDiskFailure,
+  });
+  parts.add(restoreImages);
+  const restoreApplier: RestoreApplier = new RestoreApplier({
+    images: restoreImages,
+    replacement: stateReplacement,
+    database,
+    disk,
+    directory: storage.snapshotDirectory,
+    databasePath: storage.databasePath,
+    logger,
+    commit: (done) => committer.commit(done),
+    resume: () => loop.applyMore(),
+    reply: (requestId, kind, reply, origin) =>
+      proposer.deliver(origin, requestId, reply, kind, clock.monotonicMs()),
+    contain: (error) => corruption.contain(error),
+    onDiskFailure: options.onDiskFailure,
+  });
+  parts.add(restoreApplier);
 
   // The loop that drives raft: it sends, writes, applies and answers.
   const diskWatch = new DiskWatch(logger, electionTimeoutMs);
@@ -276,8 +309,14 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     tickIntervalMs: options.heartbeatIntervalMs,
     leaseTrust,
     proposalTimeoutMs: timeoutMs,
-    apply: applier.apply,
-    applyLimit: () => (committer.hasRoom() && corruption.cause === null ? fence.applyLimit() : 0),
+    apply: (entry, nowMs) => {
+      const restore = stateMachine.restoreAt(entry);
+      return restore === null ? applier.apply(entry, nowMs) : restoreApplier.apply(entry, restore);
+    },
+    applyLimit: () =>
+      committer.hasRoom() && corruption.cause === null && !restoreApplier.isWaiting
+        ? fence.applyLimit()
+        : 0,
     onTurn: () => memory.note(),
     onLateHeartbeat: (gapMs) => {
       const { configuration } = node.raft;
@@ -298,6 +337,14 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     installSnapshot: events.snapshotReceived,
   });
   parts.add(loop);
+  const knownCommands = new KnownCommands({
+    transport,
+    peerRequests,
+    members: () => membership.members(),
+    neededCommand: () => membership.neededRelease.get().newestCommand,
+    memberId,
+    timeoutMs,
+  });
   const proposer: Proposer = new Proposer({
     node,
     loop,
@@ -308,14 +355,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
       return limits.requestBytesMax;
     },
     prefersRevocations: options.prefersRevocations === true,
-    knownCommands: new KnownCommands({
-      transport,
-      peerRequests,
-      members: () => membership.members(),
-      neededCommand: () => membership.neededRelease.get().newestCommand,
-      memberId,
-      timeoutMs,
-    }),
+    knownCommands,
     identify: (context) => access.identify(context),
     memory,
     applyingSinceMs: applier.replyingSinceMs,
@@ -344,6 +384,10 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     fence,
     snapshotReceiver,
     stateReplacement,
+    pacing,
+    restoreImages,
+    restoreApplier,
+    knownCommands,
     diskWatch,
     applyObserver,
     slowCalls,

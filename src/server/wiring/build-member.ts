@@ -4,6 +4,7 @@
  */
 
 import { buildCore, type MemberEvents } from "./build-core.ts";
+import { buildRestores } from "./build-restores.ts";
 import { buildServices } from "./build-services.ts";
 import { buildUpkeep } from "./build-upkeep.ts";
 import { edgeOf } from "./member-edge.ts";
@@ -16,6 +17,7 @@ export function buildMember(options: MemberOptions, events: MemberEvents) {
   const list = new PartList();
   const core = buildCore(options, events, list);
   const upkeep = buildUpkeep(options, core, list);
-  const parts = { ...core, ...upkeep, ...buildServices(options, core, upkeep, list) };
+  const built = { ...core, ...upkeep, ...buildServices(options, core, upkeep, list) };
+  const parts = { ...built, ...buildRestores(options, built, list) };
   return { ...parts, list, edge: edgeOf(options, parts) };
 }

@@ -347,6 +347,8 @@ export function buildServices(
   const gate = new CallGate({
     corruption: core.corruption,
     fence: core.fence,
+    // A restore raises the revision, and so does the first write to a cluster without the flag.
+    awaitsRestore: options.awaitsRestore === true ? () => store.revision() === 1 : undefined,
     node,
     clock,
     electionTimeoutMs,

@@ -22,6 +22,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { SlowCalls } from "../requests/slow-calls.ts";
 import type { MemberUsage } from "../usage/member-usage.ts";
+import type { RestoreParts } from "./build-restores.ts";
 import type { BuiltParts } from "./build-services.ts";
 import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import { sampleOf } from "./member-sample.ts";
@@ -53,6 +54,8 @@ export interface MemberEdge {
   /** Tells who makes a call, and what they may do. */
   readonly access: Pick<Access, "isOn" | "authState" | "userName" | "readableWithin" | "refuse">;
   readonly readTop: MemberUsage["read"];
+  readonly restores: RestoreParts["restores"];
+  readonly restoreAs: RestoreParts["restoreAs"];
   readonly load: () => LoadReport;
   /** Answers questions of this name from other members. */
   readonly answerPeers: PeerRequests["register"];
@@ -71,7 +74,7 @@ export interface MemberEdge {
   endCheckpoints(): void;
 }
 
-export function edgeOf(options: MemberOptions, parts: BuiltParts): MemberEdge {
+export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts): MemberEdge {
   const { state, gate, usage, hashes, reads, proposer, loop, checkpointer, load } = parts;
   const { memberId, clusterId, database } = state.storage;
   return {
@@ -96,6 +99,8 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts): MemberEdge {
     },
     access: parts.access,
     readTop: (caller, done) => usage.read(caller, done),
+    restores: parts.restores,
+    restoreAs: parts.restoreAs,
     load: () => load.report(),
     answerPeers: (name, handler) => parts.peerRequests.register(name, handler),
     hash: (revision, done) => hashes.compute(revision, done),

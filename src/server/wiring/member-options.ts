@@ -74,6 +74,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly learnersMax: number;
   /** Makes a learner ask for its promotion once it has caught up. */
   readonly autoPromote?: boolean;
+  /** Rejects requests for keys while the cluster is new and has not been restored. */
+  readonly awaitsRestore?: boolean;
   /** Lets the leader change the membership by itself. */
   readonly isSelfManaged?: boolean;
   /** IDs, in hex, of the clusters that do not make this one stop accepting writes. */

@@ -16,6 +16,7 @@ export interface HttpCase extends Case<HttpRequest> {
   readonly holdsResponse?: boolean;
 }
 
+const UNKNOWN_RESTORE = `/restore/${"0".repeat(32)}`;
 const GROWS = { responseGrows: true };
 
 function at(target: string, rest: Partial<HttpCase> = {}): HttpCase {
@@ -174,6 +175,11 @@ export const HTTP_CASES: Record<string, readonly HttpCase[]> = {
   "GET /leases": [at("/leases")],
   "GET /access": [at("/access", GROWS)],
   "GET /archive": [at("/archive", { error: /^404/ })],
+  "POST /restore": [at("/restore?revision=2", { error: /^400/ })],
+  "GET /restore/*": [at(UNKNOWN_RESTORE, { error: /^404/ })],
+  "PUT /restore/*": [at(`${UNKNOWN_RESTORE}?offset=0`, { error: /^404/ })],
+  "POST /restore/*": [at(UNKNOWN_RESTORE, { error: /^404/ })],
+  "DELETE /restore/*": [at(UNKNOWN_RESTORE, { error: /^404/ })],
   "GET /": [
     {
       name: "from a browser",

@@ -54,6 +54,7 @@ export function setup(
       },
       readCluster: async () => errPermissionDenied,
       readArchive: async () => null,
+      restore: () => Promise.reject(new Error("this setup has no member to restore")),
     },
   });
   const handler = createApplication([part], silentLogger);

@@ -1,0 +1,57 @@
+/** The requests with which an operator restores a running cluster, and their response. */
+
+export const RESTORE_ID = /^[0-9a-f]{32}$/;
+export const RESTORE_CHUNK_BYTES_MAX = 256 * 1024;
+
+export type RestoreMoment = { readonly wallMs: number } | { readonly revision: number };
+
+export type RestoreAction =
+  | {
+      readonly action: "begin";
+      /** The size of a database that the client will upload, or a point in the cluster's archive. */
+      readonly source: { readonly sizeBytes: number } | RestoreMoment;
+      readonly keepLeases: boolean;
+    }
+  | {
+      readonly action: "upload";
+      readonly id: string;
+      readonly offset: number;
+      readonly chunk: Uint8Array;
+    }
+  | { readonly action: "commit"; readonly id: string; readonly withUsers: boolean }
+  | { readonly action: "status" | "abandon"; readonly id: string };
+
+export const RESTORE_PHASES = [
+  "uploading",
+  "building",
+  "verifying",
+  "ready",
+  "distributing",
+  "archiving",
+  "committing",
+  "done",
+  "failed",
+] as const;
+
+/** The part of an image's summary that the server uses. */
+export interface ImageFacts {
+  readonly sourceRevision: number;
+  readonly sizeBytes: number;
+}
+
+export interface RestoreStatus {
+  readonly id: string;
+  phase: (typeof RESTORE_PHASES)[number];
+  /** Progress of the phase. Both are 0 if it is unknown. */
+  doneBytes: number;
+  totalBytes: number;
+  readonly hasArchive: boolean;
+  warnings: string[];
+  /** The point in the cluster's archive that is restored. */
+  source?: { readonly revision: number; readonly wallMs: number };
+  summary?: ImageFacts;
+  preview?: object;
+  /** The revision after the restore. */
+  revision?: number;
+  error?: string;
+}

@@ -1,0 +1,46 @@
+/** Lets a running member begin restores of its cluster. */
+import type { ArchiveFiles } from "../../archive/index.ts";
+import type { Member, RestoreArchive, RestorePorts } from "../../server/index.ts";
+import type { Config } from "../settings/flag-table.ts";
+
+const CHECK_MS = 200;
+
+/** `files` is null without an archive. `program` runs `cairn`, as in MemberHost. */
+export function attachRestores(
+  config: Config,
+  member: Member,
+  files: ArchiveFiles | null,
+  program: readonly string[] | undefined,
+): void {
+  const { disk } = member.options;
+  const directory = `${config["data-dir"]}/restore-source`;
+  // A member that is killed while it reads its archive leaves this directory behind.
+  if (disk.exists(directory)) disk.remove(directory);
+  // The archive's code is loaded late, so that a member without an archive starts without it.
+  member.edge.restores.openPorts = async (): Promise<RestorePorts> => {
+    const { restorePorts } = await import("./restore-ports.ts");
+    const { canRestoreCopy, runTestRestore } = await import("../archive/restore-copy.ts");
+    const restoreInChild: RestoreArchive["restore"] = async (moment, path, onProgress) => {
+      const point =
+        "wallMs" in moment
+          ? `--at=${new Date(moment.wallMs).toISOString()}`
+          : `--revision=${moment.revision}`;
+      const abandoned = new AbortController();
+      const timer = setInterval(() => {
+        try {
+          onProgress();
+        } catch {
+          abandoned.abort();
+        }
+      }, CHECK_MS);
+      const child = { config, member, program: program!, signal: abandoned.signal };
+      try {
+        return JSON.parse(await runTestRestore(child, directory, [point, `--output=${path}`]));
+      } finally {
+        clearInterval(timer);
+      }
+    };
+    const canSpawn = canRestoreCopy(config, program);
+    return restorePorts(member, files, canSpawn ? restoreInChild : undefined);
+  };
+}

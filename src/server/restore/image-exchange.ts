@@ -1,0 +1,237 @@
+/**
+ * Copies the image of a restore from its coordinator to the other members, and removes images that
+ * no log entry will use. Each request begins with the ID of a restore.
+ *
+ *   restore-stage    size     →  bytes received, whether the image is ready; repeated until it is
+ *   restore-read     offset   →  up to CHUNK_BYTES of the image
+ *   restore-discard           →  nothing; sent only if the entry was never proposed
+ *   restore-active            →  the ID of the restore that the member coordinates, if any
+ */
+import { RESTORE_ID } from "../../api/index.ts";
+import { concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import { attempt, type Clock, type Disk, type Logger, pause, type Timer } from "../../io/index.ts";
+import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
+import { hexId } from "../../state/cluster/index.ts";
+import { copyChunks } from "../corruption/fetch-database.ts";
+import {
+  CHUNK_BYTES,
+  decodeNumbers,
+  encodeNumbers,
+  STATUS_REJECTED,
+} from "../corruption/repair-messages.ts";
+import type { PeerRequests } from "../requests/peer-requests.ts";
+import type { RestoreImages } from "./restore-images.ts";
+import { coordinatorOf } from "./restore-ports.ts";
+
+const ID_BYTES = 32;
+const REQUEST_TIMEOUT_MS = 15_000;
+const POLL_MS = 50;
+const SWEEP_MS = 60_000;
+/**
+ * Time for which an image is kept after its coordinator has ended the restore, or has last responded.
+ * Both are far longer than a proposal can be on its way to the log.
+ */
+const ENDED_KEPT_MS = 2 * SWEEP_MS;
+const SILENT_KEPT_MS = 3_600_000;
+
+export interface ImageExchangeParts {
+  readonly images: RestoreImages;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly memberId: bigint;
+  readonly transport: Pick<PeerTransport, "request">;
+  readonly peerRequests: PeerRequests;
+  /** Returns the ID of the restore that this member coordinates, or "". */
+  readonly activeId: () => string;
+  /** Returns true once this member has applied all that was committed at the call. */
+  readonly catchUp: () => Promise<boolean>;
+}
+
+interface Download {
+  readonly id: string;
+  receivedBytes: number;
+  isReady: boolean;
+  error: string | null;
+}
+
+export class ImageExchange {
+  readonly #parts: ImageExchangeParts;
+  #download: Download | null = null;
+  /** For each stored image, how much of its time without an active coordinator has passed, from 0 to 1. */
+  #ages = new Map<string, number>();
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  constructor(parts: ImageExchangeParts) {
+    this.#parts = parts;
+    this.#register("restore-stage", 1, (from, id, [size]) => this.#stage(from, id, size!));
+    this.#register("restore-read", 1, (_from, id, [offset]) => this.#read(id, offset!));
+    this.#register("restore-discard", 0, (_from, id) => {
+      if (this.#download?.id === id) this.#download = null;
+      parts.images.remove(id);
+      return EMPTY_BYTES;
+    });
+    this.#register("restore-active", 0, () => utf8(parts.activeId()));
+  }
+
+  start(): void {
+    if (this.#parts.images.ids().length > 0) this.sweepLater();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#download = null;
+    this.#timer?.cancel();
+  }
+
+  /** Resolves when a member has the image, verified and durable. `onProgress` throws to abort. */
+  async send(
+    member: bigint,
+    id: string,
+    sizeBytes: number,
+    onProgress: (bytes: number) => void,
+  ): Promise<void> {
+    for (;;) {
+      const response = await this.#request(member, "restore-stage", id, sizeBytes);
+      if (typeof response === "string") {
+        throw new Error(`member ${hexId(member)} did not store the image: ${response}`);
+      }
+      const [receivedBytes = 0, isReady] = decodeNumbers(response, 2) ?? [];
+      onProgress(receivedBytes);
+      if (isReady === 1) return;
+      await pause(this.#parts.clock, POLL_MS);
+      onProgress(receivedBytes);
+    }
+  }
+
+  discard(member: bigint, id: string): void {
+    void this.#request(member, "restore-discard", id);
+  }
+
+  /** Returns the ID of the restore that a member coordinates, "" for none, or null if it does not respond. */
+  async activeOn(member: bigint): Promise<string | null> {
+    if (member === this.#parts.memberId) return this.#parts.activeId();
+    const response = await this.#request(member, "restore-active", "0".repeat(ID_BYTES));
+    return typeof response === "string" ? null : utf8Text(response);
+  }
+
+  /** Looks for unused images periodically, until none is stored. */
+  sweepLater(): void {
+    if (this.#isStopped) return;
+    this.#timer ??= this.#parts.clock.setTimer(SWEEP_MS, () => void this.#sweep());
+  }
+
+  async #sweep(): Promise<void> {
+    const { images, catchUp, logger, activeId } = this.#parts;
+    const ages = new Map<string, number>();
+    for (const id of images.ids()) {
+      const active = await this.activeOn(coordinatorOf(id));
+      const keptMs = active === null ? SILENT_KEPT_MS : ENDED_KEPT_MS;
+      const age = active === id ? 0 : (this.#ages.get(id) ?? 0) + SWEEP_MS / keptMs;
+      // After catching up, this member has applied the image's entry if there is one.
+      const isUnused = age > 1 && (await catchUp());
+      if (this.#isStopped) return;
+      if (isUnused) {
+        images.remove(id);
+        logger.info("removed the image of an abandoned restore", { "restore-id": id });
+      } else ages.set(id, age);
+    }
+    this.#ages = ages;
+    this.#timer = null;
+    const isBusy = this.#download?.isReady === false && this.#download.error === null;
+    if (isBusy || activeId() !== "" || images.ids().length > 0) this.sweepLater();
+  }
+
+  #stage(from: bigint, id: string, sizeBytes: number): Uint8Array | string {
+    if (this.#download?.id !== id) {
+      this.#download = { id, receivedBytes: 0, isReady: false, error: null };
+      void this.#fetch(from, this.#download, sizeBytes);
+    }
+    const { receivedBytes, isReady, error } = this.#download;
+    return error ?? encodeNumbers(receivedBytes, isReady ? 1 : 0);
+  }
+
+  async #fetch(from: bigint, download: Download, sizeBytes: number): Promise<void> {
+    const { images, disk } = this.#parts;
+    const { id } = download;
+    const isCancelled = (): boolean => this.#download !== download;
+    this.sweepLater();
+    try {
+      const target = { disk, path: images.partPath(id), isCancelled };
+      const failure = await copyChunks(target, sizeBytes, (offset) => {
+        download.receivedBytes = offset;
+        return this.#request(from, "restore-read", id, offset);
+      });
+      if (failure !== null) throw new Error(failure);
+      download.receivedBytes = sizeBytes;
+      await images.stage(id, () => {
+        if (isCancelled()) throw new Error("the restore was abandoned");
+      });
+      download.isReady = true;
+    } catch (error) {
+      download.error = (error as Error).message;
+      // The coordinator does not count this copy, because it was never reported as ready.
+      if (!this.#isStopped) images.remove(id);
+    }
+  }
+
+  #read(id: string, offset: number): Uint8Array | string {
+    const { images, disk, activeId } = this.#parts;
+    if (id !== activeId()) return "the restore was abandoned";
+    let chunk = new Uint8Array(CHUNK_BYTES);
+    const failure = attempt(() => {
+      const file = disk.open(images.path(id), { readOnly: true });
+      try {
+        chunk = chunk.subarray(0, file.readAt(chunk, 0, chunk.length, offset));
+      } finally {
+        file.close();
+      }
+    });
+    return failure?.message ?? chunk;
+  }
+
+  #register(
+    name: string,
+    numberCount: number,
+    handle: (from: bigint, id: string, numbers: readonly number[]) => Uint8Array | string,
+  ): void {
+    this.#parts.peerRequests.register(name, (from, body, respond) => {
+      const id = utf8Text(body.subarray(0, ID_BYTES));
+      const numbers = decodeNumbers(body.subarray(ID_BYTES), numberCount);
+      const isValid = numbers !== null && RESTORE_ID.test(id);
+      const result = isValid ? handle(from, id, numbers) : "the request is malformed";
+      const isRejected = typeof result === "string";
+      respond(
+        isRejected ? { status: STATUS_REJECTED, body: utf8(result) } : { status: 0, body: result },
+      );
+    });
+  }
+
+  /** Returns the body of the response, or the reason why there is none. */
+  async #request(
+    member: bigint,
+    name: string,
+    id: string,
+    ...numbers: number[]
+  ): Promise<Uint8Array | string> {
+    const body = concatBytes([utf8(id), encodeNumbers(...numbers)]);
+    const response = await requestPeer(this.#parts.transport, member, name, body);
+    if (response === null) return "it does not respond";
+    return response.status === 0 ? response.body : utf8Text(response.body);
+  }
+}
+
+export function requestPeer(
+  transport: Pick<PeerTransport, "request">,
+  member: bigint,
+  name: string,
+  body: Uint8Array,
+): Promise<PeerAnswer | null> {
+  return new Promise((resolve) => {
+    transport.request(member, name, body, REQUEST_TIMEOUT_MS, (response) => {
+      // The body may be a view of a socket's buffer.
+      resolve(response && { status: response.status, body: new Uint8Array(response.body) });
+    });
+  });
+}

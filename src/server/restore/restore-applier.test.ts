@@ -1,0 +1,75 @@
+import { expect, test } from "bun:test";
+import { setImmediate } from "node:timers/promises";
+import type { RestoreAction, RestoreStatus } from "../../api/index.ts";
+import { buildImage } from "../../archive/index.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+
+async function request(world: MemberWorld, action: RestoreAction): Promise<RestoreStatus> {
+  const response = world.member.edge.restores.request(action);
+  await world.settle();
+  return response;
+}
+
+/** Returns a member in which `a` is "new", with a prepared restore that makes it "old". */
+async function prepare(): Promise<{ world: MemberWorld; id: string }> {
+  const world = new MemberWorld().start();
+  const pacing = { nextTurn: async () => {} };
+  world.member.edge.restores.openPorts = async () => ({
+    buildImage: (options) => buildImage({ ...options, disk: world.disk, pacing }),
+    archive: null,
+  });
+  world.put("a", "old");
+  world.run(1000);
+  const chunk = world.disk.contents(world.member.state.storage.databasePath).slice();
+  world.put("a", "new");
+  world.run();
+  const source = { sizeBytes: chunk.length };
+  const { id } = await request(world, { action: "begin", source, keepLeases: false });
+  await request(world, { action: "upload", id, offset: 0, chunk });
+  expect((await request(world, { action: "status", id })).phase).toBe("ready");
+  return { world, id };
+}
+
+test("a power cut at any step of a restore leaves the old state or the restored one", async () => {
+  const outcomes = new Set<string>();
+  for (let operations = 0, isDone = false; !isDone; operations++) {
+    const { world, id } = await prepare();
+    const { disk, clock } = world;
+    const { restores } = world.member.edge;
+    disk.crashAfter = disk.operationCount + operations;
+    await restores.request({ action: "commit", id, withUsers: false });
+    try {
+      await world.settle();
+      isDone = disk.operationCount < disk.crashAfter;
+    } catch (error) {
+      if (disk.operationCount < disk.crashAfter) throw error;
+    }
+    await setImmediate();
+    clock.forgetAll();
+    disk.crash(operations);
+    world.start();
+    await world.settle();
+    const value = world.get("a");
+    const isRaised = world.member.state.store.revision() > 1e9;
+    expect(value).toBe(isRaised ? "old" : "new");
+    if (isDone) expect(value).toBe("old");
+    const isReplayed = world.logger.messages().includes("applied a restore");
+    outcomes.add(isReplayed ? "replayed" : value!);
+  }
+  expect([...outcomes].sort()).toEqual(["new", "old", "replayed"]);
+});
+
+test("the image of a restore that a crash interrupted is removed", async () => {
+  const { world, id } = await prepare();
+  const path = world.member.parts.restoreImages.path(id);
+  world.clock.forgetAll();
+  world.disk.crash(1);
+  world.start();
+  expect(world.disk.exists(path)).toBe(true);
+  for (let minute = 0; minute < 4; minute++) {
+    world.run(60_000);
+    await world.settle();
+  }
+  expect(world.disk.exists(path)).toBe(false);
+  expect(world.get("a")).toBe("new");
+});

@@ -1,0 +1,178 @@
+/**
+ * Keeps the images of restores beside the database until their log entries are applied.
+ *
+ *   restore-<id>.snap.db.part   being written; a start removes it
+ *   restore-<id>.image          verified and durable; a log entry may refer to it
+ *
+ * The latest image stays open with its key index in memory, so that applying its entry takes no time.
+ */
+import type { Steps } from "../../base/budget.ts";
+import { Database, DatabaseDamage, DatabaseImage } from "../../database/index.ts";
+import { attempt, type Disk, DiskError, type Pacing, paced } from "../../io/index.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
+import type { Loading, StateReplacement } from "../snapshots/state-replacement.ts";
+
+const IMAGE_NAME = /^restore-([0-9a-f]+)\.image$/;
+
+export interface RestoreImagesParts {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly pageCacheBytes: number;
+  readonly pacing: Pacing;
+  readonly memory: Pick<MemoryGuard, "isExhausted">;
+  readonly replacement: Pick<StateReplacement, "loadingOf">;
+  readonly onDiskFailure: (error: DiskError) => void;
+}
+
+export interface LoadedImage {
+  readonly id: string;
+  readonly database: Database;
+  readonly loading: Loading;
+}
+
+export class RestoreImages {
+  readonly #parts: RestoreImagesParts;
+  #loaded: LoadedImage | null = null;
+  #isStopped = false;
+
+  constructor(parts: RestoreImagesParts) {
+    this.#parts = parts;
+  }
+
+  path(id: string): string {
+    return `${this.#parts.directory}/restore-${id}.image`;
+  }
+
+  partPath(id: string): string {
+    return `${this.#parts.directory}/restore-${id}.snap.db.part`;
+  }
+
+  ids(): string[] {
+    const { disk, directory } = this.#parts;
+    return disk.list(directory).flatMap((name) => IMAGE_NAME.exec(name)?.[1] ?? []);
+  }
+
+  /** Returns the size of an image's file, which may extend beyond its last page. */
+  fileBytes(id: string): number {
+    const file = this.#parts.disk.open(this.path(id), { readOnly: true });
+    try {
+      return file.sizeBytes();
+    } finally {
+      file.close();
+    }
+  }
+
+  loaded(id: string): LoadedImage | null {
+    return this.#loaded?.id === id ? this.#loaded : null;
+  }
+
+  /** Verifies a written image, makes it durable and loads it. `checkActive` throws to abort. */
+  async stage(id: string, checkActive: () => void): Promise<LoadedImage> {
+    const { disk, directory, memory } = this.#parts;
+    const check = (): void => {
+      checkActive();
+      if (!memory.isExhausted()) return;
+      throw new Error("not enough memory to load the restored keys alongside the current ones");
+    };
+    this.#unload();
+    await this.#run(this.#verify(this.partPath(id)), check);
+    disk.rename(this.partPath(id), this.path(id));
+    disk.syncDirectory(directory);
+    return this.load(id, check);
+  }
+
+  /** Opens an image and builds its key index. Throws DiskError, DatabaseDamage, TreeDamage. */
+  async load(id: string, check: () => void = () => {}): Promise<LoadedImage> {
+    const { disk, pageCacheBytes, replacement, onDiskFailure: onFailure } = this.#parts;
+    const path = this.path(id);
+    if (!disk.exists(path)) throw new DatabaseDamage(path, "the image of a restore is missing");
+    const file = disk.open(path);
+    let loading: Loading | null = null;
+    try {
+      if (!file.tryLock()) throw new DiskError("lock", path, "", "locked by another process");
+      const opening = Database.openSteps({ file, pageCacheBytes, onFailure });
+      const database = await this.#run(opening, check);
+      loading = replacement.loadingOf(database);
+      await this.#run(loadAll(loading), check);
+      this.#unload();
+      this.#loaded = { id, database, loading };
+      return this.#loaded;
+    } catch (error) {
+      loading?.rows.discard();
+      file.close();
+      throw error;
+    }
+  }
+
+  /** Forgets the loaded image, which has become the database. */
+  release(): void {
+    this.#loaded = null;
+  }
+
+  /** Removes an image. No log entry that is yet to be applied may refer to it. */
+  remove(id: string): void {
+    const { disk } = this.#parts;
+    if (this.#loaded?.id === id) this.#unload();
+    for (const path of [this.partPath(id), this.path(id)]) {
+      attempt(() => {
+        if (disk.exists(path)) disk.remove(path);
+      });
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#unload();
+  }
+
+  #unload(): void {
+    this.#loaded?.loading.rows.discard();
+    this.#loaded?.database.close();
+    this.#loaded = null;
+  }
+
+  #run<Result>(steps: Steps<Result>, check: () => void): Promise<Result> {
+    return runChecked(this.#parts.pacing, steps, () => {
+      if (this.#isStopped) throw new Error("the member is stopping");
+      check();
+    });
+  }
+
+  *#verify(path: string): Steps<void> {
+    const image = DatabaseImage.open(this.#parts.disk, path);
+    if (typeof image === "string") throw new Error(image);
+    try {
+      while (!image.checkStep()) yield;
+      if (image.problems.length > 0) throw new Error(`${path}: ${image.problems[0]}`);
+    } finally {
+      image.close();
+    }
+  }
+}
+
+/** Runs steps in slices. `check` is called before each step and at the end, and throws to abort. */
+export async function runChecked<Result>(
+  pacing: Pacing,
+  steps: Steps<Result>,
+  check: () => void,
+): Promise<Result> {
+  function* checked(): Steps<Result> {
+    for (;;) {
+      check();
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      yield;
+    }
+  }
+  try {
+    const result = await paced(pacing, checked());
+    check();
+    return result;
+  } finally {
+    steps.return(undefined as never);
+  }
+}
+
+function* loadAll(loading: Loading): Steps<void> {
+  while (!loading.step()) yield;
+}

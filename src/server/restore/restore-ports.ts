@@ -1,0 +1,34 @@
+/** What a restore needs from outside the server. */
+import type { ImageFacts, RestoreMoment, RestoreStatus } from "../../api/index.ts";
+
+/** Builds images. The server does not import the archive, which has that code. */
+export type BuildImage = (request: {
+  readonly sourcePath: string;
+  readonly path: string;
+  readonly keepLeases: boolean;
+  /** Called in each slice of the work. Throws to abort. */
+  readonly onProgress: () => void;
+}) => Promise<ImageFacts>;
+
+/** The cluster's own archive. Each `onProgress` throws to abort. */
+export interface RestoreArchive {
+  /** Writes the database as it was at a point in time to `path`. */
+  restore(
+    moment: RestoreMoment,
+    path: string,
+    onProgress: () => void,
+  ): Promise<Pick<RestoreStatus, "source" | "warnings">>;
+  storeImage(id: string, path: string, onProgress: (fraction: number) => void): Promise<void>;
+  removeImage(id: string): Promise<void>;
+}
+
+export interface RestorePorts {
+  readonly buildImage: BuildImage;
+  /** Null without an archive. */
+  readonly archive: RestoreArchive | null;
+}
+
+/** Returns the member that coordinates a restore. An ID is that member's ID followed by random digits. */
+export function coordinatorOf(id: string): bigint {
+  return BigInt(`0x${id.slice(0, 16)}`);
+}

@@ -1,0 +1,254 @@
+/**
+ * One restore on the member that coordinates it, from its source to its log entry. Nothing in the
+ * cluster changes before that entry is proposed, so any failure until then only removes files.
+ */
+import { EtcdError, GrpcCode, type RestoreAction, type RestoreStatus } from "../../api/index.ts";
+import { byteSizeText } from "../../base/byte-size.ts";
+import { readLastRestore } from "../../database/index.ts";
+import { attempt, type Clock, type Disk, type Logger, type Pacing } from "../../io/index.ts";
+import { MEMBER_ITSELF } from "../../state/auth/index.ts";
+import {
+  CommandKind,
+  encodeRestoreRequest,
+  previewRestore,
+  type ReplicatedState,
+} from "../../state/machine/index.ts";
+import type { RaftNode } from "../replication/raft-node.ts";
+import type { Proposer } from "../requests/proposer.ts";
+import type { Bootstrapped } from "../start/bootstrap.ts";
+import type { ImageExchange } from "./image-exchange.ts";
+import { type RestoreImages, runChecked } from "./restore-images.ts";
+import type { RestorePorts } from "./restore-ports.ts";
+
+/** The archive keeps an image without an entry for an hour after it was stored. */
+const ARCHIVED_AGE_MS_MAX = 30 * 60_000;
+const UNARCHIVED =
+  "the restore is applied, but its log entry is not in the archive yet; check `cairn ctl doctor`";
+
+export interface RestoreRunParts {
+  readonly state: ReplicatedState & { readonly storage: Bootstrapped; readonly node: RaftNode };
+  readonly images: RestoreImages;
+  readonly exchange: ImageExchange;
+  readonly ports: RestorePorts;
+  readonly proposer: Pick<Proposer, "proposeAs">;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly pacing: Pacing;
+  readonly quotaBytes: () => number;
+  /** Returns the other members that are connected. */
+  readonly connectedPeers: () => bigint[];
+  readonly catchUp: () => Promise<boolean>;
+  /** Returns true once the leader has archived all committed entries. */
+  readonly flushArchive: () => Promise<boolean>;
+}
+
+type Begin = Extract<RestoreAction, { action: "begin" }>;
+
+export class RestoreRun {
+  readonly status: RestoreStatus;
+  readonly #parts: RestoreRunParts;
+  readonly #keepLeases: boolean;
+  readonly #sourcePath: string;
+  #recipients: readonly bigint[] = [];
+  #isProposed = false;
+  #isInArchive = false;
+  /** True while a phase is running, which then removes the files itself if the restore fails. */
+  #isWorking = false;
+
+  constructor(parts: RestoreRunParts, id: string, { source, keepLeases }: Begin) {
+    this.#parts = parts;
+    this.#keepLeases = keepLeases;
+    this.#sourcePath = parts.images.partPath(`${id}-source`);
+    const hasArchive = parts.ports.archive !== null;
+    const totalBytes = "sizeBytes" in source ? source.sizeBytes : 0;
+    this.status = { id, phase: "uploading", doneBytes: 0, totalBytes, hasArchive, warnings: [] };
+    if ("sizeBytes" in source) return;
+    void this.#work(async () => {
+      this.#enter("building");
+      const found = await parts.ports.archive!.restore(source, this.#sourcePath, this.#check);
+      Object.assign(this.status, found);
+      await this.#prepare();
+    });
+  }
+
+  get isActive(): boolean {
+    return this.status.phase !== "done" && this.status.phase !== "failed";
+  }
+
+  /** Adds the next chunk of the source. A chunk that is sent again is ignored. Throws EtcdError. */
+  upload(offset: number, chunk: Uint8Array): void {
+    const { status } = this;
+    const end = offset + chunk.length;
+    if (status.phase !== "uploading" || end <= status.doneBytes) return;
+    if (offset !== status.doneBytes || end > status.totalBytes) {
+      const expected = `offset ${status.doneBytes} of ${status.totalBytes} bytes`;
+      throw new EtcdError(GrpcCode.InvalidArgument, `the upload continues at ${expected}`);
+    }
+    const failure = attempt(() => {
+      const file = this.#parts.disk.open(this.#sourcePath, { create: true });
+      try {
+        if (offset === 0) file.preallocate(status.totalBytes);
+        file.writeAt(chunk, 0, chunk.length, offset);
+      } finally {
+        file.close();
+      }
+    });
+    status.doneBytes = end;
+    if (failure !== null) this.abandon(failure.message);
+    else if (end === status.totalBytes) void this.#work(() => this.#prepare());
+  }
+
+  /** Starts to commit, unless that has begun already. Throws EtcdError. */
+  commit(withUsers: boolean): void {
+    const { phase } = this.status;
+    if (phase === "uploading" || phase === "building" || phase === "verifying") {
+      throw new EtcdError(GrpcCode.FailedPrecondition, `the restore is still ${phase}`);
+    }
+    if (phase === "ready") void this.#work(() => this.#commit(withUsers));
+  }
+
+  /** Ends the restore, and returns false if it is too late for that. */
+  abandon(reason: string): boolean {
+    if (this.#isProposed) return false;
+    if (!this.isActive) return true;
+    this.#fail(reason);
+    if (!this.#isWorking) this.#removeFiles();
+    return true;
+  }
+
+  async #prepare(): Promise<void> {
+    const { images, ports, state, pacing, quotaBytes } = this.#parts;
+    const { id } = this.status;
+    this.#enter("building");
+    const summary = await ports.buildImage({
+      sourcePath: this.#sourcePath,
+      path: images.partPath(id),
+      keepLeases: this.#keepLeases,
+      onProgress: this.#check,
+    });
+    images.remove(`${id}-source`);
+    if (summary.sizeBytes > quotaBytes()) {
+      throw new Error(
+        `the restored database has ${byteSizeText(summary.sizeBytes)}, ` +
+          `which exceeds the quota of ${byteSizeText(quotaBytes())}`,
+      );
+    }
+    this.#enter("verifying");
+    const image = await images.stage(id, this.#check);
+    const comparison = previewRestore(state, image.database, image.loading.rows);
+    const preview = await runChecked(pacing, comparison, () => {
+      this.#check();
+      if (images.loaded(id) !== image) throw new Error("another restore has begun");
+    });
+    Object.assign(this.status, { summary, preview });
+    this.#enter("ready");
+  }
+
+  async #commit(withUsers: boolean): Promise<void> {
+    const { images, ports, clock, state, catchUp, flushArchive } = this.#parts;
+    const { status } = this;
+    const { id } = status;
+    const { sourceRevision } = status.summary!;
+    const sizeBytes = images.fileBytes(id);
+    await this.#distribute(sizeBytes);
+    const archivingMs = clock.monotonicMs();
+    if (ports.archive !== null) {
+      this.#enter("archiving", sizeBytes);
+      this.#isInArchive = true;
+      await ports.archive.storeImage(id, images.path(id), (fraction) => {
+        this.#check();
+        status.doneBytes = Math.round(fraction * sizeBytes);
+      });
+    }
+    if (!(await catchUp())) throw new Error("the cluster has no leader");
+    if (clock.monotonicMs() - archivingMs > ARCHIVED_AGE_MS_MAX) {
+      throw new Error("storing the image in the archive took more than 30 minutes");
+    }
+    this.#checkQuorum();
+    this.#enter("committing");
+    this.#isProposed = true;
+    const failure = await this.#propose(encodeRestoreRequest({ id, sourceRevision, withUsers }));
+    if (failure !== null) await catchUp();
+    const last = readLastRestore(state.storage.database);
+    if (last?.id !== id) {
+      throw new Error(`the restore was proposed, and may still be applied: ${failure?.message}`);
+    }
+    if (ports.archive !== null && !(await flushArchive())) status.warnings.push(UNARCHIVED);
+    status.revision = last.revision;
+    this.#enter("done");
+  }
+
+  async #distribute(sizeBytes: number): Promise<void> {
+    const { exchange, connectedPeers } = this.#parts;
+    const { status } = this;
+    this.#recipients = connectedPeers();
+    this.#checkQuorum();
+    this.#enter("distributing", sizeBytes * this.#recipients.length);
+    const transfers = this.#recipients.map((member) => {
+      let sentBytes = 0;
+      return exchange.send(member, status.id, sizeBytes, (bytes) => {
+        this.#check();
+        status.doneBytes += bytes - sentBytes;
+        sentBytes = bytes;
+      });
+    });
+    await Promise.all(transfers);
+  }
+
+  #checkQuorum(): void {
+    const { node, storage } = this.#parts.state;
+    const { voters } = node.raft.configuration;
+    const holders = voters.filter((id) => id === storage.memberId || this.#recipients.includes(id));
+    if (2 * holders.length > voters.length) return;
+    throw new Error(`only ${holders.length} of ${voters.length} voting members are reachable`);
+  }
+
+  #propose(request: Uint8Array): Promise<EtcdError | null> {
+    return new Promise((resolve) => {
+      this.#parts.proposer.proposeAs(
+        MEMBER_ITSELF,
+        CommandKind.restore,
+        (writer, bytes) => writer.raw(bytes),
+        request,
+        { succeed: () => resolve(null), fail: resolve },
+      );
+    });
+  }
+
+  async #work(phases: () => Promise<void>): Promise<void> {
+    this.#isWorking = true;
+    try {
+      await phases();
+    } catch (error) {
+      if (this.isActive) this.#fail((error as Error).message);
+    }
+    this.#isWorking = false;
+    if (this.status.phase === "failed" && !this.#isProposed) this.#removeFiles();
+  }
+
+  readonly #check = (): void => {
+    if (!this.isActive) throw new Error(this.status.error);
+  };
+
+  #enter(phase: RestoreStatus["phase"], totalBytes: number = 0): void {
+    this.#check();
+    Object.assign(this.status, { phase, doneBytes: 0, totalBytes });
+  }
+
+  #fail(error: string): void {
+    const { id, phase } = this.status;
+    this.#parts.logger.warn("the restore has failed", { "restore-id": id, phase, error });
+    Object.assign(this.status, { phase: "failed", error });
+  }
+
+  #removeFiles(): void {
+    const { images, exchange, ports } = this.#parts;
+    const { id } = this.status;
+    images.remove(`${id}-source`);
+    images.remove(id);
+    for (const member of this.#recipients) exchange.discard(member, id);
+    // Retention removes the image if this fails.
+    if (this.#isInArchive) ports.archive!.removeImage(id).catch(() => {});
+  }
+}

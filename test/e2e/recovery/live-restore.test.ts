@@ -1,0 +1,141 @@
+// Restores of running processes, through the HTTP routes.
+import { afterEach, expect, test } from "bun:test";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { method } from "../../conformance/differential/grpc-client.ts";
+import { checkSameState } from "../../support/cluster/cluster-checks.ts";
+import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { LiveRestore, saveSnapshot, send } from "../../support/cluster/live-restore.ts";
+import { TEST_MS } from "../../support/limits.ts";
+import { longTest } from "../../support/long-test.ts";
+import { serverCommand } from "../../support/reference-etcd.ts";
+
+let cluster: ClusterProcesses;
+afterEach(() => cluster?.remove());
+
+async function start(size: number, flags: string[] = []): Promise<void> {
+  const command = serverCommand("cairn");
+  cluster = await ClusterProcesses.start({ command, size, flags, ...quickCluster });
+}
+
+const endpoints = () => cluster.members.filter((m) => m.isRunning).map((m) => m.endpoint);
+const put = (key: string, value: string, query = "") =>
+  send(endpoints()[0]!, "PUT", `/kv/${key}${query}`, value);
+
+async function get(key: string, endpoint = endpoints()[0]): Promise<string | null> {
+  const response = await fetch(`http://${endpoint}/kv/${key}`);
+  return response.status === 404 ? null : response.text();
+}
+
+/** Returns a snapshot in which `a` is "old", and then changes the keys. */
+async function snapshotAndChange(): Promise<Uint8Array> {
+  await put("a", "old");
+  const snapshot = await saveSnapshot(endpoints()[0]!, cluster.directory);
+  await put("a", "new");
+  await put("b", "new");
+  return snapshot;
+}
+
+async function restore(snapshot: Uint8Array, query = "") {
+  const run = new LiveRestore(endpoints());
+  await run.upload(snapshot, query);
+  await run.until("ready");
+  return run.commit();
+}
+
+async function expectRestored(): Promise<void> {
+  for (const endpoint of endpoints()) {
+    expect([await get("a", endpoint), await get("b", endpoint)]).toEqual(["old", null]);
+  }
+  expect(await checkSameState(cluster)).toEqual([]);
+}
+
+test(
+  "an upload replaces the keys of a running member and cancels its watches",
+  async () => {
+    await start(1);
+    const snapshot = await snapshotAndChange();
+    const watch = await fetch(`http://${endpoints()[0]}/v3/watch`, {
+      method: "POST",
+      body: JSON.stringify({ create_request: { key: btoa("unchanged") } }),
+    });
+    const run = new LiveRestore(endpoints());
+    await run.upload(snapshot);
+    expect((await run.until("ready")).preview).toMatchObject({ changed: 1, removed: 1 });
+    await expect(new LiveRestore(endpoints()).upload(snapshot)).rejects.toThrow(/in progress/);
+    expect(await get("a")).toBe("new");
+    const { revision } = await run.commit();
+    await expectRestored();
+    let text = "";
+    for await (const chunk of watch.body!) {
+      text += Buffer.from(chunk).toString();
+      if (text.includes("canceled")) break;
+    }
+    expect(text).toContain(`"compact_revision":"${revision}"`);
+  },
+  TEST_MS,
+);
+
+longTest("a member that was down and so lacks the image fetches a database", async () => {
+  await start(3);
+  const snapshot = await snapshotAndChange();
+  const [absent] = cluster.othersOf(await cluster.waitForLeader());
+  await absent!.terminate();
+  await restore(snapshot);
+  cluster.restart(absent!);
+  await cluster.wait("the repair", async () => absent!.log().includes("replaced the corrupt"));
+  await cluster.waitHealthy();
+  await expectRestored();
+});
+
+longTest("an abandoned or invalid upload changes nothing and leaves no files", async () => {
+  await start(3);
+  const snapshot = await snapshotAndChange();
+  const run = new LiveRestore(endpoints());
+  await run.upload(snapshot);
+  await run.until("ready");
+  await run.abandon();
+  await expect(run.commit()).rejects.toThrow(/abandoned/);
+  await expect(restore(new Uint8Array(100_000))).rejects.toThrow();
+  expect(await get("a")).toBe("new");
+  for (const { dataDirectory } of cluster.members) {
+    const names = readdirSync(join(dataDirectory, "member", "snap"));
+    expect(names.filter((name) => name.startsWith("restore-"))).toEqual([]);
+  }
+});
+
+longTest("a kept lease expires without a change of leader", async () => {
+  await start(1, ["--in-memory"]);
+  await put("leased", "v", "?ttl=5s");
+  await restore(await snapshotAndChange(), "&keep-leases");
+  await expectRestored();
+  await cluster.wait("the expiry", async () => (await get("leased")) === null);
+});
+
+longTest("a lock waiter whose key is dropped does not get the lock", async () => {
+  await start(1);
+  const snapshot = await snapshotAndChange();
+  const lock = async (ID: number) => {
+    await cluster.ask(method("Lease", "LeaseGrant"), { ID, TTL: 1000 });
+    const body = JSON.stringify({ name: btoa("lock"), lease: ID });
+    return send(endpoints()[0]!, "POST", "/v3/lock/lock", body);
+  };
+  await lock(1);
+  const waiter = lock(2).catch((error) => error);
+  await cluster.wait("the waiter", async () => (await get("lock/2")) !== null);
+  await restore(snapshot);
+  expect(await waiter).toBeInstanceOf(Error);
+});
+
+longTest("--await-restore rejects keys until the restore, and not after a restart", async () => {
+  await start(1);
+  const snapshot = await snapshotAndChange();
+  await cluster.remove();
+  await start(3, ["--await-restore"]);
+  await expect(put("a", "early")).rejects.toThrow(/--await-restore/);
+  await restore(snapshot);
+  for (const member of cluster.members) await member.kill();
+  for (const member of cluster.members) cluster.restart(member);
+  await cluster.waitHealthy();
+  await expectRestored();
+});
