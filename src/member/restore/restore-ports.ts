@@ -1,5 +1,11 @@
 /** Gives a member what a restore of the running cluster needs from the archive's code. */
-import { type ArchiveFiles, buildImage, restoreDatabase } from "../../archive/index.ts";
+import {
+  type ArchiveFiles,
+  buildImage,
+  removeImage,
+  restoreDatabase,
+  storeImage,
+} from "../../archive/index.ts";
 import type { Member, RestoreArchive, RestorePorts } from "../../server/index.ts";
 
 /** Limits for reading the archive in the member's own process. */
@@ -11,6 +17,7 @@ export function restorePorts(
   files: ArchiveFiles | null,
   restoreInChild?: RestoreArchive["restore"],
 ): RestorePorts {
+  const { clusterId } = member;
   const { disk, clock, random } = member.options;
   const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const build: RestorePorts["buildImage"] = (request) =>
@@ -34,9 +41,9 @@ export function restorePorts(
   };
   const archive: RestoreArchive = {
     restore: restoreInChild ?? restoreInProcess,
-    // An archive cannot be replayed across a restore whose image it lacks.
-    storeImage: () => Promise.reject(new Error("a cluster with an archive cannot be restored yet")),
-    removeImage: () => Promise.resolve(),
+    storeImage: (id, path, onProgress) =>
+      storeImage(files, { clusterId, id, disk, path, onProgress }),
+    removeImage: (id) => removeImage(files, clusterId, id),
   };
   return { buildImage: build, archive };
 }

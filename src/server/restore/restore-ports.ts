@@ -19,7 +19,7 @@ export interface RestoreArchive {
     onProgress: () => void,
   ): Promise<Pick<RestoreStatus, "source" | "warnings">>;
   storeImage(id: string, path: string, onProgress: (fraction: number) => void): Promise<void>;
-  removeImage(id: string): Promise<void>;
+  removeImage(id: string): Promise<unknown>;
 }
 
 export interface RestorePorts {

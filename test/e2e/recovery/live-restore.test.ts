@@ -1,6 +1,7 @@
 // Restores of running processes, through the HTTP routes.
 import { afterEach, expect, test } from "bun:test";
-import { readdirSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
@@ -138,4 +139,35 @@ longTest("--await-restore rejects keys until the restore, and not after a restar
   for (const member of cluster.members) cluster.restart(member);
   await cluster.waitHealthy();
   await expectRestored();
+});
+
+longTest("a restore from the cluster's own archive is undone by another", async () => {
+  const archive = mkdtempSync(join(tmpdir(), "cairn-archive-"));
+  try {
+    await start(3, [`--archive=file://${archive}`, "--archive-interval=100ms"]);
+    const archived = async (key: string, value: string): Promise<number> => {
+      const { revision } = await put(key, value);
+      return revision;
+    };
+    const goTo = async (revision: number): Promise<void> => {
+      const run = new LiveRestore(endpoints());
+      await cluster.wait(`revision ${revision} in the archive`, async () => {
+        await run.begin(`revision=${revision}`);
+        return run.until("ready").then(Boolean, () => false);
+      });
+      expect((await run.commit()).warnings).toEqual([]);
+    };
+    const before = await archived("a", "old");
+    const after = await archived("b", "new");
+    await goTo(before);
+    await expectRestored();
+    const later = await archived("c", "later");
+    await goTo(after);
+    expect([await get("b"), await get("c")]).toEqual(["new", null]);
+    await goTo(later);
+    expect([await get("b"), await get("c")]).toEqual([null, "later"]);
+  } finally {
+    await cluster.remove();
+    rmSync(archive, { recursive: true, force: true });
+  }
 });
