@@ -30,6 +30,11 @@ export interface CallContext {
    * checked, so this must never be derived from a client's input.
    */
   readonly isCleanup?: boolean;
+  /**
+   * User of a long request whose credentials were verified when it began. Its permissions are still
+   * checked, but its token is not, so this must never be derived from a client's input either.
+   */
+  readonly verifiedUser?: string;
 }
 
 /** Gets the answer of a service right before the caller does. One observer serves many calls. */

@@ -78,11 +78,13 @@ export class Access {
   }
 
   /** Returns the caller's identity, or an error for a token that is no longer valid. */
-  identify({ token, peerName, viaGateway, isCleanup }: CallContext): Identity | EtcdError {
+  identify(context: CallContext): Identity | EtcdError {
     const { auth, tokens, trustsCertificateNames } = this.#parts;
     if (!auth.isEnabled()) return NOBODY;
+    const { token, peerName, viaGateway, isCleanup, verifiedUser } = context;
     if (isCleanup === true) return MEMBER_ITSELF;
     const authRevision = auth.revision();
+    if (verifiedUser) return { userName: verifiedUser, authRevision };
     if (token !== null) return tokens.identityOf(token, authRevision) ?? errInvalidAuthToken;
     // The gateway connects with the member's own certificate, which says nothing about its client.
     if (!trustsCertificateNames || viaGateway || peerName === "") return NOBODY;

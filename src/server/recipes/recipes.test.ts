@@ -243,13 +243,42 @@ test("joining a long line does not scan it, and its clients get the lock in orde
   world.stop();
 });
 
+test.each(["lock", "campaign"])("%s removes only its own key without permission", async (name) => {
+  const world = secured();
+  const { lease, lock, election } = world.member.services;
+  const [root, ann] = [world.login("root", "secret"), world.login("ann", "word")];
+  for (const ID of [1n, 2n, 3n]) {
+    world.call((call) => lease.leaseGrant({ TTL: 1000, ID }, call), { token: root });
+  }
+  const join = async (id: bigint, token: string) => {
+    const call = newTestCall({ token });
+    const request = { name: utf8("a"), lease: id, value: utf8("") };
+    if (name === "lock") lock.lock(request, call);
+    else election.campaign(request, call);
+    await world.settle();
+    return call;
+  };
+  await join(1n, root);
+  const own = [await join(2n, ann), await join(0n, ann)];
+  await join(3n, root);
+  const borrowed = await join(3n, ann);
+  const grant = { name: "ann", role: "writer" };
+  world.call((call) => world.auth.userRevokeRole(grant, call), { token: root });
+  world.call((call) => lease.leaseRevoke({ ID: 1n }, call), { token: root });
+  await world.settle();
+  for (const call of [...own, borrowed]) expect(call.error).not.toBeNull();
+  const { lessor, store } = world.member.state;
+  expect([store.keyCount(), lessor.leaseOf(utf8("a/3")), lessor.count()]).toEqual([1, 3n, 2]);
+  world.stop();
+});
+
 test.each(["lock", "campaign"])(
-  "%s removes only its own key without a valid token",
+  "%s keeps a key that the client's retry with a new token shares",
   async (name) => {
     const world = secured();
     const { lease, lock, election } = world.member.services;
-    const [root, ann] = [world.login("root", "secret"), world.login("ann", "word")];
-    for (const ID of [1n, 2n, 3n]) {
+    const root = world.login("root", "secret");
+    for (const ID of [1n, 2n]) {
       world.call((call) => lease.leaseGrant({ TTL: 1000, ID }, call), { token: root });
     }
     const join = async (id: bigint, token: string) => {
@@ -261,16 +290,17 @@ test.each(["lock", "campaign"])(
       return call;
     };
     await join(1n, root);
-    const own = [await join(2n, ann), await join(0n, ann)];
-    await join(3n, root);
-    const borrowed = await join(3n, ann);
+    const oldToken = world.login("ann", "word");
+    const first = await join(2n, oldToken);
     const change = { name: "ann", password: "new", hashedPassword: "" };
     world.call((call) => world.auth.userChangePassword(change, call), { token: root });
+    expect((await join(2n, oldToken)).error).not.toBeNull();
+    const retry = await join(2n, world.login("ann", "new"));
     world.call((call) => lease.leaseRevoke({ ID: 1n }, call), { token: root });
     await world.settle();
-    for (const call of [...own, borrowed]) expect(call.error).not.toBeNull();
-    const { lessor, store } = world.member.state;
-    expect([store.keyCount(), lessor.leaseOf(utf8("a/3")), lessor.count()]).toEqual([1, 3n, 2]);
+    expect(retry.response).not.toBeNull();
+    expect(world.member.state.lessor.leaseOf(utf8("a/2"))).toBe(2n);
+    expect(first.response).toEqual(retry.response);
     world.stop();
   },
 );

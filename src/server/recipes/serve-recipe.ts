@@ -27,6 +27,7 @@ import type { Clock } from "../../io/index.ts";
 export interface RecipeParts {
   readonly services: Services;
   readonly clock: Clock;
+  readonly access: { userName(context: CallContext): string };
   readonly lessor: { keysOf(lease: bigint): Iterable<Uint8Array> };
 }
 
@@ -79,7 +80,10 @@ export function serveRecipe(
 
 /**
  * Serves a call that joins a line and then runs `wait`. If that fails, the member removes the key and the lease that
- * the call created, even if the caller's credentials are no longer valid.
+ * the call created, even if the caller has lost its permissions.
+ *
+ * Calls with the same lease share one key. The wait therefore outlasts the caller's token: otherwise it would fail when
+ * its turn comes, and remove the key with which the client's retry has just acquired the lock.
  */
 export function serveInLine(
   parts: RecipeParts,
@@ -89,12 +93,15 @@ export function serveInLine(
 ): void {
   serveRecipe(parts, call, async (client, signal) => {
     const lease = await leaseOr(client, named);
+    const { services, clock, lessor, access } = parts;
     let place: Place | undefined;
+    let waiter = client;
     try {
       place = await takePlace(client, { prefix, lease, value });
-      await wait(client, place, signal);
+      const context = { ...call.context, verifiedUser: access.userName(call.context) };
+      waiter = new EtcdClient(new MemberCaller(services, clock, context));
+      await wait(waiter, place, signal);
     } catch (error) {
-      const { services, clock, lessor } = parts;
       const cleanup = new EtcdClient(
         new MemberCaller(services, clock, cleanupContext(call.context)),
       );
@@ -102,7 +109,7 @@ export function serveInLine(
         await discardLease(cleanup, lease, lessor.keysOf(lease), placeKey(prefix, lease));
       } else if (place !== undefined) {
         // A key that existed before may belong to another user, so deleting it requires permission.
-        await leavePlace(place.isNew ? cleanup : client, place);
+        await leavePlace(place.isNew ? cleanup : waiter, place);
       }
       throw error;
     }

@@ -309,6 +309,7 @@ export function buildServices(
     },
   });
   const recipeParts = {
+    access,
     lessor,
     clock,
     get services() {
