@@ -25,6 +25,7 @@ export async function memberPage(
   { client, context }: Pick<Session, "client"> & Partial<Pick<Session, "context">>,
   endpoint: string,
   path: string,
+  { method = "GET", body }: { method?: string; body?: Uint8Array | undefined } = {},
 ): Promise<MemberPage> {
   const { tls = {} } = client.options;
   const parsed = parseEndpoint(endpoint, isTlsByDefault(client.options.tls));
@@ -35,6 +36,8 @@ export async function memberPage(
   try {
     const response = await fetch(`${isSecure ? "https" : "http"}://${authority}${path}`, {
       ...(socket === "" ? {} : { unix: socket }),
+      method,
+      body: (body ?? null) as Uint8Array<ArrayBuffer> | null,
       proxy: proxyFor(parsed.endpoint, context?.environment ?? {})?.href ?? false,
       headers: token === null ? {} : { Authorization: token },
       tls: { ca, cert, key, rejectUnauthorized: skipVerify !== true },

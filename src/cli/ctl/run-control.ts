@@ -48,6 +48,7 @@ import { moveLeaderCommand } from "./move-leader-command.ts";
 import { optionsCommand } from "./options-command.ts";
 import { putCommand } from "./put-command.ts";
 import { quotaCommand } from "./quota-commands.ts";
+import { restoreCommand } from "./restore/restore-command.ts";
 import { roleCommand } from "./role-commands.ts";
 import { snapshotCommand } from "./snapshot-commands.ts";
 import { topCommand } from "./top-command.ts";
@@ -101,6 +102,7 @@ const GROUPS: readonly CommandGroup<ControlContext>[] = [
       migrateCommand,
       moveLeaderCommand,
       quotaCommand,
+      restoreCommand,
       snapshotCommand,
       topCommand,
     ],

@@ -1,0 +1,79 @@
+/** `restore`: returns a running cluster to an earlier state, a snapshot or the state of another archive. */
+import {
+  badArguments,
+  boolFlag,
+  type Command,
+  type FlagSet,
+  stringFlag,
+} from "../../args/index.ts";
+import type { ControlContext } from "../context.ts";
+import { MOMENT_HELP, type Moment, momentOf, TIMELINE_FLAGS } from "../past/moment.ts";
+import { withSession } from "../session.ts";
+
+export const restoreCommand: Command<ControlContext> = {
+  name: "restore",
+  usage: "--at <time|revision> | --snapshot <file> | --from <archive> [options]",
+  short: "Restores the keys of a running cluster from its archive, a snapshot or another archive",
+  long:
+    "Shows what would change, and asks before it replaces all keys. The members, settings, quotas, users\n" +
+    "and roles stay. Leases are dropped with their keys, the revision is raised, and watches are canceled.\n" +
+    "If the cluster has an archive, another restore can undo this one. Requires the root role.\n\n" +
+    "  restore --at 10m\n" +
+    "  restore --snapshot backup.db\n" +
+    "  restore --from s3://backups/old-cluster --yes",
+  flags: [
+    stringFlag("at", `state to restore, given as ${MOMENT_HELP}`),
+    stringFlag("snapshot", "snapshot file of cairn or etcd to restore"),
+    stringFlag(
+      "from",
+      "URL of another archive to restore from; its latest state, unless --at is set",
+    ),
+    boolFlag(
+      "with-users",
+      "also restore the users, the roles and whether authentication is enabled",
+    ),
+    boolFlag(
+      "keep-leases",
+      "also restore leases and their keys, although this can revive old locks",
+    ),
+    boolFlag("yes", "restore without asking"),
+    boolFlag("dry-run", "only show the preview"),
+    ...TIMELINE_FLAGS,
+  ],
+  async run(context, flags) {
+    const moment = checkFlags(flags, context.clock.wallMs());
+    // Loaded late, because it needs the code of the archive and the state machine.
+    const { runRestore } = await import("./run-restore.ts");
+    await withSession(context, flags, (session) => runRestore(session, flags, moment));
+  },
+};
+
+/** Returns the state that --at selects, or null. */
+function checkFlags(flags: FlagSet, nowMs: number): Moment | null {
+  const has = (name: string): boolean => flags.text(name) !== "";
+  if (flags.words.length > 0) {
+    badArguments("restore takes no positional arguments; use --snapshot to restore a file");
+  }
+  // An unset variable in a script must not select another state.
+  for (const name of ["at", "snapshot", "from"]) {
+    if (flags.changed(name) && !has(name)) badArguments(`--${name} must not be empty`);
+  }
+  if (!has("at") && !has("snapshot") && !has("from")) {
+    badArguments("restore requires --at, --snapshot or --from");
+  }
+  for (const name of ["at", "from"]) {
+    if (has("snapshot") && has(name))
+      badArguments(`--snapshot and --${name} cannot be used together`);
+  }
+  for (const { name } of TIMELINE_FLAGS) {
+    if (has(name) && !has("from")) badArguments(`--${name} requires --from`);
+  }
+  if (!["simple", "json"].includes(flags.text("write-out"))) {
+    badArguments("restore supports only the output formats simple and json");
+  }
+  const moment = has("at") ? momentOf("at", flags.text("at"), nowMs) : null;
+  if (moment !== null && "revision" in moment && moment.revision === 0) {
+    badArguments("--at 0 is not a revision");
+  }
+  return moment;
+}

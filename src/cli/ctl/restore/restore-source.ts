@@ -1,0 +1,95 @@
+/** Opens the database that `restore` uploads. The command reads it with the operator's credentials. */
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isArchiveError, type Moment, restoreDatabase } from "../../../archive/index.ts";
+import { equalBytes } from "../../../base/bytes.ts";
+import { fileErrorText } from "../../../base/file-error-text.ts";
+import { NewerFormat } from "../../../base/newer-format.ts";
+import { DiskError, type DiskFile } from "../../../io/index.ts";
+import { openArchiveOf } from "../../archive/open-archive-of.ts";
+import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
+import { removeUnlessFinished } from "../../util/restore/unfinished-output.ts";
+import type { ControlContext } from "../context.ts";
+import type { Progress } from "./restore-text.ts";
+
+const DIGEST_BYTES = 32;
+/** The size of a database is a multiple of this. A snapshot has its SHA-256 after the database. */
+const ALIGNMENT_BYTES = 512;
+const CHUNK_BYTES = 1 << 20;
+
+export interface SourceFile {
+  readonly file: DiskFile;
+  /** Size of the database at the start of the file. */
+  readonly sizeBytes: number;
+  readonly warnings: readonly string[];
+}
+
+/** Opens a snapshot of cairn or etcd, and verifies its checksum. */
+export function openSnapshot({ disk, newDigest }: ControlContext, path: string): SourceFile {
+  const fail = (message: string): never => {
+    throw new ExitError(ExitCode.error, message);
+  };
+  try {
+    if (disk.isDirectory(path)) fail(`read ${path}: is a directory`);
+    const file = disk.open(path, { readOnly: true });
+    const trailerBytes = file.sizeBytes() % ALIGNMENT_BYTES;
+    const sizeBytes = file.sizeBytes() - trailerBytes;
+    if (sizeBytes === 0 || (trailerBytes !== 0 && trailerBytes !== DIGEST_BYTES)) {
+      fail(`${path} is not a snapshot, or it is truncated`);
+    }
+    if (trailerBytes === 0) {
+      const warning = `${path} has no SHA-256 checksum, so only its pages can be verified`;
+      return { file, sizeBytes, warnings: [warning] };
+    }
+    const digest = newDigest("sha256");
+    const chunk = new Uint8Array(CHUNK_BYTES);
+    for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
+      const length = file.readAt(chunk, 0, Math.min(CHUNK_BYTES, sizeBytes - at), at);
+      digest.update(chunk.subarray(0, length));
+    }
+    file.readAt(chunk, 0, DIGEST_BYTES, sizeBytes);
+    if (!equalBytes(digest.finish(), chunk.subarray(0, DIGEST_BYTES))) {
+      fail(`${path} is corrupt: its SHA-256 checksum does not match`);
+    }
+    return { file, sizeBytes, warnings: [] };
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return fail(fileErrorText("read", path, error));
+  }
+}
+
+/** Restores a state of the archive --from into a temporary file, which disappears when it is closed. */
+export async function openArchivedDatabase(
+  { disk, clock }: ControlContext,
+  flags: FlagSet,
+  moment: Moment,
+  progress: Progress,
+): Promise<SourceFile> {
+  const { files } = await openArchiveOf(flags, flags.text("from"), clock);
+  let source: SourceFile | undefined;
+  try {
+    await removeUnlessFinished(disk, async (output) => {
+      const directory = join(tmpdir(), `cairn-restore-${files.randomId()}`);
+      const path = join(directory, "db");
+      output.add(directory);
+      disk.makeDirectory(directory);
+      const { caveat } = await restoreDatabase(files, {
+        disk,
+        path,
+        moment,
+        timeline: flags.text("timeline"),
+        checksClock: true,
+        onProgress: (step, fraction) =>
+          progress(`reading the archived ${step === "base" ? "database" : "log"}`, fraction),
+      });
+      const file = disk.open(path, { readOnly: true });
+      source = { file, sizeBytes: file.sizeBytes(), warnings: caveat === null ? [] : [caveat] };
+      output.remove();
+    });
+  } catch (error) {
+    const isExpected =
+      isArchiveError(error) || error instanceof DiskError || error instanceof NewerFormat;
+    throw isExpected ? new ExitError(ExitCode.error, (error as Error).message) : error;
+  }
+  return source!;
+}

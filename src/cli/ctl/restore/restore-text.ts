@@ -1,0 +1,99 @@
+/** Formats the progress, the preview and the result of a restore. */
+import { shellWord } from "../../../base/shell-word.ts";
+import type { RestorePreview } from "../../../state/machine/index.ts";
+import type { FlagSet } from "../../args/index.ts";
+import type { ControlContext } from "../context.ts";
+import type { RestoreStatus } from "./restore-client.ts";
+
+const PROGRESS_MS = 1000;
+/** Flags that say how to reach the cluster, and that contain no secrets. */
+const CONNECTION_FLAGS = ["cacert", "cert", "key", "discovery-srv"];
+
+export const PHASE_TEXTS: Readonly<Record<string, string>> = {
+  uploading: "uploading the database",
+  building: "preparing the restored database",
+  verifying: "comparing it with the cluster",
+  distributing: "copying the restored database to the members",
+  archiving: "archiving the restored database",
+  committing: "switching to the restored database",
+};
+
+/** `fraction` is NaN if the size of the work is unknown. */
+export type Progress = (activity: string, fraction: number) => void;
+
+/** Returns a function that writes at most one line per second to standard error. */
+export function progressPrinter({ clock, io }: ControlContext): Progress {
+  let printedMs = clock.monotonicMs();
+  let printed = "";
+  return (activity, fraction) => {
+    const line = Number.isFinite(fraction)
+      ? `${activity}: ${Math.floor(fraction * 100)} %`
+      : activity;
+    if (line === printed || clock.monotonicMs() - printedMs < PROGRESS_MS) return;
+    printedMs = clock.monotonicMs();
+    printed = line;
+    io.stderr.write(`${line}\n`);
+  };
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+export function previewText(status: RestoreStatus, withUsers: boolean): string {
+  const preview = status.preview!;
+  const { source } = preview;
+  const time = status.source ? ` (${new Date(status.source.wallMs).toISOString()})` : "";
+  const lines = [
+    `This restores revision ${source.sourceRevision}${time} of the source. ` +
+      `The cluster is at revision ${preview.revision}.`,
+    ...(["added", "changed", "removed"] as const).map((kind) => changeText(preview, kind)),
+    `  ${counted(preview.unchanged, "key")} unchanged`,
+  ];
+  if (preview.liveLeases > 0) {
+    lines.push(`The cluster's ${counted(preview.liveLeases, "lease")} will be dropped.`);
+  }
+  if (source.droppedLeases + source.droppedKeys > 0) {
+    lines.push(
+      `The source's ${counted(source.droppedLeases, "lease")} and ${counted(source.droppedKeys, "leased key")} ` +
+        "will not be restored (--keep-leases restores them).",
+    );
+  }
+  if (source.keptLeases > 0) {
+    lines.push(
+      `The source's ${counted(source.keptLeases, "lease")} will be restored, so old locks may be held again.`,
+    );
+  }
+  lines.push(
+    withUsers
+      ? `The source's ${counted(source.users, "user")} and ${counted(source.roles, "role")} will replace ` +
+          `the cluster's, and authentication will be ${source.hasAuth ? "enabled" : "disabled"}.`
+      : "Users and roles will not change.",
+    "The revision will be raised, the history will be compacted, and all watches will be canceled.",
+    status.hasArchive
+      ? "The current state stays in the archive, so the restore can be undone."
+      : "The cluster has no archive, so the current state will be lost. To keep it, save a snapshot first.",
+  );
+  return `${lines.join("\n")}\n`;
+}
+
+function changeText(preview: RestorePreview, kind: "added" | "changed" | "removed"): string {
+  const examples = preview.examples[kind];
+  const more = preview[kind] > examples.length ? ", ..." : "";
+  const shown = examples.length === 0 ? "" : `: ${examples.join(", ")}${more}`;
+  return `  ${counted(preview[kind], "key")} ${kind}${shown}`;
+}
+
+/** The revision just below that of a restore selects the state that the restore replaced. */
+export function undoCommand(flags: FlagSet, revision: number, withUsers: boolean): string {
+  const words = ["cairn ctl restore --at", String(revision - 1)];
+  if (withUsers) words.push("--with-users");
+  if (flags.changed("endpoints"))
+    words.push("--endpoints", shellWord(flags.list("endpoints").join(",")));
+  for (const name of CONNECTION_FLAGS) {
+    if (flags.text(name) !== "") words.push(`--${name}`, shellWord(flags.text(name)));
+  }
+  const [user] = flags.text("user").split(":");
+  if (user) words.push("--user", shellWord(user));
+  return words.join(" ");
+}

@@ -1,0 +1,217 @@
+/** Leads a restore through its steps: prepare, preview, confirm and commit. */
+import { pause } from "../../../io/index.ts";
+import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
+import { readerOf } from "../../output/index.ts";
+import type { Moment } from "../past/moment.ts";
+import type { Session } from "../session.ts";
+import { RequestError, RestoreClient, type RestoreStatus } from "./restore-client.ts";
+import { openArchivedDatabase, openSnapshot, type SourceFile } from "./restore-source.ts";
+import {
+  PHASE_TEXTS,
+  type Progress,
+  previewText,
+  progressPrinter,
+  undoCommand,
+} from "./restore-text.ts";
+
+const CHUNK_BYTES = 256 << 10;
+const POLL_MS = 100;
+const INTERRUPTED_STATUS = 130;
+const UNCHANGED = "nothing was changed";
+
+export async function runRestore(
+  session: Session,
+  flags: FlagSet,
+  moment: Moment | null,
+): Promise<void> {
+  const { context } = session;
+  const progress = progressPrinter(context);
+  let source: SourceFile | null = null;
+  if (flags.text("snapshot") !== "") source = openSnapshot(context, flags.text("snapshot"));
+  else if (flags.text("from") !== "") {
+    const archived =
+      moment === null
+        ? ({ kind: "newest" } as const)
+        : "wallMs" in moment
+          ? ({ kind: "time", wallMs: moment.wallMs } as const)
+          : ({ kind: "revision", revision: moment.revision } as const);
+    source = await openArchivedDatabase(context, flags, archived, progress);
+  }
+  try {
+    await new Restore(session, flags, progress).run(source ?? moment!);
+  } finally {
+    source?.file.close();
+  }
+}
+
+class Restore {
+  readonly #session: Session;
+  readonly #flags: FlagSet;
+  readonly #progress: Progress;
+  readonly #client: RestoreClient;
+  #path = "";
+  #isCommitting = false;
+  #isInterrupted = false;
+
+  constructor(session: Session, flags: FlagSet, progress: Progress) {
+    this.#session = session;
+    this.#flags = flags;
+    this.#progress = progress;
+    this.#client = new RestoreClient(session);
+  }
+
+  async run(source: SourceFile | Moment): Promise<void> {
+    const { io, onInterrupt } = this.#session.context;
+    const flags = this.#flags;
+    const isJson = flags.text("write-out") === "json";
+    const withUsers = flags.flag("with-users");
+    await this.#begin(source);
+    const stopListening = onInterrupt(() => void this.#interrupt());
+    try {
+      if ("file" in source) await this.#upload(source);
+      const ready = await this.#waitUntilReady();
+      const { preview, hasArchive } = ready;
+      const warnings = [...("file" in source ? source.warnings : []), ...ready.warnings];
+      for (const warning of warnings) io.stderr.write(`Warning: ${warning}\n`);
+      const isAsking = !flags.flag("yes") && !flags.flag("dry-run");
+      if (!isJson) io.stdout.write(previewText(ready, withUsers));
+      else if (isAsking) io.stderr.write(previewText(ready, withUsers));
+      const report = (result: object, text: string): void => {
+        io.stdout.write(isJson ? `${JSON.stringify({ ...result, preview, warnings })}\n` : text);
+      };
+      if (flags.flag("dry-run")) return report({ restored: false }, `Dry run: ${UNCHANGED}.\n`);
+      if (preview!.source.hasAuth && !preview!.liveHasAuth && !flags.changed("with-users")) {
+        fail(
+          "the source has authentication enabled, but the cluster does not; add --with-users to restore " +
+            `the users too, or --with-users=false to serve the keys without authentication; ${UNCHANGED}`,
+        );
+      }
+      if (isAsking) await this.#confirm();
+      const revision = await this.#commit(withUsers);
+      if (revision === null) {
+        const text =
+          "The cluster was restored, and now requires the credentials of a restored user.\n";
+        return report({ restored: true }, text);
+      }
+      const undo = hasArchive ? undoCommand(flags, revision, withUsers) : undefined;
+      const undoText = undo === undefined ? "" : `To undo the restore, run: ${undo}\n`;
+      report(
+        { restored: true, revision, undo },
+        `The cluster was restored, and is now at revision ${revision}.\n${undoText}`,
+      );
+    } finally {
+      stopListening();
+      if (!this.#isCommitting) await this.#abandon();
+    }
+  }
+
+  async #begin(source: SourceFile | Moment): Promise<void> {
+    const selector =
+      "file" in source
+        ? `size=${source.sizeBytes}`
+        : "wallMs" in source
+          ? `time=${Math.floor(source.wallMs)}`
+          : `revision=${source.revision}`;
+    const path = `/restore?${selector}${this.#flags.flag("keep-leases") ? "&keep-leases" : ""}`;
+    try {
+      const { id } = await this.#client.request("POST", path, { patienceMs: 0 });
+      this.#path = `/restore/${id}`;
+    } catch (error) {
+      if (!(error instanceof RequestError) || ![404, 405].includes(error.status)) throw error;
+      fail("restore requires that all members run cairn 0.4.0 or later");
+    }
+  }
+
+  async #upload({ file, sizeBytes }: SourceFile): Promise<void> {
+    const chunk = new Uint8Array(CHUNK_BYTES);
+    for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
+      const body = chunk.subarray(0, Math.min(CHUNK_BYTES, sizeBytes - at));
+      if (file.readAt(body, 0, body.length, at) < body.length) {
+        fail(`${file.path} was truncated during the upload; ${UNCHANGED}`);
+      }
+      this.#show(await this.#client.request("PUT", `${this.#path}?offset=${at}`, { body }));
+    }
+  }
+
+  async #waitUntilReady(): Promise<RestoreStatus> {
+    for (; ; await pause(this.#session.context.clock, POLL_MS)) {
+      const status = await this.#client.request("GET", this.#path);
+      if (status.phase === "ready") return status;
+      this.#show(status);
+    }
+  }
+
+  /** Prints the progress, or throws if the restore has failed. */
+  #show({ phase, error, doneBytes, totalBytes }: RestoreStatus): void {
+    if (phase === "failed") fail(`the restore failed: ${error}`);
+    const activity = PHASE_TEXTS[phase];
+    if (activity !== undefined) this.#progress(activity, doneBytes / totalBytes);
+  }
+
+  async #confirm(): Promise<void> {
+    const { stdin, stderr } = this.#session.context.io;
+    if (!stdin.isTTY) fail(`${UNCHANGED}; to restore without a terminal, add --yes`);
+    stderr.write("Restore the cluster? [y/N] ");
+    const line = (await readerOf(stdin).line()) ?? "";
+    if (!/^y(es)?$/i.test(line.trim())) fail(`the restore was canceled; ${UNCHANGED}`);
+    // The cluster abandons a restore that has waited too long.
+    this.#show(await this.#client.request("GET", this.#path));
+  }
+
+  /** Returns the new revision, or null if the restored users do not accept this command's credentials. */
+  async #commit(withUsers: boolean): Promise<number | null> {
+    const client = this.#client;
+    const commitPath = `${this.#path}${withUsers ? "?with-users" : ""}`;
+    let isAccepted = false;
+    this.#isCommitting = true;
+    try {
+      for (; ; await pause(this.#session.context.clock, POLL_MS)) {
+        // The status shows whether a commit arrived, even if its response was lost.
+        const status = await client.request("GET", this.#path);
+        if (status.phase === "done") return status.revision!;
+        isAccepted = status.phase !== "ready";
+        this.#show(status);
+        if (isAccepted) continue;
+        try {
+          await client.request("POST", commitPath, { patienceMs: 0 });
+          isAccepted = true;
+        } catch (error) {
+          if ((await client.request("GET", this.#path)).phase !== "ready") continue;
+          if (!(await this.#abandon())) continue;
+          fail(`${(error as Error).message}; ${UNCHANGED}`);
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      if (error.status === 404) fail(`the cluster abandoned the restore; ${UNCHANGED}`);
+      if (withUsers && isAccepted && [401, 403].includes(error.status)) return null;
+      return fail(
+        `cannot find out whether the cluster was restored: ${error.message}; ` +
+          `once the cluster is available, a member's page ${this.#path} shows the outcome`,
+      );
+    }
+  }
+
+  /** Returns whether the cluster has confirmed that the restore will not happen. */
+  #abandon(): Promise<boolean> {
+    return this.#client.request("DELETE", this.#path, { patienceMs: 0 }).then(
+      ({ phase }) => phase === "failed",
+      () => false,
+    );
+  }
+
+  async #interrupt(): Promise<void> {
+    const { stderr } = this.#session.context.io;
+    if (this.#isInterrupted) process.exit(INTERRUPTED_STATUS);
+    this.#isInterrupted = true;
+    if ((await this.#abandon()) || !this.#isCommitting) {
+      stderr.write(`\nThe restore was abandoned; ${UNCHANGED}.\n`);
+      process.exit(INTERRUPTED_STATUS);
+    }
+    stderr.write("\nThe restore can no longer be abandoned; waiting for its outcome.\n");
+  }
+}
+
+function fail(message: string): never {
+  throw new ExitError(ExitCode.error, message);
+}
