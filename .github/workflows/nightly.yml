@@ -22,6 +22,8 @@ jobs:
           - npm run sim -- --seeds 5000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
+          - npm run sim:lifecycle -- --seeds 10000 --seed "$CAIRN_SEED"
+          - npx bun test/simulation/enumeration/main.ts --deeper 2
           - CAIRN_SEEDS=5000 npx bun test ./test/simulation/member-crash.test.ts
           - RAFT_SEEDS=10000 RAFT_STEPS=30000 npx bun test ./src/raft/random-cluster.test.ts
           # The mutants use fixed seeds, because a survivor should point to a change and not to bad luck.
@@ -29,6 +31,7 @@ jobs:
           - npx bun test/simulation/mutants.ts --guards
           - npx bun test/simulation/mutants.ts --archive
           - npx bun test/simulation/mutants.ts --managed
+          - npx bun test/simulation/mutants.ts --plan
           - CAIRN_SEED=1 npx bun src/raft/testing/mutants.ts
           - npm run fuzz -- --seconds 1800
           - npm run kill-loop -- --rounds 200 --seed "$CAIRN_SEED"

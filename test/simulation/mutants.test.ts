@@ -5,11 +5,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryDirectory } from "../support/reference.ts";
 import { archiveMutants } from "./archive/mutants.ts";
+import { planMutants } from "./enumeration/mutants.ts";
 import { guards } from "./guards.ts";
 import { incidents } from "./incidents.ts";
 import { managedMutants } from "./managed/mutants.ts";
 
-const mutants = [...incidents, ...guards, ...archiveMutants, ...managedMutants];
+const mutants = [...incidents, ...guards, ...archiveMutants, ...managedMutants, ...planMutants];
 
 test("every edit of a mutant matches the source exactly once", () => {
   const edits = mutants.flatMap((it) => it.edits);

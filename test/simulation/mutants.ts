@@ -1,11 +1,12 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
 // If a mutant names a test, that test is run instead and must fail.
-//   bun test/simulation/mutants.ts [--guards | --archive | --managed] [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --plan] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
 import { ChangedSource } from "../../src/io/testing/changed-source.ts";
 import { archiveMutants } from "./archive/mutants.ts";
+import { planMutants } from "./enumeration/mutants.ts";
 import { guards } from "./guards.ts";
 import { type Incident, incidents, type NamedTest } from "./incidents.ts";
 import { managedMutants } from "./managed/mutants.ts";
@@ -24,6 +25,8 @@ const { values } = parseArgs({
     archive: { type: "boolean", default: false },
     /** The safety rules of self-managed clusters, which their simulation must check. */
     managed: { type: "boolean", default: false },
+    /** The guards of the start plan, which the enumeration must check. */
+    plan: { type: "boolean", default: false },
     /** One kind of run only. */
     focus: { type: "string" },
   },
@@ -108,7 +111,7 @@ function main(): void {
   }
   let survivors = 0;
   let count = 0;
-  const ofCluster = values.guards ? guards : incidents;
+  const ofCluster = values.guards ? guards : values.plan ? planMutants : incidents;
   const others = values.managed ? managedMutants : ofCluster;
   for (const incident of values.archive ? archiveMutants : others) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))

@@ -54,6 +54,9 @@ export class SelfRepair {
   readonly #startMs: number;
   readonly #found = Promise.withResolvers<Corruption>();
 
+  /** Requests the list of members over HTTP. The simulation replaces it. */
+  listMembers: typeof fetchMemberList = fetchMemberList;
+
   constructor(start: Start, locks: MemberLocks, history: RepairHistory) {
     const { dataDirectory, walDirectory, clock } = start.options;
     this.#parts = start;
@@ -209,7 +212,7 @@ export class SelfRepair {
     const { config, host, options } = this.#parts;
     const hasOthers = parseInitialCluster(config["initial-cluster"]).size > 1;
     for (let attempt = 0; hasOthers && attempt < MEMBER_LIST_ATTEMPTS; attempt++) {
-      const remote = await fetchMemberList(config, host.log);
+      const remote = await this.listMembers(config, host.log);
       if (remote !== undefined) return remote.clusterId === clusterId ? remote.members : [];
       await pause(options.clock, 1000);
     }

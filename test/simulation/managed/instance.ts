@@ -37,6 +37,16 @@ import { type Machine, peerUrlOf, type Site } from "./site.ts";
 /** Like the real transport, it sends nothing after it was stopped, and rejects the messages of other clusters. */
 class ManagedTransport extends SimTransport {
   clusterId = 0n;
+  readonly #sinceMs = new Map<bigint, number>();
+
+  /** The start of a connection identifies it, so it must not vary with each reading of the simulated clock. */
+  override activeSinceMs(member: bigint): number {
+    const sinceMs = super.activeSinceMs(member);
+    const known = this.#sinceMs.get(member) ?? Number.NaN;
+    if (Math.abs(sinceMs - known) < 1) return known;
+    this.#sinceMs.set(member, sinceMs);
+    return sinceMs;
+  }
 
   override arrive(from: SimTransport, messages: readonly Message[]): void {
     if ((from as ManagedTransport).clusterId === this.clusterId) super.arrive(from, messages);
@@ -179,7 +189,7 @@ export class Instance {
     const identify = (memberId: bigint, clusterId: bigint): void => {
       Object.assign(this.#transport, { memberId, clusterId, leaseSettings: SETTINGS });
     };
-    const repair = createRepair(options, identify);
+    const repair = createRepair(this.site, options, identify);
     const install = async ({ fetched, cause }): Promise<null> => {
       await repair.install(fetched, cause);
       this.#end("repaired");

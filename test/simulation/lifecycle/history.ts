@@ -1,0 +1,164 @@
+/** The model of the data: which keys every member must have, given what clients have seen and the archive has stored. */
+import {
+  decodeKeyValue,
+  decodePutRequest,
+  decodeRangeRequest,
+  encoded,
+  encodePutRequest,
+  encodeRangeRequest,
+} from "../../../src/api/index.ts";
+import { latin1Text, utf8 } from "../../../src/base/bytes.ts";
+import { readLastRestore } from "../../../src/database/index.ts";
+import type { Stage } from "../archive/stage.ts";
+import type { Instance } from "../managed/instance.ts";
+import { Ledger } from "../managed/ledger.ts";
+import { Watches } from "./watches.ts";
+
+/** Every write has its own key, which can be recognized in a log object without the archive's code. */
+const KEY = /key-\d+;/g;
+const ALL_KEYS = { key: utf8("key-"), range_end: utf8("key.") };
+
+/** A live restore that the next check has to account for. */
+export interface Attempt {
+  readonly keys: ReadonlySet<string>;
+  id: string;
+  /** Which state the members must have, according to the responses that the operator got. */
+  outcome: "old" | "restored" | "either";
+  isArchived?: boolean;
+}
+
+export class History extends Ledger {
+  readonly watches: Watches;
+  /** Keys that every member must have, with the revisions at which clients have seen them. */
+  readonly required = new Map<string, number>();
+  attempt: Attempt | null = null;
+  readonly #stage: Stage;
+  readonly #archived = new Set<string>();
+  /** Keys that a restore or an accepted loss has removed. */
+  readonly #removed = new Set<string>();
+  readonly #keysByRevision = new Map<number, string>();
+  #revisionMax = 0;
+  /** Writes after this revision may be missing at the next check, unless they were archived. */
+  #keptRevision = Number.POSITIVE_INFINITY;
+  #writeCount = 0;
+  #clusterId: bigint | null = null;
+
+  constructor(stage: Stage, size: number) {
+    super(stage, size);
+    this.#stage = stage;
+    this.watches = new Watches(stage, (key, revision) => this.#observe(key, revision));
+  }
+
+  override get hasWrites(): boolean {
+    return this.#clusterId !== null;
+  }
+
+  isRemoved(key: string): boolean {
+    return this.#removed.has(key);
+  }
+
+  noteObject(name: string, bytes: Uint8Array): void {
+    if (!name.includes("/log/")) return;
+    for (const [key] of latin1Text(bytes).matchAll(KEY)) {
+      if (!this.#removed.has(key)) this.#archived.add(key);
+    }
+  }
+
+  /** The operator accepts the loss of the writes after a revision that are not archived. */
+  acceptLoss(keptRevision: number): void {
+    this.#keptRevision = Math.min(this.#keptRevision, keptRevision);
+  }
+
+  override async write(instance: Instance): Promise<boolean> {
+    const key = `key-${++this.#writeCount};`;
+    const floor = this.#revisionMax;
+    const request = decodePutRequest(encoded(encodePutRequest, { key: utf8(key) }));
+    const response = await this.call(instance, ({ kv }, call) => kv.put(request, call));
+    if (response === null) return false;
+    const { revision } = response.header;
+    const { clusterId } = instance.member!;
+    this.#stage.world.note(`${instance.machine.name} put ${key} at revision ${revision}`);
+    this.#clusterId ??= clusterId;
+    if (clusterId !== this.#clusterId) {
+      this.#stage.report("two-clusters", `${key} was acknowledged by a second cluster`);
+    } else if (revision <= floor) {
+      this.#stage.report(
+        "revision-reused",
+        `${key} has revision ${revision}, but a client had seen ${floor}`,
+      );
+    }
+    this.#observe(key, revision);
+    this.watches.checkResponse(instance, revision);
+    return true;
+  }
+
+  /** Compares a member's keys with the model. Returns false if the member does not respond. */
+  async check(instance: Instance): Promise<boolean> {
+    const seen = new Set([...this.required.keys(), ...this.#archived]);
+    const request = decodeRangeRequest(encoded(encodeRangeRequest, ALL_KEYS));
+    const response = await this.call(instance, ({ kv }, call) => kv.range(request, call));
+    if (response === null) return false;
+    const { name } = instance.machine;
+    const records = (response.kvs ?? []).map((record) => decodeKeyValue(record));
+    const state = new Map(records.map((each) => [latin1Text(each.key), Number(each.mod_revision)]));
+    this.watches.checkResponse(instance, response.header.revision);
+    this.#resolveAttempt(instance, state);
+    for (const key of seen) {
+      if (state.has(key) || this.#removed.has(key)) continue;
+      if (this.#archived.has(key))
+        this.#stage.report("lost-archived-write", `${name} lacks ${key}`);
+      else if (this.required.get(key)! > this.#keptRevision) this.#remove(key);
+      else this.#stage.report("lost-write", `${name} lacks ${key}`);
+    }
+    this.#keptRevision = Number.POSITIVE_INFINITY;
+    for (const [key, revision] of state) {
+      if (this.#removed.has(key)) this.#stage.report("mixed-state", `${name} still has ${key}`);
+      this.#observe(key, revision);
+    }
+    this.#stage.count("checked: member");
+    return true;
+  }
+
+  /** The first member that is checked shows whether the restore took effect. All others must then agree with it. */
+  #resolveAttempt({ member, machine }: Instance, state: ReadonlyMap<string, number>): void {
+    const { attempt } = this;
+    if (attempt === null) return;
+    this.attempt = null;
+    const last = readLastRestore(member!.state.storage.database);
+    const outcome = last?.id === attempt.id ? "restored" : "old";
+    this.#stage.count(`restore: ${outcome} state, ${attempt.outcome} expected`);
+    const mayBeLost = !attempt.isArchived && Number.isFinite(this.#keptRevision);
+    if (attempt.outcome === "restored" && mayBeLost) attempt.outcome = "either";
+    if (attempt.outcome !== "either" && attempt.outcome !== outcome) {
+      this.#stage.report("wrong-outcome", `${machine.name} has the ${outcome} state`);
+    }
+    if (outcome === "old") return;
+    for (const key of new Set([...this.required.keys(), ...this.#archived, ...state.keys()])) {
+      // A write that nobody has seen may have come before the restore.
+      const revision = this.required.get(key) ?? state.get(key) ?? 0;
+      if (revision <= last!.revision) this.#remove(key);
+    }
+    for (const key of attempt.keys) {
+      this.#removed.delete(key);
+      this.required.set(key, state.get(key) ?? 0);
+      if (!state.has(key))
+        this.#stage.report("mixed-state", `${machine.name} lacks the restored ${key}`);
+    }
+  }
+
+  #observe(key: string, revision: number): void {
+    const other = this.#keysByRevision.get(revision) ?? key;
+    if (other !== key) {
+      this.#stage.report("revision-twice", `${key} and ${other} have revision ${revision}`);
+    }
+    this.#keysByRevision.set(revision, key);
+    this.#revisionMax = Math.max(this.#revisionMax, revision);
+    if (!this.#removed.has(key)) this.required.set(key, revision);
+  }
+
+  #remove(key: string): void {
+    this.required.delete(key);
+    this.#archived.delete(key);
+    this.#removed.add(key);
+  }
+}

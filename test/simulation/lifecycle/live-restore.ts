@@ -1,0 +1,87 @@
+/** Restores a running cluster as `cairn ctl restore --snapshot` does, and tells the model what the responses promise. */
+import { decodeKeyValue, EtcdError } from "../../../src/api/index.ts";
+import { latin1Text } from "../../../src/base/bytes.ts";
+import { openTestDatabase } from "../../../src/database/testing/open-test-database.ts";
+import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
+import { restorePorts } from "../../../src/member/restore/restore-ports.ts";
+import type { Instance } from "../managed/instance.ts";
+import { DATABASE_PATH } from "./corruption.ts";
+import type { Attempt, History } from "./history.ts";
+
+const REQUEST_MS = 10_000;
+const POLL_MS = 20;
+const CHUNK_BYTES = 1 << 18;
+
+function keysIn(bytes: Uint8Array): Set<string> {
+  const disk = new FaultDisk();
+  const file = disk.open("db", { create: true });
+  file.writeAt(bytes, 0, bytes.length, 0);
+  file.close();
+  const keys = new Set<string>();
+  const database = openTestDatabase(disk);
+  database.forEach("key", (_, value) => keys.add(latin1Text(decodeKeyValue(value).key)));
+  database.close();
+  keys.delete("");
+  return keys;
+}
+
+/** The snapshot is the member's database file. Returns whether the restore was reported as done. */
+export async function restoreLive(
+  instance: Instance,
+  history: History,
+  untilMs: number,
+): Promise<boolean> {
+  const { site, process, disk } = instance;
+  const { stage } = site;
+  const member = instance.member!;
+  const { restores } = member.edge;
+  restores.openPorts = async () => restorePorts(member, site.bucket?.filesOf(process) ?? null);
+  const request = (action) => {
+    const response = new Promise((resolve, reject) => {
+      const fail = (error: Error): void => {
+        stage.world.note(`restore: ${action.action} failed: ${error.message}`);
+        if (error instanceof EtcdError) resolve(undefined);
+        else reject(error);
+      };
+      process.input(1, () => void restores.request(action).then(resolve, fail));
+    });
+    return stage.within(REQUEST_MS, response);
+  };
+  const bytes = disk.contents(DATABASE_PATH).slice();
+  const attempt: Attempt = { keys: keysIn(bytes), id: "", outcome: "old" };
+  history.attempt = attempt;
+  // The snapshot lacks this write, so the two states always differ.
+  await history.write(instance);
+  let status = await request({
+    action: "begin",
+    source: { sizeBytes: bytes.length },
+    keepLeases: false,
+  });
+  const id = status?.id ?? "";
+  attempt.id = id;
+  while (status !== undefined && status.phase !== "failed" && stage.nowMs < untilMs) {
+    if (status.phase === "done") {
+      // Without an archive, or with a warning, an accepted loss may still include the restore.
+      attempt.outcome = "restored";
+      attempt.isArchived = status.hasArchive && status.warnings.length === 0;
+      return true;
+    }
+    if (status.phase === "uploading") {
+      const offset = status.doneBytes;
+      status = await request({
+        action: "upload",
+        id,
+        offset,
+        chunk: bytes.subarray(offset, offset + CHUNK_BYTES),
+      });
+    } else if (status.phase === "ready") {
+      attempt.outcome = "either";
+      status = await request({ action: "commit", id, withUsers: false });
+    } else {
+      await stage.sleep(POLL_MS);
+      status = await request({ action: "status", id });
+    }
+  }
+  if (id !== "") await request({ action: "abandon", id });
+  return false;
+}

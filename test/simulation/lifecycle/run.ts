@@ -1,0 +1,23 @@
+/** One run of the combined simulation, which is a function of its seed. */
+import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
+import { Operator, type Round } from "./operator.ts";
+
+/** Only runs with the focus "recovery" lose their quorum. */
+export const KINDS = ["volumes", "archive", "recovery"];
+
+/** With a `script`, the cluster has three members and goes through exactly those rounds. */
+export function runLifecycleSeed(options: StageRunOptions, script?: readonly Round[]): StageRun {
+  return runOnStage(options, (stage) => {
+    const random = stage.world.random("profile");
+    const kind = random.chance(0.8) ? "archive" : "volumes";
+    const profile = {
+      founderCount: script === undefined ? random.pick([1, 3, 3, 3, 3, 3]) : 3,
+      dns: random.pick(["none", "exact", "unreliable"] as const),
+      hasArchive: (options.focus ?? kind) !== "volumes",
+      mayLoseQuorum: options.focus === "recovery",
+      scrubIntervalMs: 5000,
+    };
+    stage.world.note(`profile ${JSON.stringify(profile)}`);
+    return new Operator(stage, profile, script);
+  });
+}
