@@ -8,15 +8,7 @@ import type { Listener } from "../http/index.ts";
 import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { LogFields } from "../io/index.ts";
-import {
-  Member,
-  type MemberEdge,
-  type MemberOptions,
-  StartProblem,
-  takeOverEtcd,
-  waitForDatabase,
-} from "../server/index.ts";
-import type { OpenedArchive } from "./archive/archive-member.ts";
+import { Member, type MemberEdge, type MemberOptions, StartProblem } from "../server/index.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
@@ -31,7 +23,7 @@ import { makeEdges, makeListeners } from "./network/listeners.ts";
 import type { FindPeers, PeerSide } from "./network/peer-side.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./network/prepare-tls.ts";
 import { memberOptions } from "./options-of-config.ts";
-import { type MemberHost, RunningMember } from "./running-member.ts";
+import { type MemberHost, type RunningArchive, RunningMember } from "./running-member.ts";
 import { warnOfPlatform } from "./runtime/platform-warning.ts";
 import type { ManagedStart } from "./self-managed/managed-start.ts";
 import { checkBinds } from "./settings/bind-check.ts";
@@ -62,7 +54,7 @@ export class ListenerProblem extends StartProblem {
   }
 }
 
-/** A start whose settings are checked, and whose member has data or knows how to begin. */
+/** A start whose settings are checked. */
 export interface Start extends PreparedTls {
   readonly host: MemberHost;
   readonly peers: PeerSide;
@@ -79,7 +71,7 @@ export async function completeConfig(given: Config, log: RootLogger): Promise<Co
   return followsEtcd && isCutOver ? { ...config, "force-new-cluster": true } : config;
 }
 
-/** Checks the settings, finds the peers, waits for the data directory, and converts the files of etcd. */
+/** Checks the settings and finds the peers. */
 export async function prepareStart(
   given: Config,
   host: MemberHost,
@@ -107,12 +99,9 @@ export async function prepareStart(
     }),
   );
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const guarded = { ...plain, disk: locks.guard(plain.disk, paths) };
-  log.info("starting an etcd server", startFields(config, guarded));
+  const options = { ...plain, disk: locks.guard(plain.disk, paths) };
+  log.info("starting an etcd server", startFields(config, options));
   warnOfPlatform(process.platform, log);
-  waitForDatabase(guarded, paths.databasePath);
-  await takeOverEtcd(guarded, peers.beforeTakeover);
-  const options = (await managed?.enter(guarded)) ?? guarded;
   return { config, certificates, host, peers, options, managed, connectionsMax };
 }
 
@@ -120,7 +109,7 @@ export async function prepareStart(
 export async function serve(
   { config, host, peers }: Start,
   running: RunningMember,
-  opened: OpenedArchive | undefined,
+  archive: ((running: RunningMember) => RunningArchive) | null,
 ): Promise<boolean> {
   const { log } = host;
   const { member, listeners } = running;
@@ -131,7 +120,7 @@ export async function serve(
   announceListeners(config, member.memberId, log);
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   await peers.meet?.(member.edge);
-  running.archive = opened?.archive(running, host) ?? null;
+  running.archive = archive?.(running) ?? null;
   const isReady = await becomeReady(peers, running);
   if (running.isStopping) return false;
   unmarkArchived(member.options);

@@ -2,18 +2,21 @@
  * The loop that runs the members of one process, one after the other. Each member ends by returning an `Ending`. The
  * loop then stops it, changes its files as the ending requires, and starts the next one.
  */
+import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
 import { isCorruption } from "../database/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type ProcessMemory, pause } from "../io/index.ts";
-import { type MemberOptions, RemovedMember } from "../server/index.ts";
-import type { OpenedArchive } from "./archive/archive-member.ts";
+import { type MemberOptions, waitForDatabase } from "../server/index.ts";
+import type { MemberArchive } from "./archive/archive-member.ts";
+import { PlannedStart } from "./data/follow-plan.ts";
+import { readMarkers } from "./data/markers.ts";
 import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
 import type { FindPeers } from "./network/peer-side.ts";
 import { attachRestores } from "./restore/attach-restores.ts";
-import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
+import type { Ending, MemberHost, RunningArchive, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { completeConfig, openMember, prepareStart, type Start, serve } from "./start-member.ts";
 
@@ -130,53 +133,63 @@ class Supervisor {
 
   /** Opens the member and serves clients until it must end. A member that cannot be opened may end at once. */
   async #runMember(start: Start, repair: SelfRepair | null): Promise<Ending> {
-    const { config, host, options, peers, managed } = start;
+    const { config, host, peers, managed } = start;
+    const options = managed?.manage(start.options) ?? start.options;
     // A follower's log is etcd's, and its flags do not name the cluster that it will become.
     const isFollower = peers.settings?.followsEtcd === true;
     if (isFollower && config.archive !== "") host.log.info("archiving begins after the cutover");
     const archiving =
       config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
-    let archive: OpenedArchive | undefined;
+    const archive = archiving && new archiving.MemberArchive(config, options);
+    const { databasePath } = memberPaths(options.dataDirectory, options.walDirectory);
+    const isMisplaced = !isFollower && readMarkers(config["data-dir"]).followsEtcd;
+    const planned = new PlannedStart(options, {
+      followerDirectory: isMisplaced ? config["data-dir"] : undefined,
+      waitForFiles: () => waitForDatabase(options, databasePath),
+      beforeConversion: peers.beforeTakeover,
+      openEntrance: () => managed!.openEntrance(start.options, () => archive?.open()),
+      closeEntrance: () => managed?.closeEntrance(),
+      openArchive: archive === null ? undefined : () => archive.beginTakeover(host),
+    });
+    let attach: ((running: RunningMember) => RunningArchive) | null;
     let running: RunningMember;
     try {
-      const opened = await archiving?.openArchive(config, options, host, managed?.archive);
-      if (opened !== undefined && "reason" in opened) return opened;
-      archive = opened;
+      const opening = await planned.run();
+      if (opening.kind === "leave") return opening;
+      const { entered, archived } = opening;
+      attach = archived && archive!.finishTakeover(archived, host);
       if (this.#isStopRequested()) return { kind: "stop" };
       const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
       this.#locks.hold();
       running = openMember(start, {
         ...options,
-        takeEarlier: this.#takeEarlier ?? options.takeEarlier ?? archive?.takeEarlier,
+        ...entered,
+        takeEarlier: this.#takeEarlier ?? entered.takeEarlier ?? archived?.takeEarlier,
         onCorruption: repair?.onCorruption,
         onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count,
       });
     } catch (error) {
-      const leave = (failure: unknown): Ending => {
-        if (managed === null || !(failure instanceof RemovedMember)) throw failure;
-        return { kind: "leave", reason: failure.message };
-      };
-      if (repair === null || !isCorruption(error)) return leave(error);
-      return repair.fetchForUnopened(error).catch(leave);
+      return recover(planned, error, repair);
     }
     attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#latest = running;
     this.#locks.release();
-    return this.#serve(start, running, archive, repair);
+    return this.#serve(start, running, archive, attach, repair);
   }
 
   async #serve(
     start: Start,
     running: RunningMember,
-    archive: OpenedArchive | undefined,
+    archive: MemberArchive | null,
+    attach: ((running: RunningMember) => RunningArchive) | null,
     repair: SelfRepair | null,
   ): Promise<Ending> {
     const outcome = start.managed?.watch(running, archive?.files ?? null);
     const ended = outcome === undefined ? running.ended : Promise.race([running.ended, outcome]);
     const interrupted = repair === null ? ended : Promise.race([ended, repair.corruption]);
-    const isReady = (await Promise.race([interrupted, serve(start, running, archive)])) === true;
+    const isReady = (await Promise.race([interrupted, serve(start, running, attach)])) === true;
     if (isReady) {
       this.#onServing(running);
       this.#cutover?.resolve();
@@ -196,6 +209,18 @@ class Supervisor {
   #isStopRequested(): boolean {
     return this.#latest?.isStopRequested === true;
   }
+}
+
+/** Carries out the plan for a member that could not be opened. Throws the error if there is no way out. */
+async function recover(
+  planned: PlannedStart,
+  error: unknown,
+  repair: SelfRepair | null,
+): Promise<Ending> {
+  const { kind, reason } = planned.planAfter(error, repair !== null);
+  if (kind === "set-aside") return { kind: "leave", reason };
+  if (kind !== "repair" || !isCorruption(error)) throw error;
+  return repair!.fetchForUnopened(error).catch((next) => recover(planned, next, null));
 }
 
 /** Returns whether the client sockets come from outside, so that they cannot be opened again once they are closed. */

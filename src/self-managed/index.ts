@@ -2,7 +2,13 @@ export { callBackUrls, isApplicant } from "./call-back.ts";
 export { isCleanStop, type StopRecord } from "./clean-stop.ts";
 export { compareLogs, leaderlessStep } from "./leaderless-step.ts";
 export { type Change, type ManagedMember, nextChange, quorumOf } from "./next-change.ts";
-export { type ArchiveState, type Founder, nextStep, type Step } from "./next-step.ts";
+export {
+  type ArchiveState,
+  type Founder,
+  nextStep,
+  type Observation,
+  type Step,
+} from "./next-step.ts";
 export { OtherRecoveries } from "./other-recoveries.ts";
 export {
   type Identity,

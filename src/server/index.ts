@@ -27,7 +27,7 @@ export {
   RemovedMember,
   StartProblem,
 } from "./start/start-problem.ts";
-export { type EtcdCluster, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
+export { type EtcdCluster, hasEtcdFiles, takeOverEtcd, takeoverPlaces } from "./start/take-over.ts";
 export { refuseUnfinishedRepair, UNFINISHED_REPAIR_FILE } from "./start/unfinished-repair.ts";
 export { Member } from "./wiring/member.ts";
 export type { MemberEdge } from "./wiring/member-edge.ts";

@@ -11,7 +11,8 @@ import {
 } from "../../src/io/index.ts";
 import { SimClock } from "../../src/io/testing/sim-clock.ts";
 import { attachArchiver } from "../../src/member/archive/attach-archiver.ts";
-import { type ArchivedStart, takeOver } from "../../src/member/data/take-over.ts";
+import type { ArchivedStart } from "../../src/member/data/take-over.ts";
+import { takeOver } from "../../src/member/testing/take-over.ts";
 import type { Member, MemberOptions } from "../../src/server/index.ts";
 import { WORLD_START_MS } from "./archive/stage.ts";
 import { ProcessExit, type SimProcess } from "./sim-process.ts";

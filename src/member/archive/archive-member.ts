@@ -1,10 +1,8 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 import type { ArchiveFiles } from "../../archive/index.ts";
-import { takeOnce } from "../../base/once.ts";
 import { type MemberOptions, StartProblem } from "../../server/index.ts";
-import { type ArchivedStart, takeOver } from "../data/take-over.ts";
+import { type ArchivedStart, Takeover } from "../data/take-over.ts";
 import {
-  type Leave,
   type MemberHost,
   type RunningArchive,
   type RunningMember,
@@ -12,12 +10,11 @@ import {
 } from "../running-member.ts";
 import { Sleeper } from "../self-managed/sleep.ts";
 import type { Config } from "../settings/flag-table.ts";
-import { readArchiveMount } from "./archive-mount.ts";
+import { type ArchiveMount, readArchiveMount } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
 import { hasPossibleBacklog, markArchived } from "./backlog-file.ts";
 import { comparePlaces } from "./compare-places.ts";
-import { openArchiveAt } from "./index.ts";
-import type { OpenedArchive as OpenedFiles } from "./open-archive.ts";
+import { type OpenedArchive, openArchiveAt } from "./open-archive.ts";
 import { canRestoreCopy, removeCopy, restoreCopy } from "./restore-copy.ts";
 
 /** Time without a client after which a stop counts as scaling to zero, unless --idle-exit is shorter. */
@@ -26,57 +23,61 @@ const IDLE_MS = 60_000;
 /** A restore then reads an hour with four requests. */
 const OBJECTS_PER_MERGE = 1000;
 
-export interface OpenedArchive {
-  readonly files: ArchiveFiles;
-  /** Hands over the state in memory of a member that was restored. */
-  readonly takeEarlier: MemberOptions["takeEarlier"];
-  archive(running: RunningMember, host: MemberHost): RunningArchive;
-}
+/** The archive of one start. */
+export class MemberArchive {
+  readonly #config: Config;
+  readonly #options: MemberOptions;
+  #opened: OpenedArchive | undefined;
+  #mount: ArchiveMount | undefined;
+  #mayHaveBacklog = false;
 
-/**
- * Opens the archive unless this start has already done so, and brings back from it what this member
- * has lost. Throws StartProblem.
- */
-export async function openArchive(
-  config: Config,
-  options: MemberOptions,
-  { waiting }: MemberHost,
-  alreadyOpened: OpenedFiles | undefined,
-): Promise<OpenedArchive | Leave> {
-  const { clock, logger } = options;
-  const mount = await readArchiveMount(
-    options.disk,
-    `${options.dataDirectory}/member`,
-    config.archive,
-  );
-  const opened = alreadyOpened ?? (await openArchiveAt(config, clock, logger, mount.expected));
-  if (typeof opened === "string") throw new StartProblem(opened);
-  const { files, keyId } = opened;
-  // A self-managed member cannot tell yet whether it is alone, or whether others archive its writes.
-  const isBackup = !config["archive-sync"] && !config["self-managed"];
-  const mayHaveBacklog = isBackup && hasPossibleBacklog(options, files.store.url);
-  const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
-  waiting?.(mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
-  if (keyId !== null) logger.info("encrypting the archive", { "key-id": keyId });
-  const start = await takeOver(files, options, config["archive-sync"], config["archive-takeover"]);
-  if ("reason" in start) return start;
-  if (start.started !== undefined) markArchived(options, files.store.url);
-  const { earlier, ...found } = start;
-  return {
-    files,
-    takeEarlier: takeOnce(earlier),
-    archive(running, host) {
-      mount.remember();
-      return archiveMember(
-        config,
-        files,
-        running,
-        found,
-        host,
-        mayHaveBacklog && found.started === undefined,
-      );
-    },
-  };
+  constructor(config: Config, options: MemberOptions) {
+    this.#config = config;
+    this.#options = options;
+  }
+
+  /** Must not be read before `open`. */
+  get files(): ArchiveFiles {
+    return this.#opened!.files;
+  }
+
+  /** Opens the archive unless this start has already done so. Throws StartProblem. */
+  async open(): Promise<ArchiveFiles> {
+    const config = this.#config;
+    const { clock, logger, disk, dataDirectory } = this.#options;
+    this.#mount = await readArchiveMount(disk, `${dataDirectory}/member`, config.archive);
+    const opened =
+      this.#opened ?? (await openArchiveAt(config, clock, logger, this.#mount.expected));
+    if (typeof opened === "string") throw new StartProblem(opened);
+    this.#opened = opened;
+    return opened.files;
+  }
+
+  /** Prepares to bring back from the archive what this member has lost. */
+  async beginTakeover({ waiting }: MemberHost): Promise<Takeover> {
+    const [config, options, files] = [this.#config, this.#options, await this.open()];
+    const { keyId } = this.#opened!;
+    // A self-managed member cannot tell yet whether it is alone, or whether others archive its writes.
+    const isBackup = !config["archive-sync"] && !config["self-managed"];
+    this.#mayHaveBacklog = isBackup && hasPossibleBacklog(options, files.store.url);
+    const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
+    waiting?.(this.#mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
+    if (keyId !== null) options.logger.info("encrypting the archive", { "key-id": keyId });
+    return new Takeover(files, options, config["archive-sync"], config["archive-takeover"]);
+  }
+
+  /** Records the result of the takeover. Returns the function that begins to archive the opened member. */
+  finishTakeover(
+    start: ArchivedStart,
+    host: MemberHost,
+  ): (running: RunningMember) => RunningArchive {
+    if (start.started !== undefined) markArchived(this.#options, this.files.store.url);
+    const mayHaveBacklog = this.#mayHaveBacklog && start.started === undefined;
+    return (running) => {
+      this.#mount!.remember();
+      return archiveMember(this.#config, this.files, running, start, host, mayHaveBacklog);
+    };
+  }
 }
 
 function archiveMember(

@@ -25,18 +25,19 @@ import { memberPaths } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
 import { ObjectStoreError } from "../../io/index.ts";
 import { ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
-import { hasSegments, type MemberOptions, storedMembersOf } from "../../server/index.ts";
+import { type MemberOptions, storedMembersOf } from "../../server/index.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
 import { LogReader } from "../../wal/index.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
 import { readStopRecord } from "../self-managed/sleep.ts";
 import { readMarkers } from "./markers.ts";
 import type {
+  ArchiveFact,
+  ArchiveFacts,
   Comparison,
   DatabaseFacts,
   Founding,
-  RequestedFact,
-  StartFacts,
+  LocalFacts,
 } from "./plan-start.ts";
 
 /** Time for the archive to tell whether a member that can do without it was replaced. */
@@ -49,23 +50,22 @@ export interface Start {
   readonly needsArchive: boolean;
 }
 
-/** Returns the facts that the flags and the small files tell. */
+/** Adds the facts about the archive that the flags and the small files tell. */
 export function inspectStart(
+  local: LocalFacts,
   archive: ArchiveFiles,
   options: MemberOptions,
   isSynced: boolean,
   allowsTakeover: boolean,
-): StartFacts {
-  const hasLog = hasSegments(options);
+): ArchiveFacts {
+  const { hasLog } = local;
   return {
+    ...local,
     archiveUrl: archive.store.url,
-    isSelfManaged: options.isSelfManaged === true,
-    isForced: options.forceNewCluster === true,
     isSynced,
     allowsTakeover,
     epoch: readEpoch(options.disk, `${options.dataDirectory}/member`),
     stopRecord: readStopRecord(options),
-    hasLog,
     founding: hasLog || options.initialClusterState !== "new" ? null : inspectFounding(options),
   };
 }
@@ -73,9 +73,9 @@ export function inspectStart(
 /** Returns the facts with the one that a plan has requested. Throws the errors of the archive. */
 export async function addFact(
   start: Start,
-  facts: StartFacts,
-  fact: RequestedFact,
-): Promise<StartFacts> {
+  facts: ArchiveFacts,
+  fact: ArchiveFact,
+): Promise<ArchiveFacts> {
   switch (fact) {
     case "database":
       return { ...facts, database: inspectDatabase(start.options) };
@@ -97,8 +97,8 @@ function inspectFounding(options: MemberOptions): Founding {
 
 async function findCurrent(
   { archive, options }: Start,
-  { founding, epoch: own }: StartFacts,
-): Promise<Required<StartFacts>["current"]> {
+  { founding, epoch: own }: ArchiveFacts,
+): Promise<Required<ArchiveFacts>["current"]> {
   if (founding !== null) await archive.prepare();
   const clusterId = founding?.clusterId ?? clusterOf(own!.timeline);
   const timeline = await timelineToContinue(archive, clusterId, (text) =>
@@ -110,7 +110,7 @@ async function findCurrent(
   return { timeline, isUnused: end !== null && !isTakenOver(own!, end) && end.last.index === 0 };
 }
 
-async function compare(start: Start, facts: StartFacts): Promise<Comparison | null> {
+async function compare(start: Start, facts: ArchiveFacts): Promise<Comparison | null> {
   const { archive, options } = start;
   const { epoch: own, isSynced } = facts;
   const { appliedIndex } = facts.database!;

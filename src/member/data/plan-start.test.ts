@@ -29,6 +29,13 @@ const synced = (more = {}) => ({
   ...more,
 });
 const woken = { ...alone, stopRecord: "stop", laterWake: "woken by B" };
+const local = { archiveUrl: undefined, hasLog: undefined };
+const unentered = { ...local, isSelfManaged: true, hasLog: false };
+const failed = (kind, more = {}) => ({
+  hasLog: true,
+  failure: { kind, message: "cause" },
+  ...more,
+});
 
 const inspect = (fact) => ({ kind: "inspect", fact });
 const reject = (text) => ({ kind: "reject", reason: expect.stringContaining(text) });
@@ -39,6 +46,33 @@ const RESTART = { kind: "restart", hasPeers: false, idleMs: 0 };
 const WITH_PEERS = { kind: "restart", hasPeers: true };
 
 test.each([
+  ["is in a follower's directory", { followerDirectory: "/d" }, reject("/d belongs to a follower")],
+  [
+    "is forced out of etcd",
+    { ...local, followerDirectory: "/d", isForced: true },
+    inspect("files"),
+  ],
+  ["has etcd's files", { ...local, hasLog: true, hasEtcdFiles: true }, { kind: "convert" }],
+  ["has its own files", { ...local, hasLog: true }, inspect("archive")],
+  ["has a log and no archive", { archiveUrl: null, hasLog: true }, RESTART],
+  ["has neither", { archiveUrl: null }, JOIN],
+  ["is self-managed and empty", unentered, inspect("peers")],
+  [
+    "is self-managed and no founder",
+    { ...unentered, observation: { self: { name: "m" }, founders: [], peers: new Map() } },
+    { kind: "enter", reason: "waiting for a running member, because this member is not a founder" },
+  ],
+  ["has entered its cluster", { ...unentered, hasEntered: true }, inspect("archive")],
+  ["is corrupt", failed("repairable"), { kind: "repair", reason: "cause" }],
+  ["has corrupt files of etcd", failed("repairable", { hasEtcdFiles: true }), reject("cause")],
+  ["has woken a corrupt archive", failed("repairable", unentered), reject("cause")],
+  ["was removed", failed("removed"), reject("cause")],
+  [
+    "is self-managed and removed",
+    failed("removed", { isSelfManaged: true }),
+    { kind: "set-aside" },
+  ],
+
   ["joins without reading the archive", {}, JOIN],
   ["is empty and single", single, inspect("current")],
   ["is empty, like its archive", { ...single, current: null }, { kind: "found" }],

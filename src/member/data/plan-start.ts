@@ -1,16 +1,36 @@
 /**
- * Decides how a member with an archive starts: from its own files, or from the archive if its disk is
- * empty or another instance went on without it. So for a cluster of one the disk is only a cache, and
- * any machine can be the next one. The decision depends only on its argument.
+ * Decides how a member starts: from its own files, from those of etcd, from its peers, or from the archive
+ * if its disk is empty or another instance went on without it. So for a cluster of one the disk is only a
+ * cache, and any machine can be the next one. The decision depends only on its argument.
  */
+import { nextStep, type Observation, type Step } from "../../self-managed/index.ts";
 import type { StoredEpoch } from "../archive/epoch-file.ts";
 
 /** What a start knows. An optional fact is slow or may fail, so it is absent until a plan has requested it. */
-export interface StartFacts {
-  readonly archiveUrl: string;
+export type StartFacts = ArchiveFacts | (LocalFacts & { readonly archiveUrl?: null });
+
+export interface LocalFacts {
   readonly isSelfManaged: boolean;
   /** Whether the member starts with --force-new-cluster. */
   readonly isForced: boolean;
+  /** The data directory, if it belongs to a follower of etcd although the member does not run as one. */
+  readonly followerDirectory?: string | undefined;
+  readonly hasLog?: boolean;
+  /** Whether the files are etcd's, or their conversion was interrupted. */
+  readonly hasEtcdFiles?: boolean;
+  /** The latest survey of a self-managed member without data. */
+  readonly observation?: Observation | undefined;
+  /** Whether a self-managed member has founded, joined or restored its cluster in this start. */
+  readonly hasEntered?: boolean;
+  /** Why the previous plan, or the opening of the files after it, has failed. */
+  readonly failure?: {
+    readonly kind: "repairable" | "removed" | "other";
+    readonly message: string;
+  };
+}
+
+export interface ArchiveFacts extends LocalFacts {
+  readonly archiveUrl: string;
   /** Whether nothing is acknowledged before it is archived. */
   readonly isSynced: boolean;
   /** Whether the member may take the archived cluster over if it has no data. */
@@ -18,7 +38,6 @@ export interface StartFacts {
   readonly epoch: StoredEpoch | null;
   /** Name of the record of a clean stop that the member has not withdrawn yet. */
   readonly stopRecord: string | null;
-  readonly hasLog: boolean;
   /** Null if the member has a log, or its flags say that it joins an existing cluster. */
   readonly founding: Founding | null;
   /** Description of a wake since the member's clean stop; null if there was none. */
@@ -55,17 +74,58 @@ export type Comparison =
   | { readonly kind: "promoted"; readonly description: string }
   | { readonly kind: "ahead" | "taken-over" | "rolled-back"; readonly agreedIndex: number };
 
-export type RequestedFact = "database" | "comparison" | "timelines" | "current";
+export type ArchiveFact = "database" | "comparison" | "timelines" | "current";
+type RequestedFact = "files" | "peers" | "archive" | ArchiveFact;
 
-/** After `inspect`, `resume`, and a `found` or `restore` that has learned something new, the start plans again. */
+/** The start plans again after each action, until the member can be opened or must end. */
 export type StartPlan = { readonly reason: string } & (
   | { readonly kind: "inspect"; readonly fact: RequestedFact }
   | { readonly kind: "restart"; readonly hasPeers: boolean; readonly idleMs: number }
   | { readonly kind: "restore" | "fork"; readonly timeline: string }
-  | { readonly kind: "resume" | "found" | "join" | "set-aside" | "reject" }
+  | { readonly kind: "enter"; readonly step: Step }
+  | { readonly kind: "convert" | "resume" | "found" | "join" | "repair" | "set-aside" | "reject" }
 );
 
+const STEP_REASONS: Record<Exclude<Step["kind"], "wait">, string> = {
+  "renew-id": "the cluster has already used this member's ID",
+  record: "all founders are running without data",
+  found: "bootstrapping a new cluster",
+  join: "joining the cluster",
+  wake: "restoring the cluster from the archive",
+};
+
 export function planStart(facts: StartFacts): StartPlan {
+  const { followerDirectory, hasLog, observation, failure } = facts;
+  const mustEnter = facts.isSelfManaged && !hasLog && !facts.hasEntered;
+  if (failure !== undefined) {
+    const { kind, message: reason } = failure;
+    const hasOwnFiles = hasLog !== undefined && !facts.hasEtcdFiles && !mustEnter;
+    if (hasOwnFiles && kind === "repairable") return { kind: "repair", reason };
+    const mustLeave = hasOwnFiles && kind === "removed" && facts.isSelfManaged;
+    return { kind: mustLeave ? "set-aside" : "reject", reason };
+  }
+  if (followerDirectory !== undefined && !facts.isForced) {
+    return reject(
+      `${followerDirectory} belongs to a follower of an etcd cluster: start it ` +
+        "with `cairn follow`. If that cluster is permanently lost, use " +
+        "--force-new-cluster to start a new cluster from this data",
+    );
+  }
+  if (hasLog === undefined) return inspect("files");
+  if (facts.hasEtcdFiles) return { kind: "convert", reason: "the data directory is etcd's" };
+  if (mustEnter) {
+    if (observation === undefined) return inspect("peers");
+    const step = nextStep(observation);
+    const reason = step.kind === "wait" ? `waiting for ${step.reason}` : STEP_REASONS[step.kind];
+    return { kind: "enter", step, reason };
+  }
+  if (typeof facts.archiveUrl === "string") return planWithArchive(facts);
+  if (facts.archiveUrl === undefined) return inspect("archive");
+  if (hasLog) return restart("the member has a log and no archive");
+  return { kind: "join", reason: "the member begins with its initial cluster" };
+}
+
+function planWithArchive(facts: ArchiveFacts): StartPlan {
   const { epoch, stopRecord, laterWake } = facts;
   if (epoch?.takenOver !== undefined) return planReplaced(facts, epoch);
   if (stopRecord !== null && laterWake === undefined) {
@@ -81,7 +141,7 @@ export function planStart(facts: StartFacts): StartPlan {
  * A supervisor restarts a replaced instance at once. It must not take the cluster back, because the two instances would
  * replace each other forever. A grown cluster cannot be taken back, so an operator may force a new one instead.
  */
-function planReplaced(facts: StartFacts, { takenOver, timeline }: StoredEpoch): StartPlan {
+function planReplaced(facts: ArchiveFacts, { takenOver, timeline }: StoredEpoch): StartPlan {
   const reason = `${takenOver}. To take the cluster back, start with an empty data directory`;
   if (facts.isSelfManaged) return reject(reason);
   if (!facts.isForced) {
@@ -96,7 +156,7 @@ function planReplaced(facts: StartFacts, { takenOver, timeline }: StoredEpoch): 
   return facts.archivedIds.length > 1 ? fork(timeline) : reject(reason);
 }
 
-function planWithLog(facts: StartFacts): StartPlan {
+function planWithLog(facts: ArchiveFacts): StartPlan {
   const { archiveUrl, epoch, database, comparison, current, archivedIds } = facts;
   if (database === undefined) return inspect("database");
   // One member cannot take over a cluster of several. A self-managed one grows faster than its database is written.
@@ -144,7 +204,7 @@ function planWithLog(facts: StartFacts): StartPlan {
   return hasRemoved || isForcedOut ? fork(timeline) : restore(facts, timeline, reason);
 }
 
-function planWithoutLog(facts: StartFacts): StartPlan {
+function planWithoutLog(facts: ArchiveFacts): StartPlan {
   const { founding, current } = facts;
   if (founding === null) return { kind: "join", reason: "the member joins an existing cluster" };
   if (founding.founderCount > 1) return planFounder(facts, founding);
@@ -161,7 +221,7 @@ function planWithoutLog(facts: StartFacts): StartPlan {
 }
 
 /** Members that have all lost their disks must not serve an empty cluster in the place of a full one. */
-function planFounder({ archiveUrl: url, timelines }: StartFacts, founding: Founding): StartPlan {
+function planFounder({ archiveUrl: url, timelines }: ArchiveFacts, founding: Founding): StartPlan {
   // A founding member may start after the others have begun to archive.
   if (founding.runningClusterId === founding.clusterId) {
     return { kind: "join", reason: "the other founders are running" };
@@ -184,7 +244,7 @@ function planFounder({ archiveUrl: url, timelines }: StartFacts, founding: Found
   );
 }
 
-function restore({ archivedIds = [] }: StartFacts, timeline: string, reason: string): StartPlan {
+function restore({ archivedIds = [] }: ArchiveFacts, timeline: string, reason: string): StartPlan {
   if (archivedIds.length < 2) return { kind: "restore", timeline, reason };
   return reject(
     `the archive contains a cluster of ${archivedIds.length} members, which ` +

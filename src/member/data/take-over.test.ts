@@ -18,7 +18,7 @@ import { type MemberOptions, storedMembersOf } from "../../server/index.ts";
 import { RandomEntries } from "../../server/testing/random-entries.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
 import { writeEpoch } from "../archive/epoch-file.ts";
-import { takeOver } from "./take-over.ts";
+import { takeOver } from "../testing/take-over.ts";
 
 /** Archives a cluster that has this number of members, and returns what the next member starts with. */
 async function archivedCluster(memberCount: number, neededRelease = "") {

@@ -1,4 +1,4 @@
-/** Prepares the files of a member with an archive: inspects, lets `plan-start.ts` decide, and carries the plan out. */
+/** Carries out the actions of a start plan that involve the archive. */
 import { hostname } from "node:os";
 import {
   type ArchiveFiles,
@@ -8,20 +8,21 @@ import {
   type Instance,
   type StartedTimeline,
 } from "../../archive/index.ts";
+import { takeOnce } from "../../base/once.ts";
 import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../../io/index.ts";
-import {
-  type EarlierState,
-  type MemberOptions,
-  replaySettingsOf,
-  StartProblem,
-} from "../../server/index.ts";
+import { type MemberOptions, replaySettingsOf, StartProblem } from "../../server/index.ts";
 import { hasPromisedArchive, writeEpoch } from "../archive/epoch-file.ts";
 import { REPLACED, type RestoredMember, restoreMember } from "../archive/restore-member.ts";
-import type { Leave } from "../running-member.ts";
 import { resumeAfterStop } from "../self-managed/sleep.ts";
 import { addFact, idleSince, inspectStart } from "./inspect-start.ts";
 import { setMarker } from "./markers.ts";
-import { planStart } from "./plan-start.ts";
+import {
+  type ArchiveFact,
+  type ArchiveFacts,
+  type LocalFacts,
+  planStart,
+  type StartPlan,
+} from "./plan-start.ts";
 
 /** Time for which a start is retried while the store responds with transient errors. */
 const RETRY_FOR_MS = 30_000;
@@ -42,68 +43,74 @@ export interface ArchivedStart {
   readonly started?: StartedTimeline;
   /** Time for which the cluster was scaled to zero. */
   readonly idleMs?: number;
-  /** See `RestoredMember`. */
-  readonly earlier?: EarlierState | undefined;
+  /** Hands over the state in memory of a member that was restored. */
+  readonly takeEarlier?: MemberOptions["takeEarlier"];
 }
 
-/**
- * Returns how the member starts, or why a self-managed one must set its files aside. `isSynced` says
- * that nothing is acknowledged before it is archived. Throws StartProblem: without the archive, a
- * member might start an empty cluster in the place of a full one.
- */
-export async function takeOver(
-  archive: ArchiveFiles,
-  options: MemberOptions,
-  isSynced: boolean,
-  allowsTakeover = true,
-): Promise<ArchivedStart | Leave> {
-  const { clock, logger, random } = options;
-  const instance = { id: archive.randomId(), host: hostname(), isSynced };
-  const backoff = new Backoff(RETRY_MS_MIN, random);
-  const untilMs = clock.monotonicMs() + RETRY_FOR_MS;
-  for (;;) {
+export class Takeover {
+  readonly #archive: ArchiveFiles;
+  readonly #options: MemberOptions;
+  readonly #allowsTakeover: boolean;
+  readonly #instance: Instance;
+  readonly #backoff: Backoff;
+  readonly #untilMs: number;
+
+  /** `isSynced` says that nothing is acknowledged before it is archived. */
+  constructor(
+    archive: ArchiveFiles,
+    options: MemberOptions,
+    isSynced: boolean,
+    allowsTakeover = true,
+  ) {
+    this.#archive = archive;
+    this.#options = options;
+    this.#allowsTakeover = allowsTakeover;
+    this.#instance = { id: archive.randomId(), host: hostname(), isSynced };
+    this.#backoff = new Backoff(RETRY_MS_MIN, options.random);
+    this.#untilMs = options.clock.monotonicMs() + RETRY_FOR_MS;
+  }
+
+  inspect(local: LocalFacts): ArchiveFacts {
+    const { isSynced } = this.#instance;
+    return inspectStart(local, this.#archive, this.#options, isSynced, this.#allowsTakeover);
+  }
+
+  /**
+   * Returns how the member starts, the facts for the next plan, or null if the start must inspect again. Throws
+   * StartProblem: without the archive, a member might start an empty cluster in the place of a full one.
+   */
+  async carryOut(
+    plan: StartPlan,
+    facts: ArchiveFacts,
+  ): Promise<ArchivedStart | ArchiveFacts | null> {
+    const { clock, logger } = this.#options;
     try {
-      return await followPlan(archive, options, instance, allowsTakeover);
+      return await this.#attempt(plan, facts);
     } catch (error) {
       if (!(error instanceof ObjectStoreError || error instanceof ArchiveProblem)) throw error;
       // A store that cannot be reached at all is more likely misconfigured than busy.
       const isBusy =
         error instanceof ObjectStoreError && error.isTransient && error.code !== UNREACHABLE;
-      if (!isBusy || clock.monotonicMs() >= untilMs) {
+      if (!isBusy || clock.monotonicMs() >= this.#untilMs) {
         throw new StartProblem(`--archive: ${error.message}`);
       }
       logger.warn("failed to open the archive; retrying", { error: error.message });
-      await pause(clock, backoff.nextMs(RETRY_MS_MAX));
+      await pause(clock, this.#backoff.nextMs(RETRY_MS_MAX));
+      return null;
     }
   }
-}
 
-async function followPlan(
-  archive: ArchiveFiles,
-  options: MemberOptions,
-  instance: Instance,
-  allowsTakeover: boolean,
-): Promise<ArchivedStart | Leave> {
-  const { disk, dataDirectory, logger, clock } = options;
-  const { isSynced } = instance;
-  const memberDirectory = `${dataDirectory}/member`;
-  let facts = inspectStart(archive, options, isSynced, allowsTakeover);
-  const own = facts.epoch;
-  const needsArchive = isSynced || options.isInMemory === true || hasPromisedArchive(own);
-  for (;;) {
-    const plan = planStart(facts);
-    logger.debug("planned the next step of the start", { action: plan.kind, reason: plan.reason });
+  async #attempt(plan: StartPlan, facts: ArchiveFacts): Promise<ArchivedStart | ArchiveFacts> {
+    const [archive, options, instance] = [this.#archive, this.#options, this.#instance];
+    const { disk, dataDirectory, logger, clock } = options;
+    const { isSynced, epoch: own } = facts;
+    const memberDirectory = `${dataDirectory}/member`;
+    const needsArchive = isSynced || options.isInMemory === true || hasPromisedArchive(own);
     switch (plan.kind) {
       case "inspect":
-        facts = await addFact({ archive, options, needsArchive }, facts, plan.fact);
-        break;
+        return addFact({ archive, options, needsArchive }, facts, plan.fact as ArchiveFact);
       case "resume":
-        facts = { ...facts, laterWake: await resumeAfterStop(archive, options, facts.stopRecord!) };
-        break;
-      case "reject":
-        throw new StartProblem(plan.reason);
-      case "set-aside":
-        return { kind: "leave", reason: plan.reason };
+        return { ...facts, laterWake: await resumeAfterStop(archive, options, facts.stopRecord!) };
       case "join":
         return { instance, epoch: null, needsArchive: isSynced, hasJoined: true };
       case "restart":
@@ -128,11 +135,8 @@ async function followPlan(
       case "found": {
         const { clusterId } = facts.founding!;
         const begun = await beginCluster(archive, instance, clusterId, replaySettingsOf(options));
-        if (begun === null) {
-          // Another instance was faster.
-          facts = await addFact({ archive, options, needsArchive }, facts, "current");
-          break;
-        }
+        // Another instance may have been faster.
+        if (begun === null) return addFact({ archive, options, needsArchive }, facts, "current");
         const epoch = { timeline: begun.end.timeline, epoch: 0, timelineId: instance.id };
         disk.makeDirectory(memberDirectory);
         writeEpoch(disk, memberDirectory, { ...epoch, needsArchive });
@@ -141,13 +145,14 @@ async function followPlan(
       }
       case "restore": {
         if (facts.hasLog) logger.warn(plan.reason);
+        let known = facts;
         const restored = await restoreMember(archive, options, instance, plan.timeline, {
           mayTakeOver: (archivedIds) => {
-            facts = { ...facts, archivedIds };
-            return planStart(facts).kind === "restore";
+            known = { ...facts, archivedIds };
+            return planStart(known).kind === "restore";
           },
         });
-        if (restored === null) break;
+        if (restored === null) return known;
         if (facts.hasLog) {
           logger.warn("discarding any writes that this member had not archived", {
             "old-database": `${dataDirectory}/${REPLACED}/snap/db`,
@@ -155,8 +160,17 @@ async function followPlan(
         }
         const { epoch, started, earlier } = restored;
         const idleMs = idleBefore(restored, clock.wallMs());
-        return { instance, epoch, needsArchive: true, started, idleMs, earlier };
+        return {
+          instance,
+          epoch,
+          needsArchive: true,
+          started,
+          idleMs,
+          takeEarlier: takeOnce(earlier),
+        };
       }
+      default:
+        throw new Error(`the action "${plan.kind}" does not involve the archive`);
     }
   }
 }

@@ -25,13 +25,6 @@ import type { FindPeers } from "./peer-side.ts";
 export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
   const dataDirectory = config["data-dir"];
   const isFirstAlone = readMarkers(dataDirectory).followsEtcd;
-  if (isFirstAlone && !config["force-new-cluster"]) {
-    throw new StartProblem(
-      `${dataDirectory} belongs to a follower of an etcd cluster: start it ` +
-        "with `cairn follow`. If that cluster is permanently lost, use " +
-        "--force-new-cluster to start a new cluster from this data",
-    );
-  }
   // The ID of a self-managed member is random, so no peer can know it from an earlier run.
   const isManaged = config["self-managed"];
   const remoteCluster = isManaged ? undefined : await runningCluster(config, log);

@@ -1,12 +1,13 @@
-/** Waits without data until this member can found a cluster, join one, or wake one from its archive. */
+/** Surveys the peers for a member without data, and takes the steps to found, join or wake a cluster. */
 
 import { Backoff, pause } from "../../io/index.ts";
 import {
   type ArchiveState,
   type Identity,
   isActiveOrUnknown,
-  nextStep,
+  type Observation,
   type PeerState,
+  type Step,
 } from "../../self-managed/index.ts";
 import {
   type FirstStart,
@@ -59,12 +60,17 @@ export class Entrance {
   #newcomer: Newcomer;
   #archive: ArchiveState = { kind: "empty" };
   #inspectedMs = 0;
+  /** A slow archive must not delay a member that only has to join. */
+  #needsArchive = false;
+  #listenedMs: number | undefined;
+  readonly #backoff: Backoff;
   /** What this member is doing or waiting for. */
   activity = "looking for peers";
   #loggedActivity = this.activity;
 
   constructor(parts: EntranceParts) {
     this.#parts = parts;
+    this.#backoff = new Backoff(PAUSE_MS_MIN, parts.options.random);
     this.#files = new MemberFiles(parts.options);
     this.#newcomer = this.#files.openNewcomer();
     this.#isFormer = this.#files.isFormer();
@@ -81,19 +87,17 @@ export class Entrance {
   }
 
   /** Must be called once the peer port is open. */
-  async enter(): Promise<Entered> {
+  async observe(): Promise<Observation> {
     const { options, finder, waker, mayWakeAfterCrash } = this.#parts;
     // The previous process may have been killed during a wake.
-    discardUnfinishedRestore(options);
+    if (this.#listenedMs === undefined) discardUnfinishedRestore(options);
+    this.#listenedMs ??= options.clock.monotonicMs() + LISTEN_MS;
+    const listenedMs = this.#listenedMs;
     const founders = foundersOf(options);
-    const backoff = new Backoff(PAUSE_MS_MIN, options.random);
-    const listenedMs = options.clock.monotonicMs() + LISTEN_MS;
-    // A slow archive must not delay a member that only has to join.
-    let needsArchive = false;
     for (;;) {
       const { id, founders: recorded } = this.#newcomer;
       const self = identityOf(id, options);
-      const archive = needsArchive || waker === null ? await this.#inspectArchive() : null;
+      const archive = this.#needsArchive || waker === null ? await this.#inspectArchive() : null;
       const contacts = [...this.#contacts];
       const known = [...founders, { peerUrls: contacts }];
       // The first rounds are short, because members with data may be about to make contact.
@@ -104,48 +108,46 @@ export class Entrance {
       // A member that made contact during the survey may be missing from it.
       if (this.#contacts.size > contacts.length) continue;
       const isFormer = this.#isFormer;
-      needsArchive = !isFormer && ![...peers.values()].some(isActiveOrUnknown);
-      const step = nextStep({
-        self,
-        founders,
-        recorded,
-        isFormer,
-        hasListened: options.clock.monotonicMs() >= listenedMs,
-        peers,
-        archive,
-        mayWakeAfterCrash,
-      });
-      switch (step.kind) {
-        case "renew-id":
-          this.#newcomer = this.#files.renewId();
-          break;
-        case "record":
-          this.#newcomer = this.#files.record({ id, founders: step.founders });
-          backoff.reset();
-          break;
-        case "found":
-          this.#report("bootstrapping a new cluster");
-          return { agreedStart: foundingStart(id, recorded, options.newDigest) };
-        case "join":
-          return { agreedStart: this.#join(step.cluster.clusterId, step.cluster.members) };
-        case "wake": {
-          this.#report("restoring the cluster from the archive");
-          // The archived cluster may have added the ID with which this member has applied.
-          const woken = await waker!.wake(identityOf(randomMemberId(options), options));
-          if (typeof woken !== "string") return woken;
-          discardUnfinishedRestore(options);
-          this.#report(`failed to restore the cluster; will retry: ${woken}`, woken);
-          await pause(options.clock, ARCHIVE_RETRY_MS);
-          break;
-        }
-        case "wait":
-          this.#report(
-            `waiting for ${step.reason}`,
-            archive?.kind === "unusable" ? archive.error : "",
-          );
-          await pause(options.clock, backoff.nextMs(PAUSE_MS_MAX));
-      }
+      this.#needsArchive = !isFormer && ![...peers.values()].some(isActiveOrUnknown);
+      const hasListened = options.clock.monotonicMs() >= listenedMs;
+      return { self, founders, recorded, isFormer, hasListened, peers, archive, mayWakeAfterCrash };
     }
+  }
+
+  /** Takes the step that follows from the latest observation. Returns null if the member must observe again. */
+  async take(step: Step, reason: string): Promise<Entered | null> {
+    const { options, waker } = this.#parts;
+    const { id, founders: recorded } = this.#newcomer;
+    const backoff = this.#backoff;
+    switch (step.kind) {
+      case "renew-id":
+        this.#newcomer = this.#files.renewId();
+        break;
+      case "record":
+        this.#newcomer = this.#files.record({ id, founders: step.founders });
+        backoff.reset();
+        break;
+      case "found":
+        this.#report(reason);
+        return { agreedStart: foundingStart(id, recorded, options.newDigest) };
+      case "join":
+        this.#report(reason);
+        return { agreedStart: this.#join(step.cluster.clusterId, step.cluster.members) };
+      case "wake": {
+        this.#report(reason);
+        // The archived cluster may have added the ID with which this member has applied.
+        const woken = await waker!.wake(identityOf(randomMemberId(options), options));
+        if (typeof woken !== "string") return woken;
+        discardUnfinishedRestore(options);
+        this.#report(`failed to restore the cluster; will retry: ${woken}`, woken);
+        await pause(options.clock, ARCHIVE_RETRY_MS);
+        break;
+      }
+      case "wait":
+        this.#report(reason, this.#archive.kind === "unusable" ? this.#archive.error : "");
+        await pause(options.clock, backoff.nextMs(PAUSE_MS_MAX));
+    }
+    return null;
   }
 
   /** Members may wait for hours, so a result is reused for a while, unless it would allow a founding. */
@@ -163,7 +165,6 @@ export class Entrance {
   /** A founder that is late begins with the founding log, so that it can campaign, too. */
   #join(clusterId: bigint, members: readonly Identity[]): FirstStart {
     const { id, founders } = this.#newcomer;
-    this.#report("joining the cluster");
     const founding = foundingStart(id, founders, this.#parts.options.newDigest);
     return founding.metadata.clusterId === clusterId
       ? founding

@@ -8,14 +8,12 @@ import {
 } from "../../http/index.ts";
 import { BunClock } from "../../io/bun/index.ts";
 import { Background } from "../../io/index.ts";
-import { hasSegments, type MemberOptions, StartProblem } from "../../server/index.ts";
-import { openArchiveAt } from "../archive/index.ts";
-import type { OpenedArchive } from "../archive/open-archive.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import { PEER_CONNECTIONS_MAX, peerHeaderTimeoutMs, peerHostsOf } from "../network/listeners.ts";
 import type { PeerSide } from "../network/peer-side.ts";
 import type { PreparedTls } from "../network/prepare-tls.ts";
 import type { Ending, MemberHost, RunningMember } from "../running-member.ts";
-import { type Entered, Entrance, type Waker } from "./enter-cluster.ts";
+import { Entrance } from "./enter-cluster.ts";
 import { ManagedMember } from "./managed-member.ts";
 import { MemberFiles } from "./member-files.ts";
 import type { PeerFinder } from "./survey.ts";
@@ -28,8 +26,7 @@ export class ManagedStart {
   readonly #finder: PeerFinder;
   /** Set by `watch`, before the listeners of the member open. */
   #managed: ManagedMember | null = null;
-  /** Set if the member has opened its archive while it waited without data. */
-  archive: OpenedArchive | undefined;
+  #listeners: Listener[] = [];
 
   constructor(prepared: PreparedTls, host: MemberHost) {
     this.#prepared = prepared;
@@ -55,12 +52,11 @@ export class ManagedStart {
     };
   }
 
-  /** Waits until the member has a log or knows how to begin one. Returns the options to open it with. */
-  async enter(options: MemberOptions): Promise<MemberOptions> {
+  /** Returns the options to open the member with. */
+  manage(options: MemberOptions): MemberOptions {
     return {
       ...options,
       initialClusterState: "existing",
-      ...(hasSegments(options) ? {} : await this.#waitWithoutData(options)),
       onRemoved: () => this.#managed!.onRemoved(),
       onLostLog: ({ message }) => this.#managed!.leave(`its log was rolled back: ${message}`),
     };
@@ -87,31 +83,26 @@ export class ManagedStart {
     return this.#managed.outcome;
   }
 
-  async #waitWithoutData(options: MemberOptions): Promise<Entered> {
-    const { config } = this.#prepared;
+  /** Responds to peers and probes while the member has no data. */
+  async openEntrance(
+    options: MemberOptions,
+    openArchive: () => Promise<ArchiveFiles> | undefined,
+  ): Promise<Entrance> {
     this.#host.waiting?.();
+    const archive = await openArchive();
     const entrance = new Entrance({
       options,
       finder: this.#finder,
-      waker: await this.#openWaker(options),
-      mayWakeAfterCrash: config["wake-after-crash"],
+      waker: archive === undefined ? null : new ArchiveWaker(archive, options),
+      mayWakeAfterCrash: this.#prepared.config["wake-after-crash"],
     });
-    const listeners = this.#listenersOf(entrance, options);
-    try {
-      await Promise.all(listeners.map((listener) => listener.start()));
-      return await entrance.enter();
-    } finally {
-      await Promise.all(listeners.map((listener) => listener.stop(0)));
-    }
+    this.#listeners = this.#listenersOf(entrance, options);
+    await Promise.all(this.#listeners.map((listener) => listener.start()));
+    return entrance;
   }
 
-  async #openWaker(options: MemberOptions): Promise<Waker | null> {
-    const { config } = this.#prepared;
-    if (config.archive === "") return null;
-    const opened = await openArchiveAt(config, options.clock, options.logger);
-    if (typeof opened === "string") throw new StartProblem(opened);
-    this.archive = opened;
-    return new ArchiveWaker(opened.files, options);
+  async closeEntrance(): Promise<void> {
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.stop(0)));
   }
 
   /** The client URLs stay closed, so that clients turn to other members at once. */

@@ -95,6 +95,17 @@ export function takeoverPlaces(
   };
 }
 
+/** Returns whether the data directory is etcd's, or its conversion was interrupted. */
+export function hasEtcdFiles({ disk, dataDirectory, walDirectory }: TakeoverOptions): boolean {
+  const { staging, snapshotDirectory } = takeoverPlaces(disk, dataDirectory, walDirectory);
+  const isWanted = disk.exists(staging) || hasEtcdLog(disk, walDirectory);
+  return isWanted && disk.exists(`${snapshotDirectory}/db`);
+}
+
+function hasEtcdLog(disk: Disk, walDirectory: string): boolean {
+  return disk.exists(walDirectory) && isEtcdLog(disk, walDirectory);
+}
+
 /** Converts the data of an etcd, if there is any. Throws StartProblem, DiskError. */
 export async function takeOverEtcd(
   options: TakeoverOptions,
@@ -102,15 +113,12 @@ export async function takeOverEtcd(
 ): Promise<void> {
   const { disk, dataDirectory, walDirectory } = options;
   const places = takeoverPlaces(disk, dataDirectory, walDirectory);
-  const databasePath = `${places.snapshotDirectory}/db`;
-  const isEtcds = (): boolean => disk.exists(walDirectory) && isEtcdLog(disk, walDirectory);
-  const isWanted = disk.exists(places.staging) || isEtcds();
-  if (!isWanted || !disk.exists(databasePath)) return;
+  if (!hasEtcdFiles(options)) return;
   // A running etcd holds this lock.
-  const lock = openLocked(options, databasePath);
+  const lock = openLocked(options, `${places.snapshotDirectory}/db`);
   try {
     await finishExchange(options, places);
-    if (isEtcds()) await takeOver(options, places, checkCluster);
+    if (hasEtcdLog(disk, walDirectory)) await takeOver(options, places, checkCluster);
   } catch (error) {
     if (!(error instanceof EtcdProblem)) throw error;
     throw new StartProblem(`cannot take over the etcd data directory: ${error.message}`);

@@ -9,7 +9,8 @@ import {
   type AttachedArchiver,
   attachArchiver,
 } from "../../../src/member/archive/attach-archiver.ts";
-import { type ArchivedStart, takeOver } from "../../../src/member/data/take-over.ts";
+import type { ArchivedStart } from "../../../src/member/data/take-over.ts";
+import { takeOver } from "../../../src/member/testing/take-over.ts";
 import { Member, type MemberOptions, StartProblem } from "../../../src/server/index.ts";
 import {
   initialClusterOf as foundCluster,
@@ -198,7 +199,7 @@ export class Instance {
     if (!this.isUp) return;
     const member = new Member({
       ...options,
-      ...(start?.earlier ? { earlier: start.earlier } : {}),
+      takeEarlier: start?.takeEarlier,
     });
     this.member = member;
     this.#transport.memberId = member.memberId;

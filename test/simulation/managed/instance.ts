@@ -8,7 +8,8 @@ import {
   type AttachedArchiver,
   attachArchiver,
 } from "../../../src/member/archive/attach-archiver.ts";
-import { takeOver } from "../../../src/member/data/take-over.ts";
+import { PlannedStart } from "../../../src/member/data/follow-plan.ts";
+import { Takeover } from "../../../src/member/data/take-over.ts";
 import { Entrance } from "../../../src/member/self-managed/enter-cluster.ts";
 import { ManagedMember } from "../../../src/member/self-managed/managed-member.ts";
 import { MemberFiles } from "../../../src/member/self-managed/member-files.ts";
@@ -18,7 +19,6 @@ import { ArchiveWaker } from "../../../src/member/self-managed/wake.ts";
 import type { Message } from "../../../src/raft/index.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
 import {
-  hasSegments,
   Member,
   type MemberOptions,
   RemovedMember,
@@ -117,22 +117,26 @@ export class Instance {
     const { site } = this;
     const archive = site.bucket?.filesOf(this.process);
     const finder = site.finderOf(this);
-    let options = given;
-    if (!hasSegments(options)) {
-      const waker = archive ? new ArchiveWaker(archive, options) : null;
-      const entrance = new Entrance({
-        options,
-        finder,
-        waker,
-        mayWakeAfterCrash: site.mayWakeAfterCrash,
-      });
-      this.respond = (request) => entrance.respond(request);
-      options = { ...options, ...(await entrance.enter()) };
-      this.respond = () => null;
-    }
-    const start = archive && (await takeOver(archive, options, false));
+    const opening = await new PlannedStart(given, {
+      openEntrance: async () => {
+        const entrance = new Entrance({
+          options: given,
+          finder,
+          waker: archive ? new ArchiveWaker(archive, given) : null,
+          mayWakeAfterCrash: site.mayWakeAfterCrash,
+        });
+        this.respond = (request) => entrance.respond(request);
+        return entrance;
+      },
+      closeEntrance: async () => {
+        this.respond = () => null;
+      },
+      openArchive: archive && (async () => new Takeover(archive, given, false)),
+    }).run();
     if (!this.isUp) return;
-    if (start && "reason" in start) return this.#leaveUnopened(start.reason);
+    if (opening.kind === "leave") return this.#leaveUnopened(opening.reason);
+    const start = opening.archived;
+    const options = { ...given, ...opening.entered };
     const member = await this.#open(options);
     if (member === null) return;
     site.ledger.watch(this, member);

@@ -1,0 +1,17 @@
+import type { ArchiveFiles } from "../../archive/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { PlannedStart } from "../data/follow-plan.ts";
+import { type ArchivedStart, Takeover } from "../data/take-over.ts";
+
+/** Follows the start plan of a member that has an archive and is not self-managed. */
+export async function takeOver(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+  isSynced: boolean,
+  allowsTakeover = true,
+): Promise<ArchivedStart> {
+  const openArchive = async () => new Takeover(archive, options, isSynced, allowsTakeover);
+  const opening = await new PlannedStart(options, { openArchive }).run();
+  if (opening.kind === "leave") throw new Error(opening.reason);
+  return opening.archived!;
+}
