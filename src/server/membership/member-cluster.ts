@@ -115,8 +115,10 @@ export class MemberCluster implements ClusterService {
     const { isLearner } = request;
     // The id depends on the time, because the id of a removed member with the same URLs must never
     // return.
-    const seconds = String(Math.floor(clock.wallMs() / 1000));
-    const id = memberIdOf(newDigest, peerUrls, seconds);
+    let seconds = Math.floor(clock.wallMs() / 1000);
+    let id: bigint;
+    do id = memberIdOf(newDigest, peerUrls, String(seconds++));
+    while (membership.isRemoved(id));
     const member = { id, peerUrls, name: "", clientUrls: [], isLearner };
     const change = isLearner ? "add-learner" : "add-voter";
     const refusal =

@@ -1,0 +1,23 @@
+import { expect, test } from "bun:test";
+import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
+
+test("a member can be added again within the second of its removal", () => {
+  const world = new MemberWorld().start();
+  const request = (method, body) => {
+    const call = newTestCall();
+    world.member.services.cluster[method](body, call);
+    world.run();
+    expect(call.error).toBeNull();
+    return call.response;
+  };
+  const second = Math.floor(world.clock.wallMs() / 1000);
+  const ids = new Set();
+  for (let round = 0; round < 3; round++) {
+    const { ID } = request("memberAdd", { peerURLs: ["http://m2:1"], isLearner: true }).member;
+    request("memberRemove", { ID });
+    ids.add(ID);
+  }
+  expect([ids.size, Math.floor(world.clock.wallMs() / 1000)]).toEqual([3, second]);
+  world.stop();
+});
