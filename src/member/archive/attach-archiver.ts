@@ -165,10 +165,15 @@ function stepDown(options: AttachOptions, error: TakenOver): void {
     logger.error("this member was replaced; rejecting all requests", { error: error.message });
     return;
   }
-  const stored = readEpoch(disk, memberDirectory);
   // After a rollback or a promotion the archive decides at the next start, which must wait for it.
   const isFinal = !error.mayRestart && !error.isPromotion;
   const change = isFinal ? { takenOver: error.message } : { needsArchive: true };
-  if (stored !== null) writeEpoch(disk, memberDirectory, { ...stored, ...change });
-  exit(error);
+  let cause: Error = error;
+  try {
+    const stored = readEpoch(disk, memberDirectory);
+    if (stored !== null) writeEpoch(disk, memberDirectory, { ...stored, ...change });
+  } catch (diskError) {
+    cause = diskError as Error;
+  }
+  exit(cause);
 }
