@@ -36,7 +36,7 @@ const QUESTIONS = [
 
 /** Commands that only one of the two programs has, and flags of later versions. */
 const DIFFERENT =
-  /^(?:check|cluster|config|copy|diff|doctor|downgrade|export|history|import|migrate|move|options|quota|replace|search|top|undelete|--at|--archive(?:-[a-z]+)*|--timeline|--(?:min|max)-(?:create|mod)-rev|--stream|--decode|--show-managed-fields|--tree|--depth|--separator|--output-version|--auth-jwt-token|--max-re(?:cv|quest)-bytes)\n/gm;
+  /^(?:check|cluster|config|copy|diff|doctor|downgrade|export|history|import|migrate|move|options|quota|replace|restore|search|top|undelete|--at|--archive(?:-[a-z]+)*|--timeline|--(?:min|max)-(?:create|mod)-rev|--stream|--decode|--show-managed-fields|--tree|--depth|--separator|--output-version|--auth-jwt-token|--max-re(?:cv|quest)-bytes)\n/gm;
 
 describeWithReference("completion of etcdctl's words", () => {
   test("the same words as the real one", async () => {

@@ -35,7 +35,8 @@ export const INVOCATIONS: readonly Invocation[] = [
     "1c.23 again": "compaction 2",
     "1c.23 shortened": "compact 2",
     "1c.24": 'del --prefix "" --from-key 1000',
-    "1c.26": "restore save backup.db",
+    // The row's `restore` is a command of cairn, so another unknown word stands in for it.
+    "1c.26": "backup save backup.db",
     "1c.13": "endpoint --nosuch",
     "defrag, quota": "defrag",
     "defrag, quota 2": "alarm disarm",

@@ -109,6 +109,13 @@ export const divergences: readonly Divergence[] = [
     cairn: "Is streamed from disk as the client reads it. See [large revisions](#large-revisions)",
   },
   {
+    id: "lock-outlasts-its-token",
+    section: "keys",
+    topic: "Lock or Campaign, if the caller's token becomes invalid while it waits",
+    etcd: "Fails, but its key stays in the queue and holds the lock",
+    cairn: "Continues to wait, and leaves the queue if the user has lost the permission",
+  },
+  {
     id: "campaign-checks-its-key",
     section: "keys",
     topic: "Campaign, if the candidate's lease expires or its key is deleted while it waits",

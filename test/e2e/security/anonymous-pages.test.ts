@@ -38,7 +38,11 @@ const REQUESTS = {
   "POST /copy/*": { query: "?to=b" },
   "POST /move/*": { query: "?to=b" },
   "POST /import": { query: "?no-header", body: '{"key":"a","value":"b"}' },
+  "POST /restore": { query: "?size=4096" },
+  "PUT /restore/*": { query: "?offset=0", body: "a" },
 };
+/** A name that is valid for a key, a lock and a restore. */
+const NAME = "a".repeat(32);
 
 let directory: string;
 let member: Member;
@@ -95,7 +99,7 @@ describeLong("without a login", () => {
     for (const route of routes) {
       const [method, path] = route.split(" ");
       const { query = "", body } = REQUESTS[route] ?? {};
-      const url = `http://127.0.0.1:${ports[side]}${path.replace("*", "a")}${query}`;
+      const url = `http://127.0.0.1:${ports[side]}${path.replace("*", NAME)}${query}`;
       const headers = { accept: path === "/" ? "text/html" : "*/*" };
       const response = await fetch(url, { method, body, headers, redirect: "manual" });
       const text = await response.text();

@@ -21,7 +21,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     edit("next-step.ts", 'if (failures !== "") return', "if (false) return"),
     edit(
       "next-step.ts",
-      "peer.name !== founder.name) {",
+      "peer.name !== founder.name\n    ) {",
       "peer.name !== founder.name) { continue;",
     ),
   ],
