@@ -17,6 +17,7 @@ export {
   firstOf,
   ifCreatedAt,
   leavePlace,
+  leaveUnlessFirst,
   linePrefix,
   type Newcomer,
   type Place,

@@ -3,6 +3,7 @@
  * the oldest key is first. Keys and rules are those of etcd's client libraries, whose users share the same queues.
  */
 import {
+  CompareCompareResult,
   CompareCompareTarget,
   EtcdError,
   EventEventType,
@@ -141,7 +142,29 @@ export async function leavePlace(
   { key, revision }: Pick<Place, "key" | "revision">,
   options?: CallOptions,
 ): Promise<void> {
-  const request = ifCreatedAt(key, revision, { request_delete_range: { key } });
+  await tryToLeave(client, ifCreatedAt(key, revision, { request_delete_range: { key } }), options);
+}
+
+/** Like `leavePlace`, but keeps a key that is first in line. */
+export function leaveUnlessFirst(
+  client: EtcdClient,
+  { prefix, key, revision }: Place,
+): Promise<void> {
+  const noneIsOlder = {
+    ...rangeOfPrefix(prefix),
+    target: CompareCompareTarget.CREATE,
+    result: CompareCompareResult.GREATER,
+    create_revision: revision - 1,
+  };
+  const request_txn = ifCreatedAt(key, revision, { request_delete_range: { key } });
+  return tryToLeave(client, { compare: [noneIsOlder], failure: [{ request_txn }] });
+}
+
+async function tryToLeave(
+  client: EtcdClient,
+  request: TxnRequestInit,
+  options?: CallOptions,
+): Promise<void> {
   try {
     await client.kv.txn(request, { ...options, mayRepeat: true });
   } catch (error) {

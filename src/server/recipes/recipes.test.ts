@@ -305,6 +305,29 @@ test.each(["lock", "campaign"])(
   },
 );
 
+test.each(["lock", "campaign"])(
+  "an interrupted %s keeps a key that is first, which a retry may have acquired",
+  async (name) => {
+    const { world, lock } = await setup();
+    const { services, state } = world.member;
+    await lock(1n);
+    const shutdownHooks = new Set<() => void>();
+    const call = newTestCall({ shutdownHooks });
+    const request = { name: NAME, lease: 2n, value: utf8("") };
+    if (name === "lock") services.lock.lock(request, call);
+    else services.election.campaign(request, call);
+    await world.settle();
+    // The member applies the release, and is told to stop before the waiter has noticed it.
+    services.lease.leaseRevoke({ ID: 1n }, newTestCall());
+    world.run();
+    for (const hook of shutdownHooks) hook();
+    await world.settle();
+    expect(call.error).toBe(errStopped);
+    expect([...state.lessor.keysOf(2n)]).toHaveLength(1);
+    world.stop();
+  },
+);
+
 test("a shutdown ends waiters and observers, and only the holder stays in the line", async () => {
   const { world, lock } = await setup();
   const { services } = world.member;

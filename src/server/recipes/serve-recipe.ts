@@ -6,6 +6,7 @@ import {
   type CallContext,
   EtcdError,
   errContextCanceled,
+  errPermissionDenied,
   errStopped,
   GrpcCode,
   type Services,
@@ -16,6 +17,7 @@ import {
   discardLease,
   EtcdClient,
   leavePlace,
+  leaveUnlessFirst,
   MemberCaller,
   type Newcomer,
   type Place,
@@ -79,11 +81,9 @@ export function serveRecipe(
 }
 
 /**
- * Serves a call that joins a line and then runs `wait`. If that fails, the member removes the key and the lease that
- * the call created, even if the caller has lost its permissions.
- *
- * Calls with the same lease share one key. The wait therefore outlasts the caller's token: otherwise it would fail when
- * its turn comes, and remove the key with which the client's retry has just acquired the lock.
+ * Serves a call that joins a line and then runs `wait`, which outlasts the caller's token. If the call fails, it leaves
+ * the line. But calls with the same lease share one key, and the client's retry through another member may already have
+ * succeeded. An interrupted call therefore never removes a key that is first, just as if its response had been lost.
  */
 export function serveInLine(
   parts: RecipeParts,
@@ -95,12 +95,10 @@ export function serveInLine(
     const lease = await leaseOr(client, named);
     const { services, clock, lessor, access } = parts;
     let place: Place | undefined;
-    let waiter = client;
     try {
       place = await takePlace(client, { prefix, lease, value });
       const context = { ...call.context, verifiedUser: access.userName(call.context) };
-      waiter = new EtcdClient(new MemberCaller(services, clock, context));
-      await wait(waiter, place, signal);
+      await wait(new EtcdClient(new MemberCaller(services, clock, context)), place, signal);
     } catch (error) {
       const cleanup = new EtcdClient(
         new MemberCaller(services, clock, cleanupContext(call.context)),
@@ -108,8 +106,10 @@ export function serveInLine(
       if (named === 0n) {
         await discardLease(cleanup, lease, lessor.keysOf(lease), placeKey(prefix, lease));
       } else if (place !== undefined) {
-        // A key that existed before may belong to another user, so deleting it requires permission.
-        await leavePlace(place.isNew ? cleanup : waiter, place);
+        const isDenied = (error as Error).message.includes(errPermissionDenied.message);
+        if (!isDenied) await leaveUnlessFirst(cleanup, place);
+        // A key that existed before may belong to another user.
+        else if (place.isNew) await leavePlace(cleanup, place);
       }
       throw error;
     }

@@ -116,6 +116,13 @@ export const divergences: readonly Divergence[] = [
     cairn: "Continues to wait, and leaves the queue if the user has lost the permission",
   },
   {
+    id: "lock-keeps-first-key",
+    section: "keys",
+    topic: "Lock or Campaign, if the call is canceled just as its turn comes",
+    etcd: "May delete the key, although a retry with the same lease has acquired the lock",
+    cairn: "Keeps the key, as if the response had been lost",
+  },
+  {
     id: "campaign-checks-its-key",
     section: "keys",
     topic: "Campaign, if the candidate's lease expires or its key is deleted while it waits",
