@@ -24,6 +24,7 @@ const REMOVED_GRACE_MS_MIN = 1000;
 const LAST_CALLS_MS = 200;
 /** Part of --shutdown-grace-period that is reserved for closing the files and reporting a loss. */
 const EXIT_MS = 2000;
+const OPENED_POLL_MS = 20;
 
 export function removedGraceMs(electionTimeoutMs: number): number {
   return Math.max(REMOVED_GRACE_MS_MIN, REMOVED_GRACE_ELECTIONS * electionTimeoutMs);
@@ -46,7 +47,7 @@ export interface MemberHost {
   opened(member: RunningMember): void;
   /**
    * Called when a start begins to wait for peers or the archive. Until `opened`, a request to stop ends
-   * the process at once, and must fail with `loss` if that is given.
+   * the process at once. If `loss` is given, it calls `stopAfterArchiving` instead.
    */
   waiting?(loss?: Error): void;
   /**
@@ -87,6 +88,24 @@ export interface RunningArchive {
 /** A member has stopped with acknowledged writes that its archive may lack. */
 export class UnarchivedWrites extends Error {
   override name = "UnarchivedWrites";
+}
+
+/**
+ * Stops a start whose disk may have writes that the archive lacks. The start continues until it can archive them.
+ * Fails with `loss` if the grace period ends first.
+ */
+export async function stopAfterArchiving(
+  opened: () => RunningMember | null,
+  config: Config,
+  host: MemberHost,
+  loss: Error,
+): Promise<void> {
+  const text = "the archive may lack writes; retrying until --shutdown-grace-period ends";
+  host.log.warn(text, { error: loss.message });
+  const timer = setTimeout(() => host.fail(loss), config["shutdown-grace-period"] - EXIT_MS);
+  while (!opened()?.archive) await Bun.sleep(OPENED_POLL_MS);
+  await opened()!.stop();
+  clearTimeout(timer);
 }
 
 /** The reason for which a member ends. After all but the first, the supervisor starts another one. */

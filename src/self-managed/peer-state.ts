@@ -47,6 +47,8 @@ export interface Running extends LogEnd {
   readonly isSwitching?: boolean | undefined;
   /** Whether it is deciding on a request to recover the quorum, or is carrying one out. */
   readonly isRecovering?: boolean | undefined;
+  /** Wall time at which the peer founded or joined its cluster. Absent after a wake, and from release 0.3.0. */
+  readonly enteredAtMs?: number | undefined;
 }
 
 /** A peer that did not respond or rejected the request, or a DNS lookup that failed. */

@@ -14,6 +14,7 @@ import {
   type MemberHost,
   type RunningMember,
   startMember,
+  stopAfterArchiving,
 } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { DamagedFiles, RemovedMember, StartProblem } from "../../server/index.ts";
@@ -50,7 +51,7 @@ export async function runMember(
       running = member;
       onStop(() => member.stop());
     },
-    waiting: (loss) => onStop(() => loss && host.fail(loss)),
+    waiting: (loss) => onStop(() => loss && stopAfterArchiving(() => running, config, host, loss)),
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     program: ownProgram(),

@@ -137,16 +137,27 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     isLast?: boolean,
   ): Promise<string | null> => {
     // The stop record of a self-managed leader counts only if its log is archived.
-    if (!hasServed && !(isSelfManaged && feed.leads())) {
+    const hasBacklog = options.mayHaveBacklog === true && feed.isAlone();
+    if (!hasServed && !hasBacklog && !(isSelfManaged && feed.leads())) {
       // This process has acknowledged nothing, and may have no leader to archive with.
-      const loss = await archiver.stop(0);
-      return options.mayHaveBacklog === true && feed.isAlone() ? loss : null;
+      await archiver.stop(0);
+      return null;
     }
     if (isIdle && feed.isAlone()) await feed.checkpointLeases(CHECKPOINT_MS);
     const leftMs = (): number => untilMs - clock.monotonicMs();
     const mayHoldLastCopy = (): boolean => isLast ?? (feed.leads() || !feed.hasLeader());
     const limitMs = Math.max(STOP_MS_MIN, Math.min(STOP_MS, leftMs()));
-    return archiver.stop(limitMs, isIdle, () => leftMs() > 0 && mayHoldLastCopy());
+    let hasWarned = false;
+    return archiver.stop(limitMs, isIdle, (loss) => {
+      if (leftMs() <= 0 || !mayHoldLastCopy()) return false;
+      // A platform with a shorter grace period, such as Docker's 10 s, kills the process before its final report.
+      if (!hasWarned) {
+        const text = "the archive may lack writes; retrying until --shutdown-grace-period ends";
+        logger.warn(text, { error: loss, "remaining-ms": Math.round(leftMs()) });
+      }
+      hasWarned = true;
+      return true;
+    });
   };
   return { archiver, begin, replaced: replaced.promise, stop };
 }

@@ -128,6 +128,7 @@ export class ManagedMember {
       activity: this.#callBacks.activityFor(caller),
       isSwitching: membership.settings.clusterSize() === null,
       isRecovering: this.#isRecovering,
+      enteredAtMs: this.#rivals.enteredAtMs,
     };
   }
 

@@ -9,41 +9,47 @@ import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
 import { JSON_ID } from "../data/json-ids.ts";
 import type { PeerFinder, SurveyRequest } from "./survey.ts";
 
-/** Exists on a founder, and on each member that has stopped accepting writes. */
+/** Absent if the disk was restored or woken, or dates from release 0.3.0 or earlier. */
 const FILE = "founding.json";
-const STORED = z.object({ yieldsTo: z.optional(JSON_ID) });
+const STORED = z.object({
+  enteredAtMs: z.optional(z.number()),
+  isFounder: z.optional(z.boolean()),
+  yieldsTo: z.optional(JSON_ID),
+});
+type Stored = z.output<typeof STORED>;
 
 export class RivalWatch {
   /** Adds this member's cluster to each survey, and examines the responses. */
   readonly finder: PeerFinder;
   readonly #member: Member;
-  readonly #isFounder: boolean;
   readonly #isStopping: () => boolean;
-  #yieldsTo: bigint | undefined;
+  #stored: Stored;
 
   constructor(member: Member, finder: PeerFinder, isStopping: () => boolean) {
     const { options, clusterId } = member;
     this.#member = member;
     this.#isStopping = isStopping;
-    // A member that joins begins with an empty log.
-    if (options.agreedStart?.beginning.entries.length) this.#store({});
-    const stored = readJsonFile(options.disk, `${options.dataDirectory}/member`, FILE, STORED);
-    this.#isFounder = stored !== null;
-    if (stored?.yieldsTo !== undefined) this.#yield(stored.yieldsTo);
+    this.#stored =
+      readJsonFile(options.disk, `${options.dataDirectory}/member`, FILE, STORED) ?? {};
+    if (options.agreedStart !== undefined) {
+      // A member that joins begins with an empty log.
+      const isFounder = options.agreedStart.beginning.entries.length > 0;
+      this.#store({ enteredAtMs: Math.floor(options.clock.wallMs()), isFounder });
+    }
+    // An operator who recovers the quorum has chosen this member's data.
+    if (options.forceNewCluster === true && this.#stored.isFounder)
+      this.#store({ isFounder: false });
+    this.#setYield(this.#stored.yieldsTo);
     this.finder = {
       discover: () => finder.discover(),
       query: async (url, request, timeoutMs) => {
-        const peer = await finder.query(
-          url,
-          { ...request, clusterId, yieldsTo: this.#yieldsTo },
-          timeoutMs,
-        );
-        if (peer.kind !== "running" || peer.clusterId === clusterId || isStopping()) return peer;
-        this.#meet(peer.clusterId, peer.name);
-        const isFoundedEmpty =
-          this.#isFounder && readLastRestore(member.state.storage.database) === null;
-        const view = { self: request.caller, clusterId, isFoundedEmpty };
-        if (mustYield(view, peer)) this.#yield(peer.clusterId);
+        const { yieldsTo } = this.#stored;
+        const peer = await finder.query(url, { ...request, clusterId, yieldsTo }, timeoutMs);
+        if (isStopping()) return peer;
+        if (peer.kind === "running") this.#meet(peer.clusterId, peer.name);
+        const foundedAtMs = this.#stored.isFounder ? this.enteredAtMs : undefined;
+        const isRival = mustYield({ self: request.caller, clusterId, foundedAtMs }, peer);
+        this.#update(isRival && peer.kind === "running" ? peer.clusterId : undefined);
         return peer;
       },
     };
@@ -51,13 +57,20 @@ export class RivalWatch {
 
   /** A cluster that yields tells all of its members, and admits no new ones. */
   get isYielding(): boolean {
-    return this.#yieldsTo !== undefined;
+    return this.#stored.yieldsTo !== undefined;
+  }
+
+  /** Wall time at which this member founded or joined its cluster, if that is known. */
+  get enteredAtMs(): number | undefined {
+    return this.#stored.enteredAtMs;
   }
 
   noteRequest({ caller, clusterId, yieldsTo }: SurveyRequest): void {
     if (clusterId === undefined || this.#isStopping()) return;
     this.#meet(clusterId, caller.name);
-    if (yieldsTo !== undefined && clusterId === this.#member.clusterId) this.#yield(yieldsTo);
+    // The members that a recovery or a wake has left behind still have the same cluster ID.
+    const isMember = this.#member.state.membership.member(caller.id) !== undefined;
+    this.#update(isMember && clusterId === this.#member.clusterId ? yieldsTo : undefined);
   }
 
   #meet(clusterId: bigint, name: Identity["name"]): void {
@@ -65,20 +78,33 @@ export class RivalWatch {
       this.#member.edge.manager!.noteOtherCluster(clusterId, name);
   }
 
-  #yield(clusterId: bigint): void {
-    const { options, parts, edge } = this.#member;
-    const id = hexId(clusterId);
-    if (this.isYielding || options.ignoredClusters?.includes(id)) return;
-    this.#yieldsTo = clusterId;
-    const reason = `this cluster accepts no writes, because a founder is a member of cluster ${id}`;
-    parts.fence.writeRejection = new EtcdError(GrpcCode.Unavailable, `etcdserver: ${reason}`);
-    edge.manager!.yieldsTo = id;
-    options.logger.error(reason, { remedy: "run: cairn ctl doctor" });
-    this.#store({ yieldsTo: clusterId });
+  /** Also resumes the writes of a member that began to yield before it had applied a restore. */
+  #update(rival: bigint | undefined): void {
+    const yieldsTo = this.#stored.yieldsTo ?? rival;
+    if (yieldsTo !== undefined) this.#setYield(yieldsTo);
   }
 
-  #store(stored: z.output<typeof STORED>): void {
+  #setYield(rival: bigint | undefined): void {
+    const { options, parts, edge, state } = this.#member;
+    const isExempt =
+      rival === undefined ||
+      options.ignoredClusters?.includes(hexId(rival)) ||
+      readLastRestore(state.storage.database) !== null;
+    const yieldsTo = isExempt ? undefined : rival;
+    if (yieldsTo !== this.#stored.yieldsTo) this.#store({ yieldsTo });
+    const id = yieldsTo === undefined ? undefined : hexId(yieldsTo);
+    if (id === edge.manager!.yieldsTo) return;
+    edge.manager!.yieldsTo = id;
+    parts.fence.writeRejection = null;
+    if (id === undefined) return;
+    const reason = `this cluster accepts no writes, because a founder is a member of cluster ${id}`;
+    parts.fence.writeRejection = new EtcdError(GrpcCode.Unavailable, `etcdserver: ${reason}`);
+    options.logger.error(reason, { remedy: "run: cairn ctl doctor" });
+  }
+
+  #store(change: Stored): void {
     const { disk, dataDirectory } = this.#member.options;
-    writeJsonFile(disk, `${dataDirectory}/member`, FILE, stored);
+    this.#stored = { ...this.#stored, ...change };
+    writeJsonFile(disk, `${dataDirectory}/member`, FILE, this.#stored);
   }
 }

@@ -63,6 +63,7 @@ export const SURVEY_RESPONSE = z.discriminatedUnion("kind", [
     hasLeader: z.boolean(),
     activity: z.string(),
     isSwitching: z.optional(z.boolean()),
+    enteredAtMs: z.optional(z.number()),
     isRecovering: z.optional(z.boolean()),
   }),
 ]);

@@ -157,7 +157,8 @@ longTest("a stop while the start waits for the store exits with status 1", async
   const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "key", AWS_REGION: "us-east-1" };
   // A member waits for the store before it opens its files, and again before it serves.
   for (const awaited of [/starting an etcd server/, /bootstrap successfully/]) {
-    const member = await start([...(await memberFlags()), disk, ...store], keys, {}, awaited);
+    const flags = [...(await memberFlags()), disk, ...store, "--shutdown-grace-period=3s"];
+    const member = await start(flags, keys, {}, awaited);
     requested = Promise.withResolvers();
     await requested.promise;
     member.signal("SIGTERM");

@@ -269,6 +269,7 @@ export class Instance {
       clusterToken: "token",
       clientUrls: [`http://${name}.test:2379`],
       isSelfManaged: true,
+      ignoredClusters: site.ignoredClusters,
       scrubIntervalMs: site.profile.scrubIntervalMs,
       forceNewCluster: isRecovering,
       disk: this.disk,

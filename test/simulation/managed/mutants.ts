@@ -200,9 +200,109 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   ],
 ];
 
-export const managedMutants: readonly Incident[] = MUTANTS.map(([name, focus, ...edits], at) => ({
-  number: at + 1,
-  name,
-  focus,
-  edits,
-}));
+const RIVALS = "test/simulation/managed/rivals.test.ts";
+const SCENARIOS = "test/simulation/managed/managed-simulation.test.ts";
+const SOCKETS = "src/member/self-managed/survey-sockets.test.ts";
+const WATCH = "member/self-managed/rival-watch.ts";
+const SPREADS = "the stop spreads";
+
+/** Guards whose situation only a scripted test creates. */
+const SCRIPTED: readonly [name: string, file: string, test: string, edit: Edit][] = [
+  [
+    "an applicant is not called back",
+    SCENARIOS,
+    "application from a replaced process",
+    edit("member/self-managed/call-backs.ts", "if (!isApplicant(applicant, peer)) return;", ""),
+  ],
+  [
+    "the last member does not use its grace period",
+    SCENARIOS,
+    "archive outage during a sleep",
+    edit("member/archive/attach-archiver.ts", "leftMs() <= 0 || !mayHoldLastCopy()", "true"),
+  ],
+  [
+    "a second cluster keeps accepting writes",
+    SCENARIOS,
+    "second founding during a partition",
+    edit("rivals.ts", "peer.hasLeader && peer.members.some(isSelf)", "false"),
+  ],
+  [
+    "a stop does not reach the other members",
+    RIVALS,
+    SPREADS,
+    edit(WATCH, "{ ...request, clusterId, yieldsTo }", "{ ...request, clusterId }"),
+  ],
+  [
+    "a restart ends a stop",
+    RIVALS,
+    SPREADS,
+    edit(WATCH, "this.#setYield(this.#stored.yieldsTo);", "this.#store({ yieldsTo: undefined });"),
+  ],
+  [
+    "--ignore-cluster has no effect",
+    RIVALS,
+    SPREADS,
+    edit(WATCH, "options.ignoredClusters?.includes(hexId(rival))", "false"),
+  ],
+  [
+    "the original cluster yields to a later one",
+    RIVALS,
+    "the original cluster does not yield",
+    edit("rivals.ts", " || !isOlder", ""),
+  ],
+  [
+    "a recovered cluster yields",
+    RIVALS,
+    "a recovered cluster does not yield",
+    edit(WATCH, "this.#store({ isFounder: false });", ";"),
+  ],
+  [
+    "a woken or upgraded cluster yields",
+    RIVALS,
+    "without a record of a founding",
+    edit(WATCH, "this.#stored.isFounder ? this.enteredAtMs : undefined", "options.clock.wallMs()"),
+  ],
+  [
+    "a restored cluster yields",
+    RIVALS,
+    "once it has applied a restore",
+    edit(WATCH, "readLastRestore(state.storage.database) !== null", "false"),
+  ],
+  [
+    "a former member stops the cluster",
+    RIVALS,
+    "only a current member",
+    edit(WATCH, "isMember && clusterId", "clusterId"),
+  ],
+  [
+    "a receiver accepts a caller without the join secret",
+    SOCKETS,
+    "the join secrets",
+    edit("peer/connection/join-secret.ts", "done(isOptional);", "done(true);"),
+  ],
+  [
+    "a receiver accepts another join secret",
+    SOCKETS,
+    "the join secrets",
+    edit(
+      "peer/connection/join-secret.ts",
+      "done(common !== undefined || isOptional)",
+      "done(true)",
+    ),
+  ],
+  [
+    "a caller trusts a receiver without the join secret",
+    SOCKETS,
+    "the join secrets",
+    edit("peer/connection/join-secret.ts", "if (this.#isDone) return rest;", "return rest;"),
+  ],
+];
+
+export const managedMutants: readonly Incident[] = [
+  ...MUTANTS.map(([name, focus, ...edits]) => ({ name, focus, edits })),
+  ...SCRIPTED.map(([name, file, test, one]) => ({
+    name,
+    test: { file, name: test },
+    edits: [one],
+  })),
+].map((mutant, at) => ({ number: at + 1, ...mutant }));

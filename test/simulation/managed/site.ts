@@ -57,6 +57,7 @@ export class Site {
   hidden: Machine | null = null;
   isDnsFaulty = false;
   mayWakeAfterCrash = false;
+  ignoredClusters: readonly string[] = [];
   /** Time for which a stopping member may try to archive its writes. */
   graceMs = 7000;
   readonly #random: SeededRandom;
