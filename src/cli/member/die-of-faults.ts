@@ -26,7 +26,7 @@ const AFTER_LOSS =
   "to rejoin as a new member, run `cairn ctl member replace` " +
   "with this member's ID, then start this member with " +
   "an empty data directory and --initial-cluster-state=existing " +
-  "(docs/guides/disaster-recovery.md, Replace a lost member)";
+  "(docs/guides/recovery.md, Replace a lost member)";
 
 /**
  * Installs the handlers and returns the function that ends the process. An uncaught error does not

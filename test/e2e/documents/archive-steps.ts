@@ -6,6 +6,10 @@ const archives = "needs a bucket; `test/e2e/archive` has stores of its own";
 const platforms =
   "needs an account; `test/e2e/deploy/deploy.test.ts` runs the commands of the files";
 
+/** The archive that the pages name, and the directory that stands in for it. */
+export const BUCKET = "s3://my-bucket/etcd-prod";
+export const ARCHIVE = "file:///mnt/etcd-prod";
+
 export const ARCHIVE_PAGES: Pages = {
   "deploy/cloud/README.md": {
     steps: {
@@ -19,10 +23,11 @@ export const ARCHIVE_PAGES: Pages = {
       "(umask 077": { elsewhere: archives },
       "sudo cp deploy/systemd/etcd-on-demand": { elsewhere: systemd },
       "etcd --archive s3:": { elsewhere: archives },
-      "cairn archive list s3:": { elsewhere: archives },
-      "cairn archive rollback s3:": { elsewhere: archives },
-      "cairn archive verify s3:": { elsewhere: archives },
-      "cairn util restore --from s3:": { elsewhere: archives },
+      "cairn archive list s3:": {
+        before: `etcd --data-dir /tmp/m --archive ${ARCHIVE} 2>/tmp/log &
+etcdctl put greeting hello; kill $!; wait`,
+        with: { [BUCKET]: ARCHIVE },
+      },
     },
   },
 };

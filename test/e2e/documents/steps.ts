@@ -1,5 +1,5 @@
 /** How the command blocks of the pages are run: one after the other, as they stand, but for those that are named here. */
-import { ARCHIVE_PAGES } from "./archive-steps.ts";
+import { ARCHIVE, ARCHIVE_PAGES, BUCKET } from "./archive-steps.ts";
 import type { CommandBlock } from "./command-blocks.ts";
 import { DEVELOPER_PAGES } from "./developer-steps.ts";
 import { ENGINES, type Pages, type Step } from "./page-steps.ts";
@@ -28,6 +28,7 @@ for m in m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3; do
     --cert-file certs/server-\${m%=*}.crt --key-file certs/server-\${m%=*}.key \\
     --peer-client-cert-auth --peer-trusted-ca-file certs/ca.crt \\
     --peer-cert-file certs/peer-\${m%=*}.crt --peer-key-file certs/peer-\${m%=*}.key 2>/tmp/\${m%=*}.log &
+  echo $! >>/tmp/pids
 done`;
 
 /** The same members, and the variables of maintenance.md that connect the tools to them. */
@@ -35,6 +36,13 @@ const CONNECTED_CLUSTER = `${THREE_MEMBERS}
 export ETCDCTL_ENDPOINTS=https://10.0.0.1:2379,https://10.0.0.2:2379,https://10.0.0.3:2379
 export ETCDCTL_CACERT=certs/ca.crt ETCDCTL_CERT=certs/client-root.crt ETCDCTL_KEY=certs/client-root.key
 etcdctl get any`;
+
+/** The members are lost, and new ones wait for a restore. They reuse the certificates. */
+const EMPTY_CLUSTER_AFTER_LOSS = `kill $(cat /tmp/pids); wait
+rm -r /var/lib/m1 /var/lib/m2 /var/lib/m3
+export ETCD_ARCHIVE=\${ETCD_ARCHIVE}-2 ETCD_AWAIT_RESTORE=true ETCD_INITIAL_CLUSTER_TOKEN=second
+${THREE_MEMBERS.replace(/^ *cairn cert .*\n/gm, "")}
+etcdctl member list`;
 
 /** An etcd to move from, at two addresses, and the same start of cairn. */
 const ETCD_TO_MOVE = `
@@ -194,29 +202,53 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
     },
   },
   "docs/guides/maintenance.md": { before: THREE_MEMBERS },
-  "docs/guides/backup-and-restore.md": {
-    before: CONNECTED_CLUSTER,
+  "docs/guides/backup-and-restore.md": { before: CONNECTED_CLUSTER },
+  "docs/guides/recovery.md": {
+    before: `export ETCD_ARCHIVE=${ARCHIVE}\n${CONNECTED_CLUSTER}`,
     steps: {
-      "deploy/systemd/recover.sh restore --at": { elsewhere: "test/e2e/deploy/recover.test.ts" },
-      "deploy/systemd/recover.sh restore --snapshot": { elsewhere: systemd },
-      "etcdutl snapshot restore etcd.db": { before: "cp $file etcd.db" },
-      "systemctl stop etcd\ncairn archive rollback s3:": { elsewhere: archives },
-    },
-  },
-  "docs/guides/disaster-recovery.md": {
-    before: CONNECTED_CLUSTER,
-    steps: {
+      "cairn ctl restore --at": {
+        before: `etcdctl put /app/color red; etcdctl put /app/size 42
+ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db; etcdctl put /app/color bad
+until cairn archive test-restore ${ARCHIVE} --revision 4; do sleep 0.2; done`,
+        with: { "10m": "3 --yes" },
+        says: /1 key changed: .*\/app\/color.*cairn ctl restore --at \d+/s,
+      },
+      "cairn ctl restore --snapshot": {
+        before: "etcdctl del /app/size",
+        with: { "etcd.db": "etcd.db --yes" },
+        says: /1 key added: .*\/app\/size/,
+      },
+      "cairn ctl undelete": {
+        before: `revision=$(etcdctl get any -w fields | awk '/"Revision"/ { print $3 }')
+etcdctl del /app/ --prefix`,
+        with: { "10m": "$revision" },
+        says: /^wrote 2 keys in one transaction/m,
+      },
+      "cairn ctl diff": { with: { "10m": "$revision", "1h": "$revision" }, says: /^red$/m },
       "deploy/systemd/install.sh": { elsewhere: systemd },
       "cairn ctl member replace": { elsewhere: systemd },
       "mkdir -p /etc/etcd": { elsewhere: systemd },
-      "deploy/systemd/recover.sh": { elsewhere: systemd },
+      "cairn ctl restore --from": {
+        before: EMPTY_CLUSTER_AFTER_LOSS,
+        with: { [BUCKET]: `${ARCHIVE} --yes` },
+        says: /2 keys added/,
+      },
+      "cairn util restore": {
+        before: "unset ETCD_ARCHIVE ETCD_AWAIT_RESTORE",
+        with: { [BUCKET]: ARCHIVE, "10m": "0s" },
+        until: SERVES.until,
+      },
+    },
+  },
+  "docs/reference/timelines.md": {
+    before: `${CONNECTED_CLUSTER}\nETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db`,
+    steps: {
+      "cairn archive list s3:": { elsewhere: archives },
+      "systemctl stop etcd\ncairn archive rollback s3:": { elsewhere: archives },
+      "deploy/systemd/recover.sh restore --at": { elsewhere: "test/e2e/deploy/recover.test.ts" },
+      "deploy/systemd/": { elsewhere: systemd },
       "cairn ctl member add": { elsewhere: systemd },
       "set -o pipefail": { elsewhere: "test/e2e/deploy/recover.test.ts" },
-      "cairn ctl undelete": {
-        before: "etcdctl put /app/color red; etcdctl put /app/size 42; etcdctl del /app/ --prefix",
-        with: { "10m": "3" },
-        says: /^wrote 2 keys in one transaction/m,
-      },
     },
   },
   "docs/guides/upgrading.md": {

@@ -14,7 +14,8 @@ import { Checks, Machine, Pages, prepareDebian, runOrThrow } from "./machines.ts
 import { unpackedRelease } from "./release.ts";
 
 const MAINTENANCE = "docs/guides/maintenance.md";
-const RECOVERY = "docs/guides/disaster-recovery.md";
+const RECOVERY = "docs/guides/recovery.md";
+const TIMELINES = "docs/reference/timelines.md";
 const MIGRATING = "docs/guides/migrating-from-etcd.md";
 const DEPLOY = "deploy/README.md";
 const READY = "until curl -sf http://127.0.0.1:2381/readyz >/dev/null; do sleep 0.2; done";
@@ -153,11 +154,10 @@ function repair(): void {
 }
 
 function restore(): void {
-  const page = "docs/guides/backup-and-restore.md";
-  checks.check("a restore as backup-and-restore.md says", () => {
+  checks.check("a restore as timelines.md says", () => {
     const save = "ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db";
     first.do(`etcdctl put restored yes; ${save}; etcdctl put later no`);
-    const command = pages.take(page, "deploy/systemd/recover.sh restore --snapshot", {
+    const command = pages.take(TIMELINES, "deploy/systemd/recover.sh restore --snapshot", {
       "etcd.db": "/opt/etcd.db",
     });
     first.do(`echo yes | ${command}`, folderOf(first));
@@ -264,13 +264,16 @@ function goOnAlone(): void {
   checks.check("one survivor of three goes on, and takes new members", () => {
     first.do("etcdctl put survived yes");
     for (const machine of [second, fourth]) machine.do("systemctl stop etcd");
-    first.do(`echo yes | ${pages.take(RECOVERY, "deploy/systemd/recover.sh")}`, folderOf(first));
+    first.do(
+      `echo yes | ${pages.take(TIMELINES, "deploy/systemd/recover.sh force")}`,
+      folderOf(first),
+    );
     first.do("etcdctl get survived | grep yes");
-    const add = pages.take(RECOVERY, "cairn ctl member add");
+    const add = pages.take(TIMELINES, "cairn ctl member add");
     const printed = first.do(
       `(${add}) >add.log 2>&1 & until grep -q STATE add.log; do sleep 0.2; done; cat add.log`,
     );
-    const install = pages.take(RECOVERY, "deploy/systemd/install.sh --join --move-old-data");
+    const install = pages.take(TIMELINES, "deploy/systemd/install.sh --join --move-old-data");
     second.do(`${install} <<'END'\n${printed}END`, "/opt/new");
     first.do("until grep -q 'one of its voters' add.log; do sleep 0.2; done");
     // The flag is gone, so a restart keeps the second member.
