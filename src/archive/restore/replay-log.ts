@@ -54,10 +54,10 @@ export interface ReplayOptions {
   readonly onObject: (object: ReadLogObject) => void | Promise<void>;
   /**
    * Called when the log is applied, to take the cluster over. Returns the log that was written
-   * meanwhile.
+   * meanwhile, or null if there was no takeover.
    */
   readonly takeOver:
-    | ((members: readonly Member[]) => Promise<AsyncIterable<ReadLogObject>>)
+    | ((members: readonly Member[]) => Promise<AsyncIterable<ReadLogObject> | null>)
     | undefined;
 }
 
@@ -101,7 +101,8 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
     else {
       // A disk that is too small must fail before the previous instance is stopped.
       database.commitNow();
-      await apply(await takeOver(replay.state.membership.members()));
+      const rest = await takeOver(replay.state.membership.members());
+      if (rest !== null) await apply(rest);
     }
     database.commitNow();
     const { state } = replay;

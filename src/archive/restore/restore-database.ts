@@ -40,9 +40,9 @@ export interface RestoreOptions {
   readonly onProgress: (step: "base" | "log", fraction: number) => void | Promise<void>;
   /**
    * Takes the cluster over once the end of the log is applied. What was written to the log meanwhile is
-   * applied, too, and compactions are left to the member that starts from the file.
+   * applied, too, and compactions are left to the member that starts from the file. Returns null to decline.
    */
-  readonly takeOver?: (members: readonly Member[], log: RestoredLog) => Promise<Listing>;
+  readonly takeOver?: (members: readonly Member[], log: RestoredLog) => Promise<Listing | null>;
   /**
    * Unpredictable number for the index, so that nobody can choose keys that collide. Set if the
    * state in memory will be used.
@@ -125,7 +125,7 @@ export async function restoreDatabase(
       (async (members) => {
         isApplied = true;
         const listing = await takeOver(members, { end, base, begun });
-        return readLog(archive, timeline, logAfter(listing, number), number);
+        return listing && readLog(archive, timeline, logAfter(listing, number), number);
       }),
   })
     .catch((error) => {

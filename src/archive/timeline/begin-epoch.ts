@@ -48,12 +48,12 @@ export interface Acquired {
   readonly exclusiveMs: number;
 }
 
-export interface Claim
+export interface Claim<Obstacle extends string = never>
   extends Partial<Pick<Takeover, "token" | "successor" | "isPromotion" | "revisionBump">> {
   /** Whether the instance has everything that was acknowledged, so that no revision must be skipped. */
   readonly keepsRevision: boolean;
-  /** Called with each end of the log that the takeover would follow. May throw to prevent that. */
-  readonly check: (end: Position) => void | Promise<void>;
+  /** Called with each end of the log that the takeover would follow. Returns an obstacle or throws to stop it. */
+  readonly check: (end: Position) => Obstacle | void | Promise<void>;
 }
 
 export interface BegunEpoch extends Acquired {
@@ -98,17 +98,18 @@ export async function beginCluster(
 }
 
 /** Appends a takeover to the log. `known` is its end as far as the caller knows. */
-export async function beginEpoch(
+export async function beginEpoch<Obstacle extends string = never>(
   archive: ArchiveFiles,
   instance: Instance,
   known: Position,
-  claim: Claim,
-): Promise<BegunEpoch> {
+  claim: Claim<Obstacle>,
+): Promise<BegunEpoch | Obstacle> {
   const { store, clock } = archive;
   const { timeline } = known;
   const untilMs = clock.monotonicMs() + CONTENTION_MS_MAX;
   const requests = new Set<string>();
-  await claim.check(known);
+  let obstacle = await claim.check(known);
+  if (typeof obstacle === "string") return obstacle;
   for (let previous = known; clock.monotonicMs() < untilMs; ) {
     const begun = await tryTakeover(archive, instance, previous, claim);
     if (begun !== null) {
@@ -117,7 +118,8 @@ export async function beginEpoch(
       return begun;
     }
     previous = await endOfTimeline(archive, timeline);
-    await claim.check(previous);
+    obstacle = await claim.check(previous);
+    if (typeof obstacle === "string") return obstacle;
     if (previous.takeover !== null) continue;
     // A busy owner needs one request for each object, and would win every race.
     const request = yieldName(timeline, previous.epoch);
@@ -134,7 +136,7 @@ async function tryTakeover(
   archive: ArchiveFiles,
   instance: Instance,
   previous: Position,
-  claim: Claim,
+  claim: Claim<string>,
 ): Promise<BegunEpoch | null> {
   const { store, clock } = archive;
   const { timeline, last } = previous;

@@ -152,7 +152,7 @@ export class TimelineWriter {
     }
     if (source.isAlone() && !this.isOwner) {
       this.#save(end, begun, this.#own?.pendingToken ?? this.#deps.archive.randomId());
-      const acquired = await beginEpoch(this.#deps.archive, instance, end, {
+      const acquired = await beginEpoch<never>(this.#deps.archive, instance, end, {
         keepsRevision: true,
         token: this.#own!.pendingToken!,
         check: async (latest) => {

@@ -1,7 +1,6 @@
 /** Makes the files of a member from the archive of its cluster, and takes the cluster over. */
 import {
   type ArchiveFiles,
-  type BegunEpoch,
   beginEpoch,
   type Claim,
   clusterOf,
@@ -59,19 +58,6 @@ export interface Waking {
   confirm(previous: Position): Promise<void>;
 }
 
-/** The timeline was replaced by another one. */
-class Retired extends Error {
-  readonly successor: string;
-
-  constructor(successor: string) {
-    super(`the timeline was replaced by ${successor}`);
-    this.successor = successor;
-  }
-}
-
-/** Ends a download after `mayTakeOver` has returned false. */
-class Declined extends Error {}
-
 interface RestoreHooks {
   readonly waking?: Waking;
   /** Called with the members of the archived cluster before the takeover. */
@@ -98,19 +84,18 @@ export async function restoreMember(
         `another cluster (${timeline}) has replaced this one in ${archive.store.url}`,
       );
     }
-    try {
-      return await restoreFrom(archive, options, instance, timeline, hooks);
-    } catch (error) {
+    const result = await restoreFrom(archive, options, instance, timeline, hooks).catch((error) => {
       // Only a retry after an error of the store can reuse the download.
       if (!(error instanceof ObjectStoreError)) discardUnfinishedRestore(options);
-      if (error instanceof Declined) return null;
-      if (error instanceof MissingMoment) throw missingBase(archive);
-      if (!(error instanceof Retired)) throw error;
-      // The command that replaced the timeline may have been interrupted.
-      const current = await readCurrent(archive);
-      if (current?.timeline === timeline) await markCurrent(archive, current, error.successor);
-      timeline = error.successor;
-    }
+      throw error instanceof MissingMoment ? missingBase(archive) : error;
+    });
+    if (result !== null && typeof result !== "string") return result;
+    discardUnfinishedRestore(options);
+    if (result === null) return null;
+    // The command that replaced the timeline may have been interrupted.
+    const current = await readCurrent(archive);
+    if (current?.timeline === timeline) await markCurrent(archive, current, result);
+    timeline = result;
   }
   throw new StartProblem(
     "the timelines replace each other in a cycle: choose one with cairn archive promote",
@@ -132,18 +117,20 @@ function missingBase({ store }: ArchiveFiles): StartProblem {
   );
 }
 
+/** Returns the successor of a timeline that was replaced, and null if the takeover is declined. */
 async function restoreFrom(
   archive: ArchiveFiles,
   options: MemberOptions,
   instance: Instance,
   timeline: string,
   { waking, mayTakeOver }: RestoreHooks,
-): Promise<RestoredMember> {
+): Promise<RestoredMember | string | null> {
   const { disk, dataDirectory, logger } = options;
   // A disk in memory begins without it.
   disk.makeDirectory(dataDirectory);
   const path = `${dataDirectory}/${UNFINISHED}`;
   let taken: Omit<RestoredMember, "earlier"> | undefined;
+  let successor: string | null = null;
   let corruption: string | undefined;
   const { mark, state: earlier } = await restoreDatabase(archive, {
     disk,
@@ -163,11 +150,16 @@ async function restoreFrom(
     onProgress: () => {},
     // A new epoch ends the instance before, so it begins only when this one can go on.
     takeOver: async (members, { end: known, base, begun }) => {
-      if (mayTakeOver?.(members.map(({ id }) => id)) === false) throw new Declined();
+      if (mayTakeOver?.(members.map(({ id }) => id)) === false) return null;
       checkRoom(options);
       const end = known ?? (await endOfTimeline(archive, timeline));
-      const claim = waking?.claim ?? { keepsRevision: false, check: rejectRetired };
-      const begunEpoch: BegunEpoch = await beginEpoch(archive, instance, end, claim);
+      const check = (latest: Position): string | undefined => successorOf(latest) || undefined;
+      const claim: Claim<string> = waking?.claim ?? { keepsRevision: false, check };
+      const begunEpoch = await beginEpoch(archive, instance, end, claim);
+      if (typeof begunEpoch === "string") {
+        successor = begunEpoch;
+        return null;
+      }
       const { previous, listing, ...acquired } = begunEpoch;
       await waking?.confirm(previous);
       const { epoch } = acquired.end;
@@ -179,7 +171,8 @@ async function restoreFrom(
       return listing;
     },
   });
-  if (mark.index < taken!.started.end.last.index) {
+  if (taken === undefined) return successor;
+  if (mark.index < taken.started.end.last.index) {
     // Directories on a network show new files late.
     throw new StartProblem(
       `${archive.store.url} does not list its latest objects yet: start the member again`,
@@ -196,14 +189,10 @@ async function restoreFrom(
   // A member without data may never keep its disk. It promises that its next start waits for the archive, so
   // that a successor need not skip revisions. The start after that depends on the flags alone.
   const needsArchive = !hasSegments(options) || instance.isSynced || options.isInMemory === true;
-  writeEpoch(disk, next, { ...taken!.epoch, needsArchive });
+  writeEpoch(disk, next, { ...taken.epoch, needsArchive });
   putInPlace(options, next);
   logger.info("restored the cluster", { revision: mark.revision, index: mark.index });
-  return { ...taken!, earlier };
-}
-
-function rejectRetired(end: Position): void {
-  if (successorOf(end) !== "") throw new Retired(successorOf(end));
+  return { ...taken, earlier };
 }
 
 /** Throws DiskError if the disk has no room for the beginning of a log beside the database. */
