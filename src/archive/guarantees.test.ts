@@ -201,21 +201,21 @@ test("a clone of the disk replaces the running instance", async () => {
 test.each([
   ["with --force-new-cluster writes a timeline that is not current", true],
   ["that takes the timeline over does not stop the cluster", false],
-])("a copy of one member's disk %s", async (_, isForced) => {
+])("a copy of one member's disk %s", async (_, mustFork) => {
   const leader = Object.assign(new ArchivingMember(log), { isLeading: true });
   await writeEvery(5000, 1, leader);
   const { timeline } = leader.epoch!;
-  const { member: copy } = await startAlone({ epoch: leader.epoch, isForced });
+  const { member: copy } = await startAlone({ epoch: leader.epoch, mustFork });
   await writeEvery(1000, 5, leader);
   expect(leader.takenOver).toBeNull();
   expect((await readCurrent(log.files))!.timeline).toBe(timeline);
-  expect([leader.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([isForced, !isForced]);
+  expect([leader.archiver.isCurrent(), copy.archiver.isCurrent()]).toEqual([mustFork, !mustFork]);
 });
 
 test("a forced member that has followed another leader continues that leader's timeline", async () => {
   const leader = Object.assign(new ArchivingMember(log), { isLeading: true });
   await writeEvery(5000, 1, leader);
-  const forced = new ArchivingMember(log, leader.epoch, { isForced: true });
+  const forced = new ArchivingMember(log, leader.epoch, { mustFork: true });
   forced.hasLeader = () => true;
   await writeEvery(5000, 1, forced);
   expect(await stop(leader)).toBeNull();
@@ -384,7 +384,7 @@ test("a base that fails uploads no further parts", async () => {
 
 test("a promotion that fails at its last step says so, and a restore does not choose", async () => {
   const { member, timeline } = await startAlone();
-  const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });
+  const { timeline: copy } = await startAlone({ epoch: member.epoch, mustFork: true });
   const create = fixture.store.create.bind(fixture.store);
   fixture.store.create = (name, bytes) =>
     name.startsWith("current/") ? Promise.reject(new ObjectStoreError("503")) : create(name, bytes);
@@ -397,14 +397,14 @@ test("a promotion that fails at its last step says so, and a restore does not ch
 
 test("a timeline whose latest state cannot be restored is not promoted", async () => {
   const { member } = await startAlone();
-  const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });
+  const { timeline: copy } = await startAlone({ epoch: member.epoch, mustFork: true });
   for (const { name } of (await log.files.listing(copy)).parts) fixture.store.objects.delete(name);
   await expect(promoteTimeline(log.files, OPERATOR, copy)).rejects.toThrow("cannot be restored");
 });
 
 test("release 0.2.0 cannot read the end of a timeline that an earlier one has replaced", async () => {
   const { member, timeline } = await startAlone();
-  const { timeline: copy } = await startAlone({ epoch: member.epoch, isForced: true });
+  const { timeline: copy } = await startAlone({ epoch: member.epoch, mustFork: true });
   const lastVersionOf = async (name: string) =>
     fixture.store.objects.get((await log.files.listing(name)).logs.at(-1)!.name)![8];
   await promoteTimeline(log.files, OPERATOR, copy);

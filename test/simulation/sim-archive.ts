@@ -101,7 +101,6 @@ export class SimArchive {
       disk,
       dataDirectory,
       isInMemory: false,
-      isForced: false,
       // Copies are restored at the end of a run.
       proofIntervalMs: 0,
       restoreCopy: () => Promise.reject(new Error("there is no other process")),

@@ -93,7 +93,7 @@ test.each([
     const timeline = (await log.files.timelines())[0]!;
     const { id } = keys.at(-1)!;
     log.files = filesOf(store, given);
-    const forced = new ArchivingMember(log, { timeline, epoch: 0 }, { isForced: true });
+    const forced = new ArchivingMember(log, { timeline, epoch: 0 }, { mustFork: true });
     const restored = Object.assign(new ArchivingMember(log), { clusterId: 6n });
     for (const member of [forced, restored]) {
       Object.assign(member, { isLeading: true, isAloneInCluster: true });

@@ -122,7 +122,7 @@ export class ArchivingMember implements LogSource {
       epoch,
       instance: { id: archive.randomId(), host: "member", isSynced: false },
       needsArchive: false,
-      isForced: false,
+      mustFork: false,
       proofIntervalMs: PROOF_INTERVAL_MS,
       restoreCopy: (timeline, { index }) => log.restoreCopy(timeline, index),
       onProgress: () => {},

@@ -54,7 +54,7 @@ export interface ArchiverOptions extends ProverParts {
   /** Whether the member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
   /** Whether the member must start a new timeline, because of --force-new-cluster. */
-  readonly isForced: boolean;
+  readonly mustFork: boolean;
   /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */
   readonly onProgress: () => void;
   /** Must store the epoch durably before it returns. */

@@ -66,7 +66,7 @@ export interface WriterDeps {
   /** Maximum size of the entries in one object. */
   readonly objectBytes: number;
   /** Whether an operator has cut this member off from the other members, which may still run. */
-  readonly isForced: boolean;
+  readonly mustFork: boolean;
   /** Whether this member has founded or joined a cluster of several without data. */
   readonly hasJoined?: boolean | undefined;
   /** Stores the member's epoch durably. */
@@ -113,7 +113,7 @@ export class TimelineWriter {
   constructor(deps: WriterDeps, own: Epoch | null) {
     this.#deps = deps;
     this.#own = own;
-    this.#mustFork = deps.isForced;
+    this.#mustFork = deps.mustFork;
     this.#startIndex = deps.source.applied().index;
   }
 

@@ -103,7 +103,6 @@ function archiveMember(
     dataDirectory,
     isInMemory: config["in-memory"],
     mayHaveBacklog,
-    isForced: config["force-new-cluster"] && start.hasPeers === true,
     clock,
     logger,
     intervalMs: config["archive-interval"],

@@ -33,8 +33,6 @@ export interface AttachOptions extends Omit<ArchiverOptions, Derived> {
   readonly disk: Disk;
   readonly dataDirectory: string;
   readonly isInMemory: boolean;
-  /** Whether --force-new-cluster has just removed other members. */
-  readonly isForced: boolean;
   /** Whether an earlier process may have left acknowledged writes on the disk that the archive lacks. */
   readonly mayHaveBacklog?: boolean;
   /** Ends the process of an instance that was replaced, or whose disk has failed. */
@@ -69,7 +67,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   const save = (epoch: Epoch, isNeeded: boolean): void =>
     writeEpoch(disk, memberDirectory, { ...epoch, needsArchive: isNeeded });
   // The member may acknowledge writes and restart before it reaches the store. A takeover would discard those writes.
-  if (options.isForced || start.mustFork === true) setMarker(dataDirectory, "isForkPending", disk);
+  if (start.mustFork === true) setMarker(dataDirectory, "isForkPending", disk);
   if (start.hasJoined === true) setMarker(dataDirectory, "hasJoined", disk);
   const markers = readMarkers(dataDirectory, disk);
   const ready = Promise.withResolvers<void>();
@@ -82,7 +80,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
       if (archiver.isReady()) ready.resolve();
     },
     keepsNeedingArchive,
-    isForced: markers.isForkPending,
+    mustFork: markers.isForkPending,
     hasJoined: markers.hasJoined,
     // After --archive-sync is turned off, the archive's promise holds until the takeover withdraws it.
     onEpoch: (epoch) => {
@@ -103,7 +101,7 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
   feed.fenceBy(archiver, {
     async flushArchive() {
       // After a recovery from quorum loss, the archive still lists the old members, which prevents a takeover.
-      if (options.isForced && archiver.position() === null) return true;
+      if (start.mustFork && start.hasPeers && archiver.position() === null) return true;
       return flushArchive(archiver, clock, feed.committed());
     },
     onForeignLeader(leader) {

@@ -38,7 +38,7 @@ export interface ArchivedStart {
   readonly hasJoined?: boolean;
   /** Whether the member's files list other members. */
   readonly hasPeers?: boolean;
-  /** Whether the member keeps its own data and starts a new timeline, even if it has no peers. */
+  /** Whether the member keeps its own data and starts a new timeline. */
   readonly mustFork?: boolean;
   readonly started?: StartedTimeline;
   /** Time for which the cluster was scaled to zero. */
@@ -121,7 +121,13 @@ export class Takeover {
               "writes wait for the archive only while this member is the leader",
           );
         }
-        return { instance, epoch: own, needsArchive: isSynced, hasPeers: true };
+        return {
+          instance,
+          epoch: own,
+          needsArchive: isSynced,
+          hasPeers: true,
+          mustFork: facts.isForced,
+        };
       case "fork": {
         const { reason, timeline } = plan;
         logger.warn(`${reason}; keeping the local data and starting a new timeline`, { timeline });

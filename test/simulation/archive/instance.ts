@@ -233,7 +233,6 @@ export class Instance {
       disk: this.disk,
       dataDirectory: DATA_DIRECTORY,
       isInMemory,
-      isForced: this.options.isForced && start.hasPeers === true,
       clock: this.process,
       logger: member.options.logger,
       proofIntervalMs: 0,

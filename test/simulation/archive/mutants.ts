@@ -90,8 +90,8 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "cluster",
     edit(
       "member/archive/attach-archiver.ts",
-      "isForced: markers.isForkPending,",
-      "isForced: options.isForced,",
+      "mustFork: markers.isForkPending,",
+      "mustFork: start.mustFork === true,",
     ),
   ],
   [

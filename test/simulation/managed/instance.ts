@@ -164,7 +164,6 @@ export class Instance {
         disk: this.disk,
         dataDirectory: DATA_DIRECTORY,
         isInMemory: false,
-        isForced: options.forceNewCluster === true && start.hasPeers === true,
         clock: this.process,
         logger: options.logger,
         intervalMs: 1000,
