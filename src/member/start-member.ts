@@ -8,13 +8,21 @@ import type { Listener } from "../http/index.ts";
 import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { LogFields } from "../io/index.ts";
-import { Member, type MemberEdge, type MemberOptions, StartProblem } from "../server/index.ts";
+import {
+  Member,
+  type MemberEdge,
+  type MemberOptions,
+  StartProblem,
+  waitForDatabase,
+} from "../server/index.ts";
+import type { MemberArchive } from "./archive/archive-member.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
 import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
 import { retryingLookup } from "./cluster/resolved-url.ts";
 import { prepareDataDirectory } from "./data/data-directory.ts";
+import { PlannedStart } from "./data/follow-plan.ts";
 import { readMarkers } from "./data/markers.ts";
 import type { MemberLocks } from "./data/member-locks.ts";
 import { openTracing } from "./monitoring/open-tracing.ts";
@@ -23,7 +31,7 @@ import { makeEdges, makeListeners } from "./network/listeners.ts";
 import type { FindPeers, PeerSide } from "./network/peer-side.ts";
 import { expiriesOf, type PreparedTls, prepareTls } from "./network/prepare-tls.ts";
 import { memberOptions } from "./options-of-config.ts";
-import { type MemberHost, type RunningArchive, RunningMember } from "./running-member.ts";
+import { type MemberHost, RunningMember } from "./running-member.ts";
 import { warnOfPlatform } from "./runtime/platform-warning.ts";
 import type { ManagedStart } from "./self-managed/managed-start.ts";
 import { checkBinds } from "./settings/bind-check.ts";
@@ -61,6 +69,9 @@ export interface Start extends PreparedTls {
   readonly options: MemberOptions;
   /** Null without --self-managed. */
   readonly managed: ManagedStart | null;
+  /** Null without --archive, and for a follower of etcd. */
+  readonly archive: MemberArchive | null;
+  readonly planned: PlannedStart;
   readonly connectionsMax: number;
 }
 
@@ -71,7 +82,7 @@ export async function completeConfig(given: Config, log: RootLogger): Promise<Co
   return followsEtcd && isCutOver ? { ...config, "force-new-cluster": true } : config;
 }
 
-/** Checks the settings and finds the peers. */
+/** Checks the settings, finds the peers, and connects the start plan with what it needs. */
 export async function prepareStart(
   given: Config,
   host: MemberHost,
@@ -99,17 +110,32 @@ export async function prepareStart(
     }),
   );
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const options = { ...plain, disk: locks.guard(plain.disk, paths) };
-  log.info("starting an etcd server", startFields(config, options));
+  const guarded = { ...plain, disk: locks.guard(plain.disk, paths) };
+  log.info("starting an etcd server", startFields(config, guarded));
   warnOfPlatform(process.platform, log);
-  return { config, certificates, host, peers, options, managed, connectionsMax };
+  const options = managed?.manage(guarded) ?? guarded;
+  // A follower's log is etcd's, and its flags do not name the cluster that it will become.
+  const isFollower = peers.settings.followsEtcd === true;
+  if (isFollower && config.archive !== "") log.info("archiving begins after the cutover");
+  const archiving =
+    config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
+  const archive = archiving && new archiving.MemberArchive(config, options, host);
+  const isMisplaced = !isFollower && readMarkers(config["data-dir"]).followsEtcd;
+  const planned = new PlannedStart(options, {
+    followerDirectory: isMisplaced ? config["data-dir"] : undefined,
+    waitForFiles: () => waitForDatabase(options, paths.databasePath),
+    beforeConversion: peers.beforeTakeover,
+    openEntrance: () => managed!.openEntrance(guarded, () => archive?.open()),
+    closeEntrance: () => managed?.closeEntrance(),
+    openArchive: () => archive?.beginTakeover(),
+  });
+  return { config, certificates, host, peers, options, managed, archive, planned, connectionsMax };
 }
 
 /** Starts an opened member. Returns true when it serves clients or was replaced, and false if it is stopping. */
 export async function serve(
-  { config, host, peers }: Start,
+  { config, host, peers, archive }: Start,
   running: RunningMember,
-  archive: ((running: RunningMember) => RunningArchive) | null,
 ): Promise<boolean> {
   const { log } = host;
   const { member, listeners } = running;
@@ -120,7 +146,7 @@ export async function serve(
   announceListeners(config, member.memberId, log);
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   await peers.meet?.(member.edge);
-  running.archive = archive?.(running) ?? null;
+  running.archive = archive?.attach(running) ?? null;
   const isReady = await becomeReady(peers, running);
   if (running.isStopping) return false;
   unmarkArchived(member.options);

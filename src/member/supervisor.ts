@@ -2,21 +2,18 @@
  * The loop that runs the members of one process, one after the other. Each member ends by returning an `Ending`. The
  * loop then stops it, changes its files as the ending requires, and starts the next one.
  */
-import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
 import { isCorruption } from "../database/index.ts";
 import { BunClock } from "../io/bun/index.ts";
 import { type ProcessMemory, pause } from "../io/index.ts";
-import { type MemberOptions, waitForDatabase } from "../server/index.ts";
-import type { MemberArchive } from "./archive/archive-member.ts";
-import { PlannedStart } from "./data/follow-plan.ts";
-import { readMarkers } from "./data/markers.ts";
+import type { MemberOptions } from "../server/index.ts";
+import type { PlannedStart } from "./data/follow-plan.ts";
 import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
 import type { FindPeers } from "./network/peer-side.ts";
 import { attachRestores } from "./restore/attach-restores.ts";
-import type { Ending, MemberHost, RunningArchive, RunningMember } from "./running-member.ts";
+import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { completeConfig, openMember, prepareStart, type Start, serve } from "./start-member.ts";
 
@@ -133,31 +130,13 @@ class Supervisor {
 
   /** Opens the member and serves clients until it must end. A member that cannot be opened may end at once. */
   async #runMember(start: Start, repair: SelfRepair | null): Promise<Ending> {
-    const { config, host, peers, managed } = start;
-    const options = managed?.manage(start.options) ?? start.options;
-    // A follower's log is etcd's, and its flags do not name the cluster that it will become.
-    const isFollower = peers.settings?.followsEtcd === true;
-    if (isFollower && config.archive !== "") host.log.info("archiving begins after the cutover");
-    const archiving =
-      config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
-    const archive = archiving && new archiving.MemberArchive(config, options);
-    const { databasePath } = memberPaths(options.dataDirectory, options.walDirectory);
-    const isMisplaced = !isFollower && readMarkers(config["data-dir"]).followsEtcd;
-    const planned = new PlannedStart(options, {
-      followerDirectory: isMisplaced ? config["data-dir"] : undefined,
-      waitForFiles: () => waitForDatabase(options, databasePath),
-      beforeConversion: peers.beforeTakeover,
-      openEntrance: () => managed!.openEntrance(start.options, () => archive?.open()),
-      closeEntrance: () => managed?.closeEntrance(),
-      openArchive: archive === null ? undefined : () => archive.beginTakeover(host),
-    });
-    let attach: ((running: RunningMember) => RunningArchive) | null;
+    const { config, host, options, planned, archive } = start;
     let running: RunningMember;
     try {
       const opening = await planned.run();
       if (opening.kind === "leave") return opening;
       const { entered, archived } = opening;
-      attach = archived && archive!.finishTakeover(archived, host);
+      if (archived !== null) archive!.finishTakeover(archived);
       if (this.#isStopRequested()) return { kind: "stop" };
       const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
@@ -176,20 +155,14 @@ class Supervisor {
     attachRestores(config, running.member, archive?.files ?? null, host.program);
     this.#latest = running;
     this.#locks.release();
-    return this.#serve(start, running, archive, attach, repair);
+    return this.#serve(start, running, repair);
   }
 
-  async #serve(
-    start: Start,
-    running: RunningMember,
-    archive: MemberArchive | null,
-    attach: ((running: RunningMember) => RunningArchive) | null,
-    repair: SelfRepair | null,
-  ): Promise<Ending> {
-    const outcome = start.managed?.watch(running, archive?.files ?? null);
+  async #serve(start: Start, running: RunningMember, repair: SelfRepair | null): Promise<Ending> {
+    const outcome = start.managed?.watch(running, start.archive?.files ?? null);
     const ended = outcome === undefined ? running.ended : Promise.race([running.ended, outcome]);
     const interrupted = repair === null ? ended : Promise.race([ended, repair.corruption]);
-    const isReady = (await Promise.race([interrupted, serve(start, running, attach)])) === true;
+    const isReady = (await Promise.race([interrupted, serve(start, running)])) === true;
     if (isReady) {
       this.#onServing(running);
       this.#cutover?.resolve();

@@ -27,11 +27,14 @@ const OBJECTS_PER_MERGE = 1000;
 export class MemberArchive {
   readonly #config: Config;
   readonly #options: MemberOptions;
+  readonly #host: MemberHost;
   #opened: OpenedArchive | undefined;
   #mount: ArchiveMount | undefined;
   #mayHaveBacklog = false;
+  #start: ArchivedStart | undefined;
 
-  constructor(config: Config, options: MemberOptions) {
+  constructor(config: Config, options: MemberOptions, host: MemberHost) {
+    this.#host = host;
     this.#config = config;
     this.#options = options;
   }
@@ -54,97 +57,89 @@ export class MemberArchive {
   }
 
   /** Prepares to bring back from the archive what this member has lost. */
-  async beginTakeover({ waiting }: MemberHost): Promise<Takeover> {
+  async beginTakeover(): Promise<Takeover> {
     const [config, options, files] = [this.#config, this.#options, await this.open()];
     const { keyId } = this.#opened!;
     // A self-managed member cannot tell yet whether it is alone, or whether others archive its writes.
     const isBackup = !config["archive-sync"] && !config["self-managed"];
     this.#mayHaveBacklog = isBackup && hasPossibleBacklog(options, files.store.url);
     const loss = `writes from this member's previous run may be missing from ${files.store.url}`;
-    waiting?.(this.#mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
+    this.#host.waiting?.(this.#mayHaveBacklog ? new UnarchivedWrites(loss) : undefined);
     if (keyId !== null) options.logger.info("encrypting the archive", { "key-id": keyId });
     return new Takeover(files, options, config["archive-sync"], config["archive-takeover"]);
   }
 
-  /** Records the result of the takeover. Returns the function that begins to archive the opened member. */
-  finishTakeover(
-    start: ArchivedStart,
-    host: MemberHost,
-  ): (running: RunningMember) => RunningArchive {
-    if (start.started !== undefined) markArchived(this.#options, this.files.store.url);
-    const mayHaveBacklog = this.#mayHaveBacklog && start.started === undefined;
-    return (running) => {
-      this.#mount!.remember();
-      return archiveMember(this.#config, this.files, running, start, host, mayHaveBacklog);
+  finishTakeover(start: ArchivedStart): void {
+    this.#start = start;
+    if (start.started === undefined) return;
+    markArchived(this.#options, this.files.store.url);
+    this.#mayHaveBacklog = false;
+  }
+
+  /** Begins to archive the member that was opened after the takeover. */
+  attach(running: RunningMember): RunningArchive {
+    this.#mount!.remember();
+    const [config, archive, start] = [this.#config, this.files, this.#start!];
+    const { log, fail, program } = this.#host;
+    const { member } = running;
+    const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
+    const canRestore = canRestoreCopy(config, program);
+    if (canRestore) removeCopy(disk, config);
+    const feed = member.openFeed();
+    const logger = log.named("archive");
+    const { archiver, begin, replaced, stop } = attachArchiver({
+      archive,
+      feed,
+      source: feed,
+      start,
+      disk,
+      dataDirectory,
+      isInMemory: config["in-memory"],
+      mayHaveBacklog: this.#mayHaveBacklog,
+      clock,
+      logger,
+      intervalMs: config["archive-interval"],
+      syncDelayMs: config["archive-sync-delay"],
+      retentionMs: config["archive-retention"],
+      objectsPerMerge: OBJECTS_PER_MERGE,
+      memoryLimitBytes,
+      proofIntervalMs: canRestore ? config["archive-restore-test-interval"] : 0,
+      restoreCopy: (timeline, state, signal) =>
+        restoreCopy({ config, member, program: program!, timeline, state, signal }),
+      exit: fail,
+    });
+    const place = comparePlaces(archive, member, logger, () => archiver.timeline());
+    feed.show({
+      lagSeconds: () => archiver.lagSeconds(),
+      proof: () => archiver.proof(),
+      isApart: () => place.isApart,
+      isRestorable: () => archiver.isRestorable(),
+      isCurrent: () => archiver.isCurrent(),
+      timeline: () => archiver.knownTimeline(),
+    });
+    const sleeper = config["self-managed"] ? new Sleeper(archive, member) : null;
+    const idleExitMs = config["idle-exit"];
+    const mayScaleToZero = start.needsArchive || idleExitMs > 0;
+    return {
+      begin,
+      replaced,
+      isCaughtUp: () => archiver.isCaughtUp(),
+      stop: async (idleMs, untilMs) => {
+        place.stop();
+        const isIdle = mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS);
+        if (sleeper !== null)
+          return sleeper.stop((isLast) => stop(isIdle, untilMs, isLast), untilMs);
+        const loss = await stop(isIdle, untilMs);
+        if (loss === null && running.isServingClients && feed.isAlone()) {
+          markArchived(member.options, archive.store.url);
+        }
+        return loss;
+      },
+      abandon: async () => {
+        place.stop();
+        sleeper?.abandon();
+        await archiver.stop(0);
+      },
     };
   }
-}
-
-function archiveMember(
-  config: Config,
-  archive: ArchiveFiles,
-  running: RunningMember,
-  start: ArchivedStart,
-  { log, fail, program }: MemberHost,
-  mayHaveBacklog: boolean,
-): RunningArchive {
-  const { member } = running;
-  const { clock, disk, dataDirectory, memoryLimitBytes } = member.options;
-  const canRestore = canRestoreCopy(config, program);
-  if (canRestore) removeCopy(disk, config);
-  const feed = member.openFeed();
-  const logger = log.named("archive");
-  const { archiver, begin, replaced, stop } = attachArchiver({
-    archive,
-    feed,
-    source: feed,
-    start,
-    disk,
-    dataDirectory,
-    isInMemory: config["in-memory"],
-    mayHaveBacklog,
-    clock,
-    logger,
-    intervalMs: config["archive-interval"],
-    syncDelayMs: config["archive-sync-delay"],
-    retentionMs: config["archive-retention"],
-    objectsPerMerge: OBJECTS_PER_MERGE,
-    memoryLimitBytes,
-    proofIntervalMs: canRestore ? config["archive-restore-test-interval"] : 0,
-    restoreCopy: (timeline, state, signal) =>
-      restoreCopy({ config, member, program: program!, timeline, state, signal }),
-    exit: fail,
-  });
-  const place = comparePlaces(archive, member, logger, () => archiver.timeline());
-  feed.show({
-    lagSeconds: () => archiver.lagSeconds(),
-    proof: () => archiver.proof(),
-    isApart: () => place.isApart,
-    isRestorable: () => archiver.isRestorable(),
-    isCurrent: () => archiver.isCurrent(),
-    timeline: () => archiver.knownTimeline(),
-  });
-  const sleeper = config["self-managed"] ? new Sleeper(archive, member) : null;
-  const idleExitMs = config["idle-exit"];
-  const mayScaleToZero = start.needsArchive || idleExitMs > 0;
-  return {
-    begin,
-    replaced,
-    isCaughtUp: () => archiver.isCaughtUp(),
-    stop: async (idleMs, untilMs) => {
-      place.stop();
-      const isIdle = mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS);
-      if (sleeper !== null) return sleeper.stop((isLast) => stop(isIdle, untilMs, isLast), untilMs);
-      const loss = await stop(isIdle, untilMs);
-      if (loss === null && running.isServingClients && feed.isAlone()) {
-        markArchived(member.options, archive.store.url);
-      }
-      return loss;
-    },
-    abandon: async () => {
-      place.stop();
-      sleeper?.abandon();
-      await archiver.stop(0);
-    },
-  };
 }

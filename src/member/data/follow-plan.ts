@@ -22,7 +22,7 @@ export interface StartPorts extends Pick<LocalFacts, "followerDirectory"> {
   /** Makes a self-managed member without data respond to its peers, until `closeEntrance`. */
   readonly openEntrance?: () => Promise<Entrance>;
   readonly closeEntrance?: () => Promise<void> | undefined;
-  readonly openArchive?: (() => Promise<Takeover>) | undefined;
+  readonly openArchive?: () => Promise<Takeover> | undefined;
 }
 
 /** How a member is opened. */

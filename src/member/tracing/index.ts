@@ -1,1 +1,1 @@
-export { Tracing, type TracingOptions } from "./tracing.ts";
+export { Tracing } from "./tracing.ts";

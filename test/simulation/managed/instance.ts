@@ -131,7 +131,7 @@ export class Instance {
       closeEntrance: async () => {
         this.respond = () => null;
       },
-      openArchive: archive && (async () => new Takeover(archive, given, false)),
+      openArchive: () => archive && Promise.resolve(new Takeover(archive, given, false)),
     }).run();
     if (!this.isUp) return;
     if (opening.kind === "leave") return this.#leaveUnopened(opening.reason);
