@@ -19,7 +19,13 @@ export { type Corruption, DatabaseDamage, isCorruption } from "./database-damage
 export { DatabaseImage } from "./database-image.ts";
 export type { DatabaseSnapshot } from "./database-snapshot.ts";
 export type { Defragmentation } from "./defragmentation.ts";
-export { type LastRestore, readLastRestore, writeLastRestore } from "./last-restore.ts";
+export {
+  type LastRestore,
+  readEndedRestores,
+  readLastRestore,
+  writeEndedRestores,
+  writeLastRestore,
+} from "./last-restore.ts";
 export { LONG_ROW_BYTES } from "./revision-buffer.ts";
 export {
   isRevisionKey,

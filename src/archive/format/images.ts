@@ -16,10 +16,13 @@ export interface StoredImage extends StoredFile {
   readonly partBytes: number;
   /** See `Base.salt`. */
   readonly salt: Uint8Array;
+  /** The most by which the restore raises the revision. */
+  readonly revisionGap: number;
 }
 
 export function encodeImage(image: StoredImage): Uint8Array {
-  return encodeCbor([image.wallMs, image.sizeBytes, image.partBytes, image.salt, image.digests]);
+  const { wallMs, sizeBytes, partBytes, salt, digests, revisionGap } = image;
+  return encodeCbor([wallMs, sizeBytes, partBytes, salt, digests, revisionGap]);
 }
 
 /** Reads the manifest of the image with a prefix. Throws ArchiveProblem. */
@@ -27,14 +30,15 @@ export async function readImage(archive: ArchiveFiles, prefix: string): Promise<
   const name = imageManifestName(prefix);
   const opened = await openObject(archive.tools, name, await archive.read(name), ObjectKind.image);
   return decode(name, opened.content, (row) => {
-    const [wallMs, sizeBytes, partBytes, salt, digests] = row as [
+    const [wallMs, sizeBytes, partBytes, salt, digests, revisionGap] = row as [
       number,
       number,
       number,
       Uint8Array,
       Uint8Array[],
+      number,
     ];
-    return { wallMs, sizeBytes, partBytes, salt, digests };
+    return { wallMs, sizeBytes, partBytes, salt, digests, revisionGap };
   });
 }
 

@@ -102,9 +102,14 @@ export function partName(timeline: string, index: number, digest: Uint8Array): s
   return `${timeline}/part/${digits(index)}/${bytesToHex(digest)}`;
 }
 
+/** Returns the prefix of all images of a cluster. */
+export function imagesOf(clusterId: bigint): string {
+  return `${IMAGES}${hexId(clusterId).padStart(DIGITS, "0")}/`;
+}
+
 /** Returns the prefix of the objects of a restore's image. */
 export function imagePrefix(clusterId: bigint, id: string): string {
-  return `${IMAGES}${hexId(clusterId).padStart(DIGITS, "0")}/${id}/`;
+  return `${imagesOf(clusterId)}${id}/`;
 }
 
 export function imageManifestName(prefix: string): string {

@@ -12,15 +12,11 @@ import {
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, noSuchTimeline } from "../format/archive-problem.ts";
 import { findCorruption } from "../restore/verify.ts";
-import {
-  beginEpoch,
-  type Instance,
-  LEASE_MARGIN,
-  unseenRevisions,
-} from "../timeline/begin-epoch.ts";
+import { beginEpoch, type Instance, LEASE_MARGIN } from "../timeline/begin-epoch.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";
 import { newestRevision, surveyArchive, surveyTimeline } from "../timeline/survey.ts";
 import { endOfTimeline, findEnd } from "../timeline/timeline-end.ts";
+import { unseenRevisions } from "../timeline/unseen-revisions.ts";
 
 /** Revisions that a running member may give out until it is fenced off. */
 const MARGIN_REVISIONS = 1_000_000_000;
@@ -87,6 +83,6 @@ export async function promoteTimeline(
 /** Returns a revision above all that clients may have seen, although a member still writes `timeline`. */
 export async function safeRevision(archive: ArchiveFiles, timeline: string): Promise<number> {
   const end = await findEnd(archive, timeline);
-  const unseen = end === null ? 0 : unseenRevisions(end, archive.clock.wallMs());
+  const unseen = end === null ? 0 : await unseenRevisions(archive, end);
   return newestRevision(await surveyArchive(archive)) + unseen + MARGIN_REVISIONS;
 }

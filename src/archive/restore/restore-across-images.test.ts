@@ -5,6 +5,8 @@ import { pruneTimelines } from "../retention/prune-archive.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { RestoreFixture } from "../testing/restore-fixture.ts";
 import { ScriptedCluster } from "../testing/scripted-cluster.ts";
+import { beginEpoch } from "../timeline/begin-epoch.ts";
+import { endOfTimeline } from "../timeline/timeline-end.ts";
 import { storeImage } from "../writer/store-image.ts";
 import { restoreDatabase } from "./restore-database.ts";
 import { verifyTimeline } from "./verify.ts";
@@ -27,7 +29,8 @@ async function restoredCluster() {
   const source = new RestoreFixture();
   source.put("restored", "1");
   await live.prepare(source);
-  const upload = (id) => storeImage(files, { clusterId: 5n, id, disk, path: "image" });
+  const upload = (id) =>
+    storeImage(files, { clusterId: 5n, id, disk, path: "image", revisionGap: 3e9 });
   await upload(live.id);
   await upload("ffffffffffffffff");
   await cluster.archiveEntry(live.restore());
@@ -85,4 +88,20 @@ test("an abandoned image is removed without affecting the others", async () => {
   const { log, verify } = await restoredCluster();
   expect(await removeImage(log.files, 5n, "ffffffffffffffff")).toBe(2);
   expect(await verify()).toEqual([]);
+});
+
+test("a takeover skips the revisions of a restore whose entry may be missing from the log", async () => {
+  const { log, cluster, replay } = await restoredCluster();
+  const revision = async () => (await replay({ kind: "newest" })).machine.store.revision();
+  const skipped = async () => {
+    const before = await revision();
+    const end = { ...(await endOfTimeline(log.files, cluster.timeline)), isComplete: false };
+    const instance = { id: "next", host: "host", isSynced: false };
+    await beginEpoch(log.files, instance, end, { keepsRevision: false, check: () => {} });
+    return (await revision()) - before;
+  };
+  await log.advance(2 * 3_600_000);
+  expect(await skipped()).toBeGreaterThan(6e9);
+  // The log now ends long after the images were stored.
+  expect(await skipped()).toBeLessThan(1e9);
 });

@@ -153,8 +153,8 @@ export async function restoreDatabase(
   const isSkipped = moment.kind === "revision" && mark.revision < moment.revision;
   if (isSkipped && !isBeforeRestore && !options.keepsHistory) {
     caveats.push(
-      `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +
-        `the closest earlier revision, ${mark.revision}, was restored instead`,
+      `timeline ${timeline} skipped revision ${moment.revision} after a crash, a promotion or a restore; ` +
+        `the closest earlier revision, ${mark.revision}, was used instead`,
     );
   }
   const { replay } = base;

@@ -19,13 +19,8 @@ import {
   readNextObject,
   startOfTimeline,
 } from "./timeline-end.ts";
+import { unseenRevisions } from "./unseen-revisions.ts";
 
-/** More revisions than anybody gives out between two objects. */
-const UNSEEN_REVISIONS = 1_000_000;
-/** Revisions to skip for each millisecond without an object, as while the store does not answer. */
-const REVISIONS_PER_MS = 100;
-/** The key index counts to 2^48, and clocks may be wrong by years. */
-const UNSEEN_REVISIONS_MAX = 100_000_000_000;
 /** Time limit of a contended takeover. An owner of release 0.2.0 does not yield. */
 const CONTENTION_MS_MAX = 120_000;
 /** A lease is waited out with this factor, because the clocks of two machines run at different rates. */
@@ -60,13 +55,6 @@ export interface BegunEpoch extends Acquired {
   readonly previous: Position;
   /** Log files up to and including the takeover. */
   readonly listing: Listing;
-}
-
-/** Returns more revisions than the instance before can have given out since the end of the archived log. */
-export function unseenRevisions(end: Position, nowMs: number): number {
-  if (end.wallMs === undefined) return UNSEEN_REVISIONS_MAX;
-  const sinceMs = Math.abs(nowMs - end.wallMs);
-  return Math.min(UNSEEN_REVISIONS_MAX, UNSEEN_REVISIONS + Math.ceil(sinceMs) * REVISIONS_PER_MS);
 }
 
 /**
@@ -143,7 +131,8 @@ async function tryTakeover(
   const epoch = previous.number + 1;
   const nowMs = clock.wallMs();
   const { token = "", successor = "", isPromotion = false, keepsRevision } = claim;
-  const unseen = keepsRevision || previous.isComplete ? 0 : unseenRevisions(previous, nowMs);
+  const unseen =
+    keepsRevision || previous.isComplete ? 0 : await unseenRevisions(archive, previous);
   const revisionBump = unseen + (claim.revisionBump ?? 0);
   const previousMs = previous.wallMs ?? nowMs;
   if (revisionBump > 0 && nowMs < previousMs - TIME_PRECISION_MS) {

@@ -12,6 +12,8 @@ export interface ImageUpload {
   readonly id: string;
   readonly disk: Disk;
   readonly path: string;
+  /** See `StoredImage.revisionGap`. */
+  readonly revisionGap: number;
   /** Called often, with a fraction from 0 to 1. It may throw to abandon the upload. */
   readonly onProgress?: (fraction: number) => void;
 }
@@ -19,7 +21,7 @@ export interface ImageUpload {
 /** Throws ObjectStoreError, DiskError. */
 export async function storeImage(
   archive: ArchiveFiles,
-  { clusterId, id, disk, path, onProgress }: ImageUpload,
+  { clusterId, id, disk, path, revisionGap, onProgress }: ImageUpload,
 ): Promise<void> {
   const prefix = imagePrefix(clusterId, id);
   const uploader = new FileUploader(archive, archive.clock, bufferSizes().uploads);
@@ -35,7 +37,14 @@ export async function storeImage(
       imagePartName(prefix, digest),
     );
     const wallMs = archive.clock.wallMs();
-    const manifest = encodeImage({ wallMs, sizeBytes, partBytes: PART_BYTES, salt, digests });
+    const manifest = encodeImage({
+      wallMs,
+      sizeBytes,
+      partBytes: PART_BYTES,
+      salt,
+      digests,
+      revisionGap,
+    });
     await uploader.create(ObjectKind.image, imageManifestName(prefix), manifest);
   } finally {
     file.close();

@@ -36,6 +36,9 @@ export function attachRestores(
       const child = { config, member, program: program!, signal: abandoned.signal };
       try {
         return JSON.parse(await runTestRestore(child, directory, [point, `--output=${path}`]));
+      } catch (error) {
+        // The command that reports the failure adds this prefix itself.
+        throw new Error((error as Error).message.replace(/^Error: /, ""));
       } finally {
         clearInterval(timer);
       }

@@ -41,8 +41,7 @@ export function restorePorts(
   };
   const archive: RestoreArchive = {
     restore: restoreInChild ?? restoreInProcess,
-    storeImage: (id, path, onProgress) =>
-      storeImage(files, { clusterId, id, disk, path, onProgress }),
+    storeImage: (image, onProgress) => storeImage(files, { ...image, clusterId, disk, onProgress }),
     removeImage: (id) => removeImage(files, clusterId, id),
   };
   return { buildImage: build, archive };

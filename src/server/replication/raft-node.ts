@@ -137,12 +137,14 @@ export class RaftNode implements NodeView {
 
   /**
    * Drops entries from memory that the database holds durably and nobody will soon need. Readers of
-   * the log need the entries after `neededAfter`.
+   * the log need the entries after `neededAfter`. Followers cannot use those up to `restoreIndex`,
+   * because they may lack the image of that restore, so they get a snapshot instead.
    */
   compact(
     durable: { readonly index: number; readonly term: number },
     neededAfter: number,
     limits: LogRetentionLimits,
+    restoreIndex: number = 0,
   ): void {
     const { raft, storage } = this;
     storage.saveSnapshot({ ...durable, configuration: raft.configuration });
@@ -157,7 +159,11 @@ export class RaftNode implements NodeView {
       bytes: storage.bytes,
       bytesOf: (index: number) => storage.bytesOf(index),
     };
-    storage.dropFromMemory(compactTo(log, limits), Math.min(neededAfter, ...log.activeMatches));
+    const unusable = Math.min(restoreIndex, log.appliedIndex, durable.index, neededAfter);
+    storage.dropFromMemory(
+      Math.max(unusable, compactTo(log, limits)),
+      Math.max(unusable, Math.min(neededAfter, ...log.activeMatches)),
+    );
   }
 
   /**

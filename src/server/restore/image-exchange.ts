@@ -2,10 +2,10 @@
  * Copies the image of a restore from its coordinator to the other members, and removes images that
  * no log entry will use. Each request begins with the ID of a restore.
  *
- *   restore-stage    size     →  bytes received, whether the image is ready; repeated until it is
- *   restore-read     offset   →  up to CHUNK_BYTES of the image
- *   restore-discard           →  nothing; sent only if the entry was never proposed
- *   restore-active            →  the ID of the restore that the member coordinates, if any
+ *   restore-stage    size, has archive  →  bytes received, whether the image is ready; repeated until it is
+ *   restore-read     offset             →  up to CHUNK_BYTES of the image
+ *   restore-discard                     →  nothing; sent only if the entry was never proposed
+ *   restore-active                      →  the ID of the restore that the member coordinates, if any
  */
 import { RESTORE_ID } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
@@ -27,12 +27,8 @@ const ID_BYTES = 32;
 const REQUEST_TIMEOUT_MS = 15_000;
 const POLL_MS = 50;
 const SWEEP_MS = 60_000;
-/**
- * Time for which an image is kept after its coordinator has ended the restore, or has last responded.
- * Both are far longer than a proposal can be on its way to the log.
- */
-const ENDED_KEPT_MS = 2 * SWEEP_MS;
-const SILENT_KEPT_MS = 3_600_000;
+const ERR_UNARCHIVED =
+  "it has an archive, but the member that began the restore was started without --archive";
 
 export interface ImageExchangeParts {
   readonly images: RestoreImages;
@@ -44,8 +40,11 @@ export interface ImageExchangeParts {
   readonly peerRequests: PeerRequests;
   /** Returns the ID of the restore that this member coordinates, or "". */
   readonly activeId: () => string;
-  /** Returns true once this member has applied all that was committed at the call. */
-  readonly catchUp: () => Promise<boolean>;
+  readonly hasArchive: boolean;
+  /** Returns whether this member has applied an entry after which no other can use the image. */
+  readonly hasEnded: (id: string) => boolean;
+  /** Proposes such an entry. */
+  readonly cancel: (id: string) => Promise<unknown>;
 }
 
 interface Download {
@@ -58,14 +57,15 @@ interface Download {
 export class ImageExchange {
   readonly #parts: ImageExchangeParts;
   #download: Download | null = null;
-  /** For each stored image, how much of its time without an active coordinator has passed, from 0 to 1. */
-  #ages = new Map<string, number>();
   #timer: Timer | null = null;
   #isStopped = false;
 
   constructor(parts: ImageExchangeParts) {
     this.#parts = parts;
-    this.#register("restore-stage", 1, (from, id, [size]) => this.#stage(from, id, size!));
+    this.#register("restore-stage", 2, (from, id, [size, isArchived]) =>
+      // This member may archive the entry, and no replay could pass it.
+      parts.hasArchive && isArchived === 0 ? ERR_UNARCHIVED : this.#stage(from, id, size!),
+    );
     this.#register("restore-read", 1, (_from, id, [offset]) => this.#read(id, offset!));
     this.#register("restore-discard", 0, (_from, id) => {
       if (this.#download?.id === id) this.#download = null;
@@ -92,8 +92,9 @@ export class ImageExchange {
     sizeBytes: number,
     onProgress: (bytes: number) => void,
   ): Promise<void> {
+    const isArchived = this.#parts.hasArchive ? 1 : 0;
     for (;;) {
-      const response = await this.#request(member, "restore-stage", id, sizeBytes);
+      const response = await this.#request(member, "restore-stage", id, sizeBytes, isArchived);
       if (typeof response === "string") {
         throw new Error(`member ${hexId(member)} did not store the image: ${response}`);
       }
@@ -123,21 +124,18 @@ export class ImageExchange {
   }
 
   async #sweep(): Promise<void> {
-    const { images, catchUp, logger, activeId } = this.#parts;
-    const ages = new Map<string, number>();
+    const { images, logger, activeId, hasEnded, cancel } = this.#parts;
     for (const id of images.ids()) {
-      const active = await this.activeOn(coordinatorOf(id));
-      const keptMs = active === null ? SILENT_KEPT_MS : ENDED_KEPT_MS;
-      const age = active === id ? 0 : (this.#ages.get(id) ?? 0) + SWEEP_MS / keptMs;
-      // After catching up, this member has applied the image's entry if there is one.
-      const isUnused = age > 1 && (await catchUp());
+      const isActive = (await this.activeOn(coordinatorOf(id))) === id;
       if (this.#isStopped) return;
-      if (isUnused) {
-        images.remove(id);
-        logger.info("removed the image of an abandoned restore", { "restore-id": id });
-      } else ages.set(id, age);
+      if (isActive) continue;
+      // The restore's proposal may still be on its way to the log.
+      if (!hasEnded(id)) await cancel(id);
+      if (this.#isStopped) return;
+      if (!hasEnded(id)) continue;
+      images.remove(id);
+      logger.info("removed the unused image of a restore", { "restore-id": id });
     }
-    this.#ages = ages;
     this.#timer = null;
     const isBusy = this.#download?.isReady === false && this.#download.error === null;
     if (isBusy || activeId() !== "" || images.ids().length > 0) this.sweepLater();

@@ -2,6 +2,8 @@ import { expect, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
 import type { RestoreAction, RestoreStatus } from "../../api/index.ts";
 import { buildImage } from "../../archive/index.ts";
+import { MEMBER_ITSELF } from "../../state/auth/index.ts";
+import { CommandKind, encodeRestoreRequest } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 
 async function request(world: MemberWorld, action: RestoreAction): Promise<RestoreStatus> {
@@ -59,8 +61,9 @@ test("a power cut at any step of a restore leaves the old state or the restored 
   expect([...outcomes].sort()).toEqual(["new", "old", "replayed"]);
 });
 
-test("the image of a restore that a crash interrupted is removed", async () => {
+test("the image of a restore that a crash interrupted is removed, and its delayed proposal is rejected", async () => {
   const { world, id } = await prepare();
+  const { sourceRevision } = (await request(world, { action: "status", id })).summary!;
   const path = world.member.parts.restoreImages.path(id);
   world.clock.forgetAll();
   world.disk.crash(1);
@@ -71,5 +74,15 @@ test("the image of a restore that a crash interrupted is removed", async () => {
     await world.settle();
   }
   expect(world.disk.exists(path)).toBe(false);
+  const errors: string[] = [];
+  world.member.parts.proposer.proposeAs(
+    MEMBER_ITSELF,
+    CommandKind.restore,
+    (writer, bytes) => writer.raw(bytes),
+    encodeRestoreRequest({ id, sourceRevision, withUsers: false }),
+    { succeed: () => {}, fail: (error) => errors.push(error.message) },
+  );
+  await world.settle();
+  expect(errors).toEqual([expect.stringContaining("canceled")]);
   expect(world.get("a")).toBe("new");
 });

@@ -10,8 +10,9 @@ import {
   DatabaseDamage,
   isCorruption,
   type LastRestore,
+  readLastRestore,
 } from "../../database/index.ts";
-import { type Disk, DiskError, type Logger } from "../../io/index.ts";
+import { type Clock, type Disk, DiskError, type Logger } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import {
   adoptImage,
@@ -30,8 +31,9 @@ export interface RestoreApplierParts {
   readonly disk: Disk;
   readonly directory: string;
   readonly databasePath: string;
+  readonly clock: Clock;
   readonly logger: Logger;
-  readonly commit: (done: () => void) => void;
+  readonly commit: (done?: () => void) => void;
   /** Lets the member apply entries again. */
   readonly resume: () => void;
   readonly reply: ReplySink;
@@ -44,17 +46,22 @@ export class RestoreApplier {
   /** True while no entry may be applied. */
   isWaiting = false;
   /** Called after each restore, before any other entry is applied. */
-  onRestored: (request: RestoreRequest) => void = () => {};
+  onRestored: () => void = () => {};
+  /** Index of the last restore that this member applied from its current log; 0 if there is none. */
+  lastIndex: number;
   readonly #parts: RestoreApplierParts;
   #isStopped = false;
 
   constructor(parts: RestoreApplierParts) {
     this.#parts = parts;
+    // A database that `cairn util` restored still has the row, but its log has started over.
+    const index = readLastRestore(parts.database)?.index ?? 0;
+    this.lastIndex = index <= parts.database.appliedIndex() ? index : 0;
   }
 
   /** Returns false if the entry must be applied again once `isWaiting` is false. */
   apply(entry: Entry, request: RestoreRequest): boolean {
-    const { images, database, commit, logger, reply } = this.#parts;
+    const { images, database, commit, clock, logger, reply } = this.#parts;
     const image = images.loaded(request.id);
     if (image === null || database.isCommitting()) {
       this.isWaiting = true;
@@ -75,7 +82,12 @@ export class RestoreApplier {
       this.#fail(error);
       return false;
     }
-    this.onRestored(request);
+    this.lastIndex = entry.index;
+    this.onRestored();
+    // A commit trims the log.
+    clock.soon(() => {
+      if (!this.#isStopped) commit();
+    });
     logger.info("applied a restore", {
       "restore-id": request.id,
       "applied-index": entry.index,
@@ -99,7 +111,7 @@ export class RestoreApplier {
     disk.syncDirectory(directory);
     images.release();
     image.loading.rows.raiseTo(restored.revision);
-    replacement.replaceNow(image.database, image.loading);
+    replacement.replaceNow(image.database, image.loading, request.withUsers);
     return restored;
   }
 
@@ -117,7 +129,7 @@ export class RestoreApplier {
       return;
     }
     if (!isCorruption(error)) throw error;
-    const reason = `a restore cannot be applied: ${error.message}`;
+    const reason = `a restore cannot be applied: ${error.reason}`;
     if (contain(new DatabaseDamage(databasePath, reason))) return;
     onDiskFailure(new DiskError("open", databasePath, "", reason));
   }

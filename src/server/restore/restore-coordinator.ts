@@ -12,13 +12,15 @@ import {
 } from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { bytesToHex, concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
-import { readLastRestore } from "../../database/index.ts";
+import { readEndedRestores, readLastRestore } from "../../database/index.ts";
 import type { Random, Timer } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
+import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import { CommandKind } from "../../state/machine/index.ts";
+import { CommandKind, encodeRestoreCancellation } from "../../state/machine/index.ts";
 import type { KnownCommands } from "../requests/known-commands.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
+import type { Proposer } from "../requests/proposer.ts";
 import { ImageExchange, requestPeer } from "./image-exchange.ts";
 import { coordinatorOf, type RestorePorts } from "./restore-ports.ts";
 import { RestoreRun, type RestoreRunParts } from "./restore-run.ts";
@@ -31,10 +33,13 @@ const NEWLINE = 10;
 const IDLE_MS = 600_000;
 /** Largest upload, as a multiple of the quota. A source has history and free pages that its image lacks. */
 const UPLOAD_QUOTAS_MAX = 4;
+const UNARCHIVED =
+  "the restore is applied, but its log entry is not in the archive yet; check `cairn ctl doctor`";
 
-type Derived = "exchange" | "ports" | "connectedPeers" | "flushArchive";
+type Derived = "exchange" | "ports" | "connectedPeers" | "propose" | "archiveWarnings";
 
 export interface RestoreCoordinatorParts extends Omit<RestoreRunParts, Derived> {
+  readonly proposer: Pick<Proposer, "proposeAs">;
   readonly random: Random;
   readonly hasArchive: boolean;
   readonly transport: Pick<PeerTransport, "request" | "activeSinceMs">;
@@ -55,8 +60,14 @@ export class RestoreCoordinator {
 
   constructor(parts: RestoreCoordinatorParts) {
     this.#parts = parts;
-    const { memberId } = parts.state.storage;
-    this.#exchange = new ImageExchange({ ...parts, memberId, activeId: () => this.#activeId() });
+    const { memberId, database } = parts.state.storage;
+    this.#exchange = new ImageExchange({
+      ...parts,
+      memberId,
+      activeId: () => this.#activeId(),
+      hasEnded: (id) => readEndedRestores(database).includes(id),
+      cancel: (id) => this.#propose(encodeRestoreCancellation(id)),
+    });
     parts.peerRequests.register(FORWARD_REQUEST, (_from, body, respond) => {
       this.#serveForwarded(body).then(
         (status) => respond({ status: 0, body: utf8(JSON.stringify(status)) }),
@@ -115,13 +126,13 @@ export class RestoreCoordinator {
       return this.#applied(request.id, new EtcdError(GrpcCode.NotFound, message));
     }
     this.#keepAlive(run);
-    if (request.action === "upload") run.upload(request.offset, request.chunk);
+    if (request.action === "upload") await run.upload(request.offset, request.chunk);
     if (request.action === "commit") run.commit(request.withUsers);
     if (request.action === "abandon" && !run.abandon("the restore was abandoned")) {
       throw new EtcdError(GrpcCode.FailedPrecondition, "the restore has already been proposed");
     }
     // A proposal that timed out may have been applied since.
-    const isLate = run.status.phase === "failed" && this.#doneStatus(request.id);
+    const isLate = run.status.phase === "failed" && (await this.#doneStatus(request.id));
     return isLate || { ...run.status };
   }
 
@@ -157,7 +168,8 @@ export class RestoreCoordinator {
       ports,
       exchange: this.#exchange,
       connectedPeers: () => this.#peers(),
-      flushArchive: () => this.#flushArchive(),
+      propose: (entry: Uint8Array) => this.#propose(entry),
+      archiveWarnings: () => this.#archiveWarnings(),
     };
     this.#run = new RestoreRun(parts, id, request);
     this.#keepAlive(this.#run);
@@ -168,18 +180,35 @@ export class RestoreCoordinator {
   /** Returns the status of a restore that the cluster has applied, or throws `otherwise`. */
   async #applied(id: string, otherwise: EtcdError): Promise<RestoreStatus> {
     const isCurrent = await this.#parts.catchUp();
-    if (this.#isStopped) throw errStopped;
-    const status = this.#doneStatus(id);
+    const status = await this.#doneStatus(id);
     if (status === null) throw isCurrent ? otherwise : errNoLeader;
     return status;
   }
 
-  #doneStatus(id: string): RestoreStatus | null {
+  async #doneStatus(id: string): Promise<RestoreStatus | null> {
+    if (this.#isStopped) throw errStopped;
     const last = readLastRestore(this.#parts.state.storage.database);
     if (last?.id !== id) return null;
     const { hasArchive } = this.#parts;
     const { revision } = last;
-    return { id, phase: "done", doneBytes: 0, totalBytes: 0, hasArchive, warnings: [], revision };
+    const warnings = await this.#archiveWarnings();
+    return { id, phase: "done", doneBytes: 0, totalBytes: 0, hasArchive, warnings, revision };
+  }
+
+  #propose(request: Uint8Array): Promise<EtcdError | null> {
+    return new Promise((resolve) => {
+      this.#parts.proposer.proposeAs(
+        MEMBER_ITSELF,
+        CommandKind.restore,
+        (writer, bytes) => writer.raw(bytes),
+        request,
+        { succeed: () => resolve(null), fail: resolve },
+      );
+    });
+  }
+
+  async #archiveWarnings(): Promise<string[]> {
+    return !this.#parts.hasArchive || (await this.#flushArchive()) ? [] : [UNARCHIVED];
   }
 
   async #flushArchive(): Promise<boolean> {

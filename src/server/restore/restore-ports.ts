@@ -18,7 +18,11 @@ export interface RestoreArchive {
     path: string,
     onProgress: () => void,
   ): Promise<Pick<RestoreStatus, "source" | "warnings">>;
-  storeImage(id: string, path: string, onProgress: (fraction: number) => void): Promise<void>;
+  /** `revisionGap` is the most by which the restore will raise the revision. */
+  storeImage(
+    image: { id: string; path: string; revisionGap: number },
+    onProgress: (fraction: number) => void,
+  ): Promise<void>;
   removeImage(id: string): Promise<unknown>;
 }
 

@@ -4,17 +4,15 @@
  */
 import { EtcdError, GrpcCode, type RestoreAction, type RestoreStatus } from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
-import { readLastRestore } from "../../database/index.ts";
-import { attempt, type Clock, type Disk, type Logger, type Pacing } from "../../io/index.ts";
-import { MEMBER_ITSELF } from "../../state/auth/index.ts";
+import { readEndedRestores, readLastRestore } from "../../database/index.ts";
+import { type Clock, type Disk, DiskError, type Logger, type Pacing } from "../../io/index.ts";
 import {
-  CommandKind,
   encodeRestoreRequest,
   previewRestore,
   type ReplicatedState,
+  revisionAfterRestore,
 } from "../../state/machine/index.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
-import type { Proposer } from "../requests/proposer.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
 import type { ImageExchange } from "./image-exchange.ts";
 import { type RestoreImages, runChecked } from "./restore-images.ts";
@@ -22,15 +20,16 @@ import type { RestorePorts } from "./restore-ports.ts";
 
 /** The archive keeps an image without an entry for an hour after it was stored. */
 const ARCHIVED_AGE_MS_MAX = 30 * 60_000;
-const UNARCHIVED =
-  "the restore is applied, but its log entry is not in the archive yet; check `cairn ctl doctor`";
+/** An upload is synced in steps, because writing it back all at once would delay the syncs of the log. */
+const SYNC_EVERY_BYTES = 16 << 20;
 
 export interface RestoreRunParts {
   readonly state: ReplicatedState & { readonly storage: Bootstrapped; readonly node: RaftNode };
   readonly images: RestoreImages;
   readonly exchange: ImageExchange;
   readonly ports: RestorePorts;
-  readonly proposer: Pick<Proposer, "proposeAs">;
+  /** Proposes the request of a restore entry, and resolves with its error or null. */
+  readonly propose: (request: Uint8Array) => Promise<EtcdError | null>;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,8 +38,8 @@ export interface RestoreRunParts {
   /** Returns the other members that are connected. */
   readonly connectedPeers: () => bigint[];
   readonly catchUp: () => Promise<boolean>;
-  /** Returns true once the leader has archived all committed entries. */
-  readonly flushArchive: () => Promise<boolean>;
+  /** Waits until the leader has archived all committed entries, and returns a warning if it has not. */
+  readonly archiveWarnings: () => Promise<string[]>;
 }
 
 type Begin = Extract<RestoreAction, { action: "begin" }>;
@@ -77,7 +76,7 @@ export class RestoreRun {
   }
 
   /** Adds the next chunk of the source. A chunk that is sent again is ignored. Throws EtcdError. */
-  upload(offset: number, chunk: Uint8Array): void {
+  async upload(offset: number, chunk: Uint8Array): Promise<void> {
     const { status } = this;
     const end = offset + chunk.length;
     if (status.phase !== "uploading" || end <= status.doneBytes) return;
@@ -85,18 +84,25 @@ export class RestoreRun {
       const expected = `offset ${status.doneBytes} of ${status.totalBytes} bytes`;
       throw new EtcdError(GrpcCode.InvalidArgument, `the upload continues at ${expected}`);
     }
-    const failure = attempt(() => {
+    status.doneBytes = end;
+    const isLast = end === status.totalBytes;
+    try {
       const file = this.#parts.disk.open(this.#sourcePath, { create: true });
       try {
         if (offset === 0) file.preallocate(status.totalBytes);
         file.writeAt(chunk, 0, chunk.length, offset);
+        if (!isLast && end % SYNC_EVERY_BYTES < chunk.length) {
+          const failure = await new Promise((resolve) => file.sync(resolve));
+          if (failure !== null) throw failure;
+        }
       } finally {
         file.close();
       }
-    });
-    status.doneBytes = end;
-    if (failure !== null) this.abandon(failure.message);
-    else if (end === status.totalBytes) void this.#work(() => this.#prepare());
+      if (isLast) void this.#work(() => this.#prepare());
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.abandon(error.message);
+    }
   }
 
   /** Starts to commit, unless that has begun already. Throws EtcdError. */
@@ -146,7 +152,7 @@ export class RestoreRun {
   }
 
   async #commit(withUsers: boolean): Promise<void> {
-    const { images, ports, clock, state, catchUp, flushArchive } = this.#parts;
+    const { images, ports, clock, state, catchUp, propose, archiveWarnings } = this.#parts;
     const { status } = this;
     const { id } = status;
     const { sourceRevision } = status.summary!;
@@ -156,10 +162,14 @@ export class RestoreRun {
     if (ports.archive !== null) {
       this.#enter("archiving", sizeBytes);
       this.#isInArchive = true;
-      await ports.archive.storeImage(id, images.path(id), (fraction) => {
+      const revision = state.store.revision();
+      const revisionGap = revisionAfterRestore(revision, { sourceRevision }) - revision;
+      await ports.archive.storeImage({ id, path: images.path(id), revisionGap }, (fraction) => {
         this.#check();
         status.doneBytes = Math.round(fraction * sizeBytes);
       });
+      // Other members may have connected meanwhile.
+      await this.#distribute(sizeBytes);
     }
     if (!(await catchUp())) throw new Error("the cluster has no leader");
     if (clock.monotonicMs() - archivingMs > ARCHIVED_AGE_MS_MAX) {
@@ -168,13 +178,17 @@ export class RestoreRun {
     this.#checkQuorum();
     this.#enter("committing");
     this.#isProposed = true;
-    const failure = await this.#propose(encodeRestoreRequest({ id, sourceRevision, withUsers }));
+    const failure = await propose(encodeRestoreRequest({ id, sourceRevision, withUsers }));
     if (failure !== null) await catchUp();
     const last = readLastRestore(state.storage.database);
     if (last?.id !== id) {
-      throw new Error(`the restore was proposed, and may still be applied: ${failure?.message}`);
+      throw new Error(
+        readEndedRestores(state.storage.database).includes(id)
+          ? "a member that could not reach the coordinating member has canceled the restore"
+          : `the restore was proposed, and may still be applied: ${failure?.message}`,
+      );
     }
-    if (ports.archive !== null && !(await flushArchive())) status.warnings.push(UNARCHIVED);
+    status.warnings.push(...(await archiveWarnings()));
     status.revision = last.revision;
     this.#enter("done");
   }
@@ -202,18 +216,6 @@ export class RestoreRun {
     const holders = voters.filter((id) => id === storage.memberId || this.#recipients.includes(id));
     if (2 * holders.length > voters.length) return;
     throw new Error(`only ${holders.length} of ${voters.length} voting members are reachable`);
-  }
-
-  #propose(request: Uint8Array): Promise<EtcdError | null> {
-    return new Promise((resolve) => {
-      this.#parts.proposer.proposeAs(
-        MEMBER_ITSELF,
-        CommandKind.restore,
-        (writer, bytes) => writer.raw(bytes),
-        request,
-        { succeed: () => resolve(null), fail: resolve },
-      );
-    });
   }
 
   async #work(phases: () => Promise<void>): Promise<void> {

@@ -22,7 +22,7 @@
 
 import type { Steps } from "../../base/budget.ts";
 import { once } from "../../base/once.ts";
-import { Database, isCorruption, readLastRestore } from "../../database/index.ts";
+import { Database, isCorruption } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
 import {
   type Clock,
@@ -63,8 +63,6 @@ export interface StateReplacementParts {
   readonly memory: Pick<MemoryGuard, "isExhausted">;
   /** Restarts the member. Absent if it cannot restart, in which case step 2 always continues. */
   readonly onTooLarge?: (() => void) | undefined;
-  /** Called when a snapshot includes a restore that this member has not applied. */
-  readonly onMissedRestore?: () => void;
 }
 
 interface Installation {
@@ -136,11 +134,14 @@ export class StateReplacement {
     return new Loading(this.#parts, next, null);
   }
 
-  /** Makes a loaded database the state. It must have the database's name, and no commit may be running. */
-  replaceNow(next: Database, loading: Loading): void {
+  /**
+   * Makes a loaded database the state. It must have the database's name, and no commit may be running.
+   * Unless `withUsers` is set, it must have the current users and roles.
+   */
+  replaceNow(next: Database, loading: Loading, withUsers: boolean): void {
     const { database } = this.#parts;
     database.suspend(() => {
-      this.#swap(next, loading);
+      this.#swap(next, loading, withUsers);
       database.resume();
     });
   }
@@ -219,17 +220,14 @@ export class StateReplacement {
   }
 
   #swapSnapshot(loading: Loading): void {
-    const { database, onMissedRestore } = this.#parts;
     const next = this.#next!;
     this.#loading = null;
     this.#next = null;
-    const hasMissedRestore = readLastRestore(next)?.id !== readLastRestore(database)?.id;
-    this.#swap(next, loading);
-    if (hasMissedRestore) onMissedRestore?.();
+    this.#swap(next, loading, true);
   }
 
   /** Replaces all parts of the state within one turn, so that no request sees a mixture. */
-  #swap(next: Database, { rows, leases }: Loading): void {
+  #swap(next: Database, { rows, leases }: Loading, withUsers: boolean): void {
     const { database, store, lessor, membership, alarms, auth, hub } = this.#parts;
     database.replaceBy(next);
     // Derived facts are computed again, as at a start (etcd#14571).
@@ -237,7 +235,8 @@ export class StateReplacement {
     lessor.replaceBy(leases);
     membership.reload();
     alarms.reload();
-    auth.reload();
+    // This also drops all simple tokens.
+    if (withUsers) auth.reload();
     hub.onStoreReplaced();
   }
 

@@ -225,8 +225,6 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     onDiskFailure: options.onDiskFailure,
     memory,
     onTooLarge: options.onSnapshotTooLarge,
-    // The restore may have replaced the users.
-    onMissedRestore: () => tokens.shared?.revoke(null),
     database,
     store,
     lessor,
@@ -258,6 +256,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     disk,
     directory: storage.snapshotDirectory,
     databasePath: storage.databasePath,
+    clock,
     logger,
     commit: (done) => committer.commit(done),
     resume: () => loop.applyMore(),

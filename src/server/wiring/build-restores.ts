@@ -23,10 +23,7 @@ export type RestoreParts = ReturnType<typeof buildRestores>;
 export function buildRestores(options: MemberOptions, built: BuiltParts, parts: PartList) {
   const { disk, clock, logger, random, transport } = options;
   const { state, access, gate, auditLog, corruption } = built;
-  built.restoreApplier.onRestored = ({ withUsers }) => {
-    built.leaseExpiry.onLeasesReplaced();
-    if (withUsers) state.tokens.shared?.revoke(null);
-  };
+  built.restoreApplier.onRestored = () => built.leaseExpiry.onLeasesReplaced();
   const catchUp = (): Promise<boolean> =>
     new Promise((resolve) => built.reads.wait((error) => resolve(error === null)));
   const restores = new RestoreCoordinator({
@@ -60,7 +57,9 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
         denied ?? gate.refuse(context) ?? corruption.rejection ?? built.fence.writeRejection;
       if (rejection !== null) throw rejection;
       const status = await restores.request(request);
-      audit?.(fieldsText({ restore: status.id }), null);
+      const fields: Record<string, string> = { restore: status.id };
+      if (request.action === "commit") fields["with-users"] = String(request.withUsers);
+      audit?.(fieldsText(fields), null);
       return status;
     } catch (error) {
       if (error instanceof EtcdError) audit?.("", error);

@@ -61,7 +61,9 @@ export {
 export { previewRestore, type RestorePreview } from "./restore-preview.ts";
 export {
   decodeRestoreRequest,
+  encodeRestoreCancellation,
   encodeRestoreRequest,
+  RESTORE_MARGIN_REVISIONS,
   type RestoreRequest,
   restoreRequestOf,
   revisionAfterRestore,

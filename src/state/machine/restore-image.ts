@@ -14,8 +14,10 @@ import {
   META_FINISHED_COMPACTION,
   META_SCHEDULED_COMPACTION,
   META_STORAGE_VERSION,
+  readEndedRestores,
   readLastRestore,
   revisionKey,
+  writeEndedRestores,
   writeLastRestore,
 } from "../../database/index.ts";
 import { raiseAuthRevision } from "../auth/index.ts";
@@ -86,6 +88,7 @@ export function adoptImage(
   markCompacted(image, revision);
   const restore = { id: request.id, index: entry.index, previousRevision, revision };
   writeLastRestore(image, restore);
+  writeEndedRestores(image, [...readEndedRestores(live), request.id]);
   image.setApplied(entry.index, entry.term);
   return restore;
 }

@@ -1,11 +1,14 @@
-/** The request of a restore entry, encoded as the CBOR array [id, source revision, with users]. */
+/**
+ * The request of a restore entry, encoded as the CBOR array [id, source revision, with users].
+ * The array [id] cancels that restore instead, so that the members can remove its image.
+ */
 import { CborError, decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { CommandKind } from "./command.ts";
 import { decodeCommand, hasKind } from "./command-codec.ts";
 
 /** Gap between the revisions before and after a restore. */
-const RESTORE_MARGIN_REVISIONS = 1_000_000_000;
+export const RESTORE_MARGIN_REVISIONS = 1_000_000_000;
 const IMAGE_ID = /^[0-9a-f]{16,64}$/;
 
 export interface RestoreRequest {
@@ -23,12 +26,27 @@ export function encodeRestoreRequest(request: RestoreRequest): Uint8Array {
 
 /** Returns null if the bytes are not a valid request. */
 export function decodeRestoreRequest(bytes: Uint8Array): RestoreRequest | null {
+  const [id, sourceRevision, withUsers] = decodeRow(bytes) ?? [];
+  if (id === undefined || typeof withUsers !== "boolean") return null;
+  if (typeof sourceRevision !== "number" || !Number.isSafeInteger(sourceRevision)) return null;
+  return { id, sourceRevision, withUsers };
+}
+
+export function encodeRestoreCancellation(id: string): Uint8Array {
+  return encodeCbor([id]);
+}
+
+/** Returns the ID of the restore that a request cancels, or null if it is no cancellation. */
+export function decodeRestoreCancellation(bytes: Uint8Array): string | null {
+  const row = decodeRow(bytes);
+  return row?.length === 1 ? row[0] : null;
+}
+
+function decodeRow(bytes: Uint8Array): [id: string, ...rest: unknown[]] | null {
   try {
     const row = decodeCbor(bytes);
-    const [id, sourceRevision, withUsers] = Array.isArray(row) ? row : [];
-    if (typeof id !== "string" || !IMAGE_ID.test(id)) return null;
-    if (!Number.isSafeInteger(sourceRevision) || typeof withUsers !== "boolean") return null;
-    return { id, sourceRevision, withUsers };
+    const [id, ...rest] = Array.isArray(row) ? row : [];
+    return typeof id === "string" && IMAGE_ID.test(id) ? [id, ...rest] : null;
   } catch (error) {
     if (error instanceof CborError) return null;
     throw error;
@@ -46,6 +64,9 @@ export function restoreRequestOf(entry: {
 }
 
 /** Returns the revision after a restore, which is above those of both the cluster and the source. */
-export function revisionAfterRestore(revision: number, request: RestoreRequest): number {
+export function revisionAfterRestore(
+  revision: number,
+  request: Pick<RestoreRequest, "sourceRevision">,
+): number {
   return Math.max(revision, request.sourceRevision) + RESTORE_MARGIN_REVISIONS;
 }

@@ -41,7 +41,7 @@ import { assert } from "../../base/assert.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { ENTRY_MEMBERSHIP } from "../../base/entry-kind.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import { type Database, readLastRestore } from "../../database/index.ts";
+import { type Database, readEndedRestores, writeEndedRestores } from "../../database/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import { type AuthStore, MEMBER_ITSELF, type Need } from "../auth/index.ts";
 import type { Alarms, Membership } from "../cluster/index.ts";
@@ -66,7 +66,11 @@ import { decodeMembershipEntry } from "./membership-entry.ts";
 import { deleteRangeNeed, leaseNeed, putNeed, txnNeed } from "./needs.ts";
 import { PendingResponse } from "./pending-response.ts";
 import { errorOfRevision } from "./range.ts";
-import { decodeRestoreRequest, type RestoreRequest } from "./restore-request.ts";
+import {
+  decodeRestoreCancellation,
+  decodeRestoreRequest,
+  type RestoreRequest,
+} from "./restore-request.ts";
 import { checkPath, choosePath, runPath } from "./txn.ts";
 
 export interface StateMachineParts {
@@ -114,9 +118,9 @@ const errInvalidRestore = new EtcdError(
   GrpcCode.InvalidArgument,
   "etcdserver: invalid restore request",
 );
-const errRepeatedRestore = new EtcdError(
+const errEndedRestore = new EtcdError(
   GrpcCode.FailedPrecondition,
-  "etcdserver: this restore has already been applied",
+  "etcdserver: this restore has already been applied or canceled",
 );
 
 const NOTHING = (): void => {};
@@ -195,9 +199,16 @@ export class StateMachine {
   #checkRestore(command: Command): RestoreRequest | EtcdError {
     const request = decodeRestoreRequest(command.request);
     if (request === null) return errInvalidRestore;
-    // A proposal may reach the log twice.
-    if (readLastRestore(this.#parts.database)?.id === request.id) return errRepeatedRestore;
+    // A proposal may reach the log twice, or after the members have removed its image.
+    if (readEndedRestores(this.#parts.database).includes(request.id)) return errEndedRestore;
     return this.#refuse(command, () => "root") ?? request;
+  }
+
+  #cancelRestore(id: string): Reply {
+    const { database } = this.#parts;
+    const ended = readEndedRestores(database);
+    if (!ended.includes(id)) writeEndedRestores(database, [...ended, id]);
+    return {};
   }
 
   /** Applies an entry without a pause and drops its reply, for replays outside of a member. */
@@ -311,6 +322,10 @@ export class StateMachine {
         applyMemberAttributes(this.#parts.membership, command.request);
         return {};
       case CommandKind.restore: {
+        const canceled = decodeRestoreCancellation(command.request);
+        if (canceled !== null) {
+          return this.#refuse(command, () => "root") ?? this.#cancelRestore(canceled);
+        }
         const error = this.#checkRestore(command);
         assert(error instanceof EtcdError, "a restore is applied by adopting its image");
         return error;

@@ -44,6 +44,20 @@ async function restore(snapshot: Uint8Array, query = "") {
   return run.commit();
 }
 
+/** Watches a key that never changes. The returned function reads the responses up to the cancellation. */
+async function watch(endpoint: string): Promise<() => Promise<string>> {
+  const body = JSON.stringify({ create_request: { key: btoa("unchanged") } });
+  const response = await fetch(`http://${endpoint}/v3/watch`, { method: "POST", body });
+  return async () => {
+    let text = "";
+    for await (const chunk of response.body!) {
+      text += Buffer.from(chunk).toString();
+      if (text.includes("canceled")) break;
+    }
+    return text;
+  };
+}
+
 async function expectRestored(): Promise<void> {
   for (const endpoint of endpoints()) {
     expect([await get("a", endpoint), await get("b", endpoint)]).toEqual(["old", null]);
@@ -56,10 +70,7 @@ test(
   async () => {
     await start(1);
     const snapshot = await snapshotAndChange();
-    const watch = await fetch(`http://${endpoints()[0]}/v3/watch`, {
-      method: "POST",
-      body: JSON.stringify({ create_request: { key: btoa("unchanged") } }),
-    });
+    const canceled = await watch(endpoints()[0]!);
     const run = new LiveRestore(endpoints());
     await run.upload(snapshot);
     expect((await run.until("ready")).preview).toMatchObject({ changed: 1, removed: 1 });
@@ -67,26 +78,57 @@ test(
     expect(await get("a")).toBe("new");
     const { revision } = await run.commit();
     await expectRestored();
-    let text = "";
-    for await (const chunk of watch.body!) {
-      text += Buffer.from(chunk).toString();
-      if (text.includes("canceled")) break;
-    }
-    expect(text).toContain(`"compact_revision":"${revision}"`);
+    expect(await canceled()).toContain(`"compact_revision":"${revision}"`);
   },
   TEST_MS,
 );
 
-longTest("a member that was down and so lacks the image fetches a database", async () => {
+longTest("a member that was down or joins later receives a snapshot", async () => {
   await start(3);
   const snapshot = await snapshotAndChange();
   const [absent] = cluster.othersOf(await cluster.waitForLeader());
   await absent!.terminate();
   await restore(snapshot);
   cluster.restart(absent!);
-  await cluster.wait("the repair", async () => absent!.log().includes("replaced the corrupt"));
+  await cluster.waitHealthy();
+  const added = await cluster.make();
+  await cluster.addMember(added);
+  added.spawn([...cluster.flagsOf("existing"), "--in-memory"]);
   await cluster.waitHealthy();
   await expectRestored();
+  for (const member of [absent!, added]) {
+    expect(member.log()).toContain("applied snapshot");
+    expect(member.log()).not.toContain("found corruption");
+  }
+});
+
+longTest("a member that learns of a restore from a snapshot cancels its watches", async () => {
+  const command = serverCommand("cairn");
+  cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3, proxied: true });
+  const snapshot = await snapshotAndChange();
+  const leader = await cluster.waitForLeader();
+  const [absent] = cluster.othersOf(leader);
+  await get("a", absent!.endpoint);
+  const canceled = await watch(absent!.endpoint);
+  const others = cluster.othersOf(absent!);
+  for (const { name } of others) cluster.links.setBoth(name, absent!.name, { cut: "reset" });
+  let revision = 0;
+  // A restore fails while the others still take the member for connected.
+  await cluster.wait("the restore", async () => {
+    const run = new LiveRestore(others.map(({ endpoint }) => endpoint));
+    await run.upload(snapshot);
+    await run.until("ready");
+    revision = (await run.commit().catch(() => null))?.revision ?? 0;
+    return revision > 0;
+  });
+  cluster.links.heal();
+  const responses = (await canceled())
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line).result);
+  expect(responses).toMatchObject([{ created: true }, { compact_revision: String(revision) }]);
+  await expectRestored();
+  expect(absent!.log()).toContain("applied snapshot");
 });
 
 longTest("an abandoned or invalid upload changes nothing and leaves no files", async () => {

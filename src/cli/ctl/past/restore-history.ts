@@ -59,7 +59,7 @@ export async function restoreHistory(
   // A list of changes may start at any revision, but a read of keys needs exactly the one that it names.
   if (moment.kind === "revision" && mark.revision < moment.revision && keepsHistory !== true) {
     throw missing(
-      `timeline ${timeline} skipped revision ${moment.revision} after a crash or a promotion; ` +
+      `timeline ${timeline} skipped revision ${moment.revision} after a crash, a promotion or a restore; ` +
         `the last revision before it is ${mark.revision}`,
     );
   }

@@ -87,12 +87,17 @@ class Restore {
         );
       }
       if (isAsking) await this.#confirm();
-      const revision = await this.#commit(withUsers);
-      if (revision === null) {
+      const done = await this.#commit(withUsers);
+      if (done === null) {
         const text =
           "The cluster was restored, and now requires the credentials of a restored user.\n";
         return report({ restored: true }, text);
       }
+      for (const warning of done.warnings.filter((text) => !warnings.includes(text))) {
+        warnings.push(warning);
+        io.stderr.write(`Warning: ${warning}\n`);
+      }
+      const revision = done.revision!;
       const undo = hasArchive ? undoCommand(flags, revision, withUsers) : undefined;
       const undoText = undo === undefined ? "" : `To undo the restore, run: ${undo}\n`;
       report(
@@ -158,8 +163,8 @@ class Restore {
     this.#show(await this.#client.request("GET", this.#path));
   }
 
-  /** Returns the new revision, or null if the restored users do not accept this command's credentials. */
-  async #commit(withUsers: boolean): Promise<number | null> {
+  /** Returns the final status, or null if the restored users do not accept this command's credentials. */
+  async #commit(withUsers: boolean): Promise<RestoreStatus | null> {
     const client = this.#client;
     const commitPath = `${this.#path}${withUsers ? "?with-users" : ""}`;
     let isAccepted = false;
@@ -168,7 +173,7 @@ class Restore {
       for (; ; await pause(this.#session.context.clock, POLL_MS)) {
         // The status shows whether a commit arrived, even if its response was lost.
         const status = await client.request("GET", this.#path);
-        if (status.phase === "done") return status.revision!;
+        if (status.phase === "done") return status;
         isAccepted = status.phase !== "ready";
         this.#show(status);
         if (isAccepted) continue;
