@@ -103,7 +103,11 @@ export async function stopAfterArchiving(
   const text = "the archive may lack writes; retrying until --shutdown-grace-period ends";
   host.log.warn(text, { error: loss.message });
   const timer = setTimeout(() => host.fail(loss), config["shutdown-grace-period"] - EXIT_MS);
-  while (!opened()?.archive) await Bun.sleep(OPENED_POLL_MS);
+  // Only a single member must archive its writes before it has a leader.
+  const canStop = (running: RunningMember | null): boolean =>
+    running?.isStopping === false &&
+    (running.archive !== null || running.member.state.membership.count() > 1);
+  while (!canStop(opened())) await Bun.sleep(OPENED_POLL_MS);
   await opened()!.stop();
   clearTimeout(timer);
 }

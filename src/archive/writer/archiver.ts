@@ -297,7 +297,7 @@ export class Archiver {
   async stop(
     limitMs: number,
     isIdle: boolean = false,
-    mayContinue?: (loss: string) => boolean,
+    mayContinue?: () => boolean,
   ): Promise<string | null> {
     const { source, clock } = this.#options;
     const state = isIdle ? WriterState.idle : WriterState.stopped;
@@ -312,8 +312,8 @@ export class Archiver {
     const deadline = Promise.withResolvers<void>();
     const { index } = this.#stop;
     const expire = (): void => {
-      const loss = this.#describeLoss(index);
-      if (loss !== null && mayContinue?.(loss)) timer = clock.setTimer(FIRST_MS, expire);
+      if (mayContinue?.() && this.#describeLoss(index) !== null)
+        timer = clock.setTimer(FIRST_MS, expire);
       else deadline.resolve();
     };
     let timer = clock.setTimer(limitMs, expire);

@@ -42,6 +42,9 @@ export async function runMember(
 ): Promise<number> {
   hostLookups.limit(lookupsAtOnceMax());
   let running: RunningMember | null = null;
+  let loss: Error | undefined;
+  const stopStart = (): Promise<void> | undefined =>
+    loss && stopAfterArchiving(() => running, config, host, loss);
   const onStop = stopOnSignals(log);
   const host: MemberHost = {
     log,
@@ -49,9 +52,13 @@ export async function runMember(
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
       running = member;
-      onStop(() => member.stop());
+      const isEarly = (): boolean => member.archive === null && !member.isStopping;
+      onStop(() => (isEarly() && stopStart()) || member.stop());
     },
-    waiting: (loss) => onStop(() => loss && stopAfterArchiving(() => running, config, host, loss)),
+    waiting: (error) => {
+      loss = error;
+      onStop(stopStart);
+    },
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     program: ownProgram(),

@@ -1,7 +1,7 @@
 /** Connects an archiver with an opened member. The simulator uses the same wiring. */
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import { Archiver, type ArchiverOptions, type Epoch, type TakenOver } from "../../archive/index.ts";
-import type { Disk } from "../../io/index.ts";
+import { type Disk, pause } from "../../io/index.ts";
 import { ForkedHistory } from "../../raft/index.ts";
 import type { StateFeed } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
@@ -18,6 +18,9 @@ const STOP_MS = 7000;
 const STOP_MS_MIN = 1000;
 /** Maximum wait for the remaining time of all leases to be recorded. */
 const CHECKPOINT_MS = 1000;
+const LEADER_POLL_MS = 10;
+/** Time after which a stopping member warns that it is still waiting for the archive. */
+const WARNING_MS = 2000;
 
 type Derived =
   | keyof ArchivedStart
@@ -143,19 +146,20 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     }
     if (isIdle && feed.isAlone()) await feed.checkpointLeases(CHECKPOINT_MS);
     const leftMs = (): number => untilMs - clock.monotonicMs();
+    // Until it leads, the member does not know that the end of its log is committed.
+    while (hasBacklog && !hasServed && !feed.leads() && leftMs() > 0)
+      await pause(clock, LEADER_POLL_MS);
     const mayHoldLastCopy = (): boolean => isLast ?? (feed.leads() || !feed.hasLeader());
     const limitMs = Math.max(STOP_MS_MIN, Math.min(STOP_MS, leftMs()));
-    let hasWarned = false;
-    return archiver.stop(limitMs, isIdle, (loss) => {
-      if (leftMs() <= 0 || !mayHoldLastCopy()) return false;
-      // A platform with a shorter grace period, such as Docker's 10 s, kills the process before its final report.
-      if (!hasWarned) {
-        const text = "the archive may lack writes; retrying until --shutdown-grace-period ends";
-        logger.warn(text, { error: loss, "remaining-ms": Math.round(leftMs()) });
-      }
-      hasWarned = true;
-      return true;
+    // A platform with a shorter grace period, such as Docker's 10 s, kills the process before its final report.
+    const warning = clock.setTimer(WARNING_MS, () => {
+      if (!mayHoldLastCopy()) return;
+      const text = "the archive may lack writes; retrying until --shutdown-grace-period ends";
+      logger.warn(text, { error: archiver.lastError?.message ?? "" });
     });
+    const loss = await archiver.stop(limitMs, isIdle, () => leftMs() > 0 && mayHoldLastCopy());
+    warning.cancel();
+    return loss;
   };
   return { archiver, begin, replaced: replaced.promise, stop };
 }

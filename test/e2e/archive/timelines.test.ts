@@ -157,14 +157,32 @@ longTest("a stop while the start waits for the store exits with status 1", async
   const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "key", AWS_REGION: "us-east-1" };
   // A member waits for the store before it opens its files, and again before it serves.
   for (const awaited of [/starting an etcd server/, /bootstrap successfully/]) {
-    const flags = [...(await memberFlags()), disk, ...store, "--shutdown-grace-period=3s"];
+    const flags = [...(await memberFlags()), disk, ...store, "--shutdown-grace-period=6s"];
     const member = await start(flags, keys, {}, awaited);
     requested = Promise.withResolvers();
     await requested.promise;
     member.signal("SIGTERM");
     expect((await member.ended).code).toBe(1);
+    expect(member.log()).toContain("retrying until --shutdown-grace-period ends");
     expect(member.log()).toContain("may be missing from s3://bucket");
   }
+});
+
+longTest("a stop during a start archives the writes of the previous run", async () => {
+  const place = newDirectory();
+  const archive = `--archive=file://${place}/archive`;
+  const flags = [`--data-dir=${place}/data`, archive, "--archive-interval=1h"];
+  await (await startMember(...flags)).stop();
+  const first = await startMember(...flags);
+  await first.put("unarchived");
+  first.member.signal("SIGKILL");
+  await first.member.ended;
+  const member = await start([...(await memberFlags()), ...flags], {}, {}, /bootstrap success/);
+  member.signal("SIGTERM");
+  expect((await member.ended).code).not.toBe(1);
+  const restored = await startMember(archive, "--archive-sync", "--in-memory");
+  expect(await restored.get()).toBe("unarchived");
+  await restored.stop();
 });
 
 longTest("a stop during a start is clean if the previous run has archived everything", async () => {

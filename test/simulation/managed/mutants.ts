@@ -218,7 +218,7 @@ const SCRIPTED: readonly [name: string, file: string, test: string, edit: Edit][
     "the last member does not use its grace period",
     SCENARIOS,
     "archive outage during a sleep",
-    edit("member/archive/attach-archiver.ts", "leftMs() <= 0 || !mayHoldLastCopy()", "true"),
+    edit("member/archive/attach-archiver.ts", "leftMs() > 0 && mayHoldLastCopy()", "false"),
   ],
   [
     "a second cluster keeps accepting writes",
