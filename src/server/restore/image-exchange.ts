@@ -40,7 +40,7 @@ export interface ImageExchangeParts {
   readonly peerRequests: PeerRequests;
   /** Returns the ID of the restore that this member coordinates, or "". */
   readonly activeId: () => string;
-  readonly hasArchive: boolean;
+  readonly hasArchive: () => boolean;
   /** Returns whether this member has applied an entry after which no other can use the image. */
   readonly hasEnded: (id: string) => boolean;
   /** Proposes such an entry. */
@@ -64,7 +64,7 @@ export class ImageExchange {
     this.#parts = parts;
     this.#register("restore-stage", 2, (from, id, [size, isArchived]) =>
       // This member may archive the entry, and no replay could pass it.
-      parts.hasArchive && isArchived === 0 ? ERR_UNARCHIVED : this.#stage(from, id, size!),
+      parts.hasArchive() && isArchived === 0 ? ERR_UNARCHIVED : this.#stage(from, id, size!),
     );
     this.#register("restore-read", 1, (_from, id, [offset]) => this.#read(id, offset!));
     this.#register("restore-discard", 0, (_from, id) => {
@@ -92,7 +92,7 @@ export class ImageExchange {
     sizeBytes: number,
     onProgress: (bytes: number) => void,
   ): Promise<void> {
-    const isArchived = this.#parts.hasArchive ? 1 : 0;
+    const isArchived = this.#parts.hasArchive() ? 1 : 0;
     for (;;) {
       const response = await this.#request(member, "restore-stage", id, sizeBytes, isArchived);
       if (typeof response === "string") {

@@ -3,13 +3,31 @@ import { setImmediate } from "node:timers/promises";
 import type { RestoreAction, RestoreStatus } from "../../api/index.ts";
 import { buildImage } from "../../archive/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
-import { CommandKind, encodeRestoreRequest } from "../../state/machine/index.ts";
+import {
+  CommandKind,
+  encodeRestoreRequest,
+  type RestoreRequest,
+} from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 
 async function request(world: MemberWorld, action: RestoreAction): Promise<RestoreStatus> {
   const response = world.member.edge.restores.request(action);
   await world.settle();
   return response;
+}
+
+/** Proposes a restore entry without a coordinator, and returns its errors. */
+async function propose(world: MemberWorld, restore: RestoreRequest): Promise<string[]> {
+  const errors: string[] = [];
+  world.member.parts.proposer.proposeAs(
+    MEMBER_ITSELF,
+    CommandKind.restore,
+    (writer, bytes) => writer.raw(bytes),
+    encodeRestoreRequest(restore),
+    { succeed: () => {}, fail: (error) => errors.push(error.message) },
+  );
+  await world.settle();
+  return errors;
 }
 
 /** Returns a member in which `a` is "new", with a prepared restore that makes it "old". */
@@ -74,15 +92,18 @@ test("the image of a restore that a crash interrupted is removed, and its delaye
     await world.settle();
   }
   expect(world.disk.exists(path)).toBe(false);
-  const errors: string[] = [];
-  world.member.parts.proposer.proposeAs(
-    MEMBER_ITSELF,
-    CommandKind.restore,
-    (writer, bytes) => writer.raw(bytes),
-    encodeRestoreRequest({ id, sourceRevision, withUsers: false }),
-    { succeed: () => {}, fail: (error) => errors.push(error.message) },
-  );
-  await world.settle();
+  const errors = await propose(world, { id, sourceRevision, withUsers: false });
   expect(errors).toEqual([expect.stringContaining("canceled")]);
   expect(world.get("a")).toBe("new");
+});
+
+test("a member that reaches the entry without the image asks for a repair", async () => {
+  const { world, id } = await prepare();
+  const reasons: string[] = [];
+  world.member.parts.corruption.activate(({ reason }) => reasons.push(reason));
+  const { sourceRevision } = (await request(world, { action: "status", id })).summary!;
+  world.member.parts.restoreImages.remove(id);
+  await propose(world, { id, sourceRevision, withUsers: false });
+  expect(reasons).toEqual([expect.stringContaining("the image of a restore is missing")]);
+  expect(world.failures).toEqual([]);
 });

@@ -41,7 +41,7 @@ type Derived = "exchange" | "ports" | "connectedPeers" | "propose" | "archiveWar
 export interface RestoreCoordinatorParts extends Omit<RestoreRunParts, Derived> {
   readonly proposer: Pick<Proposer, "proposeAs">;
   readonly random: Random;
-  readonly hasArchive: boolean;
+  readonly hasArchive: () => boolean;
   readonly transport: Pick<PeerTransport, "request" | "activeSinceMs">;
   readonly peerRequests: PeerRequests;
   readonly knownCommands: Pick<KnownCommands, "ask">;
@@ -189,7 +189,7 @@ export class RestoreCoordinator {
     if (this.#isStopped) throw errStopped;
     const last = readLastRestore(this.#parts.state.storage.database);
     if (last?.id !== id) return null;
-    const { hasArchive } = this.#parts;
+    const hasArchive = this.#parts.hasArchive();
     const { revision } = last;
     const warnings = await this.#archiveWarnings();
     return { id, phase: "done", doneBytes: 0, totalBytes: 0, hasArchive, warnings, revision };
@@ -208,7 +208,7 @@ export class RestoreCoordinator {
   }
 
   async #archiveWarnings(): Promise<string[]> {
-    return !this.#parts.hasArchive || (await this.#flushArchive()) ? [] : [UNARCHIVED];
+    return !this.#parts.hasArchive() || (await this.#flushArchive()) ? [] : [UNARCHIVED];
   }
 
   async #flushArchive(): Promise<boolean> {

@@ -34,7 +34,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     clock,
     logger,
     random,
-    hasArchive: options.archive !== undefined,
+    hasArchive: () => built.fence.splitGuard !== null,
     transport,
     pacing: built.pacing,
     peerRequests: built.peerRequests,

@@ -51,7 +51,10 @@ export function previewText(status: RestoreStatus, withUsers: boolean): string {
     `  ${counted(preview.unchanged, "key")} unchanged`,
   ];
   if (preview.liveLeases > 0) {
-    lines.push(`The cluster's ${counted(preview.liveLeases, "lease")} will be dropped.`);
+    lines.push(
+      `The cluster's ${counted(preview.liveLeases, "lease")} will be dropped. Locks and elections will be free at once, ` +
+        "although their holders may not notice until they renew their leases.",
+    );
   }
   if (source.droppedLeases + source.droppedKeys > 0) {
     lines.push(
