@@ -73,6 +73,13 @@ const READ_METHODS: ReadonlySet<MethodName> = new Set([
   "RangeStream",
   "KeyHistory",
 ]);
+/** Further methods that the doctor and a backup need from a cluster that accepts no writes. */
+const INSPECTION_METHODS: ReadonlySet<MethodName> = new Set([
+  "Alarm",
+  "AuthStatus",
+  "HashKV",
+  "Snapshot",
+]);
 /** Methods that a cluster rejects while it waits for its restore. */
 const KEY_METHODS: ReadonlySet<MethodName> = new Set([
   "Range",
@@ -212,7 +219,7 @@ export class CallGate {
     const { servesOnlyStatus, writeRejection } = this.#parts.fence;
     if ((!servesOnlyStatus && !writeRejection) || DIAGNOSTIC_METHODS.has(name)) return null;
     if (servesOnlyStatus) return errNoLeader;
-    return READ_METHODS.has(name) || name === "Snapshot" ? null : writeRejection;
+    return READ_METHODS.has(name) || INSPECTION_METHODS.has(name) ? null : writeRejection;
   }
 
   #count(type: string, counters: Map<string, Counter>, { clientApiVersion }: CallContext): void {

@@ -78,6 +78,8 @@ longTest(
     const reason = `accepts no writes, because a founder is a member of cluster ${id}`;
     await cluster.processes.wait("the stop", async () => m1.log().includes(reason));
     expect((await cluster.run("ctl", ["put", "a", "b"], m1)).text).toContain(reason);
+    const hash = await cluster.run("ctl", ["endpoint", "hashkv"], m1);
+    expect(hash.text).not.toContain(reason);
     await waitForDoctor(m1, `--ignore-cluster=${id}`);
     await waitForDoctor(m2, "which has the same token as this one");
     await write(m2);
@@ -112,7 +114,7 @@ longTest(
         return (await cluster.run("ctl", [endpoints, "move-leader", id])).code === 0;
       });
       const untilMs = performance.now() + 4000;
-      while (performance.now() < untilMs) await write(m1);
+      while (performance.now() < untilMs) await cluster.write(m1);
       expect(others.map(({ isRunning }) => isRunning)).toEqual([true, true]);
     } finally {
       isBusy = false;
