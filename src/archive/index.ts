@@ -25,7 +25,7 @@ export { EncryptedStore } from "./format/encrypted-store.ts";
 export type { ObjectTools } from "./format/envelope.ts";
 export { type Mark, WriterState } from "./format/log-object.ts";
 export { clusterOf } from "./format/names.ts";
-export { promoteTimeline } from "./promotion/promote.ts";
+export { promoteTimeline, safeRevision } from "./promotion/promote.ts";
 export { rollBack } from "./promotion/rollback.ts";
 export { buildImage, InvalidSource } from "./restore/build-image.ts";
 export {
@@ -66,10 +66,12 @@ export { PlaceCheck } from "./writer/place-check.ts";
 export {
   epochToWake,
   findLaterWake,
+  findRecovery,
   hasToken,
   newStopName,
   readStops,
   recordToken,
+  recoveryToken,
   removeStopsBefore,
   wakeToken,
   withdrawAllStops,

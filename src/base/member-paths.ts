@@ -38,3 +38,13 @@ export const RECOVERY_COMPLETED = "recover-quorum.completed";
 export const RECOVERY_REJECTED = "recover-quorum.rejected";
 /** Accompanies a request whose operator accepts the risks of an unreachable archive. */
 export const RECOVERY_WITHOUT_ARCHIVE = "recover-quorum.without-archive";
+
+/** Prefix of the empty file that accompanies a request. Its name ends with the Unix time, in ms, when that expires. */
+export const RECOVERY_EXPIRY = "recover-quorum.expires.";
+/** Like `RECOVERY_REQUEST`, but the member only describes the recovery. */
+export const RECOVERY_PREVIEW = "recover-quorum.preview";
+/** File in which the member describes a recovery. */
+export const RECOVERY_PLAN = "recover-quorum.plan";
+
+/** Files that a member has replaced with a restore of its archive, in the data directory. */
+export const REPLACED_MEMBER = "member.replaced";

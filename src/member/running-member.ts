@@ -8,6 +8,7 @@ import { type Corruption, isCorruption } from "../database/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { FetchedState, Member } from "../server/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
+import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import type { Config } from "./settings/flag-table.ts";
 import type { Tracing } from "./tracing/index.ts";
 
@@ -122,8 +123,10 @@ export type Ending =
   | Leave
   /** A follower has left etcd, and continues as a cluster of one. `served` is settled by that start. */
   | { readonly kind: "cut-over"; readonly served: PromiseWithResolvers<void> }
-  /** A self-managed member continues as a cluster of one. */
-  | { readonly kind: "recover" };
+  /** The member continues as a cluster of one. Without `recovery`, it does so as with --force-new-cluster. */
+  | { readonly kind: "recover"; readonly recovery?: AcceptedRecovery }
+  /** A recovery could not take over the archive, so the member starts again with its peers. */
+  | { readonly kind: "retry" };
 
 /** A self-managed member sets its files aside, and joins again. */
 export interface Leave {

@@ -12,6 +12,10 @@ import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
 import type { FindPeers } from "./network/peer-side.ts";
+import { attachRecovery } from "./recovery/attach-recovery.ts";
+import { prepareRecovery } from "./recovery/prepare-recovery.ts";
+import { RecoveryFiles } from "./recovery/recovery-files.ts";
+import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import { attachRestores } from "./restore/attach-restores.ts";
 import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -49,6 +53,8 @@ class Supervisor {
   #repairs = NO_REPAIRS;
   /** Set from a cutover until the next member serves clients. */
   #cutover: PromiseWithResolvers<void> | null = null;
+  /** Set from the acceptance of a recovery until the next member has ended. */
+  #recovery: AcceptedRecovery | undefined;
   #takeEarlier: MemberOptions["takeEarlier"];
   #memory: ProcessMemory | null = null;
   /** The member that was opened last. The host sends it any request to stop, even after it was retired. */
@@ -95,6 +101,7 @@ class Supervisor {
     const canRepair = peers.identify !== undefined && !config["in-memory"];
     const repair = canRepair ? new SelfRepair(start, locks, this.#repairs) : null;
     const ending = await this.#runMember(start, repair);
+    this.#recovery = ending.kind === "recover" ? ending.recovery : undefined;
     const running = this.#latest === previous ? null : this.#latest;
     if (ending.kind === "stop") {
       await running?.stop();
@@ -132,11 +139,17 @@ class Supervisor {
   async #runMember(start: Start, repair: SelfRepair | null): Promise<Ending> {
     const { config, host, options, planned, archive } = start;
     let running: RunningMember;
+    const recovery = this.#recovery;
     try {
+      if (recovery && !(await prepareRecovery(recovery, options, () => archive!.open()))) {
+        return { kind: "retry" };
+      }
       const opening = await planned.run();
       if (opening.kind === "leave") return opening;
       const { entered, archived } = opening;
-      if (archived !== null) archive!.finishTakeover(archived);
+      // A member that has fenced its peers off continues their timeline.
+      const fenced = recovery?.target ? { mustFork: false } : {};
+      if (archived !== null) archive!.finishTakeover({ ...archived, ...fenced });
       if (this.#isStopRequested()) return { kind: "stop" };
       const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
@@ -148,6 +161,7 @@ class Supervisor {
         onCorruption: repair?.onCorruption,
         onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count,
+        revisionBump: recovery?.revisionBump,
       });
     } catch (error) {
       return recover(planned, error, repair);
@@ -160,10 +174,12 @@ class Supervisor {
 
   async #serve(start: Start, running: RunningMember, repair: SelfRepair | null): Promise<Ending> {
     const outcome = start.managed?.watch(running, start.archive?.files ?? null);
+    attachRecovery(start, running);
     const ended = outcome === undefined ? running.ended : Promise.race([running.ended, outcome]);
     const interrupted = repair === null ? ended : Promise.race([ended, repair.corruption]);
     const isReady = (await Promise.race([interrupted, serve(start, running)])) === true;
     if (isReady) {
+      if (this.#recovery) new RecoveryFiles(start.options).complete();
       this.#onServing(running);
       this.#cutover?.resolve();
       this.#cutover = null;

@@ -46,6 +46,8 @@ import type {
 export interface StoreOptions extends RestoreOptions {
   /** Called at the end of each transaction that changed something. */
   onChanges: (batch: ChangeBatch) => void;
+  /** Called after `raise` has skipped revisions, for which `onChanges` is not called. */
+  onRaise?: () => void;
   /** Called when a transaction begins. If it returns false, the batch has no events. By default, it has them. */
   wantsEvents?: () => boolean;
   /** Called for each key with a lease while the store is opened. */
@@ -61,6 +63,7 @@ const COMPACTION_HASHES_MAX = 10;
 export class Store implements PinnableChangeSource {
   #core: StoreCore;
   readonly #onChanges: (batch: ChangeBatch) => void;
+  readonly #onRaise: (() => void) | undefined;
   readonly #wantsEvents: () => boolean;
   readonly #sweeps: CompactionSweep[] = [];
   readonly #hashes: KeyValueHash[] = [];
@@ -82,6 +85,7 @@ export class Store implements PinnableChangeSource {
 
   private constructor(options: StoreOptions) {
     this.#onChanges = options.onChanges;
+    this.#onRaise = options.onRaise;
     this.#wantsEvents = options.wantsEvents ?? (() => true);
     const { database, earlier } = options;
     if (earlier !== undefined) {
@@ -283,6 +287,7 @@ export class Store implements PinnableChangeSource {
   raise(bump: number): void {
     this.#core.revision = bumpRevision(this.#core.database, bump).after;
     this.scheduleCompaction(this.#core.revision);
+    this.#onRaise?.();
   }
 
   /** Returns whether a compaction still has rows to remove. */

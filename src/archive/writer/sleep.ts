@@ -15,6 +15,7 @@ import { findEnd, type Position, readNextObject } from "../timeline/timeline-end
 
 const WITHDRAWN = ".withdrawn";
 const WAKE_TOKEN = /^wake (\d+) (\d+)$/;
+const RECOVERY_TOKEN = /^recovery /;
 
 export interface Wake {
   readonly memberId: bigint;
@@ -138,14 +139,37 @@ export async function findWake(
   end: Position,
   epoch: number,
 ): Promise<Wake | null> {
+  const takeover = await findTakeover(archive, end, epoch, WAKE_TOKEN);
+  return takeover && { memberId: BigInt(WAKE_TOKEN.exec(takeover.token)![1]!), takeover };
+}
+
+/** Returns the token of the takeovers with which a survivor recovers the quorum. */
+export function recoveryToken(id: string): string {
+  return `recovery ${id}`;
+}
+
+/** Returns the latest takeover after an epoch with which a survivor has recovered the quorum, or null. */
+export function findRecovery(
+  archive: ArchiveFiles,
+  end: Position,
+  epoch: number,
+): Promise<Takeover | null> {
+  return findTakeover(archive, end, epoch, RECOVERY_TOKEN);
+}
+
+async function findTakeover(
+  archive: ArchiveFiles,
+  end: Position,
+  epoch: number,
+  token: RegExp,
+): Promise<Takeover | null> {
   if (end.epoch <= epoch) return null;
   const { takeovers } = await archive.listing(end.timeline, "takeover");
   for (const number of new Set([end.epoch, ...[...takeovers].sort((one, other) => other - one)])) {
     if (number <= epoch) continue;
     const { takeover = null } =
       (await readNextObject(archive, { ...end, number: number - 1 })) ?? {};
-    const waker = WAKE_TOKEN.exec(takeover?.token ?? "")?.[1];
-    if (waker !== undefined) return { memberId: BigInt(waker), takeover: takeover! };
+    if (token.test(takeover?.token ?? "")) return takeover;
   }
   return null;
 }

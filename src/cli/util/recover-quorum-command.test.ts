@@ -28,6 +28,7 @@ async function request(member, allowsUnreachableArchive = false) {
   let nowMs = 0;
   const clock = {
     monotonicMs: () => nowMs,
+    wallMs: () => nowMs,
     setTimer(delayMs, fire) {
       nowMs += delayMs;
       member(path);
@@ -35,13 +36,13 @@ async function request(member, allowsUnreachableArchive = false) {
       return { cancel() {} };
     },
   };
-  const problem = await requestRecovery({ disk, clock }, paths, allowsUnreachableArchive);
+  const problem = await requestRecovery({ disk, clock }, paths, { allowsUnreachableArchive });
   expect(disk.exists(path)).toBe(false);
   return problem;
 }
 
-test("no request is left for a member that is not running", async () => {
-  expect(await request(() => {})).toContain("no member is running");
+test("no request is left for a member that has stopped in the meantime", async () => {
+  expect(await request(() => {})).toContain("withdrawn");
 });
 
 test("the command reports the decision on its own request", async () => {

@@ -1,4 +1,4 @@
-/** `recover-quorum`: asks a running self-managed member to continue without the members that are lost. */
+/** `recover-quorum`: asks a member to continue without the members that are lost. */
 import { utf8Text } from "../../base/bytes.ts";
 import { withoutEndSlash } from "../../base/directory-path.ts";
 import {
@@ -7,118 +7,213 @@ import {
   memberPaths,
   RECOVERY_ACCEPTED,
   RECOVERY_COMPLETED,
+  RECOVERY_EXPIRY,
+  RECOVERY_PLAN,
+  RECOVERY_PREVIEW,
   RECOVERY_REJECTED,
   RECOVERY_REQUEST,
   RECOVERY_WITHOUT_ARCHIVE,
+  REPLACED_MEMBER,
 } from "../../base/member-paths.ts";
 import { type Disk, DiskError, pause } from "../../io/index.ts";
 import { boolFlag, type Command, ExitCode, ExitError, stringFlag } from "../args/index.ts";
+import { readerOf } from "../output/index.ts";
 import type { UtilityContext } from "./context.ts";
 import { mayBeInUse } from "./snapshot-status-command.ts";
 
 const POLL_MS = 100;
 const DECISION_TIMEOUT_MS = 60_000;
 const RECOVERY_TIMEOUT_MS = 300_000;
+/** Time for which a request waits for a stopped member to start. */
+const START_TIMEOUT_MS = 3_600_000;
 
 const LONG = `Run this command on exactly one surviving member, and only if the missing members are permanently lost.
-The member keeps its data and removes all other members, which then rejoin as new members. Writes that
-had reached only the lost members are lost.
+The member removes all other members. If its archive has writes that it lacks, it sets its data aside and
+restores the archive; otherwise it keeps its data. Writes that had reached only the lost members are lost.
+The revision is raised, and the archive continues without a promotion.
+
+The command shows what it will do, and asks for confirmation on a terminal. It succeeds once the recovery is
+durable and the member serves clients. If the member is stopped, the command leaves a request instead, which
+the member handles if it is started within an hour.
+
+The member rejects the request if it still has a leader, if any of its peers does, or if the archive is still
+receiving writes. A self-managed member also rejects it if a peer has a more recent log, or is also recovering
+the quorum. In any other cluster, choose the survivor with the highest Raft index, and stop the others.
 
 Wipe the disks of the removed members, or make sure that those members never start while the surviving member
 is down. Otherwise they may form a separate quorum with their old data, and any writes that they acknowledge
-will be lost. If the cluster has an archive, also promote its new timeline immediately.
-
-The member must be running. It rejects the request if it still has a leader, or if any of its peers does.
-It also rejects the request if a peer or the archive has a more recent log, or if a peer is also
-recovering the quorum. The command succeeds only once the recovery is durable and the member serves clients.
+will be lost.
 
 If the member cannot reach its archive, it rejects the request unless you add --allow-unreachable-archive.
-The archive may then have writes that the member lacks. Also, if the member loses its disk before it reaches
-the archive again, empty members may restore the archive without the writes since the recovery.`;
+The archive may then have writes that the member lacks, and the member's new timeline must be promoted. Also,
+if the member loses its disk before it reaches the archive again, empty members may restore the archive without
+the writes since the recovery.`;
+
+const WIPE_DISKS = `Wipe the disks of the removed members, or make sure that those members never start while
+this member is down. With their old data they could form a quorum of their own, and any
+writes that they acknowledged would be lost.
+`;
 
 const RECOVERED = `The member has removed all other members, and the cluster accepts writes again.
-Wipe the disks of the removed members, or make sure that those members never start while this member is down.
-With their old data they could form a quorum of their own, and any writes that they acknowledged would be lost.
-If the cluster has an archive, promote its new timeline now. That timeline begins at the time of this recovery.
+${WIPE_DISKS}`;
+
+/** A member of release 0.3.0 does not describe its recovery. */
+const EARLIER_PLAN = `If the cluster has an archive, promote its new timeline now.
 Wait until "cairn archive list URL" shows its name, then run "cairn archive promote URL --timeline NAME".
 `;
 
+const STOPPED_PLAN = `The member is stopped. At its next start, it removes all other members unless it finds a leader.
+Data: it keeps its data, or restores its archive if that has writes that the member lacks.
+Lost: writes that reached neither this member nor an archive.
+Afterwards: unless the cluster is self-managed, add the other members with empty disks, one at a time,
+with: cairn ctl member add NAME --peer-urls=URL --promote
+`;
+
+const REQUESTED = `The recovery was requested. Start the member within an hour; its log will show the result.
+${WIPE_DISKS}`;
+
+type RequestContext = Pick<UtilityContext, "disk" | "clock">;
+
+interface RecoveryRequest {
+  readonly isPreview?: boolean;
+  readonly allowsUnreachableArchive?: boolean;
+  /** Called with the member's description of the recovery. */
+  readonly onPlan?: (text: string) => void;
+}
+
 export const recoverQuorumCommand: Command<UtilityContext> = {
   name: "recover-quorum",
-  short: "Recovers a self-managed cluster from permanent quorum loss",
+  short: "Recovers a cluster from permanent quorum loss",
   long: LONG,
   flags: [
     { ...stringFlag("data-dir", "the member's data directory"), required: true },
     boolFlag("allow-unreachable-archive", "recover even if the member cannot reach its archive"),
+    boolFlag("dry-run", "only show what the recovery would do"),
+    boolFlag("yes", "do not ask for confirmation"),
   ],
   async run(context, flags) {
+    const { disk, io } = context;
     const paths = memberPaths(withoutEndSlash(flags.text("data-dir")), "");
-    let problem: string | null;
+    const allowsUnreachableArchive = flags.flag("allow-unreachable-archive");
+    const isDryRun = flags.flag("dry-run");
+    const asks = io.stdin.isTTY === true && !flags.flag("yes");
+    let shown = "";
+    const onPlan = (text: string): void => {
+      if (text !== shown) io.stdout.write(text);
+      shown = text;
+    };
+    const request = async (isPreview: boolean): Promise<void> => {
+      const error = await requestRecovery(context, paths, {
+        isPreview,
+        allowsUnreachableArchive,
+        onPlan,
+      });
+      if (error !== null) fail(error);
+    };
     try {
-      problem = await requestRecovery(context, paths, flags.flag("allow-unreachable-archive"));
+      if (!disk.exists(paths.databasePath))
+        fail(`${paths.dataDirectory} has no data to recover from`);
+      const isStopped = !isRunning(disk, paths);
+      if (isStopped) onPlan(STOPPED_PLAN);
+      else if (asks || isDryRun) await request(true);
+      if (isDryRun) return;
+      if (asks) await confirm(context);
+      if (isStopped) leaveRequest(context, paths, { allowsUnreachableArchive }, START_TIMEOUT_MS);
+      else await request(false);
+      if (shown === "") onPlan(EARLIER_PLAN);
+      io.stdout.write(isStopped ? REQUESTED : RECOVERED);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      problem = error.message;
+      fail(error.message);
     }
-    if (problem !== null) throw new ExitError(ExitCode.error, problem);
-    context.io.stdout.write(RECOVERED);
   },
 };
 
-/** Returns null if the member has recovered, and otherwise the reason. Leaves no request behind. */
-export async function requestRecovery(
-  { disk, clock }: Pick<UtilityContext, "disk" | "clock">,
-  paths: MemberPaths,
-  allowsUnreachableArchive: boolean = false,
-): Promise<string | null> {
-  if (!disk.exists(paths.walDirectory)) return `${paths.dataDirectory} has no data to recover from`;
-  if (!isRunning(disk, paths)) {
-    return `no member is running on ${paths.dataDirectory}; start it, and run this command again`;
-  }
-  const pathOf = (name: string): string => `${paths.memberDirectory}/${name}`;
-  const has = (name: string): boolean => disk.exists(pathOf(name));
-  // A member that learns of its removal rejects the request, and then moves its files aside.
-  const rejections = [
-    pathOf(RECOVERY_REJECTED),
-    `${paths.dataDirectory}/${FORMER_MEMBER}/${RECOVERY_REJECTED}`,
-  ];
-  const leftovers = [RECOVERY_ACCEPTED, RECOVERY_COMPLETED, RECOVERY_WITHOUT_ARCHIVE].map(pathOf);
-  for (const path of [...leftovers, ...rejections]) {
-    if (disk.exists(path)) disk.remove(path);
-  }
-  if (allowsUnreachableArchive)
-    disk.open(pathOf(RECOVERY_WITHOUT_ARCHIVE), { create: true }).close();
-  disk.open(pathOf(RECOVERY_REQUEST), { create: true }).close();
-  const untilMs = clock.monotonicMs() + DECISION_TIMEOUT_MS;
-  while (has(RECOVERY_REQUEST) && isRunning(disk, paths) && clock.monotonicMs() < untilMs) {
-    await pause(clock, POLL_MS);
-  }
-  try {
-    disk.remove(pathOf(RECOVERY_REQUEST));
-  } catch (error) {
-    // The member renames the file when it decides, so it cannot accept a request that was withdrawn.
-    if (has(RECOVERY_REQUEST)) throw error;
-  }
-  if (has(RECOVERY_ACCEPTED) || has(RECOVERY_COMPLETED)) return awaitRecovery(clock, has);
-  const rejection = rejections.find((path) => disk.exists(path));
-  if (rejection !== undefined) {
-    return `the member rejected the request, because ${readText(disk, rejection)}`;
-  }
-  return (
-    "the member did not respond, so the request was withdrawn; check that " +
-    "it is running with --self-managed, and read its log"
+function fail(message: string): never {
+  throw new ExitError(ExitCode.error, message);
+}
+
+async function confirm({ io }: UtilityContext): Promise<void> {
+  io.stderr.write("Recover the quorum? [y/N] ");
+  const line = (await readerOf(io.stdin).line()) ?? "";
+  if (!/^y(es)?$/i.test(line.trim())) fail("the recovery was canceled; nothing was changed");
+}
+
+/** Returns the places of one of the member's files. A member may move its files aside while it handles a request. */
+function placesOf({ dataDirectory }: MemberPaths, name: string): string[] {
+  return ["member", FORMER_MEMBER, REPLACED_MEMBER].map(
+    (each) => `${dataDirectory}/${each}/${name}`,
   );
 }
 
-/** The member closes its database while it recovers, so the lock does not show whether it is still running. */
-async function awaitRecovery(
-  clock: UtilityContext["clock"],
-  has: (name: string) => boolean,
+/** Replaces the files of any earlier request. Returns the path of the request, and that of its expiry time. */
+function leaveRequest(
+  { disk, clock }: RequestContext,
+  paths: MemberPaths,
+  { isPreview = false, allowsUnreachableArchive = false }: RecoveryRequest,
+  timeoutMs: number,
+): [string, string] {
+  const { memberDirectory } = paths;
+  const earlier = disk.list(memberDirectory).filter((name) => name.startsWith(RECOVERY_REQUEST));
+  // The request sorts first, so the member never sees it without its expiry time.
+  for (const name of [...earlier.sort(), RECOVERY_ACCEPTED, RECOVERY_REJECTED, RECOVERY_PLAN]) {
+    for (const path of placesOf(paths, name)) if (disk.exists(path)) disk.remove(path);
+  }
+  // The member may be unable to read the files of this user, so only their names matter.
+  const create = (name: string): string => {
+    disk.open(`${memberDirectory}/${name}`, { create: true }).close();
+    return `${memberDirectory}/${name}`;
+  };
+  if (allowsUnreachableArchive) create(RECOVERY_WITHOUT_ARCHIVE);
+  const expiry = create(`${RECOVERY_EXPIRY}${Math.ceil(clock.wallMs() + timeoutMs)}`);
+  return [create(isPreview ? RECOVERY_PREVIEW : RECOVERY_REQUEST), expiry];
+}
+
+/** Returns null if a running member has done as requested, and otherwise the reason. Leaves no request behind. */
+export async function requestRecovery(
+  context: RequestContext,
+  paths: MemberPaths,
+  request: RecoveryRequest,
 ): Promise<string | null> {
-  const untilMs = clock.monotonicMs() + RECOVERY_TIMEOUT_MS;
-  while (has(RECOVERY_ACCEPTED) && clock.monotonicMs() < untilMs) await pause(clock, POLL_MS);
+  const { disk, clock } = context;
+  const read = (name: string): string | null => {
+    const path = placesOf(paths, name).find((each) => disk.exists(each));
+    return path === undefined ? null : readText(disk, path);
+  };
+  const has = (name: string): boolean => disk.exists(`${paths.memberDirectory}/${name}`);
+  // The second look finds a file that a restore has just carried over.
+  const isAccepted = (): boolean =>
+    placesOf(paths, RECOVERY_ACCEPTED).some((path) => disk.exists(path)) || has(RECOVERY_ACCEPTED);
+  const [path, expiry] = leaveRequest(context, paths, request, DECISION_TIMEOUT_MS);
+  const decisionMs = clock.monotonicMs() + DECISION_TIMEOUT_MS;
+  while (disk.exists(path) && isRunning(disk, paths) && clock.monotonicMs() < decisionMs) {
+    await pause(clock, POLL_MS);
+  }
+  for (const each of [path, expiry]) {
+    try {
+      disk.remove(each);
+    } catch (error) {
+      // The member renames the file when it decides, so it cannot accept a request that was withdrawn.
+      if (disk.exists(each)) throw error;
+    }
+  }
+  const wasAccepted = isAccepted() || has(RECOVERY_COMPLETED);
+  const plan = read(RECOVERY_PLAN);
+  if (plan !== null) request.onPlan?.(plan);
+  if (plan !== null && request.isPreview === true) return null;
+  // The member closes its database while it recovers, so the lock does not show whether it is still running.
+  const recoveryMs = clock.monotonicMs() + RECOVERY_TIMEOUT_MS;
+  while (isAccepted() && clock.monotonicMs() < recoveryMs) await pause(clock, POLL_MS);
   if (has(RECOVERY_COMPLETED)) return null;
-  const cause = has(RECOVERY_ACCEPTED)
+  const rejection = read(RECOVERY_REJECTED);
+  if (rejection !== null) return `the member rejected the request, because ${rejection}`;
+  if (!wasAccepted) {
+    return (
+      "the member did not respond, so the request was withdrawn; read its log. " +
+      "A member of release 0.3.0 responds only if it is self-managed, and only with --yes"
+    );
+  }
+  const cause = isAccepted()
     ? "has not completed the recovery in time"
     : "restarted during the recovery";
   return (

@@ -151,7 +151,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [
         ["members", /m2 is running, but has lost its data/, /^Leave it running/],
         ["members", /m3 does not respond/, /^Restart it/],
-        ["quorum", /lost quorum/, /^(?!.*recover-quorum).*Use the archive$/],
+        ["quorum", /lost quorum/, /recover-quorum/],
       ],
     ],
     [
@@ -212,7 +212,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         [
           "quorum",
           /lost quorum.*Only 1 of 3/,
-          /If you have confirmed.*only then.*force-new-cluster.*snapshot restore/,
+          /If you have confirmed.*only then.*recover-quorum.*snapshot restore/,
         ],
       ],
     ],

@@ -140,8 +140,9 @@ export function lostQuorumFinding(
     "confirmed that they are permanently lost, and only then, " +
     (survivor !== undefined
       ? recoveryAdvice(survivor)
-      : "start the most up-to-date survivor once with --force-new-cluster. If no member " +
-        "has usable data, restore a backup: cairn util snapshot restore FILE");
+      : "run this command on the machine of the most up-to-date survivor: cairn util " +
+        "recover-quorum --data-dir DIR. If no member has usable data, " +
+        "restore a backup: cairn util snapshot restore FILE");
   return { severity: "fault", what, remedy };
 }
 

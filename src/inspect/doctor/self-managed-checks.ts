@@ -11,7 +11,7 @@ const RECOVER_QUORUM =
 
 /** Returns how to continue without the members that are lost, as the end of a sentence. */
 export function recoveryAdvice({ archiveConflict }: Management): string {
-  return archiveConflict
+  return archiveConflict?.kind === "replaced"
     ? "continue without them. Do not recover the quorum from the member that responded, because " +
         `${archiveConflict.description}. ${archiveConflict.remedy}`
     : RECOVER_QUORUM;

@@ -16,6 +16,7 @@ import {
   type StartedTimeline,
   successorOf,
 } from "../../archive/index.ts";
+import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { DatabaseImage } from "../../database/index.ts";
 import { ObjectStoreError } from "../../io/index.ts";
 import type { Identity } from "../../self-managed/index.ts";
@@ -35,7 +36,7 @@ const UNFINISHED = "restore.partial";
 /** The member's files while they are made. */
 const NEXT = "member.next";
 /** Files of a member that was replaced and came back, until that happens again. */
-export const REPLACED = "member.replaced";
+export const REPLACED = REPLACED_MEMBER;
 /** Free space that a member needs to start, in addition to its database. */
 const ROOM_BYTES = 4 << 20;
 /** Maximum number of timelines that a start follows from one to its successor. */

@@ -4,6 +4,7 @@ import {
   type ArchiveFiles,
   clusterOf,
   findEnd,
+  findRecovery,
   isArchiveError,
   isSameEntry,
   isSameTimeline,
@@ -65,7 +66,25 @@ async function findPromotion(
 ): Promise<ArchiveConflict | null> {
   const own = stored ?? (await inferTimeline(archive, member));
   if (own === null) return null;
-  const takeover = (await findEnd(archive, own.timeline))?.takeover;
+  const end = await findEnd(archive, own.timeline);
+  // Members that have joined since a recovery never store an earlier epoch.
+  const recovery = end && stored && (await findRecovery(archive, end, stored.epoch));
+  if (
+    recovery &&
+    recovery.token !== own.pendingToken &&
+    isSameTimeline(own, await timelineOf(archive, own.timeline))
+  ) {
+    return {
+      kind: "replaced",
+      description:
+        `a member on ${recovery.host} has recovered the quorum, ` +
+        "so the cluster has continued without this member's data",
+      remedy:
+        "Start the members that have the current data. This member will then rejoin them. If they " +
+        "are permanently lost, continue from the archive with: cairn util recover-quorum --data-dir DIR",
+    };
+  }
+  const takeover = end?.takeover;
   if (takeover?.isPromotion !== true) return null;
   if (!isSameTimeline(own, await timelineOf(archive, own.timeline))) return null;
   const current = (await readCurrent(archive))?.timeline || takeover.successor;

@@ -9,6 +9,9 @@ import {
   type Surveyed,
 } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
+import { describeUnreachableArchive } from "../recovery/plan-recovery.ts";
+import { RecoveryFiles } from "../recovery/recovery-files.ts";
+import { HAS_LEADER, hasLeader, LEADERLESS_ELECTIONS } from "../recovery/watch-requests.ts";
 import { type Ending, removedGraceMs } from "../running-member.ts";
 import { findArchiveConflict } from "./archive-conflict.ts";
 import { CallBacks } from "./call-backs.ts";
@@ -26,8 +29,6 @@ import {
 
 const CHECK_MS = 1000;
 const VOTER_POLL_MS = 20;
-/** Election timeouts without a leader after which a member assumes that the quorum is lost. */
-const LEADERLESS_ELECTIONS = 3;
 /** Longest time for which an outage of the archive delays the first election. */
 const PROMOTION_TIMEOUT_MS = 5000;
 const PROMOTION_CHECK_MS = 5000;
@@ -50,7 +51,7 @@ export interface ManagedMemberParts {
 
 export class ManagedMember {
   readonly #parts: ManagedMemberParts;
-  readonly #files: MemberFiles;
+  readonly #files: RecoveryFiles;
   readonly #outcome = Promise.withResolvers<Outcome>();
   readonly #request: SurveyRequest;
   readonly #rivals: RivalWatch;
@@ -62,6 +63,8 @@ export class ManagedMember {
   readonly #otherRecoveries = new OtherRecoveries();
   /** True from the survey for a recovery request until the request is rejected or the recovery is complete. */
   #isRecovering: boolean;
+  /** True during the survey of `checkPeers`. */
+  #isSurveying = false;
   #isLeaving = false;
   #isAdmitted = false;
   #hasSeenLeader = false;
@@ -71,18 +74,18 @@ export class ManagedMember {
     this.#rivals = new RivalWatch(parts.member, parts.finder, parts.isStopping);
     this.#parts = { ...parts, finder: this.#rivals.finder };
     const { options, memberId, node, edge } = parts.member;
-    this.#files = new MemberFiles(options);
+    this.#files = new RecoveryFiles(options);
     this.#request = { caller: identityOf(memberId, options), isApplying: false };
     this.#callBacks = new CallBacks(parts.member, parts.finder, this.#request);
     this.#isRecovering = options.forceNewCluster === true;
-    const isNew = this.#files.forgetNewcomer() || options.forceNewCluster === true;
+    const isNew = new MemberFiles(options).forgetNewcomer() || options.forceNewCluster === true;
     this.#listenedMs = isNew ? null : options.clock.monotonicMs() + LISTEN_MS;
-    if (this.#files.discardRecoveryRequest()) {
+    if (this.#hasEarlierRequest() && this.#files.discardRequest()) {
       options.logger.warn(
         "discarded a quorum recovery request that was made before this member started",
       );
     }
-    if (options.forceNewCluster !== true && this.#files.abandonRecovery()) {
+    if (options.forceNewCluster !== true && this.#files.abandon()) {
       options.logger.warn("a restart has interrupted the recovery of the quorum");
     }
     node.onLeadership(({ leader }) => {
@@ -127,7 +130,7 @@ export class ManagedMember {
       hasLeader: this.#hasLeader(),
       activity: this.#callBacks.activityFor(caller),
       isSwitching: membership.settings.clusterSize() === null,
-      isRecovering: this.#isRecovering,
+      isRecovering: this.#isRecovering || this.#isSurveying || this.#files.isAccepted(),
       enteredAtMs: this.#rivals.enteredAtMs,
     };
   }
@@ -145,7 +148,24 @@ export class ManagedMember {
     parts.fence.servesOnlyStatus = false;
     if (options.forceNewCluster !== true) return;
     this.#isRecovering = false;
-    this.#files.completeRecovery();
+    this.#files.complete();
+  }
+
+  /** Returns why the peers forbid a recovery, or null. Unless this is a preview, they learn of the recovery. */
+  async checkPeers(isPreview: boolean): Promise<string | null> {
+    const { member, finder } = this.#parts;
+    const { options, state, node, clusterId } = member;
+    const { clock } = options;
+    const known = [...foundersOf(options), ...state.membership.members()];
+    const startMs = clock.monotonicMs();
+    this.#isSurveying = !isPreview;
+    const request = { ...this.#request, isRecovering: !isPreview };
+    const peers = await survey(finder, known, request, { clock });
+    this.#isSurveying = false;
+    const otherRecovery = this.#otherRecoveries.obstacleAfter(peers, startMs);
+    const step = leaderlessStep(clusterId, node.raft, peers);
+    if (step.kind === "leave" || this.#isLeaving) return "it was removed from the cluster";
+    return step.kind === "follow" ? HAS_LEADER : (otherRecovery ?? step.obstacle);
   }
 
   /** The others may need this member's response to learn of its removal, so it keeps running for a while. */
@@ -168,9 +188,13 @@ export class ManagedMember {
     return node.raft.configuration.voters.includes(memberId);
   }
 
-  /** Only a voter forgets a leader that has gone silent, so a learner's leader proves nothing. */
   #hasLeader(): boolean {
-    return this.#parts.member.node.leader() !== 0n && this.#isVoter();
+    return hasLeader(this.#parts.member);
+  }
+
+  /** The command of release 0.3.0 tells the operator to promote a new timeline, so its request must begin one. */
+  #hasEarlierRequest(): boolean {
+    return this.#files.hasRequest() && this.#files.expiryMs() === null;
   }
 
   /** Returns false if the member is leaving or stopping after the delay. */
@@ -297,7 +321,7 @@ export class ManagedMember {
     let wasLost = false;
     const manager = member.edge.manager!;
     while (await this.#isRunningAfter(CHECK_MS)) {
-      const isRequested = wasLost && this.#files.hasRecoveryRequest();
+      const isRequested = wasLost && this.#hasEarlierRequest();
       // The archive may be slow, and the survey must be recent when the member decides.
       const archiveError = isRequested ? await this.#compareWithArchive(true) : null;
       if (isStopping()) return;
@@ -317,7 +341,7 @@ export class ManagedMember {
         leaderSeenMs = clock.monotonicMs();
         wasLost = false;
         if (manager.archiveConflict?.kind === "ahead") manager.archiveConflict = null;
-        this.#rejectRecovery("the cluster has a leader");
+        this.#rejectRecovery(HAS_LEADER);
         continue;
       }
       if (clock.monotonicMs() < leaderSeenMs + LEADERLESS_ELECTIONS * electionTimeoutMs) continue;
@@ -333,7 +357,7 @@ export class ManagedMember {
           ? null
           : describeUnreachableArchive(archiveError));
       if (obstacle !== null) this.#rejectRecovery(obstacle);
-      else if (this.#files.acceptRecovery()) {
+      else if (this.#files.accept()) {
         this.#isRecovering = true;
         options.logger.warn(
           "recovering the quorum at an operator's request; removing all other members",
@@ -356,17 +380,8 @@ export class ManagedMember {
   }
 
   #rejectRecovery(reason: string): void {
-    if (!this.#files.rejectRecovery(reason)) return;
+    if (!this.#files.reject(reason)) return;
     const { logger } = this.#parts.member.options;
     logger.warn("rejected the request to recover the quorum", { reason });
   }
-}
-
-function describeUnreachableArchive(error: string): string {
-  return (
-    `it cannot use the archive (${error}). The archive may have writes that this member lacks. It may also ` +
-    "have records of a clean stop, so if this member lost its disk after the recovery, empty members " +
-    "would restore the archive without the new writes. Make the archive reachable, or accept " +
-    "these risks with --allow-unreachable-archive"
-  );
 }

@@ -62,6 +62,10 @@ export class ManagedStart {
     };
   }
 
+  checkPeers(isPreview: boolean): Promise<string | null> {
+    return this.#managed!.checkPeers(isPreview);
+  }
+
   setAside(options: MemberOptions, reason: string): void {
     new MemberFiles(options).setAside(reason);
   }

@@ -1,15 +1,6 @@
 /** Files of a self-managed member that has no log yet, or has given its log up. */
 import * as z from "zod/mini";
-import { utf8 } from "../../base/bytes.ts";
-import {
-  FORMER_MEMBER,
-  memberPaths,
-  RECOVERY_ACCEPTED,
-  RECOVERY_COMPLETED,
-  RECOVERY_REJECTED,
-  RECOVERY_REQUEST,
-  RECOVERY_WITHOUT_ARCHIVE,
-} from "../../base/member-paths.ts";
+import { FORMER_MEMBER, memberPaths } from "../../base/member-paths.ts";
 import type { Identity } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
@@ -87,68 +78,5 @@ export class MemberFiles {
     moveMemberAside(disk, dataDirectory, FORMER_MEMBER);
     const fields = { reason, path: this.#formerDirectory };
     logger.warn("moved this member's data aside; it will rejoin as a new member", fields);
-  }
-
-  hasRecoveryRequest(): boolean {
-    return this.#options.disk.exists(`${this.#directory}/${RECOVERY_REQUEST}`);
-  }
-
-  allowsUnreachableArchive(): boolean {
-    return this.#options.disk.exists(`${this.#directory}/${RECOVERY_WITHOUT_ARCHIVE}`);
-  }
-
-  /** Returns false if there is no request. */
-  discardRecoveryRequest(): boolean {
-    return removeFile(this.#options.disk, this.#directory, RECOVERY_REQUEST);
-  }
-
-  /** Returns false if the command has withdrawn its request. */
-  acceptRecovery(): boolean {
-    return this.#rename(RECOVERY_REQUEST, RECOVERY_ACCEPTED);
-  }
-
-  /** Reports the reason to the waiting command. Returns false if there is no request. */
-  rejectRecovery(reason: string): boolean {
-    if (!this.hasRecoveryRequest()) return false;
-    const { disk } = this.#options;
-    // The request may belong to another user, so the reason goes into a file of the member.
-    const file = disk.open(`${this.#directory}/${RECOVERY_REJECTED}`, { create: true });
-    try {
-      const bytes = utf8(reason);
-      file.truncate(bytes.length);
-      file.writeAt(bytes, 0, bytes.length, 0);
-    } finally {
-      file.close();
-    }
-    try {
-      disk.remove(`${this.#directory}/${RECOVERY_REQUEST}`);
-    } catch (error) {
-      if (this.hasRecoveryRequest()) throw error;
-    }
-    return true;
-  }
-
-  /** Reports to the waiting command that the member serves as the only voter. */
-  completeRecovery(): void {
-    this.#rename(RECOVERY_ACCEPTED, RECOVERY_COMPLETED);
-  }
-
-  /** Ends the wait of the command after a restart during the recovery. Returns false if there was none. */
-  abandonRecovery(): boolean {
-    return removeFile(this.#options.disk, this.#directory, RECOVERY_ACCEPTED);
-  }
-
-  /** Returns false if the file does not exist, or the command removes it first. */
-  #rename(from: string, to: string): boolean {
-    const { disk } = this.#options;
-    const path = `${this.#directory}/${from}`;
-    if (!disk.exists(path)) return false;
-    try {
-      disk.rename(path, `${this.#directory}/${to}`);
-    } catch (error) {
-      if (disk.exists(path)) throw error;
-      return false;
-    }
-    return true;
   }
 }

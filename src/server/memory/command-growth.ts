@@ -59,6 +59,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
     limit_bytes === 0 && puts_per_second === 0 ? 0 : ITEM_BYTES + prefix.length,
   clusterSizeSet: NONE,
   restore: ASKED_BY_SERVICE,
+  raiseRevision: NONE,
 };
 
 const BY_KIND: Growth[] = [];

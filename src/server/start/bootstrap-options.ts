@@ -28,6 +28,8 @@ export interface BootstrapOptions extends FirstStartSettings {
   readonly walObserver?: WalObserver;
   /** Restarts with this member's data as a cluster of one. */
   readonly forceNewCluster?: boolean;
+  /** Amount by which a forced start raises the revision after the last entry of its log. */
+  readonly revisionBump?: number | undefined;
   readonly pageCacheBytes: number;
   /** Maximum memory for the committed entries that a start loads. Without it all are loaded. */
   readonly loadedBytesMax?: number;

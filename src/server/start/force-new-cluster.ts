@@ -7,18 +7,24 @@
  * Only one member of a cluster may do this. Two of them would continue with different histories.
  */
 
+import { encodeCompactionRequest, encoded } from "../../api/index.ts";
 import type { Logger } from "../../io/index.ts";
 import type { HardState } from "../../raft/index.ts";
 import { ENTRY_COMMAND, ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
 import type { Member, Membership } from "../../state/cluster/index.ts";
 import {
+  CommandKind,
   decodeMembershipEntry,
+  encodeCommand,
   encodeMembershipEntry,
   type MemberChange,
 } from "../../state/machine/index.ts";
 import type { WalMetadata, WalRecovery, WriteAheadLog } from "../../wal/index.ts";
 import { membersAfter } from "./members-after.ts";
 import { RemovedMember, StartProblem } from "./start-problem.ts";
+
+/** Any origin but 0, which marks the entries of etcd. Nobody waits for a reply. */
+const RECOVERY_ORIGIN = 1;
 
 export interface ForcedStart {
   /** The open log, which `forceNewCluster` closes. */
@@ -28,6 +34,7 @@ export interface ForcedStart {
   readonly appliedIndex: number;
   /** Peer URLs that this member advertises, in case nothing else knows them. */
   readonly initialPeerUrls: readonly string[];
+  readonly revisionBump?: number | undefined;
   readonly logger: Logger;
 }
 
@@ -56,13 +63,18 @@ export function forceNewCluster(start: ForcedStart): void {
   const kept = unapplied.slice(0, unapplied.length - rewritten.length).concat(rewritten);
   const members = membersAfter(start.members.members(), kept);
   const changes = changesTo(members, metadata, start.initialPeerUrls);
-  const added = changes.map(
-    (data, i): Entry => ({
-      term: hardState.term,
-      index: lastIndex + 1 + i,
-      kind: ENTRY_MEMBERSHIP,
-      data,
-    }),
+  const contents: Pick<Entry, "kind" | "data">[] = changes.map((data) => ({
+    kind: ENTRY_MEMBERSHIP,
+    data,
+  }));
+  // The revision rises before the members change, so a log that was cut short by a crash cannot serve without that.
+  if (start.revisionBump) {
+    const request = encoded(encodeCompactionRequest, { revision: start.revisionBump });
+    const data = encodeCommand(CommandKind.raiseRevision, RECOVERY_ORIGIN, 0, "", 0, request);
+    contents.unshift({ kind: ENTRY_COMMAND, data });
+  }
+  const added = contents.map(
+    ({ kind, data }, i): Entry => ({ term: hardState.term, index: lastIndex + 1 + i, kind, data }),
   );
   const forced: HardState = { ...hardState, commit: lastIndex + added.length };
   log.append([...rewritten, ...added], forced);

@@ -173,6 +173,7 @@ function forced(options: BootstrapOptions, database: Database, opened: OpenedLog
     members: new Membership(database),
     appliedIndex: database.appliedIndex(),
     initialPeerUrls: options.initialPeerUrls,
+    revisionBump: options.revisionBump,
     logger: options.logger,
   });
   return openLog(options, database, options.loadedBytesMax ?? Number.POSITIVE_INFINITY);

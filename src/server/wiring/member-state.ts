@@ -95,6 +95,7 @@ function loadState(
       hashSeed,
       onLoadStep: startCollector(options.memory, options.memoryLimitBytes),
       onChanges: (batch) => hub?.notify(batch),
+      onRaise: () => hub?.onStoreReplaced(),
       wantsEvents: () => hub?.wantsEvents() === true,
     },
     earlier,

@@ -32,6 +32,8 @@ export const CommandKind = {
   clusterSizeSet: 26,
   /** Replaces the keys and leases with those of an image (restore-image.ts). */
   restore: 27,
+  /** Raises the revision by the `revision` of a compaction request, and compacts. Only a recovery writes it. */
+  raiseRevision: 28,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -115,4 +117,5 @@ export const COMMAND_NAMES: readonly string[] = [
   "PrefixQuotaSet",
   "ClusterSizeSet",
   "Restore",
+  "RaiseRevision",
 ];

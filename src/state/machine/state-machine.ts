@@ -330,6 +330,9 @@ export class StateMachine {
         assert(error instanceof EtcdError, "a restore is applied by adopting its image");
         return error;
       }
+      case CommandKind.raiseRevision:
+        this.#parts.store.raise(decodeCompactionRequest(command.request).revision);
+        return {};
       case CommandKind.authenticate:
         return this.#authenticate(command);
       case CommandKind.authRoleDelete:

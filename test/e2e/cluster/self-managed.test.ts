@@ -143,10 +143,6 @@ describe("a self-managed cluster", () => {
       const recover = () =>
         cluster.run("util", ["recover-quorum", "--data-dir", survivor.dataDirectory]);
       await Promise.all(cluster.founders.map((member) => member.kill()));
-      expect(await recover()).toEqual({
-        code: 1,
-        text: expect.stringContaining("no member is running"),
-      });
       const request = join(survivor.dataDirectory, "member", "recover-quorum");
       writeFileSync(request, "");
       for (const member of lost) member.wipe();

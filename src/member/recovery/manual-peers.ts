@@ -1,0 +1,28 @@
+/** Checks the peers of a survivor that is not self-managed. */
+import { fetchPeerPage } from "../../peer/index.ts";
+import type { Member } from "../../server/index.ts";
+import { hexId } from "../../state/cluster/index.ts";
+import { tlsFilesOf } from "../options-of-config.ts";
+import type { Config } from "../settings/flag-table.ts";
+
+/** Longer than the time that a member without a quorum takes to report that it is unhealthy. */
+const TIMEOUT_MS = 12_000;
+/** Alarms do not keep a cluster from having a quorum. */
+const HEALTH_PATH = "/health?exclude=NOSPACE&exclude=CORRUPT";
+
+/** Returns why a peer forbids the recovery of the quorum, or null. */
+export async function checkManualPeers(
+  config: Config,
+  { state, memberId }: Member,
+): Promise<string | null> {
+  const tlsFiles = tlsFilesOf(config, "peer");
+  const others = state.membership.members().filter(({ id }) => id !== memberId);
+  const checks = others.flatMap(({ id, name, peerUrls }) =>
+    peerUrls.map(async (url) => {
+      const page = await fetchPeerPage(url, HEALTH_PATH, tlsFiles, TIMEOUT_MS);
+      if ("error" in page || !page.body.includes('"health":"true"')) return null;
+      return `${name || hexId(id)} (${url}) has a quorum, so only this member is cut off`;
+    }),
+  );
+  return (await Promise.all(checks)).find((reason) => reason !== null) ?? null;
+}

@@ -1,0 +1,22 @@
+/** Carries out the part of an accepted recovery that comes before the member is opened. */
+import type { ArchiveFiles } from "../../archive/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
+import { RecoveryFiles } from "./recovery-files.ts";
+import type { AcceptedRecovery } from "./watch-requests.ts";
+
+/** Returns false if the recovery has failed. The member then starts again with its previous peers. */
+export async function prepareRecovery(
+  { target, restores }: AcceptedRecovery,
+  options: MemberOptions,
+  openArchive: () => Promise<ArchiveFiles>,
+): Promise<boolean> {
+  if (target === null) return true;
+  const { takeTimeline } = await import("./survivor-archive.ts");
+  const files = new RecoveryFiles(options);
+  const reason = await takeTimeline(await openArchive(), options, target, restores);
+  if (reason !== null) {
+    options.logger.warn("failed to recover the quorum", { reason });
+    files.fail(reason);
+  } else if (restores) files.keepAfterRestore();
+  return reason === null;
+}

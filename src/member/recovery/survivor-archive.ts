@@ -1,0 +1,174 @@
+/** Compares the files of a survivor with its archive, and takes the timeline over. */
+import { hostname } from "node:os";
+import {
+  type ArchiveFiles,
+  ArchiveProblem,
+  beginEpoch,
+  findEnd,
+  isArchiveError,
+  isSameEntry,
+  isSameTimeline,
+  isTakenOver,
+  lineageOf,
+  type Position,
+  recoveryToken,
+  safeRevision,
+  successorOf,
+  surveyTimeline,
+  timelineOf,
+  withdrawAllStops,
+} from "../../archive/index.ts";
+import { runSteps } from "../../base/budget.ts";
+import { pause } from "../../io/index.ts";
+import { type MemberOptions, StartProblem } from "../../server/index.ts";
+import { LogReader } from "../../wal/index.ts";
+import { readEpoch, writeEpoch } from "../archive/epoch-file.ts";
+import { restoreMember } from "../archive/restore-member.ts";
+import { readMarkers } from "../data/markers.ts";
+import { randomMemberId } from "../self-managed/member-files.ts";
+import { identityOf } from "../self-managed/survey.ts";
+import type { ArchiveView, LogRelation } from "./plan-recovery.ts";
+
+/** Shorter than the time for which `recover-quorum` waits for a decision. */
+const INSPECTION_TIMEOUT_MS = 30_000;
+
+export interface Survivor {
+  readonly clusterId: bigint;
+  readonly committedIndex: number;
+}
+
+export interface Inspection {
+  readonly view: ArchiveView;
+  /** Set if the view is that of a timeline. */
+  readonly target?: Target;
+}
+
+/** The timeline that a recovery takes over. */
+export interface Target {
+  readonly end: Position;
+  readonly timelineId: string | undefined;
+  /** The timeline and those that it continues after gaps. */
+  readonly lineage: readonly string[];
+  /** A revision above all that clients may have seen. */
+  readonly safeRevision: number;
+}
+
+/** Watches the end of the survivor's timeline for `watchMs`, and compares it with the log. Changes nothing. */
+export async function inspectArchive(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+  survivor: Survivor,
+  watchMs: number,
+): Promise<Inspection> {
+  const timeout = Promise.withResolvers<never>();
+  const timer = options.clock.setTimer(INSPECTION_TIMEOUT_MS, () =>
+    timeout.reject(new ArchiveProblem("it did not respond in time")),
+  );
+  timer.unref?.();
+  try {
+    return await Promise.race([inspect(archive, options, survivor, watchMs), timeout.promise]);
+  } catch (error) {
+    if (!isArchiveError(error)) throw error;
+    return { view: { kind: "unreachable", error: error.message } };
+  } finally {
+    timer.cancel();
+  }
+}
+
+async function inspect(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+  { clusterId, committedIndex }: Survivor,
+  watchMs: number,
+): Promise<Inspection> {
+  const { disk, dataDirectory, clock } = options;
+  const { hasJoined, isForkPending } = readMarkers(dataDirectory, disk);
+  // An earlier --force-new-cluster has already separated this member from the timeline.
+  if (isForkPending) return { view: { kind: "none" } };
+  const own = readEpoch(disk, `${dataDirectory}/member`);
+  const findTimeline = async (): Promise<[string[], Position | null]> => {
+    const lineage = [...(await lineageOf(archive, clusterId, own?.timeline))];
+    return [lineage, lineage.length === 0 ? null : await findEnd(archive, lineage[0]!)];
+  };
+  const [, first] = await findTimeline();
+  await pause(clock, watchMs);
+  const [lineage, end] = await findTimeline();
+  if (end === null) return { view: { kind: "none" } };
+  const { timeline } = end;
+  const begun = await timelineOf(archive, timeline);
+  const { moments, missing } = await surveyTimeline(archive, timeline);
+  const isKnown = own?.timeline === timeline && isSameTimeline(own, begun);
+  const hasMoved = first?.timeline !== timeline || first.number !== end.number;
+  const view: ArchiveView = {
+    kind: "timeline",
+    timeline,
+    relation: relationTo(archive, options, end, committedIndex),
+    isOwn: own === null ? hasJoined : isKnown || lineage.slice(1).includes(own.timeline),
+    // The survivor itself may still be archiving what it has committed.
+    isAdvancing: hasMoved && end.last.index > committedIndex,
+    isTakenOver: isKnown ? isTakenOver(own, end) : (end.takeover?.revisionBump ?? 0) > 0,
+    successor: successorOf(end),
+    revision: missing === null ? (moments?.newest.revision ?? null) : null,
+  };
+  const safe = await safeRevision(archive, timeline);
+  return { view, target: { end, timelineId: begun?.id, lineage, safeRevision: safe } };
+}
+
+function relationTo(
+  { tools }: ArchiveFiles,
+  { disk, walDirectory }: MemberOptions,
+  { last }: Position,
+  committedIndex: number,
+): LogRelation {
+  if (last.index === 0) return "contains";
+  const isCommitted = last.index <= committedIndex;
+  const [entry] =
+    runSteps(new LogReader(disk, walDirectory, last.index - 1).read(last.index)) ?? [];
+  if (entry?.index !== last.index) return isCommitted ? "contains" : "behind";
+  if (isSameEntry(tools, entry, last)) return "contains";
+  return isCommitted ? "diverged" : "behind";
+}
+
+/**
+ * Fences the timeline, and replaces the files of the closed member if `restores` is set. Returns the reason if that
+ * has failed, and otherwise null.
+ */
+export async function takeTimeline(
+  archive: ArchiveFiles,
+  options: MemberOptions,
+  { end, timelineId, lineage }: Target,
+  restores: boolean,
+): Promise<string | null> {
+  const { disk, dataDirectory } = options;
+  const { timeline } = end;
+  const directory = `${dataDirectory}/member`;
+  const instance = { id: archive.randomId(), host: hostname(), isSynced: false };
+  const token = recoveryToken(instance.id);
+  // The plan holds only for the end that it has seen.
+  const check = (latest: Position): undefined => {
+    if (latest.last.index === end.last.index && latest.epoch === end.epoch) return;
+    if (latest.takeover?.token === token) return;
+    throw new ArchiveProblem("another member is still writing to it");
+  };
+  try {
+    await archive.prepare();
+    for (const each of lineage) await withdrawAllStops(archive, each);
+    const claim = { keepsRevision: !restores, token, check };
+    if (restores) {
+      const self = identityOf(randomMemberId(options), options);
+      const waking = { self, claim, confirm: async (): Promise<void> => {} };
+      const { epoch } = (await restoreMember(archive, options, instance, timeline, { waking }))!;
+      writeEpoch(disk, directory, { ...epoch, pendingToken: token, needsArchive: false });
+      return null;
+    }
+    // The token shows after a crash that the takeover is this member's own. The archiver repeats it in its takeover.
+    const own = { timeline, timelineId, pendingToken: token, needsArchive: false };
+    writeEpoch(disk, directory, { ...own, epoch: end.epoch });
+    const begun = await beginEpoch<never>(archive, instance, end, claim);
+    writeEpoch(disk, directory, { ...own, epoch: begun.end.epoch });
+    return null;
+  } catch (error) {
+    if (!isArchiveError(error) && !(error instanceof StartProblem)) throw error;
+    return `it could not take over the archive: ${error.message}`;
+  }
+}

@@ -1,0 +1,153 @@
+// Recoveries from quorum loss with real processes. self-managed.test.ts has those without a usable archive.
+
+import { afterEach, describe, expect } from "bun:test";
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
+import { TEST_MS } from "../../support/limits.ts";
+import { longTest } from "../../support/long-test.ts";
+
+const RAISED_REVISION = 1_000_000_000;
+
+let cluster: ManagedCluster;
+
+afterEach(() => cluster.remove());
+
+async function found(isManaged, hasArchive) {
+  cluster = await ManagedCluster.create({ hasArchive });
+  if (!isManaged) cluster.flags.shift();
+  cluster.start(...cluster.founders);
+  await cluster.waitUntilReady(...cluster.founders);
+  await write(cluster.founders[0]);
+  if (hasArchive) await waitForArchive();
+  return cluster.founders;
+}
+
+function write(member) {
+  return cluster.processes.wait("a write", () => cluster.write(member));
+}
+
+/** Waits until a restore of the current timeline has every acknowledged write. */
+function waitForArchive() {
+  let attempt = 0;
+  return cluster.processes.wait("the writes in the archive", async () => {
+    const path = join(cluster.processes.directory, `${cluster.writes.size}-${attempt++}.db`);
+    await cluster.run("util", ["restore", "--from", cluster.archive, "--to-snapshot", path]);
+    const keys = (await cluster.run("util", ["get", path, "k", "--prefix"])).text.split("\n");
+    return [...cluster.writes.values()].every((key) => keys.includes(key));
+  });
+}
+
+function run(member, ...flags) {
+  return cluster.run("util", ["recover-quorum", "--data-dir", member.dataDirectory, ...flags]);
+}
+
+/** Repeats the command until the survivor has noticed the loss of its leader. */
+async function recover(member, ...flags) {
+  let result;
+  await cluster.processes.wait("the loss of the leader", async () => {
+    result = await run(member, ...flags);
+    return !result.text.includes("has a leader");
+  });
+  return result;
+}
+
+async function expectRecovered(survivor) {
+  await write(survivor);
+  expect(await cluster.lostWrites(survivor)).toEqual([]);
+  expect(cluster.clusterIds.size).toBe(1);
+  expect((await survivor.status()).revision).toBeGreaterThan(RAISED_REVISION);
+}
+
+function currentMarks() {
+  return readdirSync(join(cluster.processes.directory, "archive", "current"));
+}
+
+describe.each([
+  ["a manual cluster", false],
+  ["a self-managed cluster", true],
+])("%s", (_name, isManaged) => {
+  async function expectRejoin(survivor, lost) {
+    for (const member of lost) member.wipe();
+    if (isManaged) {
+      cluster.start(...lost);
+      await cluster.waitUntilReady(...lost);
+    } else {
+      const [member] = lost;
+      const words = ["member", "add", member.name, `--peer-urls=${member.advertisedPeerUrl}`];
+      const isAdded = async () => (await cluster.run("ctl", words, survivor)).code === 0;
+      await cluster.processes.wait("the new member", isAdded);
+      member.spawn([
+        ...cluster.processes.flagsOf("existing", [survivor, member]),
+        ...cluster.flags,
+      ]);
+    }
+    await expectRecovered(lost[0]);
+  }
+
+  longTest(
+    "continues its timeline with the data of a running survivor",
+    async () => {
+      const [survivor, ...lost] = await found(isManaged, true);
+      const marks = currentMarks();
+      expect((await run(survivor)).text).toContain("because the cluster has a leader");
+      await Promise.all(lost.map((member) => member.kill()));
+      const preview = await recover(survivor, "--dry-run");
+      expect(preview).toEqual({ code: 0, text: expect.stringContaining("keeps its data") });
+      expect(await survivor.isHealthy()).toBe(false);
+      const result = await run(survivor);
+      expect(result).toEqual({ code: 0, text: expect.stringContaining("accepts writes again") });
+      expect(result.text.includes("cairn ctl member add")).toBe(!isManaged);
+      await expectRecovered(survivor);
+      await survivor.kill();
+      cluster.start(survivor);
+      await expectRejoin(survivor, lost);
+      await waitForArchive();
+      expect(currentMarks()).toEqual(marks);
+    },
+    TEST_MS,
+  );
+
+  longTest(
+    "restores the archive if the survivor is behind it",
+    async () => {
+      const [survivor, ...lost] = await found(isManaged, true);
+      const marks = currentMarks();
+      await survivor.kill();
+      await write(lost[0]);
+      await waitForArchive();
+      await Promise.all(lost.map((member) => member.kill()));
+      cluster.start(survivor);
+      const isRunning = async () => (await cluster.probe(survivor)).status !== 0;
+      await cluster.processes.wait("the start of the survivor", isRunning);
+      expect(await recover(survivor)).toEqual({
+        code: 0,
+        text: expect.stringContaining("the archive is ahead of the survivor"),
+      });
+      expect(existsSync(join(survivor.dataDirectory, "member.replaced/snap/db"))).toBe(true);
+      await expectRecovered(survivor);
+      await survivor.kill();
+      cluster.start(survivor);
+      await expectRejoin(survivor, lost);
+      await waitForArchive();
+      expect(currentMarks()).toEqual(marks);
+    },
+    TEST_MS,
+  );
+
+  longTest(
+    "recovers at the next start of a stopped survivor without an archive",
+    async () => {
+      const [survivor, ...lost] = await found(isManaged, false);
+      await Promise.all(cluster.founders.map((member) => member.kill()));
+      expect(await run(survivor)).toEqual({
+        code: 0,
+        text: expect.stringContaining("Start the member within an hour"),
+      });
+      cluster.start(survivor);
+      await expectRecovered(survivor);
+      await expectRejoin(survivor, lost);
+    },
+    TEST_MS,
+  );
+});
