@@ -19,3 +19,7 @@ test("a restored state survives a repair and a sleep", () => {
 test("restores, repairs, sleeps and faults leave every member with an allowed state", () => {
   forEachSeed(runs(8), (seed) => expectNoViolation(runLifecycleSeed({ seed })));
 });
+
+test("one request recovers a lost quorum with every archived write", () => {
+  forEachSeed(runs(8), (seed) => expectNoViolation(runLifecycleSeed({ seed, focus: "recovery" })));
+});

@@ -3,12 +3,10 @@
  * at the same time. The operator then follows the manual, and the cluster must serve the state that the model allows.
  */
 import { ArchiveProblem } from "../../../src/archive/index.ts";
-import { RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { compareLogs, quorumOf } from "../../../src/self-managed/index.ts";
 import { Bucket, LINK_FAULTS } from "../archive/bucket.ts";
-import { DATA_DIRECTORY } from "../archive/instance.ts";
 import { restore } from "../archive/restores.ts";
 import { type Stage, scaled } from "../archive/stage.ts";
 import { Faults } from "../managed/faults.ts";
@@ -275,7 +273,7 @@ export class Operator {
     this.#history.acceptLoss(best.member!.state.store.revision());
     // The recovery removes members that have their data.
     this.#history.sizeMin = 0;
-    best.disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
+    best.recoverQuorum();
   }
 
   /** A cluster can be woken only once it has a current timeline and has recorded its token. */

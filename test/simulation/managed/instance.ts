@@ -2,6 +2,7 @@
  * One start of a self-managed member. It follows the order of src/member/supervisor.ts, managed-start.ts
  * and running-member.ts. A restart within the process is a new instance here.
  */
+import { RECOVERY_EXPIRY, RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
 import { isCorruption } from "../../../src/database/index.ts";
 import type { LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
 import {
@@ -10,6 +11,10 @@ import {
 } from "../../../src/member/archive/attach-archiver.ts";
 import { PlannedStart } from "../../../src/member/data/follow-plan.ts";
 import { Takeover } from "../../../src/member/data/take-over.ts";
+import { prepareRecovery } from "../../../src/member/recovery/prepare-recovery.ts";
+// A member loads this module on demand, which would take real time in the middle of a simulation.
+import "../../../src/member/recovery/survivor-archive.ts";
+import { watchRequests } from "../../../src/member/recovery/watch-requests.ts";
 import { Entrance } from "../../../src/member/self-managed/enter-cluster.ts";
 import { ManagedMember } from "../../../src/member/self-managed/managed-member.ts";
 import { MemberFiles } from "../../../src/member/self-managed/member-files.ts";
@@ -76,6 +81,7 @@ export class Instance {
   #attached: AttachedArchiver | null = null;
   #sleeper: Sleeper | null = null;
   #isLeaving = false;
+  #isWatchingRequests = false;
   #areClientsClosed = false;
 
   constructor(site: Site, machine: Machine) {
@@ -100,6 +106,28 @@ export class Instance {
     this.#end("killed");
   }
 
+  /** Requests a recovery of the quorum as `cairn util recover-quorum` does, and lets the member handle it. */
+  recoverQuorum(): void {
+    for (const name of [`${RECOVERY_EXPIRY}${Number.MAX_SAFE_INTEGER}`, RECOVERY_REQUEST]) {
+      this.disk.open(`${DATA_DIRECTORY}/member/${name}`, { create: true }).close();
+    }
+    if (this.#isWatchingRequests) return;
+    this.#isWatchingRequests = true;
+    this.#run(async () => {
+      const recovery = await watchRequests({
+        member: this.member!,
+        archive: this.site.bucket?.filesOf(this.process) ?? null,
+        archiveIntervalMs: 1000,
+        isStopping: () => this.isStopping || !this.isUp,
+        checkPeers: (isPreview) => this.#managed!.checkPeers(isPreview),
+      });
+      if (recovery === null) return;
+      await this.#stop(false);
+      Object.assign(this.machine, { isRecovering: true, recovery });
+      this.#end("recovering");
+    });
+  }
+
   /** Called by a repair. */
   closeClients(): void {
     this.#areClientsClosed = true;
@@ -117,6 +145,11 @@ export class Instance {
     const { site } = this;
     const archive = site.bucket?.filesOf(this.process);
     const finder = site.finderOf(this);
+    const { recovery } = this.machine;
+    this.machine.recovery = undefined;
+    if (recovery && !(await prepareRecovery(recovery, given, async () => archive!))) {
+      return this.#end("recovering");
+    }
     const opening = await new PlannedStart(given, {
       openEntrance: async () => {
         const entrance = new Entrance({
@@ -135,8 +168,8 @@ export class Instance {
     }).run();
     if (!this.isUp) return;
     if (opening.kind === "leave") return this.#leaveUnopened(opening.reason);
-    const start = opening.archived;
-    const options = { ...given, ...opening.entered };
+    const start = recovery?.target ? { ...opening.archived!, mustFork: false } : opening.archived;
+    const options = { ...given, ...opening.entered, revisionBump: recovery?.revisionBump };
     const member = await this.#open(options);
     if (member === null) return;
     site.ledger.watch(this, member);

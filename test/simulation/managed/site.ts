@@ -36,6 +36,8 @@ export interface Machine {
   diskChangedMs: number;
   /** Whether the next start continues as a cluster of one. */
   isRecovering: boolean;
+  /** The recovery that the next start carries out. */
+  recovery?: object;
 }
 
 export function peerUrlOf(name: string): string {
