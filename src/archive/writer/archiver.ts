@@ -5,7 +5,7 @@
  */
 import { Backoff, DiskError, type Timer } from "../../io/index.ts";
 import type { Epoch } from "../catalog/own-timeline.ts";
-import { isArchiveError } from "../format/archive-problem.ts";
+import { ArchiveProblem, isArchiveError } from "../format/archive-problem.ts";
 import { WriterState } from "../format/log-object.ts";
 import type { Listing } from "../format/names.ts";
 import type { Acquired, Instance } from "../timeline/begin-epoch.ts";
@@ -155,7 +155,11 @@ export class Archiver {
         ...options,
         marks: this.#marks,
         objectBytes: sizes.objectBytes,
-        saveEpoch: options.onEpoch,
+        saveEpoch: (epoch) => {
+          // A request may return after the stop, when the member's files have been moved or belong to its next start.
+          if (this.#isOver) throw new ArchiveProblem("the archiver has stopped");
+          options.onEpoch(epoch);
+        },
         onAcquired: ({ exclusiveMs }, begun) =>
           this.#ownership.reset(begun?.creator ?? null, exclusiveMs),
         onWritten: (file, sent, isRetry) => {

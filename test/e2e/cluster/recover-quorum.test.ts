@@ -151,3 +151,25 @@ describe.each([
     TEST_MS,
   );
 });
+
+longTest(
+  "removed members of a self-managed cluster elect no leader while the survivor is down",
+  async () => {
+    const [survivor, ...removed] = await found(true, true);
+    const knowsTimeline = (member) => existsSync(join(member.dataDirectory, "member/archive.json"));
+    await cluster.processes.wait("the timeline", async () => removed.every(knowsTimeline));
+    await Promise.all(removed.map((member) => member.kill()));
+    expect((await recover(survivor)).code).toBe(0);
+    await write(survivor);
+    await survivor.kill();
+    cluster.start(...removed);
+    for (const member of removed) {
+      const isFenced = async () => member.log().includes("has recovered the quorum");
+      await cluster.processes.wait(`the fence of ${member.name}`, isFenced);
+    }
+    cluster.start(survivor);
+    await cluster.waitUntilReady(survivor, ...removed);
+    await expectRecovered(removed[0]);
+  },
+  TEST_MS,
+);
