@@ -248,6 +248,29 @@ longTest(
   },
 );
 
+longTest("a member in memory archives its restore on the same timeline", async () => {
+  const archive = `file://${pathOf("archive")}`;
+  await start(1, ["--in-memory", `--archive=${archive}`, "--archive-sync=false"]);
+  const { undo, warnings } = await restore(await snapshot());
+  expect([await value(), warnings]).toEqual(["old", []]);
+  await restore(...undo.split(" ").slice(3, 5));
+  expect(await value()).toBe("new");
+  expect(readdirSync(pathOf("archive")).filter((name) => /-\d{4}$/.test(name))).toHaveLength(1);
+});
+
+longTest("an archive that is enabled after a restore needs no image", async () => {
+  await start(1);
+  const { revision } = await restore(await snapshot());
+  const [member] = cluster.members;
+  const archive = `file://${pathOf("archive")}`;
+  await member!.terminate();
+  member!.spawn([...cluster.flagsOf("existing"), `--archive=${archive}`]);
+  await cluster.waitHealthy();
+  await member!.terminate();
+  expect((await run("archive", "test-restore", archive)).stdout).toContain(String(revision));
+  expect((await run("archive", "verify", archive)).code).toBe(0);
+});
+
 longTest("a member without the archive cannot restore a cluster that has one", async () => {
   await start(3);
   const source = await snapshot();
