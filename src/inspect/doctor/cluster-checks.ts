@@ -155,6 +155,11 @@ const quorum: ClusterCheck = {
   name: "quorum",
   question: "Can the cluster accept writes, even after one more failure?",
   look: (facts) => {
+    if (facts.awaitsRestore === true && facts.hasQuorum === true) {
+      const what = "The cluster serves no keys, because it was started with --await-restore.";
+      const remedy = "Restore a backup: cairn ctl restore --from ARCHIVE, or --snapshot FILE";
+      return [{ severity: "fault", what, remedy }];
+    }
     const all = voters(facts).length;
     const alive = runningVoterCount(facts);
     const needed = quorumSize(facts);

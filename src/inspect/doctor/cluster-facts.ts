@@ -101,6 +101,8 @@ export interface ClusterFacts {
   readonly alarms: readonly AlarmMember[];
   /** True if the cluster has shown a quorum, false if its members report no leader, else null. */
   readonly hasQuorum: boolean | null;
+  /** Whether the cluster rejects key requests because of --await-restore; absent if that was not checked. */
+  readonly awaitsRestore?: boolean;
   /** Members that another member cannot reach; null if the cluster does not report them. */
   readonly downIds: readonly bigint[] | null;
   /** Null if the cluster did not tell. */

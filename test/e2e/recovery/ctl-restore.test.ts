@@ -123,7 +123,8 @@ longTest(
       Array(4).fill(ENCRYPTED_KIND),
     );
 
-    await start(1);
+    await start(1, ["--await-restore"]);
+    expect((await tryCtl("doctor")).stdout).toContain("--await-restore");
     await restore(`--from=${archive}`, keyFlag, `--at=${revision}`);
     expect(await value()).toBe("old");
     expect((await restore(`--from=${archive}`, keyFlag)).revision).toBeGreaterThan(undone.revision);

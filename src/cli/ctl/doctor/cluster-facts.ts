@@ -77,11 +77,20 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     isOfEtcd: members.some(({ isLearner, isOfEtcd }) => !isLearner && isOfEtcd),
     alarms: alarms?.alarms ?? [],
     hasQuorum,
+    awaitsRestore:
+      members.some(({ report }) => report?.revision === 1) && (await awaitsRestore(session)),
     downIds,
     isAuthEnabled: auth,
     isAskedAnonymously: !client.options.tls?.cert,
     space: alive === undefined ? [] : await spaceOf(session, alive),
   };
+}
+
+function awaitsRestore({ client, bounded }: Session): Promise<boolean> {
+  return client.kv.range({ key: Uint8Array.of(0), serializable: true }, bounded).then(
+    () => false,
+    (error) => error instanceof EtcdError && error.message.includes("--await-restore"),
+  );
 }
 
 /** Returns null if the cluster does not say. Only a cluster with authentication denies the request. */
