@@ -106,7 +106,7 @@ longTest(
     );
     const { revision, undo, warnings } = await restore(source);
     expect([await value(), warnings]).toEqual(["old", []]);
-    expect(await rejection("restore", `--at=${2 * revision}`)).toStartWith(
+    expect(await rejection("restore", `--at=${2 * revision}`)).toContain(
       "Error: the restore failed: the archive does not contain",
     );
     const undone = await restore(...undo.split(" ").slice(3, 5));

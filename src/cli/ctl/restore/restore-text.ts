@@ -52,8 +52,8 @@ export function previewText(status: RestoreStatus, withUsers: boolean): string {
   ];
   if (preview.liveLeases > 0) {
     lines.push(
-      `The cluster's ${counted(preview.liveLeases, "lease")} will be dropped. Locks and elections will be free at once, ` +
-        "although their holders may not notice until they renew their leases.",
+      `The cluster's ${counted(preview.liveLeases, "lease")} will be dropped. ` +
+        "Locks will be free at once, although their holders may not notice until they renew their leases.",
     );
   }
   if (source.droppedLeases + source.droppedKeys > 0) {
