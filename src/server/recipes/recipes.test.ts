@@ -267,6 +267,7 @@ test.each(["lock", "campaign"])("%s removes only its own key without permission"
   world.call((call) => lease.leaseRevoke({ ID: 1n }, call), { token: root });
   await world.settle();
   for (const call of [...own, borrowed]) expect(call.error).not.toBeNull();
+  expect(own[0].error.message).toBe("etcdserver: permission denied");
   const { lessor, store } = world.member.state;
   expect([store.keyCount(), lessor.leaseOf(utf8("a/3")), lessor.count()]).toEqual([1, 3n, 2]);
   world.stop();

@@ -106,10 +106,13 @@ export function serveInLine(
       if (named === 0n) {
         await discardLease(cleanup, lease, lessor.keysOf(lease), placeKey(prefix, lease));
       } else if (place !== undefined) {
-        const isDenied = (error as Error).message.includes(errPermissionDenied.message);
-        if (!isDenied) await leaveUnlessFirst(cleanup, place);
-        // A key that existed before may belong to another user.
-        else if (place.isNew) await leavePlace(cleanup, place);
+        // A canceled watch reports the error only as text.
+        if ((error as Error).message.includes(errPermissionDenied.message)) {
+          // A key that existed before may belong to another user.
+          if (place.isNew) await leavePlace(cleanup, place);
+          throw errPermissionDenied;
+        }
+        await leaveUnlessFirst(cleanup, place);
       }
       throw error;
     }
