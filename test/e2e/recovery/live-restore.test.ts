@@ -4,12 +4,14 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { LiveRestore, saveSnapshot, send } from "../../support/cluster/live-restore.ts";
-import { TEST_MS } from "../../support/limits.ts";
+import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
+import { runProgram } from "../../support/run-program.ts";
 
 let cluster: ClusterProcesses;
 afterEach(() => cluster?.remove());
@@ -187,6 +189,12 @@ longTest("a restore from the cluster's own archive is undone by another", async 
   const archive = mkdtempSync(join(tmpdir(), "cairn-archive-"));
   try {
     await start(3, [`--archive=file://${archive}`, "--archive-interval=100ms"]);
+    // Only states after the first base can be restored.
+    const cmd = [...cairnCommand("archive"), "test-restore", `file://${archive}`];
+    await cluster.wait(
+      "a base",
+      async () => (await runProgram({ cmd, limitMs: WAIT_MS })).code === 0,
+    );
     const archived = async (key: string, value: string): Promise<number> => {
       const { revision } = await put(key, value);
       return revision;
