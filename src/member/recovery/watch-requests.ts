@@ -14,8 +14,8 @@ export const LEADERLESS_ELECTIONS = 3;
 /** Limits of the time for which the archive is watched, which is two of its intervals. */
 const WATCH_MS_MIN = 3000;
 const WATCH_MS_MAX = 10_000;
-/** More revisions than the lost members can have given out without this one. */
-const REVISION_BUMP_MIN = 1_000_000_000;
+/** More revisions than the lost members can have given out without this one, even if it has missed a few restores. */
+const REVISION_BUMP_MIN = 10_000_000_000;
 
 export const HAS_LEADER = "the cluster has a leader";
 

@@ -7,7 +7,7 @@ import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 
-const RAISED_REVISION = 1_000_000_000;
+const RAISED_REVISION = 10_000_000_000;
 
 let cluster: ManagedCluster;
 
