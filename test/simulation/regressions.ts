@@ -101,8 +101,8 @@ const ROWS: readonly Row[] = [
     "a learner's former leader prevents a recovery",
     MANAGED,
     "a learner that still knows a former leader",
-    "member/self-managed/managed-member.ts",
-    "node.leader() !== 0n && this.#isVoter();",
+    "member/recovery/watch-requests.ts",
+    "node.leader() !== 0n && node.raft.configuration.voters.includes(memberId);",
     "node.leader() !== 0n;",
   ],
   [

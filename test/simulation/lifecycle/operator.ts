@@ -86,6 +86,8 @@ export class Operator {
       await disturbances.get(disturbance)!();
       await restoring;
       await this.#settle();
+      // A member that a delayed stop has ended was not checked, so the outcome of the restore is still unknown.
+      if (this.#history.attempt !== null) await this.#settle();
     }
     await this.#checkArchive();
   }

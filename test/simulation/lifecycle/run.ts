@@ -2,8 +2,8 @@
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
 import { Operator, type Round } from "./operator.ts";
 
-/** Only runs with the focus "recovery" lose their quorum. */
-export const KINDS = ["volumes", "archive", "recovery"];
+/** Only runs with the focus "recovery" or "volumes-recovery" lose their quorum. */
+export const KINDS = ["volumes", "archive", "recovery", "volumes-recovery"];
 
 /** With a `script`, the cluster has three members and goes through exactly those rounds. */
 export function runLifecycleSeed(options: StageRunOptions, script?: readonly Round[]): StageRun {
@@ -13,8 +13,8 @@ export function runLifecycleSeed(options: StageRunOptions, script?: readonly Rou
     const profile = {
       founderCount: script === undefined ? random.pick([1, 3, 3, 3, 3, 3]) : 3,
       dns: random.pick(["none", "exact", "unreliable"] as const),
-      hasArchive: (options.focus ?? kind) !== "volumes",
-      mayLoseQuorum: options.focus === "recovery",
+      hasArchive: !(options.focus ?? kind).startsWith("volumes"),
+      mayLoseQuorum: options.focus?.endsWith("recovery") === true,
       scrubIntervalMs: 5000,
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);

@@ -101,8 +101,12 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a member without a leader recovers the quorum by itself",
     "volumes",
-    edit("member/self-managed/managed-member.ts", "this.#files.acceptRecovery()", "true"),
-    edit("member/self-managed/managed-member.ts", "this.#files.hasRecoveryRequest()", "true"),
+    edit("member/self-managed/managed-member.ts", "this.#files.accept()", "true"),
+    edit(
+      "member/self-managed/managed-member.ts",
+      "wasLost && this.#hasEarlierRequest()",
+      "wasLost",
+    ),
   ],
   [
     "a cluster wakes without a record of a clean stop",
