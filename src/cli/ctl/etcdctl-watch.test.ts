@@ -98,7 +98,7 @@ describeWithReference("etcdctl watch", () => {
 
   test("all formats", async () => {
     await compare({ args: ["w1", "--rev=2"], lines: 9 });
-    await compare({ args: ["--prev-kv", ...ALL], lines: 16 });
+    await compare({ args: ["--prev-kv", ...ALL], lines: 17 });
     await compare({ args: [...ALL, "--hex"], lines: 12 });
     await compare({ args: [...ALL, "-w", "json", "--prev-kv"], lines: 1 });
     await compare({ args: [...ALL, "-w", "fields", "--prev-kv"], lines: 40 });
