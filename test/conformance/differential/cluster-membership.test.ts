@@ -8,6 +8,7 @@ import { describeLongWithReference } from "../../support/long-test.ts";
 import { familiesThatDiffer } from "../../support/metric-families.ts";
 import { ClusterRoles } from "./cluster-roles.ts";
 import { compareSteps, subjectIsReference } from "./harness.ts";
+import { endLastChange } from "./member-changes.ts";
 
 /** Strict checks want connections that are five seconds old. */
 const UNHEALTHY = /unhealthy cluster/;
@@ -73,6 +74,8 @@ async function join(world: ClusterRoles): Promise<void> {
 /** Removals, each through another member; who was removed ends by itself. */
 async function leave(world: ClusterRoles): Promise<void> {
   const put = { key: "k", value: "v" };
+  // A real etcd that has not applied every change of members ignores a transfer to it, and is never asked again.
+  await endLastChange(world.member("first").client);
   await world.call("leader", "Maintenance", "MoveLeader", { targetID: world.idOf("first") });
   await world.waitForLeader("first");
   await world.call("leader", "KV", "Put", put);

@@ -85,7 +85,10 @@ describeWithReference("the past of keys", () => {
       );
       expect(await ctl("get", "a", "--at=3")).toBe("a\n2\n");
       const timeline = `--timeline=${readdirSync(join(directory, "all/timelines"))[0]}`;
-      expect(await ctl("history", "a", "--oneline", timeline)).toBe(history);
+      // A named timeline is read from the archive alone, which may not have the latest change yet.
+      const archived = () => ctl("history", "a", "--oneline", timeline);
+      await until(async () => (await archived()).startsWith("4 "));
+      expect(await archived()).toBe(history);
 
       // A cluster that went back to etcd keeps its id, and so finds its past.
       const snapshot = join(directory, "snapshot.db");
