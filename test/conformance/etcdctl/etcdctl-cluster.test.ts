@@ -115,9 +115,9 @@ class Driver {
     const own = [...cairnCommand("ctl"), OUTPUT_OF_REFERENCE];
     const words = program === "cairn" ? own : [referenceProgram("etcdctl")];
     const cmd = [...words, `--endpoints=${endpoints}`, ...filled.split(" ")];
-    const mayChangeMembers = args.startsWith("member");
-    if (mayChangeMembers && this.#kind === "etcd") {
-      await endLastChange(this.#cluster.members[0]!.client);
+    // A real etcd also ignores a leadership transfer until it has applied the last change.
+    if (/^(member|move-leader)/.test(args) && this.#kind === "etcd") {
+      await Promise.all(this.#cluster.members.map(({ client }) => endLastChange(client)));
     }
     const { code, stdout, stderr } = await runProgram({ cmd, limitMs: WAIT_MS });
     const captured = capture?.exec(stdout)?.[1];
