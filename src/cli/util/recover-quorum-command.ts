@@ -24,17 +24,14 @@ import { mayBeInUse } from "./snapshot-status-command.ts";
 const POLL_MS = 100;
 const DECISION_TIMEOUT_MS = 60_000;
 const RECOVERY_TIMEOUT_MS = 300_000;
-/** Time for which a request waits for a stopped member to start. */
-const START_TIMEOUT_MS = 3_600_000;
 
 const LONG = `Run this command on exactly one surviving member, and only if the missing members are permanently lost.
 The member removes all other members. If its archive has writes that it lacks, it sets its data aside and
 restores the archive; otherwise it keeps its data. Writes that had reached only the lost members are lost.
 The revision is raised, and the archive continues without a promotion.
 
-The command shows what it will do, and asks for confirmation on a terminal. It succeeds once the recovery is
-durable and the member serves clients. If the member is stopped, the command leaves a request instead, which
-the member handles if it is started within an hour.
+The member must be running. The command shows what it will do, and asks for confirmation on a terminal.
+It succeeds once the recovery is durable and the member serves clients.
 
 The member rejects the request if it still has a leader, if any of its peers does, or if the archive is still
 receiving writes. A self-managed member also rejects it if a peer has a more recent log, or is also recovering
@@ -49,28 +46,15 @@ The archive may then have writes that the member lacks, and the member's new tim
 if the member loses its disk before it reaches the archive again, empty members may restore the archive without
 the writes since the recovery.`;
 
-const WIPE_DISKS = `Wipe the disks of the removed members, or make sure that those members never start while
-this member is down. With their old data they could form a quorum of their own, and any
-writes that they acknowledged would be lost.
-`;
-
 const RECOVERED = `The member has removed all other members, and the cluster accepts writes again.
-${WIPE_DISKS}`;
+Wipe the disks of the removed members, or make sure that those members never start while this member is down.
+With their old data they could form a quorum of their own, and any writes that they acknowledged would be lost.
+`;
 
 /** A member of release 0.3.0 does not describe its recovery. */
 const EARLIER_PLAN = `If the cluster has an archive, promote its new timeline now.
 Wait until "cairn archive list URL" shows its name, then run "cairn archive promote URL --timeline NAME".
 `;
-
-const STOPPED_PLAN = `The member is stopped. At its next start, it removes all other members unless it finds a leader.
-Data: it keeps its data, or restores its archive if that has writes that the member lacks.
-Lost: writes that reached neither this member nor an archive.
-Afterwards: unless the cluster is self-managed, add the other members with empty disks, one at a time,
-with: cairn ctl member add NAME --peer-urls=URL --promote
-`;
-
-const REQUESTED = `The recovery was requested. Start the member within an hour; its log will show the result.
-${WIPE_DISKS}`;
 
 type RequestContext = Pick<UtilityContext, "disk" | "clock">;
 
@@ -113,15 +97,17 @@ export const recoverQuorumCommand: Command<UtilityContext> = {
     try {
       if (!disk.exists(paths.databasePath))
         fail(`${paths.dataDirectory} has no data to recover from`);
-      const isStopped = !isRunning(disk, paths);
-      if (isStopped) onPlan(STOPPED_PLAN);
-      else if (asks || isDryRun) await request(true);
+      if (!isRunning(disk, paths)) {
+        fail(
+          `no member is running on ${paths.dataDirectory}; start it, and run this command again`,
+        );
+      }
+      if (asks || isDryRun) await request(true);
       if (isDryRun) return;
       if (asks) await confirm(context);
-      if (isStopped) leaveRequest(context, paths, { allowsUnreachableArchive }, START_TIMEOUT_MS);
-      else await request(false);
+      await request(false);
       if (shown === "") onPlan(EARLIER_PLAN);
-      io.stdout.write(isStopped ? REQUESTED : RECOVERED);
+      io.stdout.write(RECOVERED);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       fail(error.message);
@@ -151,7 +137,6 @@ function leaveRequest(
   { disk, clock }: RequestContext,
   paths: MemberPaths,
   { isPreview = false, allowsUnreachableArchive = false }: RecoveryRequest,
-  timeoutMs: number,
 ): [string, string] {
   const { memberDirectory } = paths;
   const earlier = disk.list(memberDirectory).filter((name) => name.startsWith(RECOVERY_REQUEST));
@@ -165,7 +150,7 @@ function leaveRequest(
     return `${memberDirectory}/${name}`;
   };
   if (allowsUnreachableArchive) create(RECOVERY_WITHOUT_ARCHIVE);
-  const expiry = create(`${RECOVERY_EXPIRY}${Math.ceil(clock.wallMs() + timeoutMs)}`);
+  const expiry = create(`${RECOVERY_EXPIRY}${Math.ceil(clock.wallMs() + DECISION_TIMEOUT_MS)}`);
   return [create(isPreview ? RECOVERY_PREVIEW : RECOVERY_REQUEST), expiry];
 }
 
@@ -184,7 +169,7 @@ export async function requestRecovery(
   // The second look finds a file that a restore has just carried over.
   const isAccepted = (): boolean =>
     placesOf(paths, RECOVERY_ACCEPTED).some((path) => disk.exists(path)) || has(RECOVERY_ACCEPTED);
-  const [path, expiry] = leaveRequest(context, paths, request, DECISION_TIMEOUT_MS);
+  const [path, expiry] = leaveRequest(context, paths, request);
   const decisionMs = clock.monotonicMs() + DECISION_TIMEOUT_MS;
   while (disk.exists(path) && isRunning(disk, paths) && clock.monotonicMs() < decisionMs) {
     await pause(clock, POLL_MS);

@@ -83,7 +83,8 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
   if (facts.hasWalDirectory) {
     return reject(
       "the archive has writes that it lacks, and a member with --wal-dir cannot restore " +
-        "itself. Choose another survivor, or restore the archive with cairn util restore",
+        "itself. Stop it, move its log to member/wal in its data directory, start it without " +
+        "--wal-dir, and run this command again",
     );
   }
   return { kind: "restore" };

@@ -1,7 +1,7 @@
 // Recoveries from quorum loss with real processes. self-managed.test.ts has those without a usable archive.
 
 import { afterEach, describe, expect } from "bun:test";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
@@ -36,6 +36,13 @@ function waitForArchive() {
     const keys = (await cluster.run("util", ["get", path, "k", "--prefix"])).text.split("\n");
     return [...cluster.writes.values()].every((key) => keys.includes(key));
   });
+}
+
+/** Starts a member that cannot become ready. */
+function restart(member) {
+  cluster.start(member);
+  const isRunning = async () => (await cluster.probe(member)).status !== 0;
+  return cluster.processes.wait(`the start of ${member.name}`, isRunning);
 }
 
 function run(member, ...flags) {
@@ -117,9 +124,7 @@ describe.each([
       await write(lost[0]);
       await waitForArchive();
       await Promise.all(lost.map((member) => member.kill()));
-      cluster.start(survivor);
-      const isRunning = async () => (await cluster.probe(survivor)).status !== 0;
-      await cluster.processes.wait("the start of the survivor", isRunning);
+      await restart(survivor);
       expect(await recover(survivor)).toEqual({
         code: 0,
         text: expect.stringContaining("the archive is ahead of the survivor"),
@@ -136,21 +141,46 @@ describe.each([
   );
 
   longTest(
-    "recovers at the next start of a stopped survivor without an archive",
+    "rejects a stopped survivor, and recovers without an archive once it runs",
     async () => {
       const [survivor, ...lost] = await found(isManaged, false);
       await Promise.all(cluster.founders.map((member) => member.kill()));
       expect(await run(survivor)).toEqual({
-        code: 0,
-        text: expect.stringContaining("Start the member within an hour"),
+        code: 1,
+        text: expect.stringContaining("start it, and run this command again"),
       });
-      cluster.start(survivor);
+      await restart(survivor);
+      expect((await recover(survivor)).code).toBe(0);
       await expectRecovered(survivor);
       await expectRejoin(survivor, lost);
     },
     TEST_MS,
   );
 });
+
+longTest(
+  "a survivor with --wal-dir that is behind the archive recovers as the error says",
+  async () => {
+    const [survivor, ...lost] = await found(false, true);
+    await survivor.kill();
+    await write(lost[0]);
+    await waitForArchive();
+    await Promise.all(lost.map((member) => member.kill()));
+    const inside = join(survivor.dataDirectory, "member/wal");
+    const outside = join(cluster.processes.directory, "wal");
+    renameSync(inside, outside);
+    cluster.flags.push(`--wal-dir=${outside}`);
+    await restart(survivor);
+    expect((await recover(survivor)).text).toContain("move its log to member/wal");
+    await survivor.kill();
+    renameSync(outside, inside);
+    cluster.flags.pop();
+    await restart(survivor);
+    expect((await recover(survivor)).code).toBe(0);
+    await expectRecovered(survivor);
+  },
+  TEST_MS,
+);
 
 longTest(
   "removed members of a self-managed cluster elect no leader while the survivor is down",
