@@ -72,6 +72,8 @@ export interface DiskFile {
   tryLock(): boolean;
   /** Returns whether the path still names this file. */
   isCurrent(): boolean;
+  /** Returns true only if the file is known not to be open anywhere else, in any process. */
+  isOnlyHandle?(): boolean;
   close(): void;
 }
 

@@ -301,6 +301,10 @@ class BunDiskFile implements DiskFile {
     });
   }
 
+  isOnlyHandle(): boolean {
+    return libc()?.isOnlyDescriptor(this.#descriptor) === true;
+  }
+
   close(): void {
     attempt("close", this.path, () => closeWithoutWaiting(this.#descriptor));
   }

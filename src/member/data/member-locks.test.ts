@@ -37,9 +37,10 @@ test("a release ends the lock of a file that no member has borrowed", () => {
   expect(rival.tryLock()).toBe(true);
 });
 
-test("a replaced database stays locked, and the next member gets the new one", () => {
+test("a replaced database stays locked and whole, and the next member gets the new one", () => {
   const { disk, locks, guarded, file, rival } = lockedDatabase();
   locks.hold();
+  file.writeAt(Uint8Array.of(1), 0, 1, 0);
   file.close();
   disk.open("/data/fetched", { create: true }).close();
   disk.rename("/data/fetched", databasePath);
@@ -47,4 +48,5 @@ test("a replaced database stays locked, and the next member gets the new one", (
   expect(guarded.open(databasePath).isCurrent()).toBe(true);
   locks.release();
   expect(rival.tryLock()).toBe(false);
+  expect(rival.sizeBytes()).toBe(1);
 });

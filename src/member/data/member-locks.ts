@@ -4,7 +4,7 @@
  * members only borrow these files.
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
-import { attempt, type Disk, type DiskFile, type OpenOptions } from "../../io/index.ts";
+import type { Disk, DiskFile, OpenOptions } from "../../io/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 
 export class MemberLocks {
@@ -46,13 +46,14 @@ export class MemberLocks {
 
   /**
    * Called after the corrupt file was replaced. etcd waits for the file that it opened, and does not
-   * notice the new one. So the old file stays locked until the process ends, but its space is freed.
+   * notice the new one. So if the old file may be open elsewhere, it stays locked until the process ends.
+   * It is never truncated, because a hard link or a running backup may still refer to it.
    */
   abandonReplaced(databasePath: string): void {
     const file = this.#kept.get(databasePath);
     if (file === undefined || file.isCurrent()) return;
     this.#kept.delete(databasePath);
-    attempt(() => file.truncate(0));
+    if (file.isOnlyHandle?.() === true) file.close();
   }
 
   #lend(disk: Disk, path: string, options: OpenOptions | undefined): DiskFile {
