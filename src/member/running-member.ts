@@ -220,6 +220,11 @@ export class RunningMember {
     this.closeClients();
   }
 
+  /** Sends all clients to other members, until it is called with false. */
+  refuseClients(isRefusing: boolean): void {
+    for (const listener of this.#listeners.client) listener.refuseClients(isRefusing);
+  }
+
   /** Disconnects all clients and accepts no new ones, so that they turn to other members. */
   closeClients(): void {
     const { client } = this.#listeners;

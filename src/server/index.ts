@@ -1,6 +1,6 @@
 export type { TokenSettings } from "./access/open-tokens.ts";
 export { corruptionFields } from "./corruption/corruption-fields.ts";
-export { fetchDatabase } from "./corruption/fetch-database.ts";
+export { type FetchParts, fetchDatabase } from "./corruption/fetch-database.ts";
 export { repairPeers } from "./corruption/repair-peers.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";
 export { logShare, pageCacheShare } from "./memory/memory-shares.ts";

@@ -119,6 +119,7 @@ export class Listener implements SessionServices {
   #releaseTls: (() => void) | null = null;
   #dirty: Http2Session[] = [];
   #stopping = false;
+  #isRefusing = false;
   #listening: Promise<void> | null = null;
   #earlyOpening: Timer | null = null;
   /** Functions that continue the connections which wait for `start`; null if none have to wait. */
@@ -232,6 +233,12 @@ export class Listener implements SessionServices {
     if (this.#address.kind === "unix") removeStaleSocket(this.#address.path);
   }
 
+  /** Begins or ceases to turn clients away. The port stays bound, so ceasing cannot fail. */
+  refuseClients(isRefusing: boolean): void {
+    this.#isRefusing = isRefusing;
+    if (isRefusing) for (const session of this.#sessions.values()) session.drain();
+  }
+
   #isBusy(): boolean {
     // A call whose client has left keeps its hook until it has cleaned up.
     if (this.#shutdownHooks.size > 0) return true;
@@ -304,8 +311,9 @@ export class Listener implements SessionServices {
   #admit(socket: Socket): boolean {
     const { connectionsMax = Number.POSITIVE_INFINITY } = this.#options;
     const isFull = this.#connectionCount >= connectionsMax;
-    if (this.#stopping || (isFull && this.#handshakes?.makeRoom() !== true)) {
-      if (!this.#stopping) {
+    const isClosed = this.#stopping || this.#isRefusing;
+    if (isClosed || (isFull && this.#handshakes?.makeRoom() !== true)) {
+      if (!isClosed) {
         this.ended.note("too_many_connections", this, { "remote-addr": peerAddressOf(socket) });
       }
       socket.destroy();

@@ -3,8 +3,9 @@
  * process. The member fetches the database of a peer, and the supervisor installs it between two
  * starts. The log, term and vote are kept, so raft sees only a restart.
  *
- * A running member takes part in raft while it fetches, but serves no clients. A member that finds
- * the corruption while it opens its files only connects to its peers.
+ * A running member takes part in raft while it fetches. It serves intact reads, and sends its clients
+ * away only while a peer's copy arrives, because that peer can serve them. A member that finds the
+ * corruption while it opens its files only connects to its peers.
  */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { type MemberPaths, memberPaths } from "../../base/member-paths.ts";
@@ -13,6 +14,7 @@ import { pause } from "../../io/index.ts";
 import {
   corruptionFields,
   type FetchedState,
+  type FetchParts,
   fetchDatabase,
   fetchedPath,
   hasSegments,
@@ -103,11 +105,12 @@ export class SelfRepair {
       },
     });
     const ids = others.map(({ id }) => id);
-    const fetched = await this.#fetch(
-      ids,
-      () => log.previous.index,
-      () => isRemoved,
-    );
+    const fetched = await this.#fetch({
+      peers: ids,
+      indexMin: () => log.previous.index,
+      isCancelled: () => isRemoved,
+      onReceiving: () => {},
+    });
     transport.stop();
     if (fetched === null) throw new RemovedMember(memberId);
     return { kind: "repair", cause, fetched };
@@ -115,7 +118,6 @@ export class SelfRepair {
 
   /** Fetches a database for a member that has peers. Returns null if the member stops in the meantime. */
   async fetchForRunning(running: RunningMember, cause: Corruption): Promise<Ending | null> {
-    running.closeClients();
     // A current copy saves the replay of the log. But a peer that needs a snapshot never catches up
     // while all others are corrupt, so any copy from which the log continues is accepted later.
     let index = running.member.node.appliedIndex();
@@ -126,7 +128,12 @@ export class SelfRepair {
       }
       return index;
     };
-    const fetched = await this.#fetch(peersOf(running), indexMin, () => running.isStopping);
+    const fetched = await this.#fetch({
+      peers: peersOf(running),
+      indexMin,
+      isCancelled: () => running.isStopping,
+      onReceiving: (isReceiving) => running.refuseClients(isReceiving),
+    });
     return fetched && { kind: "repair", cause, fetched };
   }
 
@@ -150,16 +157,14 @@ export class SelfRepair {
   }
 
   async #fetch(
-    peers: readonly bigint[],
-    indexMin: (failedRounds: number) => number,
-    isCancelled: () => boolean,
+    search: Pick<FetchParts, "peers" | "indexMin" | "isCancelled" | "onReceiving">,
   ): Promise<FetchedState | null> {
     const { disk, clock, logger, transport } = this.#parts.options;
     const delayMs = this.#delayMs();
     logger.warn("repairing the database from a peer", { delay: `${delayMs}ms` });
     await pause(clock, delayMs);
     const path = fetchedPath(this.#paths);
-    return fetchDatabase({ disk, clock, logger, transport, peers, path, indexMin, isCancelled });
+    return fetchDatabase({ disk, clock, logger, transport, path, ...search });
   }
 
   #delayMs(): number {

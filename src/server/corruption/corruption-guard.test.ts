@@ -9,6 +9,7 @@ import {
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import type { Corruption } from "../../database/index.ts";
+import { ENTRY_COMMAND } from "../../raft/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 
@@ -56,6 +57,43 @@ test("a call that waits for background work fails with the corruption", () => {
   world.run(1000);
   expect(call.error?.message).toMatch(/corrupt database file: .*page \d+.*snapshot restore/);
   expect(world.get("filler-20")).toHaveLength(40_000);
+  world.stop();
+});
+
+/** The reads of a member that is not alone wait for all committed entries. */
+async function corruptMemberWithLearner(): Promise<MemberWorld> {
+  const { world } = corruptMember();
+  const learner = { peerURLs: ["http://learner:2380"], isLearner: true };
+  world.member.api.cluster.memberAdd(learner, newTestCall());
+  await world.settle();
+  expect(world.member.state.membership.count()).toBe(2);
+  return world;
+}
+
+test("a lease that expires after the corruption does not end linearizable reads", async () => {
+  const world = await corruptMemberWithLearner();
+  const grant = newTestCall();
+  world.member.api.lease.leaseGrant({ TTL: 5, ID: 7n }, grant);
+  world.run();
+  expect(grant.response).toMatchObject({ ID: 7n });
+  world.member.api.maintenance.hash({}, newTestCall());
+  for (let n = 0; n < 20; n++) world.run(1000);
+  expect(world.member.api.health.corruption()).not.toBeNull();
+  expect(world.get("filler-20")).toHaveLength(40_000);
+  world.stop();
+});
+
+test("a linearizable read fails at once if an entry with a change cannot be applied", async () => {
+  const world = await corruptMemberWithLearner();
+  world.member.api.maintenance.hash({}, newTestCall());
+  world.run(1000);
+  const { loop, reads, corruption } = world.member.parts;
+  loop.proposeAsLeader(ENTRY_COMMAND, utf8("a change"));
+  world.run();
+  const outcomes: unknown[] = [];
+  reads.wait((failure) => outcomes.push(failure));
+  world.run();
+  expect(outcomes).toEqual([corruption.rejection]);
   world.stop();
 });
 

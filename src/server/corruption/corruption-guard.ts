@@ -4,12 +4,13 @@
  * log is not affected: it keeps voting and acknowledging entries, so that the cluster keeps its
  * quorum, but it gives leadership away.
  *
- * A member with peers rejects all requests for data until its database is replaced. A member without
- * peers rejects writes, and serves the reads that touch no corrupt page.
+ * Until its database is replaced, the member rejects writes and serves the reads that touch no corrupt
+ * page. A linearizable read also requires that the cluster has changed nothing since.
  */
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import { type Corruption, type Database, isCorruption } from "../../database/index.ts";
 import type { Clock, Logger } from "../../io/index.ts";
+import type { RaftNode } from "../replication/raft-node.ts";
 import { corruptionFields } from "./corruption-fields.ts";
 
 const REPAIRING = "this member is fetching a new copy from its peers";
@@ -27,6 +28,7 @@ export interface CorruptionGuardParts {
   readonly database: Pick<Database, "freeze" | "watchDamage">;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly node: Pick<RaftNode, "appliedIndex" | "commit" | "entriesFrom" | "storage">;
   readonly hasPeers: () => boolean;
   /** Returns whether a committed entry may be half applied. */
   readonly isApplying: () => boolean;
@@ -42,6 +44,8 @@ export class CorruptionGuard {
   readonly #parts: CorruptionGuardParts;
   readonly #listeners: ((error: EtcdError) => void)[] = [];
   #onFirst: ((cause: Corruption) => void) | null = null;
+  /** Last entry that is known to leave the frozen state as it is. */
+  #unchangedIndex = 0;
 
   constructor(parts: CorruptionGuardParts) {
     this.#parts = parts;
@@ -81,12 +85,29 @@ export class CorruptionGuard {
     return this.#describe(error as Corruption);
   }
 
+  /**
+   * Returns the error for a read that must see all entries up to `index`, or null if the frozen state
+   * will do. The empty entries with which leaders begin their terms need not be applied.
+   */
+  rejectionAt(index: number): EtcdError | null {
+    const { node } = this.#parts;
+    if (!this.servesReads) return this.rejection;
+    while (this.#unchangedIndex < index) {
+      const next = this.#unchangedIndex + 1;
+      const isLoaded = next <= node.commit() && next >= node.storage.firstLoadedIndex();
+      if (!isLoaded || node.entriesFrom(next, 0)[0]?.data.length !== 0) return this.rejection;
+      this.#unchangedIndex = next;
+    }
+    return null;
+  }
+
   #freeze(cause: Corruption): void {
-    const { database, logger, hasPeers, isApplying } = this.#parts;
+    const { database, logger, node, hasPeers, isApplying } = this.#parts;
     database.freeze();
+    this.#unchangedIndex = node.appliedIndex();
     this.cause = cause;
     this.rejection = this.#describe(cause);
-    this.servesReads = !hasPeers() && !isApplying();
+    this.servesReads = !isApplying();
     const fields = { ...corruptionFields(cause), "what-to-do": hasPeers() ? REPAIRING : RESTORE };
     logger.error("found corruption in the database file", fields);
   }

@@ -34,6 +34,8 @@ export interface FetchParts {
   /** Returns the lowest applied index that the copy may have, after this many failed rounds. */
   readonly indexMin: (failedRounds: number) => number;
   readonly isCancelled: () => boolean;
+  /** Called with true when a peer's copy begins to arrive, and with false after a failed attempt. */
+  readonly onReceiving: (isReceiving: boolean) => void;
 }
 
 /** Tries one peer after the other until a copy is durable. Returns null if it is cancelled. */
@@ -50,6 +52,7 @@ export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | n
         logger.info("fetched the database of a peer", { ...fields, "applied-index": result.index });
         return result;
       }
+      parts.onReceiving(false);
       attempt(() => {
         if (disk.exists(path)) disk.remove(path);
       });
@@ -69,9 +72,11 @@ async function download(parts: FetchParts, peer: bigint, indexMin: number): Prom
   const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
   if (id === undefined || sizeBytes === undefined) return "its response is malformed";
   try {
-    return await copyChunks(parts, sizeBytes, (offset) =>
-      request(parts, peer, READ_REQUEST, encodeNumbers(id, offset)),
-    );
+    return await copyChunks(parts, sizeBytes, (offset) => {
+      // The disk has room for the copy by now.
+      if (offset === 0) parts.onReceiving(true);
+      return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
+    });
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return error.message;

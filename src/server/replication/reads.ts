@@ -51,6 +51,11 @@ export interface ReadsOptions {
   readonly timeoutError: (sinceMs: number) => EtcdError;
   /** Returns the response for a read that has thrown an error, or rethrows it. */
   readonly errorOf?: (error: unknown) => EtcdError;
+  /** Once it has a rejection, no entry is applied any more, so it decides about each read at once. */
+  readonly corruption?: {
+    readonly rejection: EtcdError | null;
+    rejectionAt(index: number): EtcdError | null;
+  };
 }
 
 export class Reads {
@@ -189,15 +194,19 @@ export class Reads {
   /** Runs the reads for which the state is new enough. Called after entries were applied. */
   onApplied(appliedIndex: number): void {
     if (this.#batches.length === 0) return;
+    const { corruption } = this.#options;
+    const isFrozen = corruption !== undefined && corruption.rejection !== null;
     const rest: Batch[] = [];
     const ready: Batch[] = [];
     for (const batch of this.#batches) {
-      const isFresh = batch.index !== UNANSWERED && batch.index <= appliedIndex;
+      const isFresh = batch.index !== UNANSWERED && (isFrozen || batch.index <= appliedIndex);
       (isFresh ? ready : rest).push(batch);
     }
     if (ready.length === 0) return;
     this.#batches = rest;
-    for (const batch of ready) this.#finish(batch, null);
+    for (const batch of ready) {
+      this.#finish(batch, isFrozen ? corruption.rejectionAt(batch.index) : null);
+    }
   }
 
   stop(): void {

@@ -113,12 +113,14 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const background = new Background(clock, (units) => memory.noteSlice(units));
   parts.add(background);
   if (options.isInMemory !== true) node.storage.loading = { background, onLoaded: wake };
+  let isApplying = false;
   const corruption = new CorruptionGuard({
     database,
     clock,
     logger,
+    node,
     hasPeers: () => repairPeers(membership.members(), memberId).length > 0,
-    isApplying: () => appliedIndex() < node.commit(),
+    isApplying: () => isApplying,
   });
   background.onError = (error) => corruption.contain(error);
   const committer: DatabaseCommitter = new DatabaseCommitter(database, clock, instruments, {
@@ -175,6 +177,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     logger,
     fence,
     errorOf: (error) => corruption.errorOf(error),
+    corruption,
     node,
     clock,
     timeoutMs,
@@ -183,6 +186,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     catchUp: options.readMode === "lease" ? () => loop.catchUp() : null,
   });
   parts.add({ stop: () => reads.stop() });
+  corruption.onCorruption(() => reads.onApplied(node.appliedIndex()));
 
   // Snapshots of the database, sent to and received from other members.
   const receivedSnapshots = new ReceivedSnapshots(disk, storage.snapshotDirectory);
@@ -309,8 +313,13 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     leaseTrust,
     proposalTimeoutMs: timeoutMs,
     apply: (entry, nowMs) => {
+      // An error leaves this set, because the entry may then be half applied.
+      isApplying = true;
       const restore = stateMachine.restoreAt(entry);
-      return restore === null ? applier.apply(entry, nowMs) : restoreApplier.apply(entry, restore);
+      const isDone =
+        restore === null ? applier.apply(entry, nowMs) : restoreApplier.apply(entry, restore);
+      isApplying = false;
+      return isDone;
     },
     applyLimit: () =>
       committer.hasRoom() && corruption.cause === null && !restoreApplier.isWaiting

@@ -179,6 +179,8 @@ export class Member {
     const { corruption, scrubber, checkpointer, snapshotReceiver, stateReplacement } = this.parts;
     corruption.activate((cause) => {
       if (this.#stopped) return;
+      // This member could not apply its own entries, such as lease expiries, so they would end its reads.
+      this.parts.proposer.stop();
       scrubber.stop();
       checkpointer.end();
       snapshotReceiver.stop();
@@ -248,7 +250,7 @@ export class Member {
       };
       publish(
         publication,
-        () => this.#stopped,
+        () => this.#stopped || this.parts.corruption.cause !== null,
         () => {
           ready();
           if (this.options.autoPromote === true) this.#promoteItself();

@@ -2,7 +2,15 @@
 // them, it names the corruption. No client ever reads the wrong value.
 
 import { afterEach, expect, test } from "bun:test";
-import { closeSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  linkSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { removeChecksums, storedRuns } from "../../../src/bbolt/testing/edit-pages.ts";
 import { BunDisk } from "../../../src/io/bun/index.ts";
@@ -94,6 +102,8 @@ test(
   async () => {
     await start(3, [FAST_SCRUB]);
     const member = await follower();
+    const link = join(cluster.directory, "link.db");
+    linkSync(pathOf(member), link);
     await expectRepair(member, async () => {
       flipBalance(member);
       await cluster.wait("the restart", async () => {
@@ -102,6 +112,7 @@ test(
       });
     });
     expect(member.log()).toMatch(/"keys":\[[^\]]*"account"/);
+    expect(readFileSync(link).includes("filler-39")).toBe(true);
   },
   TEST_MS,
 );
@@ -218,6 +229,32 @@ describeLong("a member with a flipped bit", () => {
       });
       const transfers = leader.log().split("leadership transfer finished").length - 1;
       expect(transfers).toBeLessThan(6);
+    },
+    TEST_MS,
+  );
+
+  test(
+    "serves intact keys for as long as all its peers are corrupt, too",
+    async () => {
+      await start(3, [NO_SCRUB]);
+      for (const member of cluster.members) flipBalance(member);
+      // The other members find their corruption when they try to send their databases.
+      const leader = await cluster.waitForLeader();
+      await leader.client.unary(RANGE, { key: "account" });
+      await cluster.wait("the failure of all repairs", async () =>
+        cluster.members.every((member) => member.log().includes("its database is corrupt, too")),
+      );
+      await cluster.wait("a new leader", async () => leader.log().includes("transfer finished"));
+      const rejected = { error: { details: expect.stringContaining("corrupt database file") } };
+      for (const member of cluster.members) {
+        await cluster.wait(
+          "a linearizable read",
+          async () => "ok" in (await member.client.unary(RANGE, { key: "filler-20" })),
+        );
+        expect(await member.client.unary(RANGE, { key: "account" })).toMatchObject(rejected);
+        expect(await member.client.unary(PUT, { key: "k", value: "v" })).toMatchObject(rejected);
+        expect(await page(member, "/readyz")).toMatch(/^503 \[-\]data_corruption failed/);
+      }
     },
     TEST_MS,
   );

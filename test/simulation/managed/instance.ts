@@ -83,6 +83,7 @@ export class Instance {
   #isLeaving = false;
   #isWatchingRequests = false;
   #areClientsClosed = false;
+  #isReady = false;
 
   constructor(site: Site, machine: Machine) {
     this.site = site;
@@ -129,9 +130,9 @@ export class Instance {
   }
 
   /** Called by a repair. */
-  closeClients(): void {
-    this.#areClientsClosed = true;
-    this.isServing = false;
+  refuseClients(isRefusing: boolean): void {
+    this.#areClientsClosed = isRefusing;
+    this.isServing = this.#isReady && !isRefusing && !this.isStopping && this.isUp;
   }
 
   /** Sends SIGTERM, and resolves when the process has ended. */
@@ -215,6 +216,7 @@ export class Instance {
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
     await this.#attached?.begin();
     await managed.admit();
+    this.#isReady = true;
     if (!this.isUp || this.isStopping || this.#areClientsClosed) return;
     this.isServing = true;
     this.#note(`serves as ${member.memberId.toString(16)}`);
