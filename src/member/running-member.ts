@@ -118,8 +118,8 @@ export type Ending =
   | { readonly kind: "stop" }
   /** A received snapshot does not fit into memory beside the current state. A start adopts it, as after a crash. */
   | { readonly kind: "load-snapshot" }
-  /** The database is corrupt, and that of a peer is ready to replace it. */
-  | { readonly kind: "repair"; readonly cause: Corruption; readonly fetched: FetchedState }
+  /** The database is corrupt. Without `fetched`, the archive is restored once the memory of the member is free. */
+  | { readonly kind: "repair"; readonly cause: Corruption; readonly fetched: FetchedState | null }
   | Leave
   /** A follower has left etcd, and continues as a cluster of one. `served` is settled by that start. */
   | { readonly kind: "cut-over"; readonly served: PromiseWithResolvers<void> }

@@ -1,7 +1,7 @@
 /**
  * Repairs a member whose database file is corrupt, without an operator and without ending the
- * process. The member fetches the database of a peer, and the supervisor installs it between two
- * starts. The log, term and vote are kept, so raft sees only a restart.
+ * process. The member fetches the database of a peer, or else of its archive, and the supervisor
+ * installs it between two starts. The log, term and vote are kept, so raft sees only a restart.
  *
  * A running member takes part in raft while it fetches. It serves intact reads, and sends its clients
  * away only while a peer's copy arrives, because that peer can serve them. A member that finds the
@@ -19,6 +19,7 @@ import {
   fetchedPath,
   hasSegments,
   installDatabase,
+  placeOf,
   RemovedMember,
   repairPeers,
   storedMembersOf,
@@ -38,6 +39,14 @@ const BACKOFF_MS_MAX = 60_000;
 const MEMBER_LIST_ATTEMPTS = 60;
 /** Rounds over all peers until a running member accepts a database that is older than its own. */
 const CURRENT_COPY_ROUNDS = 4;
+/** Memory that a restore of the archive needs besides its key index and its page cache. */
+const RESTORE_BYTES = 128 << 20;
+
+interface Search extends Pick<FetchParts, "peers" | "indexMin" | "isCancelled" | "roundsMax"> {
+  readonly onReceiving?: FetchParts["onReceiving"];
+  /** See `ArchiveCopyParts.obstacle`. */
+  readonly archiveObstacle?: () => string | null;
+}
 
 /** Repairs that this process has made until now. */
 export interface RepairHistory {
@@ -76,11 +85,11 @@ export class SelfRepair {
     return this.#found.promise;
   }
 
-  hasPeers(running: RunningMember): boolean {
-    return peersOf(running).length > 0;
+  hasSource(running: RunningMember): boolean {
+    return this.#parts.archive !== null || peersOf(running).length > 0;
   }
 
-  /** Fetches a database for a member that could not be opened. Throws `cause` if no peer can help. */
+  /** Fetches a database for a member that could not be opened. Throws `cause` if there is no source. */
   async fetchForUnopened(cause: Corruption): Promise<Ending> {
     const { config, options, peers } = this.#parts;
     const { transport, logger } = options;
@@ -91,7 +100,11 @@ export class SelfRepair {
     const { memberId, clusterId } = log.metadata!;
     const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
     const others = repairPeers(members, memberId);
-    if (others.length === 0) throw cause;
+    if (others.length === 0) {
+      const fetched = await this.#fetchWithoutPeers(log);
+      if (fetched === null) throw cause;
+      return { kind: "repair", cause, fetched };
+    }
     let isRemoved = false;
     peers.identify!(memberId, clusterId);
     transport.setPeers(others);
@@ -109,14 +122,13 @@ export class SelfRepair {
       peers: ids,
       indexMin: () => log.previous.index,
       isCancelled: () => isRemoved,
-      onReceiving: () => {},
     });
     transport.stop();
     if (fetched === null) throw new RemovedMember(memberId);
     return { kind: "repair", cause, fetched };
   }
 
-  /** Fetches a database for a member that has peers. Returns null if the member stops in the meantime. */
+  /** Fetches a database for a member that has a source. Returns null if the member stops in the meantime. */
   async fetchForRunning(running: RunningMember, cause: Corruption): Promise<Ending | null> {
     // A current copy saves the replay of the log. But a peer that needs a snapshot never catches up
     // while all others are corrupt, so any copy from which the log continues is accepted later.
@@ -133,6 +145,11 @@ export class SelfRepair {
       indexMin,
       isCancelled: () => running.isStopping,
       onReceiving: (isReceiving) => running.refuseClients(isReceiving),
+      archiveObstacle: () => {
+        if (hasMemoryForRestore(running)) return null;
+        running.end({ kind: "repair", cause, fetched: null });
+        return "the member must stop first, because a restore does not fit into memory beside it";
+      },
     });
     return fetched && { kind: "repair", cause, fetched };
   }
@@ -141,10 +158,13 @@ export class SelfRepair {
    * Replaces the database of the closed member, and returns the history for the next one. If the
    * copy does not fit the log, nothing changes, and the next start tries again.
    */
-  async install(fetched: FetchedState, cause: Corruption): Promise<RepairHistory> {
+  async install(given: FetchedState | null, cause: Corruption): Promise<RepairHistory> {
     const { disk, logger } = this.#parts.options;
     this.#lock(cause);
-    const error = await installDatabase(disk, this.#paths, fetched, this.#wholeLog(cause), () => {
+    const log = this.#wholeLog(cause);
+    const fetched = given ?? (await this.#fetchWithoutPeers(log));
+    if (fetched === null) return { ...this.#history, streak: this.#streak() + 1 };
+    const error = await installDatabase(disk, this.#paths, fetched, log, () => {
       // Windows does not replace an open file.
       if (process.platform === "win32") this.#locks.release();
     });
@@ -156,15 +176,49 @@ export class SelfRepair {
     return { count: this.#history.count + 1, streak: this.#streak() + 1 };
   }
 
-  async #fetch(
-    search: Pick<FetchParts, "peers" | "indexMin" | "isCancelled" | "onReceiving">,
-  ): Promise<FetchedState | null> {
-    const { disk, clock, logger, transport } = this.#parts.options;
+  /** Tries the archive once for a closed member. Its caller may then exit, as any start that needs the archive does. */
+  async #fetchWithoutPeers({ previous }: WalReport): Promise<FetchedState | null> {
+    if (this.#parts.archive === null) return null;
+    const isCancelled = (): boolean => false;
+    return this.#fetch({ peers: [], indexMin: () => previous.index, isCancelled, roundsMax: 1 });
+  }
+
+  async #fetch(search: Search): Promise<FetchedState | null> {
+    const { options, archive } = this.#parts;
+    const { disk, clock, logger, transport } = options;
+    const { peers, isCancelled, onReceiving = () => {}, archiveObstacle = () => null } = search;
     const delayMs = this.#delayMs();
-    logger.warn("repairing the database from a peer", { delay: `${delayMs}ms` });
+    const source = peers.length > 0 ? "a peer" : "the archive";
+    logger.warn(`repairing the database from ${source}`, { delay: `${delayMs}ms` });
     await pause(clock, delayMs);
-    const path = fetchedPath(this.#paths);
-    return fetchDatabase({ disk, clock, logger, transport, path, ...search });
+    const copyFromArchive = async (indexMin: number): Promise<string | null> =>
+      (await import("./archive-copy.ts")).copyFromArchive({
+        options,
+        openArchive: () => archive!.open(),
+        indexMin,
+        obstacle: archiveObstacle,
+        isCancelled,
+      });
+    return fetchDatabase({
+      ...search,
+      disk,
+      clock,
+      logger,
+      transport,
+      path: fetchedPath(this.#paths),
+      copyFromArchive: archive && copyFromArchive,
+      misfit: (state) => this.#misfit(state),
+      onReceiving,
+    });
+  }
+
+  /** A running member may not open its corrupt file again, so it stops only for a copy that fits. */
+  #misfit(state: FetchedState): string | null {
+    const { disk, walDirectory } = this.#parts.options;
+    const report = verifyLog(disk, walDirectory);
+    if (report.verdict === "damaged") return "the write-ahead log is corrupt, too";
+    const place = placeOf(state, report);
+    return typeof place === "string" ? null : place.refusal;
   }
 
   #delayMs(): number {
@@ -227,4 +281,10 @@ export class SelfRepair {
 
 function peersOf({ member }: RunningMember): bigint[] {
   return repairPeers(member.state.membership.members(), member.memberId).map(({ id }) => id);
+}
+
+function hasMemoryForRestore({ member }: RunningMember): boolean {
+  const { memory, pageCacheBytes } = member.options;
+  const neededBytes = RESTORE_BYTES + pageCacheBytes + 2 * member.state.store.indexBytes();
+  return memory.residentBytes() + neededBytes <= member.parts.memory.limitBytes;
 }

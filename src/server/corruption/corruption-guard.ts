@@ -13,7 +13,9 @@ import type { Clock, Logger } from "../../io/index.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import { corruptionFields } from "./corruption-fields.ts";
 
-const REPAIRING = "this member is fetching a new copy from its peers";
+const REPAIRING =
+  "this member is fetching a new copy from its peers or its archive; " +
+  "if it logs that none has an intact one, restore a backup";
 const RESTORE =
   "this member has no peers and rejects writes: check the disk, then restore a snapshot " +
   "(cairn util snapshot restore) or the archive (cairn util restore)";
@@ -29,7 +31,8 @@ export interface CorruptionGuardParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly node: Pick<RaftNode, "appliedIndex" | "commit" | "entriesFrom" | "storage">;
-  readonly hasPeers: () => boolean;
+  /** Returns whether the member has a peer or an archive to fetch a database from. */
+  readonly hasSource: () => boolean;
   /** Returns whether a committed entry may be half applied. */
   readonly isApplying: () => boolean;
 }
@@ -102,13 +105,13 @@ export class CorruptionGuard {
   }
 
   #freeze(cause: Corruption): void {
-    const { database, logger, node, hasPeers, isApplying } = this.#parts;
+    const { database, logger, node, hasSource, isApplying } = this.#parts;
     database.freeze();
     this.#unchangedIndex = node.appliedIndex();
     this.cause = cause;
     this.rejection = this.#describe(cause);
     this.servesReads = !isApplying();
-    const fields = { ...corruptionFields(cause), "what-to-do": hasPeers() ? REPAIRING : RESTORE };
+    const fields = { ...corruptionFields(cause), "what-to-do": hasSource() ? REPAIRING : RESTORE };
     logger.error("found corruption in the database file", fields);
   }
 
@@ -118,7 +121,7 @@ export class CorruptionGuard {
     const place = page === undefined ? path : `${path}: page ${page}`;
     const text = `etcdserver: corrupt database file: ${place}: ${reason}`;
     // Clients retry reads on another member after the code Unavailable.
-    return this.#parts.hasPeers()
+    return this.#parts.hasSource()
       ? new EtcdError(GrpcCode.Unavailable, `${text}; ${REPAIRING}`)
       : new EtcdError(GrpcCode.DataLoss, `${text}; ${RESTORE}`);
   }

@@ -1,8 +1,17 @@
-/** Fetches the database of a peer into a file beside the corrupt one, and checks all of it. */
+/** Fetches the database of a peer or of the archive into a file beside the corrupt one, and checks all of it. */
+import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { budget } from "../../base/budget.ts";
 import { utf8Text } from "../../base/bytes.ts";
 import { DatabaseImage } from "../../database/index.ts";
-import { attempt, type Clock, type Disk, DiskError, type Logger, pause } from "../../io/index.ts";
+import {
+  attempt,
+  type Clock,
+  type Disk,
+  DiskError,
+  type LogFields,
+  type Logger,
+  pause,
+} from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
@@ -18,6 +27,9 @@ import {
 
 const REQUEST_TIMEOUT_MS = 15_000;
 const RETRY_MS = 500;
+const ARCHIVE_RETRY_MS_MAX = 30_000;
+/** Time before the archive is tried, because a peer's copy is newer and needs no replay. */
+const PEERS_FIRST_MS = 3000;
 /** Maximum number of chunks that are requested before the first of them arrives. */
 const WINDOW_CHUNKS = 4;
 /** Chunks between two syncs, so that the last sync is short and does not delay those of the log. */
@@ -29,40 +41,92 @@ export interface FetchParts {
   readonly logger: Logger;
   readonly transport: Pick<PeerTransport, "request">;
   readonly peers: readonly bigint[];
+  /** Null without an archive. Returns null once the new file is durable, or the reason for the failure. */
+  readonly copyFromArchive: ((indexMin: number) => Promise<string | null>) | null;
+  /** Number of rounds over all sources after which the search ends; unlimited unless set. */
+  readonly roundsMax?: number;
   /** Path of the new file. */
   readonly path: string;
   /** Returns the lowest applied index that the copy may have, after this many failed rounds. */
   readonly indexMin: (failedRounds: number) => number;
+  /** Returns why an intact copy cannot be installed, or null. */
+  readonly misfit: (state: FetchedState) => string | null;
   readonly isCancelled: () => boolean;
   /** Called with true when a peer's copy begins to arrive, and with false after a failed attempt. */
   readonly onReceiving: (isReceiving: boolean) => void;
 }
 
-/** Tries one peer after the other until a copy is durable. Returns null if it is cancelled. */
+interface Source {
+  readonly name: string;
+  readonly fields: LogFields;
+  /** Returns null once the file is durable, or the reason for the failure. */
+  readonly copy: (indexMin: number) => Promise<string | null>;
+  /** Limit of the backoff after a failure. */
+  readonly delayMsMax: number;
+  dueMs: number;
+  failures: number;
+  /** Reason for the latest failure, which is logged only if it changes. */
+  reason: string;
+}
+
+/** Tries one source after the other until a copy is durable. Returns null if it is cancelled or gives up. */
 export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | null> {
-  const { disk, clock, logger, path, isCancelled } = parts;
-  const reasons = new Map<bigint, string>();
-  for (let round = 0; !isCancelled(); round++) {
+  const { disk, clock, logger, path, isCancelled, roundsMax = Number.POSITIVE_INFINITY } = parts;
+  const sources = sourcesOf(parts);
+  for (let round = 0; round < roundsMax; round++) {
+    if (round > 0) await pause(clock, RETRY_MS);
+    if (isCancelled()) return null;
     const indexMin = parts.indexMin(round);
-    for (const peer of parts.peers) {
-      const result = (await download(parts, peer, indexMin)) ?? (await check(parts));
+    for (const source of sources) {
+      if (clock.monotonicMs() < source.dueMs) continue;
+      const { name, fields } = source;
+      const result = (await source.copy(indexMin)) ?? (await check(parts));
       if (isCancelled()) return null;
-      const fields = { "remote-peer-id": hexId(peer) };
       if (typeof result !== "string") {
-        logger.info("fetched the database of a peer", { ...fields, "applied-index": result.index });
+        logger.info(`fetched the database of ${name}`, {
+          ...fields,
+          "applied-index": result.index,
+        });
         return result;
       }
       parts.onReceiving(false);
       attempt(() => {
         if (disk.exists(path)) disk.remove(path);
       });
-      if (reasons.get(peer) === result) continue;
-      reasons.set(peer, result);
-      logger.warn("failed to fetch the database of a peer; retrying", { ...fields, error: result });
+      const delayMs = backoffDelayMs(source.failures++, RETRY_MS, source.delayMsMax);
+      source.dueMs = clock.monotonicMs() + delayMs;
+      if (source.reason === result) continue;
+      source.reason = result;
+      const next = round + 1 < roundsMax ? "; retrying" : "";
+      logger.warn(`failed to fetch the database of ${name}${next}`, { ...fields, error: result });
     }
-    await pause(clock, RETRY_MS);
   }
   return null;
+}
+
+function sourcesOf(parts: FetchParts): Source[] {
+  const { peers, copyFromArchive, clock } = parts;
+  const nowMs = clock.monotonicMs();
+  const sources: Source[] = peers.map((peer) => ({
+    name: "a peer",
+    fields: { "remote-peer-id": hexId(peer) },
+    copy: (indexMin) => download(parts, peer, indexMin),
+    delayMsMax: 0,
+    dueMs: nowMs,
+    failures: 0,
+    reason: "",
+  }));
+  if (copyFromArchive === null) return sources;
+  sources.push({
+    name: "the archive",
+    fields: {},
+    copy: copyFromArchive,
+    delayMsMax: ARCHIVE_RETRY_MS_MAX,
+    dueMs: peers.length > 0 ? nowMs + PEERS_FIRST_MS : nowMs,
+    failures: 0,
+    reason: "",
+  });
+  return sources;
 }
 
 /** Returns null once the file is durable, or the reason for the failure. */
@@ -142,6 +206,7 @@ async function check({
   disk,
   clock,
   path,
+  misfit,
   isCancelled,
 }: FetchParts): Promise<FetchedState | string> {
   const image = DatabaseImage.open(disk, path);
@@ -153,7 +218,13 @@ async function check({
     }
     if (image.problems.length > 0) return `${path}: ${image.problems[0]}`;
     const { members, removedIds } = storedMembersOf(image);
-    return { index: image.appliedIndex, term: image.appliedTerm, members, removed: removedIds };
+    const state = {
+      index: image.appliedIndex,
+      term: image.appliedTerm,
+      members,
+      removed: removedIds,
+    };
+    return misfit(state) ?? state;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return error.message;

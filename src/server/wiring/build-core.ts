@@ -119,7 +119,8 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     clock,
     logger,
     node,
-    hasPeers: () => repairPeers(membership.members(), memberId).length > 0,
+    hasSource: (): boolean =>
+      fence.owner !== null || repairPeers(membership.members(), memberId).length > 0,
     isApplying: () => isApplying,
   });
   background.onError = (error) => corruption.contain(error);

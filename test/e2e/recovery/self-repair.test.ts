@@ -1,12 +1,13 @@
-// A bit flips in the database file of a member. With peers, the member repairs itself in the same process; without
-// them, it names the corruption. No client ever reads the wrong value.
+// A bit flips in the database file of a member. With peers or an archive, the member repairs itself in the same
+// process; without them, it names the corruption. No client ever reads the wrong value.
 
-import { afterEach, expect, test } from "bun:test";
+import { afterAll, afterEach, expect, test } from "bun:test";
 import {
   closeSync,
   linkSync,
   openSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
   writeSync,
@@ -24,6 +25,7 @@ import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
+import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
 
 const BALANCE = "balance=1000";
 const PUT = method("KV", "Put");
@@ -33,6 +35,7 @@ const FAST_SCRUB = "--scrub-interval=100ms";
 
 let cluster: ClusterProcesses;
 afterEach(() => cluster?.remove());
+afterAll(removeServerDirectories);
 
 const pathOf = (member: ClusterMember) => join(member.dataDirectory, "member", "snap", "db");
 
@@ -402,6 +405,103 @@ describeLong("a member with a flipped bit", () => {
       await cluster.wait("the alarm", async () =>
         (await page(member, "/health")).startsWith("503"),
       );
+    },
+    TEST_MS,
+  );
+});
+
+describeLong("a member that no peer can repair", () => {
+  /** Starts a cluster, and waits until its archive has the balance. Returns the archive's directory. */
+  async function startArchived(size: number, flags: readonly string[]): Promise<string> {
+    const directory = join(newDirectory(), "archive");
+    const archive = `file://${directory}`;
+    await start(size, [NO_SCRUB, `--archive=${archive}`, ...flags]);
+    const cmd = [...cairnCommand("archive"), "list", archive];
+    await cluster.wait("a base", async () =>
+      / to \d+ +\| +[1-9]/.test((await runProgram({ cmd, limitMs: TEST_MS })).stdout),
+    );
+    return directory;
+  }
+
+  const revisionOf = async (member: ClusterMember) => (await member.status())!.revision;
+
+  async function findCorruption(member: ClusterMember): Promise<void> {
+    flipBalance(member);
+    const read = await member.client.unary(RANGE, { key: "account", serializable: true });
+    expect(read).toMatchObject({ error: { code: 14 } });
+  }
+
+  test(
+    "serves intact keys during an outage of its archive, and then repairs itself from it",
+    async () => {
+      const archive = await startArchived(1, ["--archive-interval=100ms"]);
+      const member = cluster.members[0]!;
+      await expectRepair(member, async () => {
+        renameSync(archive, `${archive}.away`);
+        writeFileSync(archive, "");
+        await cluster.ask(PUT, { key: "unarchived", value: "v" });
+        await findCorruption(member);
+        await cluster.wait("a failed attempt", async () =>
+          member.log().includes("failed to fetch the database of the archive"),
+        );
+        expect(await member.client.unary(RANGE, { key: "filler-20" })).toHaveProperty("ok");
+        rmSync(archive);
+        renameSync(`${archive}.away`, archive);
+      });
+      expect(await cluster.ask(RANGE, { key: "unarchived" })).toMatchObject({ count: "1" });
+    },
+    TEST_MS,
+  );
+
+  test(
+    "keeps the writes that its archive lacks if it is repaired at its start",
+    async () => {
+      await startArchived(1, ["--archive-interval=1h"]);
+      const member = cluster.members[0]!;
+      await cluster.ask(PUT, { key: "unarchived", value: "v" });
+      const revision = await revisionOf(member);
+      await expectRepair(member, async () => {
+        await member.kill();
+        writeFileSync(pathOf(member), "");
+        cluster.restart(member);
+      });
+      expect(await cluster.ask(RANGE, { key: "unarchived" })).toMatchObject({ count: "1" });
+      expect(await revisionOf(member)).toBe(revision + 1);
+    },
+    TEST_MS,
+  );
+
+  test(
+    "keeps the revisions that its takeover has skipped, and stops first if it is short of memory",
+    async () => {
+      await startArchived(1, ["--archive-sync", "--memory-limit=192MiB"]);
+      const member = cluster.members[0]!;
+      await member.kill();
+      member.wipe();
+      member.spawn([...cluster.flagsOf("new"), FAST_SCRUB]);
+      await cluster.waitHealthy();
+      const revision = await revisionOf(member);
+      await expectRepair(member, async () => flipBalance(member));
+      expect(await revisionOf(member)).toBe(revision + 1);
+      expect(member.log()).toContain("the member must stop first");
+    },
+    TEST_MS,
+  );
+
+  test(
+    "heals with its cluster if all members are corrupt",
+    async () => {
+      await startArchived(3, ["--archive-interval=100ms"]);
+      const leader = await cluster.waitForLeader();
+      await expectRepair(leader, async () => {
+        for (const member of cluster.othersOf(leader)) flipBalance(member);
+        await findCorruption(leader);
+        await cluster.wait("all repairs", async () =>
+          cluster.members.every((member) => member.log().includes("replaced the corrupt database")),
+        );
+      });
+      const logs = cluster.members.map((member) => member.log()).join("");
+      expect(logs).toContain("fetched the database of the archive");
     },
     TEST_MS,
   );

@@ -242,7 +242,7 @@ export class Instance {
     identify(this.member.memberId, this.member.clusterId);
     this.#run(async () => {
       const cause = await repair.corruption;
-      if (!repair.hasPeers(this)) return;
+      if (!repair.hasSource(this)) return;
       const ending = await repair.fetchForRunning(this, cause);
       if (ending === null) return;
       await this.#stop(false);

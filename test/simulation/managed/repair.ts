@@ -1,4 +1,6 @@
 /** Connects the real repair of a corrupt database with a simulated process, which has no locks and no listeners. */
+// A member loads this module on demand, which would take real time in the middle of a simulation.
+import "../../../src/member/data/archive-copy.ts";
 import { NO_REPAIRS, SelfRepair } from "../../../src/member/data/self-repair.ts";
 import type { MemberOptions } from "../../../src/server/index.ts";
 import type { Site } from "./site.ts";
@@ -15,8 +17,10 @@ export function createRepair(
     "force-new-cluster": options.forceNewCluster,
     "initial-cluster": options.initialCluster,
   };
+  const { bucket } = site;
+  const archive = bucket && { open: async () => bucket.filesOf(options.clock) };
   const repair = new SelfRepair(
-    { config, options, host: {}, peers: { identify } },
+    { config, options, archive, host: {}, peers: { identify } },
     NO_LOCKS,
     NO_REPAIRS,
   );
