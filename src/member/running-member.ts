@@ -123,8 +123,8 @@ export type Ending =
   | Leave
   /** A follower has left etcd, and continues as a cluster of one. `served` is settled by that start. */
   | { readonly kind: "cut-over"; readonly served: PromiseWithResolvers<void> }
-  /** The member continues as a cluster of one. Without `recovery`, it does so as with --force-new-cluster. */
-  | { readonly kind: "recover"; readonly recovery?: AcceptedRecovery }
+  /** The member continues as a cluster of one. */
+  | { readonly kind: "recover"; readonly recovery: AcceptedRecovery }
   /** A recovery could not take over the archive, so the member starts again with its peers. */
   | { readonly kind: "retry" };
 

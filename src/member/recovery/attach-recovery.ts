@@ -2,19 +2,15 @@
 import type { RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
 import { checkManualPeers } from "./manual-peers.ts";
-import { RecoveryFiles } from "./recovery-files.ts";
 import { watchRequests } from "./watch-requests.ts";
 
 /** Ends the member once it has accepted a request. */
 export function attachRecovery(
-  { config, host, options, peers, managed, archive }: Start,
+  { config, host, peers, managed, archive }: Start,
   running: RunningMember,
 ): void {
   if (config["in-memory"] || peers.settings?.followsEtcd === true) return;
   const { member } = running;
-  if (!config["force-new-cluster"] && new RecoveryFiles(options).abandon()) {
-    options.logger.warn("a restart has interrupted the recovery of the quorum");
-  }
   watchRequests({
     member,
     archive: archive?.files ?? null,

@@ -90,7 +90,7 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
   return { kind: "restore" };
 }
 
-export function describeUnreachableArchive(error: string): string {
+function describeUnreachableArchive(error: string): string {
   return (
     `it cannot use the archive (${error}). The archive may have writes that this member lacks. It may also ` +
     "have records of a clean stop, so if this member lost its disk after the recovery, empty members " +

@@ -11,17 +11,19 @@ import {
   RECOVERY_WITHOUT_ARCHIVE,
   REPLACED_MEMBER,
 } from "../../base/member-paths.ts";
-import type { Disk } from "../../io/index.ts";
+import type { Disk, Logger } from "../../io/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { removeFile } from "../data/json-file.ts";
 
 export class RecoveryFiles {
   readonly #disk: Disk;
+  readonly #logger: Logger;
   readonly #dataDirectory: string;
   readonly #directory: string;
 
-  constructor({ disk, dataDirectory }: Pick<MemberOptions, "disk" | "dataDirectory">) {
+  constructor({ disk, logger, dataDirectory }: MemberOptions) {
     this.#disk = disk;
+    this.#logger = logger;
     this.#dataDirectory = dataDirectory;
     this.#directory = `${dataDirectory}/member`;
   }
@@ -38,19 +40,28 @@ export class RecoveryFiles {
     return !this.#has(RECOVERY_REQUEST);
   }
 
-  /** Returns the time at which the request expires; null if it comes from the command of release 0.3.0. */
-  expiryMs(): number | null {
+  /** Returns the time at which the request expires. The command of release 0.3.0 sets none. */
+  expiryMs(): number {
     const name = this.#expiryName();
-    return name === undefined ? null : Number(name.slice(RECOVERY_EXPIRY.length));
+    return name === undefined ? Infinity : Number(name.slice(RECOVERY_EXPIRY.length));
   }
 
   allowsUnreachableArchive(): boolean {
     return this.#has(RECOVERY_WITHOUT_ARCHIVE);
   }
 
-  /** Returns false if there is no request. */
-  discardRequest(): boolean {
-    return removeFile(this.#disk, this.#directory, RECOVERY_REQUEST);
+  /** Removes what an earlier process has left, when a member starts. That ends the wait of the command. */
+  discardLeftovers(isRecovering: boolean): void {
+    const remove = (name: string): boolean => removeFile(this.#disk, this.#directory, name);
+    // Release 0.3.0 makes requests only to a running member.
+    if (this.expiryMs() === Infinity && remove(RECOVERY_REQUEST)) {
+      this.#logger.warn(
+        "discarded a quorum recovery request that was made before this member started",
+      );
+    }
+    if (!isRecovering && remove(RECOVERY_ACCEPTED)) {
+      this.#logger.warn("a restart has interrupted the recovery of the quorum");
+    }
   }
 
   /** Tells the command what the recovery does. That completes a request for a preview. */
@@ -67,20 +78,20 @@ export class RecoveryFiles {
     return isAccepted;
   }
 
-  /** Reports the reason to the waiting command. Returns false if there is no request. */
-  reject(reason: string): boolean {
-    if (!this.hasRequest()) return false;
+  /** Reports the reason to the waiting command. Does nothing if there is no request. */
+  reject(reason: string): void {
+    if (!this.hasRequest()) return;
     const names = [RECOVERY_REQUEST, RECOVERY_PREVIEW, this.#expiryName()];
     // The request may belong to another user, so the reason goes into a file of the member.
     this.#write(RECOVERY_REJECTED, reason);
     for (const name of names) if (name !== undefined) this.#remove(name);
-    return true;
+    this.#logger.warn("rejected the request to recover the quorum", { reason });
   }
 
   /** Rejects a request that was already accepted. */
   fail(reason: string): void {
     this.#write(RECOVERY_REJECTED, reason);
-    this.abandon();
+    removeFile(this.#disk, this.#directory, RECOVERY_ACCEPTED);
   }
 
   /** Carries the accepted request over to the files that a restore has put in place. */
@@ -92,11 +103,6 @@ export class RecoveryFiles {
   /** Reports to the waiting command that the member serves as the only voter. */
   complete(): void {
     this.#rename(RECOVERY_ACCEPTED, RECOVERY_COMPLETED);
-  }
-
-  /** Ends the wait of the command after a restart during the recovery. Returns false if there was none. */
-  abandon(): boolean {
-    return removeFile(this.#disk, this.#directory, RECOVERY_ACCEPTED);
   }
 
   #expiryName(): string | undefined {

@@ -39,25 +39,21 @@ export interface AcceptedRecovery {
 /** Resolves when the member has accepted a request, or with null when it stops. */
 export async function watchRequests(parts: RequestParts): Promise<AcceptedRecovery | null> {
   const { member, isStopping } = parts;
-  const { clock, logger, electionTimeoutMs } = member.options;
+  const { clock, electionTimeoutMs, forceNewCluster } = member.options;
   const files = new RecoveryFiles(member.options);
-  const reject = (reason: string): void => {
-    if (files.reject(reason)) logger.warn("rejected the request to recover the quorum", { reason });
-  };
+  files.discardLeftovers(forceNewCluster === true);
   let leaderSeenMs = clock.monotonicMs();
   for (;;) {
     await new Promise<void>((resolve) => clock.setTimer(CHECK_MS, resolve).unref?.());
     if (isStopping()) return null;
     if (hasLeader(member)) leaderSeenMs = clock.monotonicMs();
     if (!files.hasRequest()) continue;
-    const expiryMs = files.expiryMs();
-    if (expiryMs === null) continue;
-    if (clock.wallMs() > expiryMs) reject("the request has expired");
-    else if (hasLeader(member)) reject(HAS_LEADER);
+    if (clock.wallMs() > files.expiryMs()) files.reject("the request has expired");
+    else if (hasLeader(member)) files.reject(HAS_LEADER);
     else if (clock.monotonicMs() >= leaderSeenMs + LEADERLESS_ELECTIONS * electionTimeoutMs) {
       const decision = await decide(parts, files);
       if (isStopping()) return null;
-      if (typeof decision === "string") reject(decision);
+      if (typeof decision === "string") files.reject(decision);
       else if (decision !== null) return decision;
     }
   }

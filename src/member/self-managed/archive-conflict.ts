@@ -12,7 +12,6 @@ import {
   readCurrent,
   surveyTimeline,
   timelineOf,
-  withdrawAllStops,
 } from "../../archive/index.ts";
 import { runSteps } from "../../base/budget.ts";
 import { memberPaths } from "../../base/member-paths.ts";
@@ -24,28 +23,19 @@ import { readEpoch, type StoredEpoch } from "../archive/epoch-file.ts";
 export interface ConflictQuery {
   readonly timeoutMs: number;
   readonly comparesLogs: boolean;
-  /** Whether the member is about to recover the quorum. Without a conflict, all records of a stop are withdrawn. */
-  readonly isRecovering?: boolean;
 }
 
 /** Returns the conflict, null if there is none, or an error message if the archive fails or takes too long. */
 export async function findArchiveConflict(
   archive: ArchiveFiles,
   member: Member,
-  { timeoutMs, comparesLogs, isRecovering = false }: ConflictQuery,
+  { timeoutMs, comparesLogs }: ConflictQuery,
 ): Promise<ArchiveConflict | string | null> {
   const { clock, disk, dataDirectory } = member.options;
   const own = readEpoch(disk, memberPaths(dataDirectory, "").memberDirectory);
-  const find = async (): Promise<ArchiveConflict | null> => {
-    const conflict =
-      (await findPromotion(archive, member, own)) ??
-      (comparesLogs ? await findLaterLog(archive, member, own) : null);
-    if (conflict !== null || !isRecovering) return conflict;
-    for (const timeline of await lineageOf(archive, member.clusterId, own?.timeline)) {
-      await withdrawAllStops(archive, timeline);
-    }
-    return null;
-  };
+  const find = async (): Promise<ArchiveConflict | null> =>
+    (await findPromotion(archive, member, own)) ??
+    (comparesLogs ? await findLaterLog(archive, member, own) : null);
   const timeout = Promise.withResolvers<string>();
   const timer = clock.setTimer(timeoutMs, () => timeout.resolve("it did not respond in time"));
   timer.unref?.();
@@ -147,7 +137,7 @@ async function findLaterLog(
     kind: "ahead",
     description: `the archive has a more recent log (timeline ${end.timeline}) than this member`,
     remedy:
-      "To continue from the archive, stop all members, move their data directories away, and start " +
-      "them again. If the cluster did not stop cleanly, add --wake-after-crash",
+      "If the other members are permanently lost, continue from the archive with: " +
+      "cairn util recover-quorum --data-dir DIR",
   };
 }

@@ -1,4 +1,4 @@
-/** Answers surveys for a running member, and decides when it must leave its cluster or recover it. */
+/** Answers surveys for a running member, and decides when it must leave its cluster. */
 import type { ArchiveFiles } from "../../archive/index.ts";
 import { pause } from "../../io/index.ts";
 import {
@@ -9,10 +9,9 @@ import {
   type Surveyed,
 } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
-import { describeUnreachableArchive } from "../recovery/plan-recovery.ts";
 import { RecoveryFiles } from "../recovery/recovery-files.ts";
 import { HAS_LEADER, hasLeader, LEADERLESS_ELECTIONS } from "../recovery/watch-requests.ts";
-import { type Ending, removedGraceMs } from "../running-member.ts";
+import { type Leave, removedGraceMs } from "../running-member.ts";
 import { findArchiveConflict } from "./archive-conflict.ts";
 import { CallBacks } from "./call-backs.ts";
 import { MemberFiles } from "./member-files.ts";
@@ -32,11 +31,7 @@ const VOTER_POLL_MS = 20;
 /** Longest time for which an outage of the archive delays the first election. */
 const PROMOTION_TIMEOUT_MS = 5000;
 const PROMOTION_CHECK_MS = 5000;
-/** Shorter than the time for which `recover-quorum` waits for a decision. */
 const COMPARISON_TIMEOUT_MS = 20_000;
-
-/** The member must be stopped, and then started again without its files, or as a cluster of one. */
-export type Outcome = Extract<Ending, { kind: "leave" | "recover" }>;
 
 export interface ManagedMemberParts {
   readonly member: Member;
@@ -52,7 +47,7 @@ export interface ManagedMemberParts {
 export class ManagedMember {
   readonly #parts: ManagedMemberParts;
   readonly #files: RecoveryFiles;
-  readonly #outcome = Promise.withResolvers<Outcome>();
+  readonly #outcome = Promise.withResolvers<Leave>();
   readonly #request: SurveyRequest;
   readonly #rivals: RivalWatch;
   readonly #callBacks: CallBacks;
@@ -61,8 +56,6 @@ export class ManagedMember {
   /** Surveys of the unknown members that have announced themselves, by their ID. */
   readonly #inquiries = new Map<bigint, Promise<void>>();
   readonly #otherRecoveries = new OtherRecoveries();
-  /** True from the survey for a recovery request until the request is rejected or the recovery is complete. */
-  #isRecovering: boolean;
   /** True during the survey of `checkPeers`. */
   #isSurveying = false;
   #isLeaving = false;
@@ -77,17 +70,8 @@ export class ManagedMember {
     this.#files = new RecoveryFiles(options);
     this.#request = { caller: identityOf(memberId, options), isApplying: false };
     this.#callBacks = new CallBacks(parts.member, parts.finder, this.#request);
-    this.#isRecovering = options.forceNewCluster === true;
     const isNew = new MemberFiles(options).forgetNewcomer() || options.forceNewCluster === true;
     this.#listenedMs = isNew ? null : options.clock.monotonicMs() + LISTEN_MS;
-    if (this.#hasEarlierRequest() && this.#files.discardRequest()) {
-      options.logger.warn(
-        "discarded a quorum recovery request that was made before this member started",
-      );
-    }
-    if (options.forceNewCluster !== true && this.#files.abandon()) {
-      options.logger.warn("a restart has interrupted the recovery of the quorum");
-    }
     node.onLeadership(({ leader }) => {
       if (leader === 0n) return;
       this.#hasSeenLeader = true;
@@ -100,7 +84,8 @@ export class ManagedMember {
     this.#watch().catch(this.#outcome.reject);
   }
 
-  get outcome(): Promise<Outcome> {
+  /** Resolves if the member must be stopped, and then started again without its files. */
+  get outcome(): Promise<Leave> {
     return this.#outcome.promise;
   }
 
@@ -130,7 +115,7 @@ export class ManagedMember {
       hasLeader: this.#hasLeader(),
       activity: this.#callBacks.activityFor(caller),
       isSwitching: membership.settings.clusterSize() === null,
-      isRecovering: this.#isRecovering || this.#isSurveying || this.#files.isAccepted(),
+      isRecovering: this.#isSurveying || this.#files.isAccepted(),
       enteredAtMs: this.#rivals.enteredAtMs,
     };
   }
@@ -146,9 +131,6 @@ export class ManagedMember {
     }
     this.#isAdmitted = true;
     parts.fence.servesOnlyStatus = false;
-    if (options.forceNewCluster !== true) return;
-    this.#isRecovering = false;
-    this.#files.complete();
   }
 
   /** Returns why the peers forbid a recovery, or null. Unless this is a preview, they learn of the recovery. */
@@ -178,7 +160,7 @@ export class ManagedMember {
     if (this.#isLeaving || this.#parts.isStopping()) return;
     this.#isLeaving = true;
     this.#parts.onLeaving();
-    this.#rejectRecovery(reason);
+    this.#files.reject(reason);
     const { clock } = this.#parts.member.options;
     clock.setTimer(delayMs, () => this.#outcome.resolve({ kind: "leave", reason })).unref?.();
   }
@@ -190,11 +172,6 @@ export class ManagedMember {
 
   #hasLeader(): boolean {
     return hasLeader(this.#parts.member);
-  }
-
-  /** The command of release 0.3.0 tells the operator to promote a new timeline, so its request must begin one. */
-  #hasEarlierRequest(): boolean {
-    return this.#files.hasRequest() && this.#files.expiryMs() === null;
   }
 
   /** Returns false if the member is leaving or stopping after the delay. */
@@ -240,23 +217,17 @@ export class ManagedMember {
     if (!this.#isLeaving && !this.#parts.isStopping()) node.raft.suspendCampaigns(false);
   }
 
-  /**
-   * Lets the doctor and a recovery know whether the archive has writes that this member lacks. Returns the
-   * error of the archive, if any.
-   */
-  async #compareWithArchive(isRecovering: boolean = false): Promise<string | null> {
+  /** Lets the doctor know whether the archive has writes that this member lacks. */
+  async #compareWithArchive(): Promise<void> {
     const { archive, member, isStopping } = this.#parts;
-    if (archive === null) return null;
-    const query = { timeoutMs: COMPARISON_TIMEOUT_MS, comparesLogs: true, isRecovering };
+    if (archive === null) return;
+    const query = { timeoutMs: COMPARISON_TIMEOUT_MS, comparesLogs: true };
     const conflict = await findArchiveConflict(archive, member, query);
-    if (isStopping() || this.#hasLeader()) return null;
-    if (typeof conflict !== "string") {
-      member.edge.manager!.archiveConflict = conflict;
-      return null;
-    }
-    const text = "failed to compare this member's log with the archive";
-    member.options.logger.warn(text, { error: conflict });
-    return conflict;
+    if (isStopping() || this.#hasLeader()) return;
+    if (typeof conflict === "string") {
+      const text = "failed to compare this member's log with the archive";
+      member.options.logger.warn(text, { error: conflict });
+    } else member.edge.manager!.archiveConflict = conflict;
   }
 
   /** Keeps an empty or outdated disk at the URL of a member from becoming a second cluster. */
@@ -321,49 +292,23 @@ export class ManagedMember {
     let wasLost = false;
     const manager = member.edge.manager!;
     while (await this.#isRunningAfter(CHECK_MS)) {
-      const isRequested = wasLost && this.#hasEarlierRequest();
-      // The archive may be slow, and the survey must be recent when the member decides.
-      const archiveError = isRequested ? await this.#compareWithArchive(true) : null;
-      if (isStopping()) return;
       const known = [...foundersOf(options), ...state.membership.members()];
-      const request = { ...this.#request, isRecovering: isRequested };
       const surveyStartMs = clock.monotonicMs();
-      if (isRequested) this.#isRecovering = true;
-      // A recovery must not take a slow peer for a lost one.
-      const slowPeers = isRequested ? { clock } : undefined;
-      const peers = this.#hasLeader() ? new Map() : await survey(finder, known, request, slowPeers);
+      const peers = this.#hasLeader() ? new Map() : await survey(finder, known, this.#request);
       if (this.#isLeaving || isStopping()) return;
-      if (isRequested) this.#isRecovering = false;
-      const otherRecovery = this.#otherRecoveries.obstacleAfter(peers, surveyStartMs);
+      // Any survey can show that a peer has given up the recovery that it announced.
+      this.#otherRecoveries.obstacleAfter(peers, surveyStartMs);
       const step = leaderlessStep(clusterId, node.raft, peers);
       if (step.kind === "leave") return this.leave("it was removed from the cluster");
       if (step.kind === "follow" || this.#hasLeader()) {
         leaderSeenMs = clock.monotonicMs();
         wasLost = false;
         if (manager.archiveConflict?.kind === "ahead") manager.archiveConflict = null;
-        this.#rejectRecovery(HAS_LEADER);
         continue;
       }
       if (clock.monotonicMs() < leaderSeenMs + LEADERLESS_ELECTIONS * electionTimeoutMs) continue;
       if (!wasLost) this.#reportLostQuorum();
       wasLost = true;
-      if (!isRequested) continue;
-      const conflict = manager.archiveConflict;
-      const obstacle =
-        otherRecovery ??
-        step.obstacle ??
-        (conflict && `${conflict.description}. ${conflict.remedy}`) ??
-        (archiveError === null || this.#files.allowsUnreachableArchive()
-          ? null
-          : describeUnreachableArchive(archiveError));
-      if (obstacle !== null) this.#rejectRecovery(obstacle);
-      else if (this.#files.accept()) {
-        this.#isRecovering = true;
-        options.logger.warn(
-          "recovering the quorum at an operator's request; removing all other members",
-        );
-        return this.#outcome.resolve({ kind: "recover" });
-      }
     }
   }
 
@@ -377,11 +322,5 @@ export class ManagedMember {
     if (this.#isAdmitted || node.lastIndex() === 0) return;
     parts.fence.servesOnlyStatus = true;
     this.#parts.onLostQuorum();
-  }
-
-  #rejectRecovery(reason: string): void {
-    if (!this.#files.reject(reason)) return;
-    const { logger } = this.#parts.member.options;
-    logger.warn("rejected the request to recover the quorum", { reason });
   }
 }

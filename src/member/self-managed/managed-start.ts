@@ -12,7 +12,7 @@ import type { MemberOptions } from "../../server/index.ts";
 import { PEER_CONNECTIONS_MAX, peerHeaderTimeoutMs, peerHostsOf } from "../network/listeners.ts";
 import type { PeerSide } from "../network/peer-side.ts";
 import type { PreparedTls } from "../network/prepare-tls.ts";
-import type { Ending, MemberHost, RunningMember } from "../running-member.ts";
+import type { Leave, MemberHost, RunningMember } from "../running-member.ts";
 import { Entrance } from "./enter-cluster.ts";
 import { ManagedMember } from "./managed-member.ts";
 import { MemberFiles } from "./member-files.ts";
@@ -70,8 +70,8 @@ export class ManagedStart {
     new MemberFiles(options).setAside(reason);
   }
 
-  /** Begins to manage an opened member. Resolves if it must leave its cluster or recover it. */
-  watch(running: RunningMember, archive: ArchiveFiles | null): Promise<Ending> {
+  /** Begins to manage an opened member. Resolves if it must leave its cluster. */
+  watch(running: RunningMember, archive: ArchiveFiles | null): Promise<Leave> {
     this.#managed = new ManagedMember({
       member: running.member,
       finder: this.#finder,

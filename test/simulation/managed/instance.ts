@@ -12,6 +12,7 @@ import {
 import { PlannedStart } from "../../../src/member/data/follow-plan.ts";
 import { Takeover } from "../../../src/member/data/take-over.ts";
 import { prepareRecovery } from "../../../src/member/recovery/prepare-recovery.ts";
+import { RecoveryFiles } from "../../../src/member/recovery/recovery-files.ts";
 // A member loads this module on demand, which would take real time in the middle of a simulation.
 import "../../../src/member/recovery/survivor-archive.ts";
 import { watchRequests } from "../../../src/member/recovery/watch-requests.ts";
@@ -81,7 +82,6 @@ export class Instance {
   #attached: AttachedArchiver | null = null;
   #sleeper: Sleeper | null = null;
   #isLeaving = false;
-  #isWatchingRequests = false;
   #areClientsClosed = false;
   #isReady = false;
 
@@ -107,13 +107,14 @@ export class Instance {
     this.#end("killed");
   }
 
-  /** Requests a recovery of the quorum as `cairn util recover-quorum` does, and lets the member handle it. */
+  /** Requests a recovery of the quorum as `cairn util recover-quorum` does. */
   recoverQuorum(): void {
     for (const name of [`${RECOVERY_EXPIRY}${Number.MAX_SAFE_INTEGER}`, RECOVERY_REQUEST]) {
       this.disk.open(`${DATA_DIRECTORY}/member/${name}`, { create: true }).close();
     }
-    if (this.#isWatchingRequests) return;
-    this.#isWatchingRequests = true;
+  }
+
+  #watchRequests(): void {
     this.#run(async () => {
       const recovery = await watchRequests({
         member: this.member!,
@@ -187,6 +188,7 @@ export class Instance {
     });
     this.#managed = managed;
     this.#run(() => this.#followOutcome(managed, options));
+    this.#watchRequests();
     this.respond = (request) => managed.respond(request);
     if (archive && start) {
       const feed = member.openFeed();
@@ -218,6 +220,7 @@ export class Instance {
     await managed.admit();
     this.#isReady = true;
     if (!this.isUp || this.isStopping || this.#areClientsClosed) return;
+    if (recovery) new RecoveryFiles(options).complete();
     this.isServing = true;
     this.#note(`serves as ${member.memberId.toString(16)}`);
   }
@@ -260,9 +263,8 @@ export class Instance {
     const outcome = await managed.outcome;
     if (this.isStopping) return;
     await this.#stop(false);
-    if (outcome.kind === "leave") new MemberFiles(options).setAside(outcome.reason);
-    else this.machine.isRecovering = true;
-    this.#end(outcome.kind === "leave" ? "left" : "recovering");
+    new MemberFiles(options).setAside(outcome.reason);
+    this.#end("left");
   }
 
   async #stop(isRequested: boolean): Promise<void> {

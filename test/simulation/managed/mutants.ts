@@ -101,12 +101,8 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a member without a leader recovers the quorum by itself",
     "volumes",
-    edit("member/self-managed/managed-member.ts", "this.#files.accept()", "true"),
-    edit(
-      "member/self-managed/managed-member.ts",
-      "wasLost && this.#hasEarlierRequest()",
-      "wasLost",
-    ),
+    edit("member/recovery/watch-requests.ts", "if (!files.hasRequest()) continue;", ""),
+    edit("member/recovery/watch-requests.ts", "isPreview || !files.accept()", "false"),
   ],
   [
     "a cluster wakes without a record of a clean stop",

@@ -42,7 +42,7 @@ export class Operator {
   #mayLoseWrites = false;
   /** Writes up to this revision must survive even then, because the member that recovered the quorum had them. */
   #keptRevision = 0;
-  /** A recovered cluster writes a timeline that an operator has to promote. */
+  /** A recovered cluster may write a timeline that an operator has to promote. */
   #wasRecovered = false;
   /** Whether the operator has deliberately split the history, so that the final checks do not apply. */
   #isOver = false;
@@ -246,6 +246,7 @@ export class Operator {
     for (const survivor of survivors) {
       // The first member stays down, as if its restart took a long time.
       if (isDuringRestart) first!.isDeployed = false;
+      // The request has no expiry time, like those of release 0.3.0.
       survivor.disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
       if (isDuringRestart) await this.#until(() => !survivors[0]!.isUp);
     }
@@ -275,6 +276,8 @@ export class Operator {
       machine.instance!.kill();
     }
     await this.#stage.sleep(5000);
+    // Only a recovery without the archive begins a timeline.
+    site.bucket!.disturb("rejecting", 15_000, null);
     this.#recoverQuorum();
     await this.#stage.sleep(SETTLE_MS);
     const [previous, recovered] = await files.timelines();
@@ -305,15 +308,12 @@ export class Operator {
     for (const machine of others) site.swapDisk(machine, null);
     this.#deploy();
     await this.#stage.sleep(5000);
-    const { disk } = stale!.instance!;
-    disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
-    if (!(await this.#until(() => disk.exists(`${DATA_DIRECTORY}/member/${RECOVERY_REJECTED}`)))) {
-      return this.#stage.report(
-        "no-progress",
-        "a member behind the archive does not reject a recovery",
-      );
+    // The recovery removes members, but must keep every archived write.
+    this.#ledger.sizeMin = 0;
+    stale!.instance!.recoverQuorum();
+    if (!(await this.#until(() => site.serving().length > 0))) {
+      this.#stage.report("no-progress", "a member behind the archive does not recover the quorum");
     }
-    await this.#wake(true);
   }
 
   async #load(): Promise<void> {
@@ -676,11 +676,6 @@ export class Operator {
     let isSettled = await this.#until(() => this.#isSettled(), SETTLE_MS);
     if (!isSettled && this.#faults.hasLostDisk && this.#recoverQuorum()) {
       isSettled = await this.#until(() => this.#isSettled(), SETTLE_MS);
-      if (!isSettled && site.instances().some(isBehindArchive)) {
-        this.#wasRecovered = false;
-        await this.#wake(false);
-        isSettled = await this.#until(() => this.#isSettled(), SETTLE_MS);
-      }
     }
     if (!isSettled)
       return this.#stage.report("no-progress", `the cluster does not reach size ${this.#size}`);
@@ -748,9 +743,10 @@ export class Operator {
     this.#faults.destroyOldDisks();
     // The recovery removes members that have their data.
     this.#ledger.sizeMin = 0;
-    for (const name of [RECOVERY_WITHOUT_ARCHIVE, RECOVERY_REQUEST]) {
-      best.disk.open(`${DATA_DIRECTORY}/member/${name}`, { create: true }).close();
-    }
+    best.disk
+      .open(`${DATA_DIRECTORY}/member/${RECOVERY_WITHOUT_ARCHIVE}`, { create: true })
+      .close();
+    best.recoverQuorum();
     return true;
   }
 
@@ -762,9 +758,4 @@ export class Operator {
     }
     return true;
   }
-}
-
-/** Such a member rejects a recovery, and advises the operator to wake the cluster instead. */
-function isBehindArchive({ member }: Instance): boolean {
-  return member?.edge.manager?.archiveConflict?.kind === "ahead";
 }
