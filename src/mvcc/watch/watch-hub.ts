@@ -44,6 +44,7 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
   #slowCount = 0;
   #eventsTotal = 0;
   #onWork: () => void = () => {};
+  #onGap: (compactRevision: number) => void = () => {};
 
   constructor(source: PinnableChangeSource) {
     this.#source = source;
@@ -70,6 +71,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
   /** Sets the function that is called when `pump` has something to do. */
   onWork(listener: () => void): void {
     this.#onWork = listener;
+  }
+
+  /** Sets the function that is called when the store skips revisions whose history it does not have. */
+  onGap(listener: (compactRevision: number) => void): void {
+    this.#onGap = listener;
   }
 
   /** Sets the timer that limits how long slow watchers may delay a compaction. */
@@ -118,8 +124,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
    * revision, and not where it once started (etcd#15271).
    */
   onStoreReplaced(): void {
+    const compactRevision = this.#source.compactRevision();
+    const hasGap = compactRevision > this.#telling.newestRevision + 1;
     this.#catchUp.dropCaches();
     this.#telling.skipTo(this.#source.revision());
+    if (hasGap) this.#onGap(compactRevision);
     this.#startTelling();
   }
 

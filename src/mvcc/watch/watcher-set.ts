@@ -20,6 +20,8 @@ export interface WatcherSetHub {
   admit(watcher: Watcher): void;
   /** Removes a watcher. */
   dismiss(watcher: Watcher): void;
+  /** Cancels a watcher as compacted. */
+  compacted(watcher: Watcher, compactRevision: number): void;
   /** Serves the watchers of a stream that are behind, if it has room. */
   resume(set: WatcherSet): void;
   finishLarge(watcher: Watcher, eventCount: number | null): void;
@@ -94,6 +96,16 @@ export class WatcherSet {
     this.#future.delete(watcher);
     this.#hub.dismiss(watcher);
     return true;
+  }
+
+  /** Cancels the watchers that need a revision below `compactRevision`. None may be receiving a large revision. */
+  cancelBelow(compactRevision: number): void {
+    for (const watcher of this.watchers.values()) {
+      const isActive = watcher.state === "synced" || watcher.state === "behind";
+      if (isActive && watcher.nextRevision < compactRevision) {
+        this.#hub.compacted(watcher, compactRevision);
+      }
+    }
   }
 
   /**

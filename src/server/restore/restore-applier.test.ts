@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
 import type { RestoreAction, RestoreStatus } from "../../api/index.ts";
 import { buildImage } from "../../archive/index.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
   CommandKind,
@@ -9,6 +10,7 @@ import {
   type RestoreRequest,
 } from "../../state/machine/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
+import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
 
 async function request(world: MemberWorld, action: RestoreAction): Promise<RestoreStatus> {
   const response = world.member.edge.restores.request(action);
@@ -106,4 +108,20 @@ test("a member that reaches the entry without the image asks for a repair", asyn
   await propose(world, { id, sourceRevision, withUsers: false });
   expect(reasons).toEqual([expect.stringContaining("the image of a restore is missing")]);
   expect(world.failures).toEqual([]);
+});
+
+test("a watch is canceled as compacted in the turn that applies a restore", async () => {
+  const { world, id } = await prepare();
+  const call = new FakeWatchCall();
+  world.member.services.watch.watch(call, call);
+  call.request({ create_request: { key: utf8("a") } });
+  await world.settle();
+  expect(call.take()).toMatchObject([{ created: true }]);
+  let responses: unknown[] = [];
+  world.member.parts.restoreApplier.onRestored = () => {
+    responses = call.take();
+  };
+  await request(world, { action: "commit", id, withUsers: false });
+  const revision = world.member.state.store.revision();
+  expect(responses).toMatchObject([{ canceled: true, compact_revision: revision }]);
 });

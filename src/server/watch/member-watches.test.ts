@@ -1,9 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import { errPermissionDenied } from "../../api/index.ts";
+import { errPermissionDenied, GrpcCode } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { WatchStep } from "./testing/watch-case.ts";
 import { renderWatchResponse, WATCH_CASES } from "./testing/watch-cases.ts";
 import { FakeWatchCall, WatchFixture } from "./testing/watch-fixture.ts";
+import { CANCELED_AT_ONCE_MAX } from "./watch-limits.ts";
 
 const put = (key: string, value: string) => ({ key: utf8(key), value: utf8(value) });
 const seen = (call: FakeWatchCall) => call.take().map(renderWatchResponse);
@@ -286,5 +287,63 @@ describe("MemberWatches and refusals", () => {
     const call = fixture.open();
     call.request({});
     expect(seen(call)).toEqual([]);
+  });
+});
+
+describe("MemberWatches after a gap in the history", () => {
+  /** Replaces the store with one that is two revisions ahead, and runs no background work. */
+  function skipHistory({ source, hub }: WatchFixture): number {
+    for (const value of ["1", "2"]) source.commit([put("a", value)]);
+    source.compact(source.revision());
+    source.replacedCount++;
+    hub.onStoreReplaced();
+    return source.revision();
+  }
+
+  function openWatchers(fixture: WatchFixture, count: number): FakeWatchCall {
+    const call = fixture.open();
+    for (let i = 0; i < count; i++) call.request({ create_request: { key: a } });
+    call.take();
+    return call;
+  }
+
+  test("cancels every watcher before the gap in the same turn, even if its stream is full", () => {
+    const fixture = new WatchFixture();
+    const full = fixture.open(10);
+    full.request({ create_request: { key: a } });
+    full.reading = false;
+    const call = openWatchers(fixture, 1);
+    call.request({ create_request: { key: a, start_revision: 100 } });
+    for (let i = 0; i < 2; i++) fixture.commit([put("a", filler(100))]);
+    expect(fixture.server.statistics().slowWatchers).toBe(1);
+    call.take();
+    const revision = skipHistory(fixture);
+    expect(seen(call)).toEqual([`#0 @0 canceled compacted=${revision}`]);
+    expect(seen(full).at(-1)).toBe(`#0 @0 canceled compacted=${revision}`);
+    full.drainAll();
+    fixture.settle();
+    expect([...seen(call), ...seen(full)]).toEqual([]);
+  });
+
+  test("ends a stream whose watchers exceed the limit of one turn", () => {
+    const fixture = new WatchFixture();
+    const calls = [CANCELED_AT_ONCE_MAX, 2, 1].map((count) => openWatchers(fixture, count));
+    skipHistory(fixture);
+    expect(calls.map((call) => [call.take().length, call.error?.code])).toEqual([
+      [CANCELED_AT_ONCE_MAX, undefined],
+      [0, GrpcCode.Unavailable],
+      [1, undefined],
+    ]);
+  });
+
+  test("ends a stream that is in the middle of a large response", () => {
+    const fixture = new WatchFixture();
+    const call = fixture.open(50_000);
+    call.request({ create_request: { key: a, range_end: utf8("b") } });
+    call.reading = false;
+    fixture.commit(Array.from({ length: 3000 }, (_, at) => put(`a${at}`, filler(300))));
+    fixture.settle();
+    skipHistory(fixture);
+    expect(call.error?.code).toBe(GrpcCode.Unavailable);
   });
 });

@@ -13,7 +13,11 @@ import {
 import { assert } from "../../base/assert.ts";
 import type { WatchStatistics } from "../../mvcc/watch/index.ts";
 import { SharedTask } from "./shared-task.ts";
-import { HISTORY_PIN_MS_MAX, type WatchServiceParts } from "./watch-limits.ts";
+import {
+  CANCELED_AT_ONCE_MAX,
+  HISTORY_PIN_MS_MAX,
+  type WatchServiceParts,
+} from "./watch-limits.ts";
 import { WatchResponseEncoder } from "./watch-response-encoder.ts";
 import { WatchSession } from "./watch-session.ts";
 import type { WatchStreamUse } from "./watch-stream-use.ts";
@@ -39,6 +43,7 @@ export class MemberWatches implements WatchService {
     this.#task = new SharedTask(parts.background);
     const pump = () => parts.hub.pump();
     parts.hub.onWork(() => parts.background.add(pump));
+    parts.hub.onGap((compactRevision) => this.#cancelBelow(compactRevision));
     parts.hub.limitPins((expire) => parts.clock.setTimer(HISTORY_PIN_MS_MAX, expire));
   }
 
@@ -89,5 +94,16 @@ export class MemberWatches implements WatchService {
     let pendingEvents = 0;
     for (const session of this.#sessions) pendingEvents += session.pendingEvents();
     return { ...this.#parts.hub.statistics(), pendingEvents };
+  }
+
+  /**
+   * Ends every watch within this turn, so that no client sees the revision after a restore while a watch still
+   * vouches for its cache. Canceling a stream's only watcher costs no more than ending the stream.
+   */
+  #cancelBelow(compactRevision: number): void {
+    let left = CANCELED_AT_ONCE_MAX;
+    for (const session of this.#sessions) {
+      left -= session.cancelBelow(compactRevision, Math.max(1, left));
+    }
   }
 }

@@ -21,6 +21,9 @@ export const WATCHERS_PER_STREAM_MAX = 100_000;
  */
 export const HISTORY_PIN_MS_MAX = 30_000;
 
+/** Maximum number of watchers that are canceled in one turn after a gap in the history. */
+export const CANCELED_AT_ONCE_MAX = 10_000;
+
 /** Checks the permissions of watchers. */
 export interface WatchAccess {
   /** Returns the caller's identity, or an error for a token that is no longer valid. */

@@ -77,6 +77,11 @@ const errResponseInterrupted = new EtcdError(
   "etcdserver: a revision was compacted while its watch events were being sent",
 );
 
+const errHistoryGap = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: the history of this watch stream was compacted",
+);
+
 const CREATE_REASONS: Readonly<Record<CreateProblem, string>> = {
   "negative-revision": errCompacted.message,
   "empty-range": "mvcc: watcher range is empty",
@@ -206,6 +211,21 @@ export class WatchSession implements WatchSink, ResponseOutput {
     this.#retryTimer?.cancel();
     this.#onClosed();
     this.#call.fail(error);
+  }
+
+  /**
+   * Cancels the watchers that need a revision below `compactRevision`, and returns the number of watchers that it
+   * examined. If there are more than `countMax`, or a large response is in the way, it ends the call instead. The
+   * client then resumes its watches, which are canceled as compacted.
+   */
+  cancelBelow(compactRevision: number, countMax: number): number {
+    const { size } = this.#stream.watchers;
+    if (size > countMax || this.#large !== null) {
+      this.fail(errHistoryGap);
+      return 0;
+    }
+    this.#stream.cancelBelow(compactRevision);
+    return size;
   }
 
   /** Continues the session's long work, and returns whether it can do more at once. */
