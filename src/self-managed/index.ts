@@ -1,6 +1,6 @@
 export { callBackUrls, isApplicant } from "./call-back.ts";
 export { isCleanStop, type StopRecord } from "./clean-stop.ts";
-export { compareLogs, leaderlessStep } from "./leaderless-step.ts";
+export { compareLogs, type LeaderlessStep, leaderlessStep } from "./leaderless-step.ts";
 export { type Change, type ManagedMember, nextChange, quorumOf } from "./next-change.ts";
 export {
   type ArchiveState,

@@ -1,8 +1,9 @@
 /** Answers surveys for a running member, and decides when it must leave its cluster. */
 import type { ArchiveFiles } from "../../archive/index.ts";
-import { pause } from "../../io/index.ts";
+import { type Clock, pause } from "../../io/index.ts";
 import {
   isSuperseded,
+  type LeaderlessStep,
   leaderlessStep,
   OtherRecoveries,
   type PeerState,
@@ -135,19 +136,25 @@ export class ManagedMember {
 
   /** Returns why the peers forbid a recovery, or null. Unless this is a preview, they learn of the recovery. */
   async checkPeers(isPreview: boolean): Promise<string | null> {
-    const { member, finder } = this.#parts;
-    const { options, state, node, clusterId } = member;
-    const { clock } = options;
-    const known = [...foundersOf(options), ...state.membership.members()];
-    const startMs = clock.monotonicMs();
     this.#isSurveying = !isPreview;
     const request = { ...this.#request, isRecovering: !isPreview };
-    const peers = await survey(finder, known, request, { clock });
+    // A recovery must not take a slow peer for a lost one.
+    const step = await this.#surveyStep(request, this.#parts.member.options);
     this.#isSurveying = false;
-    const otherRecovery = this.#otherRecoveries.obstacleAfter(peers, startMs);
-    const step = leaderlessStep(clusterId, node.raft, peers);
     if (step.kind === "leave" || this.#isLeaving) return "it was removed from the cluster";
-    return step.kind === "follow" ? HAS_LEADER : (otherRecovery ?? step.obstacle);
+    return step.kind === "follow" ? HAS_LEADER : step.obstacle;
+  }
+
+  /** Surveys the peers of a member without a leader. Any survey can show that a peer has given up its recovery. */
+  async #surveyStep(request: SurveyRequest, slowPeers?: { clock: Clock }): Promise<LeaderlessStep> {
+    const { member, finder } = this.#parts;
+    const { options, state, node, clusterId } = member;
+    const known = [...foundersOf(options), ...state.membership.members()];
+    const startMs = options.clock.monotonicMs();
+    const peers = await survey(finder, known, request, slowPeers);
+    const obstacle = this.#otherRecoveries.obstacleAfter(peers, startMs);
+    const step = leaderlessStep(clusterId, node.raft, peers);
+    return step.kind === "wait" && obstacle !== null ? { ...step, obstacle } : step;
   }
 
   /** The others may need this member's response to learn of its removal, so it keeps running for a while. */
@@ -285,22 +292,16 @@ export class ManagedMember {
 
   /** A member whose peers have all been replaced can learn of its removal only from a survey. */
   async #watch(): Promise<void> {
-    const { member, finder, isStopping } = this.#parts;
-    const { options, state, node, clusterId } = member;
-    const { clock, electionTimeoutMs } = options;
+    const { member, isStopping } = this.#parts;
+    const { clock, electionTimeoutMs } = member.options;
     let leaderSeenMs = clock.monotonicMs();
     let wasLost = false;
     const manager = member.edge.manager!;
     while (await this.#isRunningAfter(CHECK_MS)) {
-      const known = [...foundersOf(options), ...state.membership.members()];
-      const surveyStartMs = clock.monotonicMs();
-      const peers = this.#hasLeader() ? new Map() : await survey(finder, known, this.#request);
+      const step = this.#hasLeader() ? null : await this.#surveyStep(this.#request);
       if (this.#isLeaving || isStopping()) return;
-      // Any survey can show that a peer has given up the recovery that it announced.
-      this.#otherRecoveries.obstacleAfter(peers, surveyStartMs);
-      const step = leaderlessStep(clusterId, node.raft, peers);
-      if (step.kind === "leave") return this.leave("it was removed from the cluster");
-      if (step.kind === "follow" || this.#hasLeader()) {
+      if (step?.kind === "leave") return this.leave("it was removed from the cluster");
+      if (step?.kind !== "wait" || this.#hasLeader()) {
         leaderSeenMs = clock.monotonicMs();
         wasLost = false;
         if (manager.archiveConflict?.kind === "ahead") manager.archiveConflict = null;
