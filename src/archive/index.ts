@@ -11,7 +11,7 @@ export {
 export { locateOwn } from "./catalog/locate-moment.ts";
 export { type Epoch, isSameTimeline, isTakenOver, ownTimelines } from "./catalog/own-timeline.ts";
 export { type Period, restorablePeriods } from "./catalog/periods.ts";
-export { readCatalog, surveyCatalog } from "./catalog/read-catalog.ts";
+export { listCatalog, readCatalog, surveyCatalog } from "./catalog/read-catalog.ts";
 export { awaitingPromotion } from "./catalog/unpromoted.ts";
 export { ArchiveFiles } from "./format/archive-files.ts";
 export {
@@ -19,11 +19,12 @@ export {
   isArchiveError,
   MissingKey,
   MissingMoment,
+  resultOrError,
   UnsuitableStore,
 } from "./format/archive-problem.ts";
 export { EncryptedStore } from "./format/encrypted-store.ts";
 export type { ObjectTools } from "./format/envelope.ts";
-export { type Mark, WriterState } from "./format/log-object.ts";
+export { type EntryIdentity, type Mark, WriterState } from "./format/log-object.ts";
 export { clusterOf } from "./format/names.ts";
 export { promoteTimeline, safeRevision } from "./promotion/promote.ts";
 export { rollBack } from "./promotion/rollback.ts";

@@ -4,7 +4,7 @@ import { AmbiguousTimeline, ArchiveProblem } from "../format/archive-problem.ts"
 import { ofCluster } from "../format/names.ts";
 import { provesWriteAfter } from "../timeline/client-changes.ts";
 import type { Moment } from "../timeline/find-moment.ts";
-import { type Catalog, promotedTimelines } from "./catalog.ts";
+import { type Catalog, type CatalogListing, promotedTimelines } from "./catalog.ts";
 import { type CopyState, examineCopy } from "./copies.ts";
 import { describeInterruptedSwitch } from "./current-timeline.ts";
 import { type Located, locate } from "./locate-moment.ts";
@@ -88,8 +88,9 @@ export async function timelineToContinue(
   archive: ArchiveFiles,
   clusterId: bigint,
   warn: Warn = () => {},
+  known?: CatalogListing,
 ): Promise<string | null> {
-  const listing = await listCatalog(archive);
+  const listing = known ?? (await listCatalog(archive));
   const timeline = continuedTimeline(listing, clusterId, archive.store.url);
   const names = ofCluster(listing.names, clusterId);
   if (timeline !== listing.switches[0]?.timeline || names.length === 1) return timeline;

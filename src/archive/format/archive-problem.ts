@@ -1,5 +1,5 @@
 import { NewerFormat } from "../../base/newer-format.ts";
-import { ObjectStoreError } from "../../io/index.ts";
+import { type Clock, ObjectStoreError } from "../../io/index.ts";
 
 /** An archive cannot be used as asked: it is damaged, belongs to others, or does not reach so far. */
 export class ArchiveProblem extends Error {
@@ -43,6 +43,25 @@ export class AmbiguousTimeline extends ArchiveProblem {
 /** Returns whether an error comes from the archive or its store, rather than from a bug. */
 export function isArchiveError(error: unknown): error is Error {
   return [ArchiveProblem, NewerFormat, ObjectStoreError].some((kind) => error instanceof kind);
+}
+
+/** Returns the result of the work, or an error message if the archive fails or takes too long. */
+export async function resultOrError<Result>(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<Result>,
+): Promise<Result | string> {
+  const timeout = Promise.withResolvers<string>();
+  const timer = clock.setTimer(timeoutMs, () => timeout.resolve("it did not respond in time"));
+  timer.unref?.();
+  try {
+    return await Promise.race([work, timeout.promise]);
+  } catch (error) {
+    if (!isArchiveError(error)) throw error;
+    return error.message;
+  } finally {
+    timer.cancel();
+  }
 }
 
 /** Whether an object cannot be used, so that others have to make up for it. */

@@ -35,8 +35,6 @@ import { writeEpoch } from "./epoch-file.ts";
 const UNFINISHED = "restore.partial";
 /** The member's files while they are made. */
 const NEXT = "member.next";
-/** Files of a member that was replaced and came back, until that happens again. */
-export const REPLACED = REPLACED_MEMBER;
 /** Free space that a member needs to start, in addition to its database. */
 const ROOM_BYTES = 4 << 20;
 /** Maximum number of timelines that a start follows from one to its successor. */
@@ -231,6 +229,6 @@ function makeLog(
 }
 
 function putInPlace({ disk, dataDirectory }: MemberOptions, next: string): void {
-  if (disk.exists(`${dataDirectory}/member`)) moveMemberAside(disk, dataDirectory, REPLACED);
+  if (disk.exists(`${dataDirectory}/member`)) moveMemberAside(disk, dataDirectory, REPLACED_MEMBER);
   moveMemberIn(disk, dataDirectory, next);
 }

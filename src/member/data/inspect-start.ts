@@ -6,7 +6,6 @@ import {
   type Epoch,
   findEnd,
   isArchiveError,
-  isSameEntry,
   isSameTimeline,
   isTakenOver,
   MissingKey,
@@ -28,6 +27,7 @@ import { ENTRY_MEMBERSHIP, type Entry } from "../../raft/index.ts";
 import { type MemberOptions, storedMembersOf } from "../../server/index.ts";
 import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index.ts";
 import { LogReader } from "../../wal/index.ts";
+import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
 import { readStopRecord } from "../self-managed/sleep.ts";
 import { readMarkers } from "./markers.ts";
@@ -125,7 +125,8 @@ async function compare(start: Start, facts: ArchiveFacts): Promise<Comparison | 
     const agreedIndex = isSynced ? await indexAtTakeover(archive, end) : end.last.index;
     return { kind: successorOf(end) === "" ? "taken-over" : "rolled-back", agreedIndex };
   }
-  if (!hasEntry(options, appliedIndex, end.last.index) || hasDiverged(start, end)) {
+  // The log of a cloned disk may have other entries than the archive.
+  if (compareLog(archive, options, end.last, appliedIndex) !== "contains") {
     return { kind: "ahead", agreedIndex: end.last.index - 1 };
   }
   const hasRunSince = appliedIndex > end.last.index || hasLaterTerm(options, end);
@@ -196,14 +197,6 @@ function inspectDatabase(options: MemberOptions): DatabaseFacts {
   return { appliedIndex, memberCount: members.length, removedIds, mayHaveGrown };
 }
 
-/** Returns whether the log on the disk has another entry than the archive, as that of a cloned disk may. */
-function hasDiverged({ archive, options }: Start, { last }: Position): boolean {
-  if (last.index === 0) return false;
-  const reader = new LogReader(options.disk, options.walDirectory, last.index - 1);
-  const [entry] = runSteps(reader.read(last.index)) ?? [];
-  return entry !== undefined && !isSameEntry(archive.tools, entry, last);
-}
-
 /** Every start begins a new term. A stop may leave entries of its own term, such as expired leases. */
 function hasLaterTerm(options: MemberOptions, { last }: Position): boolean {
   return hasEntryAfter(options, last.index, ({ term }) => term > last.term);
@@ -224,14 +217,4 @@ function hasEntryAfter(
     if (entries === null) return false;
     if (entries.some(isWanted)) return true;
   }
-}
-
-/** Returns whether the database or the log on the disk has an entry. */
-function hasEntry(
-  { disk, walDirectory }: MemberOptions,
-  appliedIndex: number,
-  index: number,
-): boolean {
-  if (appliedIndex >= index) return true;
-  return runSteps(new LogReader(disk, walDirectory, index - 1).read(index)) !== null;
 }

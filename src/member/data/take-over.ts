@@ -8,11 +8,12 @@ import {
   type Instance,
   type StartedTimeline,
 } from "../../archive/index.ts";
+import { REPLACED_MEMBER } from "../../base/member-paths.ts";
 import { takeOnce } from "../../base/once.ts";
 import { Backoff, ObjectStoreError, pause, UNREACHABLE } from "../../io/index.ts";
 import { type MemberOptions, replaySettingsOf, StartProblem } from "../../server/index.ts";
 import { hasPromisedArchive, writeEpoch } from "../archive/epoch-file.ts";
-import { REPLACED, type RestoredMember, restoreMember } from "../archive/restore-member.ts";
+import { type RestoredMember, restoreMember } from "../archive/restore-member.ts";
 import { resumeAfterStop } from "../self-managed/sleep.ts";
 import { addFact, idleSince, inspectStart } from "./inspect-start.ts";
 import { setMarker } from "./markers.ts";
@@ -161,7 +162,7 @@ export class Takeover {
         if (restored === null) return known;
         if (facts.hasLog) {
           logger.warn("discarding any writes that this member had not archived", {
-            "old-database": `${dataDirectory}/${REPLACED}/snap/db`,
+            "old-database": `${dataDirectory}/${REPLACED_MEMBER}/snap/db`,
           });
         }
         const { epoch, started, earlier } = restored;

@@ -6,28 +6,27 @@ import {
   beginEpoch,
   findEnd,
   isArchiveError,
-  isSameEntry,
   isSameTimeline,
   isTakenOver,
   lineageOf,
   type Position,
   recoveryToken,
+  resultOrError,
   safeRevision,
   successorOf,
   surveyTimeline,
   timelineOf,
   withdrawAllStops,
 } from "../../archive/index.ts";
-import { runSteps } from "../../base/budget.ts";
 import { pause } from "../../io/index.ts";
 import { type MemberOptions, StartProblem } from "../../server/index.ts";
-import { LogReader } from "../../wal/index.ts";
+import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch, writeEpoch } from "../archive/epoch-file.ts";
 import { restoreMember } from "../archive/restore-member.ts";
 import { readMarkers } from "../data/markers.ts";
 import { randomMemberId } from "../self-managed/member-files.ts";
 import { identityOf } from "../self-managed/survey.ts";
-import type { ArchiveView, LogRelation } from "./plan-recovery.ts";
+import type { ArchiveView } from "./plan-recovery.ts";
 
 /** Shorter than the time for which `recover-quorum` waits for a decision. */
 const INSPECTION_TIMEOUT_MS = 30_000;
@@ -60,19 +59,9 @@ export async function inspectArchive(
   survivor: Survivor,
   watchMs: number,
 ): Promise<Inspection> {
-  const timeout = Promise.withResolvers<never>();
-  const timer = options.clock.setTimer(INSPECTION_TIMEOUT_MS, () =>
-    timeout.reject(new ArchiveProblem("it did not respond in time")),
-  );
-  timer.unref?.();
-  try {
-    return await Promise.race([inspect(archive, options, survivor, watchMs), timeout.promise]);
-  } catch (error) {
-    if (!isArchiveError(error)) throw error;
-    return { view: { kind: "unreachable", error: error.message } };
-  } finally {
-    timer.cancel();
-  }
+  const inspecting = inspect(archive, options, survivor, watchMs);
+  const result = await resultOrError(options.clock, INSPECTION_TIMEOUT_MS, inspecting);
+  return typeof result === "string" ? { view: { kind: "unreachable", error: result } } : result;
 }
 
 async function inspect(
@@ -87,7 +76,7 @@ async function inspect(
   if (isForkPending) return { view: { kind: "none" } };
   const own = readEpoch(disk, `${dataDirectory}/member`);
   const findTimeline = async (): Promise<[string[], Position | null]> => {
-    const lineage = [...(await lineageOf(archive, clusterId, own?.timeline))];
+    const lineage = await lineageOf(archive, clusterId, own?.timeline);
     return [lineage, lineage.length === 0 ? null : await findEnd(archive, lineage[0]!)];
   };
   const [, first] = await findTimeline();
@@ -102,7 +91,7 @@ async function inspect(
   const view: ArchiveView = {
     kind: "timeline",
     timeline,
-    relation: relationTo(archive, options, end, committedIndex),
+    relation: compareLog(archive, options, end.last, committedIndex),
     isOwn: own === null ? hasJoined : isKnown || lineage.slice(1).includes(own.timeline),
     // The survivor itself may still be archiving what it has committed.
     isAdvancing: hasMoved && end.last.index > committedIndex,
@@ -112,21 +101,6 @@ async function inspect(
   };
   const safe = await safeRevision(archive, timeline);
   return { view, target: { end, timelineId: begun?.id, lineage, safeRevision: safe } };
-}
-
-function relationTo(
-  { tools }: ArchiveFiles,
-  { disk, walDirectory }: MemberOptions,
-  { last }: Position,
-  committedIndex: number,
-): LogRelation {
-  if (last.index === 0) return "contains";
-  const isCommitted = last.index <= committedIndex;
-  const [entry] =
-    runSteps(new LogReader(disk, walDirectory, last.index - 1).read(last.index)) ?? [];
-  if (entry?.index !== last.index) return isCommitted ? "contains" : "behind";
-  if (isSameEntry(tools, entry, last)) return "contains";
-  return isCommitted ? "diverged" : "behind";
 }
 
 /**

@@ -5,19 +5,17 @@ import {
   clusterOf,
   findEnd,
   findRecovery,
-  isArchiveError,
-  isSameEntry,
   isSameTimeline,
   lineageOf,
   readCurrent,
+  resultOrError,
   surveyTimeline,
   timelineOf,
 } from "../../archive/index.ts";
-import { runSteps } from "../../base/budget.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { compareLogs } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
-import { LogReader } from "../../wal/index.ts";
+import { hasSameEntry } from "../archive/compare-log.ts";
 import { readEpoch, type StoredEpoch } from "../archive/epoch-file.ts";
 
 export interface ConflictQuery {
@@ -36,17 +34,7 @@ export async function findArchiveConflict(
   const find = async (): Promise<ArchiveConflict | null> =>
     (await findPromotion(archive, member, own)) ??
     (comparesLogs ? await findLaterLog(archive, member, own) : null);
-  const timeout = Promise.withResolvers<string>();
-  const timer = clock.setTimer(timeoutMs, () => timeout.resolve("it did not respond in time"));
-  timer.unref?.();
-  try {
-    return await Promise.race([find(), timeout.promise]);
-  } catch (error) {
-    if (!isArchiveError(error)) throw error;
-    return error.message;
-  } finally {
-    timer.cancel();
-  }
+  return resultOrError(clock, timeoutMs, find());
 }
 
 async function findPromotion(
@@ -113,11 +101,7 @@ async function hasStartOf(
   timeline: string,
 ): Promise<boolean> {
   const begun = await timelineOf(archive, timeline);
-  if (begun?.clusterId !== clusterId || begun.start.index === 0) return false;
-  const { index } = begun.start;
-  const reader = new LogReader(options.disk, options.walDirectory, index - 1);
-  const [entry] = runSteps(reader.read(index)) ?? [];
-  return entry?.index === index && isSameEntry(archive.tools, entry, begun.start);
+  return begun?.clusterId === clusterId && hasSameEntry(archive, options, begun.start) === true;
 }
 
 async function findLaterLog(

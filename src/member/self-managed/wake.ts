@@ -12,9 +12,8 @@ import {
   epochToWake,
   hasToken,
   isArchiveError,
-  listTimelines,
+  listCatalog,
   type Position,
-  readCurrent,
   readStops,
   removeStopsBefore,
   successorOf,
@@ -95,8 +94,8 @@ export class ArchiveWaker implements Waker {
   /** Returns null if the archive has no timeline. Throws ArchiveProblem if it must not be continued. */
   async #findEnd(): Promise<Position | null> {
     const archive = this.#archive;
-    const current = await readCurrent(archive);
-    const latest = current?.timeline || (await listTimelines(archive, current)).at(-1);
+    const listing = await listCatalog(archive);
+    const latest = listing.switches[0]?.timeline || listing.names.at(-1);
     if (latest === undefined) return null;
     if (!(await hasToken(archive, clusterOf(latest), archivedToken(this.#options)))) {
       throw new ArchiveProblem(
@@ -104,7 +103,7 @@ export class ArchiveWaker implements Waker {
           "--initial-cluster-token, or choose another archive location for a new cluster",
       );
     }
-    const timeline = (await timelineToContinue(archive, clusterOf(latest))) ?? latest;
+    const timeline = (await timelineToContinue(archive, clusterOf(latest), undefined, listing))!;
     const end = await endOfTimeline(archive, timeline);
     if (successorOf(end) === "") return end;
     throw new ArchiveProblem(`${await describeInterruptedSwitch(archive, timeline)}`);

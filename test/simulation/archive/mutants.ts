@@ -203,7 +203,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a start compares only the length of its log with the archive",
     testIn("lifecycle", "a cloned disk whose log has diverged is restored"),
-    edit("member/data/inspect-start.ts", " || hasDiverged(start, end)", ""),
+    edit("member/archive/compare-log.ts", "isSameEntry(tools, entry, archived)", "true"),
   ],
   [
     "a stop during an upload skips its audit",
