@@ -5,7 +5,7 @@
 
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { unlessDamaged } from "../format/archive-problem.ts";
-import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
+import { ObjectKind } from "../format/envelope.ts";
 import { decodeSwitch, encodeSwitch, type TimelineSwitch } from "../format/manifests.ts";
 import { CURRENT, currentName, nextTimeline, timelineObject } from "../format/names.ts";
 import { beginEpoch, type Instance } from "../timeline/begin-epoch.ts";
@@ -39,9 +39,7 @@ export async function decodeSwitchObject(
   archive: ArchiveFiles,
   name: string,
 ): Promise<TimelineSwitch> {
-  const bytes = await archive.read(name);
-  const { content } = await openObject(archive.tools, name, bytes, ObjectKind.current);
-  return decodeSwitch(name, content);
+  return decodeSwitch(name, await archive.open(name, ObjectKind.current));
 }
 
 /** Makes a timeline the current one. Returns false if somebody else replaced `previous` first. */
@@ -51,8 +49,8 @@ export async function markCurrent(
   timeline: string,
 ): Promise<boolean> {
   const content = encodeSwitch({ timeline, wallMs: archive.clock.wallMs() });
-  const { bytes } = await sealObject(archive.tools, ObjectKind.current, content);
-  if (await archive.store.create(currentName((previous?.number ?? 0) + 1), bytes)) return true;
+  const name = currentName((previous?.number ?? 0) + 1);
+  if (await archive.create(name, ObjectKind.current, content)) return true;
   return (await readCurrent(archive))?.timeline === timeline;
 }
 

@@ -5,11 +5,11 @@ import { type Clock, type ObjectStore, paced, type StoredObject } from "../../io
 import { ArchiveProblem, MissingObject, UnsuitableStore } from "./archive-problem.ts";
 import {
   checkObjects,
-  digestOf,
   ObjectKind,
   type ObjectTools,
   openObject,
   openObjects,
+  pacedDigestOf,
   sealObject,
 } from "./envelope.ts";
 import { decodeLogObject, type LogObject } from "./log-object.ts";
@@ -60,8 +60,7 @@ export class ArchiveFiles {
     for (let round = 0; round < 2; round++) {
       // The content is unique, because a retried create takes an identical object for its own.
       const content = encodeCbor([this.tools.random.uint32()]);
-      const { bytes } = await sealObject(this.tools, ObjectKind.archive, content);
-      if (!(await this.store.create(ARCHIVE, bytes))) return;
+      if (!(await this.create(ARCHIVE, ObjectKind.archive, content))) return;
     }
     throw new UnsuitableStore(
       `${this.store.url} ignores conditional writes (If-None-Match), so it cannot be used for an archive`,
@@ -95,13 +94,11 @@ export class ArchiveFiles {
 
   async timeline(timeline: string): Promise<Timeline> {
     const name = timelineObject(timeline);
-    const opened = await openObject(this.tools, name, await this.read(name), ObjectKind.timeline);
-    return decodeTimeline(name, opened.content);
+    return decodeTimeline(name, await this.open(name, ObjectKind.timeline));
   }
 
   async createTimeline(name: string, timeline: Timeline): Promise<boolean> {
-    const { bytes } = await sealObject(this.tools, ObjectKind.timeline, encodeTimeline(timeline));
-    return this.store.create(timelineObject(name), bytes);
+    return this.create(timelineObject(name), ObjectKind.timeline, encodeTimeline(timeline));
   }
 
   /**
@@ -119,21 +116,18 @@ export class ArchiveFiles {
 
   async base(timeline: string, index: number): Promise<Base> {
     const name = baseName(timeline, index);
-    const opened = await openObject(this.tools, name, await this.read(name), ObjectKind.base);
-    return decodeBase(name, opened.content);
+    return decodeBase(name, await this.open(name, ObjectKind.base));
   }
 
   /** Reads one part of a base. The checksum of the object tells damage. */
   async part(timeline: string, { mark }: Base, digest: Uint8Array): Promise<Uint8Array> {
-    const name = partName(timeline, mark.index, digest);
-    return (await openObject(this.tools, name, await this.read(name), ObjectKind.part)).content;
+    return this.open(partName(timeline, mark.index, digest), ObjectKind.part);
   }
 
-  /** Reads one part of a base, and also checks that it is the one that its name promises. */
-  async checkedPart(timeline: string, base: Base, digest: Uint8Array): Promise<Uint8Array> {
-    const part = await this.part(timeline, base, digest);
-    if (equalBytes(digestOf(this.tools, base.salt, part), digest)) return part;
-    const name = partName(timeline, base.mark.index, digest);
+  /** Reads one part of a base or an image, and also checks that it is the one that its name promises. */
+  async checkedPart(name: string, salt: Uint8Array, digest: Uint8Array): Promise<Uint8Array> {
+    const content = await this.open(name, ObjectKind.part);
+    if (equalBytes(await pacedDigestOf(this.tools, salt, content), digest)) return content;
     throw new ArchiveProblem(`${name} is corrupt: it belongs to another copy of the database`);
   }
 
@@ -174,6 +168,16 @@ export class ArchiveFiles {
     const bytes = new Uint8Array(ID_BYTES);
     this.tools.random.fill(bytes);
     return bytesToHex(bytes);
+  }
+
+  /** Seals and stores an object. Returns false if its name is taken. */
+  async create(name: string, kind: number, content: Uint8Array): Promise<boolean> {
+    return this.store.create(name, (await sealObject(this.tools, kind, content)).bytes);
+  }
+
+  /** Reads and verifies the content of an object that must be there. */
+  async open(name: string, kind: number): Promise<Uint8Array> {
+    return (await openObject(this.tools, name, await this.read(name), kind)).content;
   }
 
   /** Reads the bytes of an object that must be there. */

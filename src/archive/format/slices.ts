@@ -29,3 +29,22 @@ export function* concatSteps(parts: readonly Uint8Array[]): Steps<Uint8Array> {
   yield* forEachSlice(parts, (slice, offset) => bytes.set(slice, offset));
   return bytes;
 }
+
+/** Visits the parts of a file, several at once, until one fails. All visits end first, so the file can be closed. */
+export async function forEachPart(
+  count: number,
+  atOnce: number,
+  visit: (number: number) => Promise<void>,
+): Promise<void> {
+  let next = 0;
+  const work = async (): Promise<void> => {
+    try {
+      while (next < count) await visit(next++);
+    } finally {
+      next = count;
+    }
+  };
+  const workers = Array.from({ length: atOnce }, work);
+  await Promise.allSettled(workers);
+  await Promise.all(workers);
+}

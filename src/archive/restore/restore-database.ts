@@ -12,10 +12,11 @@ import { chooseTimelines } from "../catalog/choose-timeline.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ArchiveProblem, isDamage, MissingMoment } from "../format/archive-problem.ts";
 import { digestOf } from "../format/envelope.ts";
-import { readImage, readImagePart } from "../format/images.ts";
+import { readImage } from "../format/images.ts";
 import type { Mark } from "../format/log-object.ts";
 import type { Base, ReplaySettings, StoredFile, Timeline } from "../format/manifests.ts";
-import { clusterOf, imagePrefix, type Listing } from "../format/names.ts";
+import { clusterOf, imagePartName, imagePrefix, type Listing } from "../format/names.ts";
+import { forEachPart } from "../format/slices.ts";
 import { type FoundMoment, findMoment, type Moment } from "../timeline/find-moment.ts";
 import { logAfter, readLog } from "../timeline/log-files.ts";
 import { checkMemberClock } from "../timeline/store-time.ts";
@@ -205,7 +206,8 @@ async function fetchImage(
   options: RestoreOptions,
 ): Promise<void> {
   const image = await readImage(archive, prefix);
-  const readPart = (digest: Uint8Array) => readImagePart(archive, prefix, image, digest);
+  const readPart = (digest: Uint8Array) =>
+    archive.checkedPart(imagePartName(prefix, digest), image.salt, digest);
   await fetchFile(archive, image, image, readPart, file, options);
 }
 
@@ -218,30 +220,18 @@ async function fetchFile(
   { onProgress, fetchesAtOnce = FETCHES_AT_ONCE }: RestoreOptions,
 ): Promise<void> {
   const buffer = new Uint8Array(partBytes);
-  let next = 0;
   let done = 0;
   const isThere = (number: number): boolean => {
     const got = file.readAt(buffer, 0, partBytes, number * partBytes);
     return equalBytes(digestOf(archive.tools, salt, buffer.subarray(0, got)), digests[number]!);
   };
-  const fetchParts = async (): Promise<void> => {
-    while (next < digests.length) {
-      const number = next++;
-      if (!isThere(number)) {
-        const bytes = await readPart(digests[number]!);
-        file.writeAt(bytes, 0, bytes.length, number * partBytes);
-      }
-      await onProgress("base", ++done / digests.length);
-    }
-  };
-  const endAll = (error: unknown): never => {
-    next = digests.length;
-    throw error;
-  };
   if (file.sizeBytes() > sizeBytes) file.truncate(sizeBytes);
-  const fetches = Array.from({ length: fetchesAtOnce }, () => fetchParts().catch(endAll));
-  // All end before the file is closed.
-  await Promise.allSettled(fetches);
-  await Promise.all(fetches);
+  await forEachPart(digests.length, fetchesAtOnce, async (number) => {
+    if (!isThere(number)) {
+      const bytes = await readPart(digests[number]!);
+      file.writeAt(bytes, 0, bytes.length, number * partBytes);
+    }
+    await onProgress("base", ++done / digests.length);
+  });
   file.syncNow();
 }

@@ -11,12 +11,13 @@ import { readCatalog, surveyCatalog } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles, ReadLogObject } from "../format/archive-files.ts";
 import { ArchiveProblem, damageOf, MissingKey, MissingMoment } from "../format/archive-problem.ts";
 import { ObjectKind, openObjects } from "../format/envelope.ts";
-import { readImage, readImagePart } from "../format/images.ts";
+import { readImage } from "../format/images.ts";
 import type { Base } from "../format/manifests.ts";
 import {
   CURRENT,
   clusterOf,
   IMAGES,
+  imagePartName,
   imagePrefix,
   type LogFile,
   partName,
@@ -171,9 +172,10 @@ class Verification {
     const digests = [...base.digests, ...base.index.digests];
     for (let at = 0; at < digests.length; at += readsAtOnce) {
       const checks = digests.slice(at, at + readsAtOnce).map((digest) => {
-        this.#seen.add(partName(this.#timeline, index, digest));
+        const name = partName(this.#timeline, index, digest);
+        this.#seen.add(name);
         return this.#collect(async () => {
-          this.#onBytes((await this.#archive.checkedPart(this.#timeline, base, digest)).length);
+          this.#onBytes((await this.#archive.checkedPart(name, base.salt, digest)).length);
         });
       });
       await Promise.all(checks);
@@ -222,7 +224,8 @@ class Verification {
     const prefix = imagePrefix(clusterOf(this.#timeline), id);
     const image = await readImage(this.#archive, prefix);
     for (const digest of image.digests) {
-      this.#onBytes((await readImagePart(this.#archive, prefix, image, digest)).length);
+      const name = imagePartName(prefix, digest);
+      this.#onBytes((await this.#archive.checkedPart(name, image.salt, digest)).length);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Results of trying to restore a timeline, which are kept beside it. */
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
+import { ObjectKind } from "../format/envelope.ts";
 import { decodeProof, encodeProof, type Proof } from "../format/manifests.ts";
 import { proofName, proofsOf } from "../format/names.ts";
 
@@ -21,13 +21,7 @@ export async function readProofs(archive: ArchiveFiles, timeline: string): Promi
 }
 
 async function readProof(archive: ArchiveFiles, name: string): Promise<Proof> {
-  const { content } = await openObject(
-    archive.tools,
-    name,
-    await archive.read(name),
-    ObjectKind.proof,
-  );
-  return decodeProof(name, content);
+  return decodeProof(name, await archive.open(name, ObjectKind.proof));
 }
 
 export async function storeProof(
@@ -36,9 +30,7 @@ export async function storeProof(
   proof: Proof,
   { equal }: Proofs,
 ): Promise<Proofs> {
-  const { bytes } = await sealObject(archive.tools, ObjectKind.proof, encodeProof(proof));
-  const name = proofName(timeline, proof.wallMs);
-  await archive.store.create(name, bytes);
+  await archive.create(proofName(timeline, proof.wallMs), ObjectKind.proof, encodeProof(proof));
   const kept = { equal: proof.problem === "" ? proof : equal, newest: proof };
   const names = [kept.equal, proof].map((each) => each && proofName(timeline, each.wallMs));
   for (const old of await archive.list(proofsOf(timeline))) {

@@ -8,16 +8,16 @@ import type { Epoch } from "../catalog/own-timeline.ts";
 import { ArchiveProblem, isArchiveError } from "../format/archive-problem.ts";
 import { WriterState } from "../format/log-object.ts";
 import type { Listing } from "../format/names.ts";
-import type { Acquired, Instance } from "../timeline/begin-epoch.ts";
+import type { Acquired } from "../timeline/begin-epoch.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";
 import { Ownership } from "../timeline/ownership.ts";
 import { TakenOver } from "../timeline/taken-over.ts";
 import type { Position } from "../timeline/timeline-end.ts";
 import { bufferSizes } from "./buffer-sizes.ts";
-import { Maintenance } from "./maintenance.ts";
+import { Maintenance, type MaintenanceDeps } from "./maintenance.ts";
 import { MarkSampler } from "./mark-sampler.ts";
 import { Prover, type ProverParts } from "./prover.ts";
-import { NoLeader, TimelineWriter } from "./timeline-writer.ts";
+import { NoLeader, TimelineWriter, type WriterDeps } from "./timeline-writer.ts";
 
 /** A timeline that this instance began or took over before its member was opened. */
 export interface StartedTimeline extends Acquired {
@@ -29,16 +29,14 @@ export interface StartedTimeline extends Acquired {
   readonly corruption?: string | undefined;
 }
 
-export interface ArchiverOptions extends ProverParts {
-  readonly instance: Instance;
+export interface ArchiverOptions
+  extends ProverParts,
+    Pick<MaintenanceDeps, "retentionMs" | "objectsPerMerge">,
+    Pick<WriterDeps, "instance" | "mustFork" | "hasJoined"> {
   /** Time between two objects while there are writes. A synced instance writes them at once. */
   readonly intervalMs: number;
   /** Minimum time between two objects of a synced instance; 0 unless set. */
   readonly syncDelayMs?: number;
-  /** Time for which the archive must reach back; 0 keeps everything. */
-  readonly retentionMs: number;
-  /** Small log objects from which the leader of several members makes a large one. */
-  readonly objectsPerMerge: number;
   /** The member's memory limit, which bounds the buffers. */
   readonly memoryLimitBytes?: number;
   /** Epoch of the member's files; null if it never archived. */
@@ -51,10 +49,6 @@ export interface ArchiverOptions extends ProverParts {
    * member can promise at a stop that nothing more will be acknowledged.
    */
   readonly keepsNeedingArchive?: boolean;
-  /** Whether the member has founded or joined a cluster of several without data. */
-  readonly hasJoined?: boolean | undefined;
-  /** Whether the member must start a new timeline, because of --force-new-cluster. */
-  readonly mustFork: boolean;
   /** Called when `applyLimit`, `isOwner` or `isReady` may have changed. */
   readonly onProgress: () => void;
   /** Must store the epoch durably before it returns. */
@@ -190,8 +184,7 @@ export class Archiver {
 
   /** Returns the timeline that this member writes; "" while it does not. */
   timeline(): string {
-    const { position } = this.#writer;
-    return position !== null && this.#isWriter() ? position.timeline : "";
+    return this.#isWriter() ? this.knownTimeline() : "";
   }
 
   /** Returns the timeline that this member's log was last seen to continue, also on a follower; else "". */
@@ -355,13 +348,9 @@ export class Archiver {
     if (isRestorable === false || (position !== null && !source.isAlone() && !isBaseKnown)) {
       return `${archive.store.url} has no complete copy of the database at revision ${revision}${cause}`;
     }
-    if (position !== null && (position.last.index >= index || this.#isSyncedAndComplete()))
-      return null;
+    const isComplete = instance.isSynced && position?.isComplete === true;
+    if (isComplete || (position !== null && position.last.index >= index)) return null;
     return `revisions ${first} ${revision} may be missing from ${archive.store.url}${cause}`;
-  }
-
-  #isSyncedAndComplete(): boolean {
-    return this.#options.instance.isSynced && this.#writer.position?.isComplete === true;
   }
 
   async #run(): Promise<void> {

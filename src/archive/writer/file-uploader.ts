@@ -3,7 +3,7 @@ import { Backoff, type Clock, ObjectStoreError, paced, pause } from "../../io/in
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { ObjectKind, pacedDigestOf, sealObject } from "../format/envelope.ts";
 import type { StoredFile } from "../format/manifests.ts";
-import { forEachSlice } from "../format/slices.ts";
+import { forEachPart, forEachSlice } from "../format/slices.ts";
 import type { FileImage } from "../timeline/log-source.ts";
 
 export const PART_BYTES = 4 << 20;
@@ -41,33 +41,22 @@ export class FileUploader {
   ): Promise<StoredFile> {
     const { totalBytes: sizeBytes } = image;
     const digests: Uint8Array[] = new Array(Math.ceil(sizeBytes / PART_BYTES));
-    let next = 0;
     // Parts are read one after the other, because a database verifies its pages in sequence.
     let reading: Promise<Uint8Array | null> = Promise.resolve(null);
-    const upload = async (): Promise<void> => {
-      while (next < digests.length) {
-        const number = next++;
-        reading = reading.then(() => this.#readPart(image, number * PART_BYTES));
-        const part = await reading;
-        if (part === null) return;
-        const digest = await pacedDigestOf(this.#archive.tools, salt, part);
-        digests[number] = digest;
-        await this.create(ObjectKind.part, partName(digest), part);
-      }
-    };
-    const stopAll = (error: unknown): never => {
-      next = digests.length;
-      throw error;
-    };
-    const uploads = Array.from({ length: this.#uploads }, () => upload().catch(stopAll));
-    // All of them end before the image is closed.
-    await Promise.allSettled(uploads);
-    await Promise.all(uploads);
+    await forEachPart(digests.length, this.#uploads, async (number) => {
+      reading = reading.then(() => this.#readPart(image, number * PART_BYTES));
+      const part = await reading;
+      if (part === null) return;
+      const digest = await pacedDigestOf(this.#archive.tools, salt, part);
+      digests[number] = digest;
+      await this.create(ObjectKind.part, partName(digest), part);
+    });
     return { sizeBytes, digests };
   }
 
   /** Reads a part in slices, with other work in between. Returns null once stopped. */
   async #readPart(image: ReadableFile, start: number): Promise<Uint8Array | null> {
+    if (this.isStopped) return null;
     const part = new Uint8Array(Math.min(PART_BYTES, image.totalBytes - start));
     const reading = forEachSlice([part], (slice, at) => {
       if (!this.isStopped) image.readAt(start + at, slice);

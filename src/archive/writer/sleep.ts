@@ -6,7 +6,7 @@ import { ancestryOf } from "../catalog/catalog.ts";
 import { readCurrent } from "../catalog/current-timeline.ts";
 import { readLineage } from "../catalog/read-catalog.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
-import { ObjectKind, openObject, sealObject } from "../format/envelope.ts";
+import { ObjectKind } from "../format/envelope.ts";
 import type { Takeover } from "../format/log-object.ts";
 import { decode } from "../format/manifests.ts";
 import { stopsOf, tokenName } from "../format/names.ts";
@@ -56,8 +56,7 @@ export async function writeStop(
     [...uncommittedTerms],
     ledTerm,
   ];
-  const { bytes } = await sealObject(archive.tools, ObjectKind.stop, encodeCbor(row));
-  await archive.store.create(name, bytes);
+  await archive.create(name, ObjectKind.stop, encodeCbor(row));
 }
 
 /** The record is not removed, because the request that creates it may still arrive. */
@@ -92,9 +91,7 @@ export async function readStops(
 }
 
 async function readStop(archive: ArchiveFiles, name: string): Promise<StopRecord> {
-  const bytes = await archive.read(name);
-  const { content } = await openObject(archive.tools, name, bytes, ObjectKind.stop);
-  return decode(name, content, (row) => {
+  return decode(name, await archive.open(name, ObjectKind.stop), (row) => {
     const [id, ids, commit, lastIndex, uncommittedTerms, ledTerm] = row as [
       string,
       string[],
