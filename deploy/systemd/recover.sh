@@ -32,7 +32,7 @@ load_settings() {
   data=${ETCD_DATA_DIR:-} data=${data%/} wal=${ETCD_WAL_DIR:-} wal=${wal%/}
   [[ $data == /* && ${wal:-/} == /* ]] || fail "ETCD_DATA_DIR, and ETCD_WAL_DIR if it is set, must be absolute paths in $conf"
   log_file=$(tr , '\n' <<<"${ETCD_LOG_OUTPUTS:-}" | sed -n '\|^/|{p;q}') log_offset=/run/etcd-recover-log-offset
-  case "${ETCD_SELF_MANAGED:-}" in 1 | [tT]*) fail "this cluster is self-managed; see docs/guides/self-managing.md" ;; esac
+  case "${ETCD_SELF_MANAGED:-}" in 1 | [tT]*) fail "this cluster is self-managed; use 'cairn ctl restore' or 'cairn util recover-quorum', as described in docs/guides/recovery.md" ;; esac
   case "${ETCD_FORCE_NEW_CLUSTER:-}" in 1 | [tT]*) fail "remove ETCD_FORCE_NEW_CLUSTER from $conf, because it applies to every start" ;; esac
 }
 
