@@ -231,6 +231,8 @@ export interface ScrubStatistics {
   readonly verifiedPages: number;
   /** Number of pages that had no checksum and were rewritten. */
   readonly rewrittenPages: number;
+  /** Number of segments of the write-ahead log in which the latest pass found corruption. */
+  readonly corruptLogSegments: number;
   readonly passes: number;
   /** Unix time at which the latest pass finished; 0 before the first. */
   readonly finishedSeconds: number;

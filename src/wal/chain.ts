@@ -39,6 +39,13 @@ export function advance(chain: ChainState, header: BatchHeader): void {
   chain.logId = header.logId;
 }
 
+/** Moves the position to another batch of the same segment. */
+export function moveTo(chain: ChainState, header: BatchHeader): void {
+  chain.offset = header.offset;
+  chain.nextNumber = header.number;
+  chain.previous = header.previous;
+}
+
 /** Returns why an intact header does not belong at this position, or null. */
 export function checkPlace(header: BatchHeader, chain: ChainState): string | null {
   if (header.segment !== chain.segment) return `found a batch from segment ${header.segment}`;

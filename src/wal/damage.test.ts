@@ -259,9 +259,16 @@ test("verifyLog reports clean, torn and damaged logs and changes nothing", () =>
   const [oldest] = clean.segments;
   closed.rot(`${DIRECTORY}/${oldest}`, 700, 1);
   const before = closed.operationCount;
-  const damaged = verifyLog(closed, DIRECTORY);
-  expect([damaged.verdict, damaged.finding!.file]).toEqual(["damaged", `${DIRECTORY}/${oldest}`]);
+  const shorter = verifyLog(closed, DIRECTORY);
+  expect(shorter.passedDamage!.file).toBe(`${DIRECTORY}/${oldest}`);
+  expect([shorter.verdict, shorter.firstIndex, shorter.lastIndex]).toEqual(["clean", 6, 18]);
   expect(closed.operationCount).toBe(before);
+  const last = `${DIRECTORY}/${clean.segments.at(-1)}`;
+  closed.rot(last, 10, 1);
+  expect(verifyLog(closed, DIRECTORY)).toMatchObject({
+    verdict: "damaged",
+    finding: { file: last },
+  });
 
   const torn = buildLog(8192, 3, "unmarked");
   const [newest] = images(torn).keys();
@@ -401,17 +408,18 @@ test("opened from a later index, a changed byte before it is not read, one after
     const fromStart = openFrom(new Map(files).set(name, changed), 0);
     if (fromStart !== "damage") expect(fromStart).toBe(all);
     if (at % 7 === 0) {
-      const { verdict } = verifyLog(diskWith(new Map(files).set(name, changed)), DIRECTORY);
-      expect(verdict).toBe(fromStart === "damage" ? "damaged" : "clean");
+      const report = verifyLog(diskWith(new Map(files).set(name, changed)), DIRECTORY);
+      expect(report.verdict === "clean" && report.passedDamage === null).toBe(
+        fromStart !== "damage",
+      );
     }
     for (const some of [files, headersOnly]) {
       const opened = openFrom(new Map(some).set(name, changed), from);
       if (opened === whole) passed++;
       else expect(opened).toBe("damage");
-      // Entries that count are verified in any case; headers before the restart point are not even
-      // read.
+      // Entries that count are verified in any case; no damage before them matters.
       if (at >= starts[18]!) expect(opened === whole).toBe(fromStart !== "damage");
-      if (some === files && at >= starts[1]! && at < starts[10]!) expect(opened).toBe(whole);
+      if (at >= starts[1]! && at < starts[18]!) expect(opened).toBe(whole);
     }
   }
   expect(passed).toBeGreaterThan(end / 6);

@@ -1,8 +1,7 @@
 /** Searches the log for membership changes. */
 import type { Disk } from "../io/index.ts";
 import type { Entry } from "../raft/index.ts";
-import { startState } from "./chain.ts";
-import { listSegments, readSegments, selectSegments } from "./recovery.ts";
+import { listSegments, readPastDamage } from "./recovery.ts";
 import { Replay } from "./replay.ts";
 import type { SnapshotMark } from "./types.ts";
 import { WalDamage } from "./wal-damage.ts";
@@ -17,15 +16,15 @@ export function membershipEntriesAfter(
   directory: string,
   start: SnapshotMark,
 ): readonly Entry[] | null {
-  const replay = new Replay(start.index, start.index, "membership");
+  const newReplay = (): Replay => new Replay(start.index, start.index, "membership");
   try {
-    const segments = selectSegments(directory, listSegments(disk, directory), start.index);
-    readSegments(disk, directory, segments, replay, startState(), "quick");
+    const segments = listSegments(disk, directory);
+    const { replay, end } = readPastDamage(disk, directory, segments, start.index, newReplay);
+    const { index, term } = replay.previous;
+    const continues = index === start.index && (term === start.term || term === -1);
+    return continues && !(end instanceof WalDamage) ? replay.entries : null;
   } catch (error) {
     if (error instanceof WalDamage) return null;
     throw error;
   }
-  const { index, term } = replay.previous;
-  if (index !== start.index || (term !== start.term && term !== -1)) return null;
-  return replay.entries;
 }

@@ -13,6 +13,7 @@ export {
   saveSnapshotFile,
 } from "./snapshot-file.ts";
 export type {
+  LogFinding,
   SnapshotMark,
   TornTail,
   UnloadedEntries,
@@ -26,5 +27,5 @@ export type {
 export { EMPTY_BEGINNING, EMPTY_HARD_STATE } from "./types.ts";
 export type { WalReport } from "./verify-log.ts";
 export { verifyLog } from "./verify-log.ts";
-export { WalDamage } from "./wal-damage.ts";
+export { describeLogDamage, WalDamage } from "./wal-damage.ts";
 export { WriteAheadLog } from "./write-ahead-log.ts";

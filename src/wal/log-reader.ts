@@ -13,8 +13,8 @@ import {
   readEntryPayload,
   visitRecords,
 } from "./batch-body.ts";
-import { readBatchHeader } from "./batch-header.ts";
-import { advance, checkPlace, startState } from "./chain.ts";
+import { type BatchHeader, readBatchHeader } from "./batch-header.ts";
+import { advance, checkPlace, moveTo, startState } from "./chain.ts";
 import {
   BATCH_HEADER_BYTES,
   FLAG_MARK,
@@ -23,8 +23,10 @@ import {
   KIND_SNAPSHOT_MARK,
 } from "./format.ts";
 import { listSegments, selectSegments } from "./recovery.ts";
+import { headerAfterDamage } from "./resume-point.ts";
 import type { SegmentName } from "./segment-name.ts";
 import { SegmentWindow } from "./segment-window.ts";
+import { LOOK_BEHIND_BYTES } from "./tail.ts";
 import { WalDamage } from "./wal-damage.ts";
 
 const BYTES_PER_CALL = 4 << 20;
@@ -121,11 +123,13 @@ export class LogReader {
         const at = window.locate(chain.offset, BATCH_HEADER_BYTES);
         const header = at < 0 ? null : readBatchHeader(window.bytes, at);
         const isNext = header !== null && checkPlace(header, chain) === null;
-        if (!isNext || (header.flags & FLAG_MARK) !== 0) return true;
-        const bodyAt = window.locate(chain.offset, header.bytes);
-        // The newest batch may still be on its way into the file.
-        if (bodyAt < 0 || checkBody(window.bytes, bodyAt, header) !== null) return true;
-        visitRecords(window.bytes, bodyAt, header, this.#visit);
+        const isBatch = isNext && (header.flags & FLAG_MARK) === 0;
+        // A batch that ends before the wanted entries has none of them, and has replaced the open ones.
+        if (isBatch && header.lastIndex <= this.#after) this.#open = [];
+        else if (!isBatch || !this.#readBatch(window, header)) {
+          if (this.#passDamage(window, path)) continue;
+          return true;
+        }
         advance(chain, header);
         budget.spendItem(header.bytes);
       }
@@ -133,6 +137,32 @@ export class LogReader {
     } finally {
       file.close();
     }
+  }
+
+  /** Returns false if the batch is not intact. */
+  #readBatch(window: SegmentWindow, header: BatchHeader): boolean {
+    const at = window.locate(this.#chain.offset, header.bytes);
+    if (at < 0 || checkBody(window.bytes, at, header) !== null) return false;
+    visitRecords(window.bytes, at, header, this.#visit);
+    return true;
+  }
+
+  /**
+   * Moves on to the next intact batch, or returns false at the end of the segment. Throws WalDamage if
+   * wanted entries lie in between: they may have replaced the open ones, which must not pass for committed.
+   */
+  #passDamage(window: SegmentWindow, path: string): boolean {
+    const chain = this.#chain;
+    const behind = chain.offset + BATCH_HEADER_BYTES;
+    if (window.firstNonZero(behind, behind + LOOK_BEHIND_BYTES) < 0) return false;
+    const header = headerAfterDamage(window, chain);
+    if (header === null) return false;
+    if (header.previous.lastIndex > this.#after) {
+      throw new WalDamage(path, chain.offset, "a batch is corrupt or missing");
+    }
+    this.#open = [];
+    moveTo(chain, header);
+    return true;
   }
 
   readonly #visit = (bytes: Uint8Array, record: RecordView): null => {

@@ -92,10 +92,10 @@ export class NextSegment {
    */
   take(): TakenSegment {
     const file = this.#opened();
-    this.#taken = true;
     for (let bytes = this.#segmentBytes; ; bytes = Math.floor(bytes / 32) * 8) {
       try {
         file.preallocate(bytes); // where preparing did not come to its end
+        this.#taken = true;
         return { file, bytes: Math.max(bytes, this.#preparedBytes) };
       } catch (error) {
         const isFull = error instanceof DiskError && error.code === "ENOSPC";

@@ -3,12 +3,13 @@
  * end, and refuses a damaged log. Blocks until it is done.
  */
 import { assert } from "../base/assert.ts";
-import { attempt, type Disk, type DiskFile } from "../io/index.ts";
+import { attempt, type Disk, DiskError, type DiskFile } from "../io/index.ts";
 import type { BatchHeader } from "./batch-header.ts";
-import { type ChainState, type SegmentEnd, startState } from "./chain.ts";
+import { type ChainState, moveTo, type SegmentEnd, startState } from "./chain.ts";
 import { BATCH_HEADER_BYTES } from "./format.ts";
 import { Replay } from "./replay.ts";
 import { goToRestartPoint } from "./restart-point.ts";
+import { findResumePoint, isAfter, type ResumePoint } from "./resume-point.ts";
 import { PREPARED_FILE, parseSegmentName, type SegmentName, UNUSED_FILE } from "./segment-name.ts";
 import { readFirstHeader, readSegment } from "./segment-reader.ts";
 import { findHardState, skipBatches } from "./skip-batches.ts";
@@ -60,12 +61,10 @@ function recoverFrom(
     "the log is read from the applied index or before",
   );
   const segments = listSegments(disk, directory);
-  const needed = selectSegments(directory, segments, appliedIndex);
-  const replay = new Replay(fromIndex, appliedIndex, "all", loading);
-  const chain = startState();
-  const end = readSegments(disk, directory, needed, replay, chain, "quick");
-  const newest = needed[needed.length - 1]!;
-  const path = `${directory}/${newest.file}`;
+  const newReplay = (): Replay => new Replay(fromIndex, appliedIndex, "all", loading);
+  const { replay, chain, end } = readPastDamage(disk, directory, segments, appliedIndex, newReplay);
+  if (end instanceof WalDamage) throw end;
+  const path = `${directory}/${segments.at(-1)!.file}`;
   const problem = replay.problem();
   if (problem !== null) throw new WalDamage(path, chain.offset, problem);
   assert(replay.metadata !== null, "metadata is checked by problem()");
@@ -105,12 +104,13 @@ export function makeLogDurable(disk: Disk, directory: string): void {
 
 /**
  * Returns the newest snapshot that the log names, received or of the member's own database, or
- * null. Reads every byte. Throws WalDamage, DiskError.
+ * null. Reads every byte after the last damage. Throws WalDamage, DiskError.
  */
 export function newestSnapshotMark(disk: Disk, directory: string): SnapshotMark | null {
-  const replay = new Replay(Number.MAX_SAFE_INTEGER);
+  const newReplay = (): Replay => new Replay(Number.MAX_SAFE_INTEGER);
   const segments = listSegments(disk, directory);
-  readSegments(disk, directory, segments, replay, startState(), "thorough");
+  const { replay, end } = readPastDamage(disk, directory, segments, null, newReplay);
+  if (end instanceof WalDamage) throw end;
   let newest: SnapshotMark | null = null;
   for (const mark of replay.snapshotMarks) {
     if (newest === null || mark.index > newest.index) newest = mark;
@@ -156,29 +156,85 @@ export function selectSegments(
   return segments.slice(first);
 }
 
+type LogEnd = Exclude<SegmentEnd, { kind: "damage" }>;
+
+export interface ReadLog {
+  readonly replay: Replay;
+  readonly chain: ChainState;
+  /** How the newest segment ends, or the damage that cannot be passed. */
+  readonly end: LogEnd | WalDamage;
+  /** Last damage that was passed. */
+  readonly passed: WalDamage | null;
+}
+
 /**
- * Reads the segments in order and returns how the newest one ends. "quick" reads what counts after
- * the replay's snapshot, "thorough" reads every byte. Throws WalDamage.
+ * Reads what counts after `appliedIndex`, and passes damage that concerns only earlier entries. If
+ * that index is null, it reads every byte, and the log counts as beginning after its last damage.
+ * `newReplay` gets the index after which an attempt reads. Throws WalDamage if entries are missing.
  */
-export function readSegments(
+export function readPastDamage(
+  disk: Disk,
+  directory: string,
+  segments: readonly SegmentName[],
+  appliedIndex: number | null,
+  newReplay: (after: number) => Replay,
+): ReadLog {
+  let from: ResumePoint | null = null;
+  let passed: WalDamage | null = null;
+  let metadata: Replay["metadata"] = null;
+  for (let after = appliedIndex; ; ) {
+    const needed = after === null ? segments : selectSegments(directory, segments, after);
+    const replay = newReplay(after ?? segments[0]!.firstIndex - 1);
+    replay.metadata = metadata;
+    const chain = startState();
+    const throughIndex = appliedIndex ?? -1;
+    const skip = after === null ? null : { throughIndex, header: from?.header ?? null };
+    try {
+      const end = readSegments(disk, directory, needed, replay, chain, skip);
+      return { replay, chain, end, passed };
+    } catch (error) {
+      const isUnreadable =
+        appliedIndex === null && error instanceof DiskError && error.code === "EIO";
+      const damage = isUnreadable ? new WalDamage(error.path, chain.offset, error.message) : error;
+      if (!(damage instanceof WalDamage)) throw error;
+      const position = isUnreadable ? null : chain;
+      const next = findResumePoint(disk, directory, segments, damage.file, position);
+      const isProgress = next !== null && (from === null || isAfter(next, from));
+      if (!isProgress || next.index > (appliedIndex ?? next.index)) {
+        return { replay, chain, end: damage, passed };
+      }
+      [from, passed, metadata] = [next, damage, replay.metadata];
+      after = Math.max(after ?? 0, next.index);
+    }
+  }
+}
+
+/** Batches at the beginning of the oldest segment that are not read. */
+interface Skip {
+  readonly throughIndex: number;
+  /** Batch after damage, before which no header is followed either. */
+  readonly header: BatchHeader | null;
+}
+
+/** Reads the segments in order, and every byte of them if `skip` is null. Throws WalDamage. */
+function readSegments(
   disk: Disk,
   directory: string,
   segments: readonly SegmentName[],
   replay: Replay,
   chain: ChainState,
-  mode: "quick" | "thorough",
-): Exclude<SegmentEnd, { kind: "damage" }> {
-  let newest: Exclude<SegmentEnd, { kind: "damage" }> = { kind: "end", closed: false };
+  skip: Skip | null,
+): LogEnd {
+  let newest: LogEnd = { kind: "end", closed: false };
   for (let i = 0; i < segments.length; i++) {
     const name = segments[i]!;
     const path = `${directory}/${name.file}`;
     const next = i + 1 < segments.length ? firstHeader(disk, directory, segments[i + 1]!) : null;
     const file = disk.open(path, { readOnly: true });
     try {
-      const input = { file, name, next, thorough: mode === "thorough" };
+      const input = { file, name, next, thorough: skip === null };
       // Entries after the snapshot begin in the oldest of these segments.
-      const isFirst = i === 0 && mode === "quick";
-      const afterStart = isFirst ? skipper(disk, directory, file, replay) : undefined;
+      const afterStart = i === 0 && skip ? skipper(disk, directory, file, replay, skip) : undefined;
       const end = readSegment({ ...input, afterStart }, chain, replay.sink);
       if (end.kind === "damage") throw new WalDamage(path, end.offset, end.reason);
       newest = end;
@@ -190,11 +246,13 @@ export function readSegments(
       file.close();
     }
   }
-  return newest;
+  const lost = replay.lostHardState;
+  if (lost === null) return newest;
+  throw new WalDamage(`${directory}/${segments[0]!.file}`, lost.offset, lost.reason);
 }
 
 /**
- * Returns a function that skips batches before the replay's applied index, goes back for other
+ * Returns a function that skips batches before the applied index, goes back for other
  * wanted entries, and tells the replay where it begins.
  */
 function skipper(
@@ -202,16 +260,18 @@ function skipper(
   directory: string,
   file: DiskFile,
   replay: Replay,
-): (chain: ChainState) => SegmentEnd | null {
+  { throughIndex, header }: Skip,
+): (chain: ChainState) => void {
   return (chain) => {
     const end = chain.offset;
-    goToRestartPoint(disk, directory, file, chain, replay.appliedIndex);
-    skipBatches(file, chain, replay.appliedIndex);
-    stepBack(file, chain, end, replay.fromSnapshotIndex);
-    if (chain.offset === end) return null;
+    if (header?.segment === chain.segment) moveTo(chain, header);
+    const floor = chain.offset;
+    goToRestartPoint(disk, directory, file, chain, throughIndex);
+    skipBatches(file, chain, throughIndex);
+    stepBack(file, chain, floor, replay.fromSnapshotIndex);
+    if (chain.offset === end) return;
     replay.skipTo(chain.previous.lastIndex, chain.previous.lastTerm);
-    const problem = findHardState(file, chain, end, replay.sink);
-    return problem === null ? null : { kind: "damage", ...problem };
+    replay.lostHardState = findHardState(file, chain, end, replay.sink);
   };
 }
 

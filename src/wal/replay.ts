@@ -8,6 +8,7 @@ import { ENTRY_MEMBERSHIP, ENTRY_MEMORY_BYTES } from "../base/entry-kind.ts";
 import { NewerFormat } from "../base/newer-format.ts";
 import type { Entry, HardState } from "../raft/index.ts";
 import {
+  type BodyDamage,
   type EntryPayload,
   type RecordView,
   readArrayPayload,
@@ -42,6 +43,8 @@ export class Replay {
   readonly appliedIndex: number;
   metadata: WalMetadata | null = null;
   hardState: HardState = EMPTY_HARD_STATE;
+  /** Damage that hides the latest hard state so far. The next record of a hard state makes it harmless. */
+  lostHardState: BodyDamage | null = null;
   /** Committed entries after `previous` that did not fit into memory. */
   unloaded: UnloadedEntries | null = null;
   /** Entries after `previous` and the unloaded ones, without a gap. */
@@ -195,6 +198,7 @@ export class Replay {
     const vote = payload?.[0];
     if (typeof vote !== "bigint") return "cannot decode a hard state record";
     this.hardState = { term: record.term, vote, commit: record.index };
+    this.lostHardState = null;
     const loading = this.#loading;
     if (loading !== undefined && this.#loadedBytes > loading.bytesMax) this.#unload(loading);
     return null;

@@ -6,7 +6,7 @@
 import { equalBytes } from "../base/bytes.ts";
 import { attempt, type Disk, type DiskFile } from "../io/index.ts";
 import { type BatchHeader, readBatchHeader } from "./batch-header.ts";
-import type { ChainState } from "./chain.ts";
+import { type ChainState, moveTo } from "./chain.ts";
 import { BATCH_HEADER_BYTES, FLAG_MARK } from "./format.ts";
 
 export const RESTART_POINT = "restart.point";
@@ -102,9 +102,7 @@ export function goToRestartPoint(
   if (header === null || bytes === null || !isAhead(header, chain, fromIndex)) return false;
   const found = readHeaderBytes(segment, header.offset);
   if (found === null || !equalBytes(found, bytes)) return false;
-  chain.offset = header.offset;
-  chain.nextNumber = header.number;
-  chain.previous = header.previous;
+  moveTo(chain, header);
   return true;
 }
 

@@ -26,7 +26,7 @@ export interface SegmentInput {
   /** Reads every byte behind the end too, not only the next few MB. */
   readonly thorough: boolean;
   /** Called after the first batch. May move the position over batches that need not be read. */
-  readonly afterStart?: ((chain: ChainState) => SegmentEnd | null) | undefined;
+  readonly afterStart?: ((chain: ChainState) => void) | undefined;
 }
 
 /** Returns the first header of a segment, or null if it is not intact. */
@@ -62,8 +62,7 @@ export function readSegment(input: SegmentInput, chain: ChainState, sink: Record
       return { kind: "damage", offset: chain.offset + problem.offset, reason: problem.reason };
     }
     advance(chain, header);
-    const ended = (header.flags & FLAG_SEGMENT_START) !== 0 && input.afterStart?.(chain);
-    if (ended) return ended;
+    if ((header.flags & FLAG_SEGMENT_START) !== 0) input.afterStart?.(chain);
   }
 }
 

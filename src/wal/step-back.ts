@@ -7,7 +7,7 @@
  */
 import type { DiskFile } from "../io/index.ts";
 import { type BatchHeader, readBatchHeader, sameIdentity } from "./batch-header.ts";
-import type { ChainState } from "./chain.ts";
+import { type ChainState, moveTo } from "./chain.ts";
 import { BATCH_HEADER_BYTES } from "./format.ts";
 
 /** Most bytes to go back. Reading and checking them takes some 8 ms. */
@@ -34,9 +34,7 @@ export function stepBack(
     const header = reader.at(previous.offset);
     if (header === null || !sameIdentity(header, previous)) return;
     if (header.previous.lastIndex > previous.lastIndex) return;
-    chain.offset = header.offset;
-    chain.nextNumber = header.number;
-    chain.previous = header.previous;
+    moveTo(chain, header);
   }
 }
 

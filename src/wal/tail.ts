@@ -26,7 +26,7 @@ export type TailFinding =
  * some 100 ms. Batches behind a longer hole of zeros are found by `verifyLog`, or because the
  * commit index is above the last entry.
  */
-const LOOK_BEHIND_BYTES = 4 << 20;
+export const LOOK_BEHIND_BYTES = 4 << 20;
 
 const MAGIC_FIRST_BYTE = 0x43;
 
@@ -44,7 +44,7 @@ export function judgeTail(
     // Whether the file is too short is checked by the size in the segment's start.
     return end;
   }
-  const later = findLaterHeader(window, chain);
+  const later = findLaterHeader(window, chain, chain.offset + 8);
   if (later !== null) {
     const what = finding.kind === "bad-body" ? finding.damage.reason : "a batch is missing";
     const proof = `batch ${later.number} at offset ${later.offset} was written after this part of the log was synced`;
@@ -82,10 +82,13 @@ function tornOrChanged(window: SegmentWindow, chain: ChainState, finding: TailFi
 
 /**
  * Returns an intact header behind the end, of this segment and log, with a higher number than the
- * next batch.
+ * next batch. The search begins at `first`, which is a multiple of 8 like the offset of every batch.
  */
-function findLaterHeader(window: SegmentWindow, chain: ChainState): BatchHeader | null {
-  const first = chain.offset + 8; // batches stand at multiples of 8
+export function findLaterHeader(
+  window: SegmentWindow,
+  chain: ChainState,
+  first: number,
+): BatchHeader | null {
   let at = first;
   for (;;) {
     const nonZero = window.firstNonZero(at, window.sizeBytes);

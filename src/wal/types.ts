@@ -96,3 +96,10 @@ export interface WalRecovery {
 export const EMPTY_HARD_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
 
 export const EMPTY_BEGINNING: WalBeginning = { entries: [], hardState: EMPTY_HARD_STATE };
+
+/** Place in the log that is torn or damaged, and the reason. */
+export interface LogFinding {
+  readonly file: string;
+  readonly offset: number;
+  readonly reason: string;
+}

@@ -1,21 +1,20 @@
 /** Checks a whole log without changing it, for operators' tools. */
 import type { Disk } from "../io/index.ts";
 import type { HardState } from "../raft/index.ts";
-import { startState } from "./chain.ts";
-import { listSegments, readSegments } from "./recovery.ts";
+import { listSegments, readPastDamage } from "./recovery.ts";
 import { Replay } from "./replay.ts";
-import type { SnapshotMark, WalMetadata } from "./types.ts";
+import type { LogFinding, SnapshotMark, WalMetadata } from "./types.ts";
 import { WalDamage } from "./wal-damage.ts";
 
 export interface WalReport {
   /**
-   * "clean": intact. "torn": opening the log would wipe a batch at its end that was never synced.
-   * "damaged": the log cannot be opened.
+   * "clean": intact after `previous`. "torn": opening the log would wipe a batch at its end that was
+   * never synced. "damaged": the log cannot be opened, whatever the database has applied.
    */
   readonly verdict: "clean" | "torn" | "damaged";
   readonly segments: readonly string[];
   readonly metadata: WalMetadata | null;
-  /** First and last entry before any damage; 0 if there is none. */
+  /** First and last entry of the intact part; 0 if there is none. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -26,39 +25,25 @@ export interface WalReport {
   readonly hardState: HardState;
   readonly closedInGoodOrder: boolean;
   /** Place and reason of a torn or damaged end. */
-  readonly finding: {
-    readonly file: string;
-    readonly offset: number;
-    readonly reason: string;
-  } | null;
+  readonly finding: LogFinding | null;
+  /** Damage before `previous`, which does not concern a database that has applied that entry. */
+  readonly passedDamage: LogFinding | null;
 }
 
 export function verifyLog(disk: Disk, directory: string): WalReport {
   const found = listSegments(disk, directory);
-  const firstIndex = found[0]!.firstIndex;
   // After a received snapshot, entries continue from its index. The check does not ask whether the
   // member has that snapshot.
-  const replay = new Replay(firstIndex - 1, Number.MAX_SAFE_INTEGER, "terms");
-  const chain = startState();
-  let verdict: WalReport["verdict"] = "clean";
-  let finding: WalReport["finding"] = null;
-  let closed = false;
-  try {
-    const end = readSegments(disk, directory, found, replay, chain, "thorough");
-    const file = `${directory}/${found[found.length - 1]!.file}`;
-    if (end.kind === "torn") {
-      verdict = "torn";
-      finding = { file, offset: end.offset, reason: end.reason };
-    } else {
-      closed = end.closed;
-    }
-    const problem = replay.problem();
-    if (problem !== null) throw new WalDamage(file, chain.offset, problem);
-  } catch (error) {
-    if (!(error instanceof WalDamage)) throw error;
-    verdict = "damaged";
-    finding = { file: error.file, offset: error.offset, reason: error.reason };
-  }
+  const newReplay = (after: number): Replay => new Replay(after, Number.MAX_SAFE_INTEGER, "terms");
+  const { replay, chain, end, passed } = readPastDamage(disk, directory, found, null, newReplay);
+  const file = `${directory}/${found.at(-1)!.file}`;
+  const problem = replay.problem();
+  let verdict: WalReport["verdict"] = "damaged";
+  let finding: LogFinding | null = null;
+  if (end instanceof WalDamage) finding = findingOf(end);
+  else if (problem !== null) finding = { file, offset: chain.offset, reason: problem };
+  else if (end.kind === "end") verdict = "clean";
+  else [verdict, finding] = ["torn", { file, offset: end.offset, reason: end.reason }];
   const { previous } = replay;
   // Only the terms of the entries are kept.
   const terms = Float64Array.from(replay.entries, (entry) => entry.term);
@@ -73,7 +58,12 @@ export function verifyLog(disk: Disk, directory: string): WalReport {
     lastIndex: replay.lastIndex,
     lastTerm: replay.lastTerm,
     hardState: replay.hardState,
-    closedInGoodOrder: closed,
+    closedInGoodOrder: !(end instanceof WalDamage) && end.kind === "end" && end.closed,
     finding,
+    passedDamage: passed && findingOf(passed),
   };
+}
+
+function findingOf({ file, offset, reason }: WalDamage): LogFinding {
+  return { file, offset, reason };
 }

@@ -1,3 +1,9 @@
+import type { LogFinding } from "./types.ts";
+
+export function describeLogDamage({ file, offset, reason }: LogFinding): string {
+  return `write-ahead log is corrupt: ${file} at offset ${offset}: ${reason}`;
+}
+
 /**
  * Damage to synced data, or a log that is not complete. Opening the log throws this error and
  * changes nothing on disk, because dropping data would not repair it.
@@ -9,7 +15,7 @@ export class WalDamage extends Error {
   readonly reason: string;
   readonly advice: string;
   constructor(file: string, offset: number, reason: string, advice: string = REBUILD_ADVICE) {
-    super(`write-ahead log is corrupt: ${file} at offset ${offset}: ${reason}. ${advice}`);
+    super(`${describeLogDamage({ file, offset, reason })}. ${advice}`);
     this.file = file;
     this.offset = offset;
     this.reason = reason;

@@ -8,9 +8,10 @@
  *   - the first failed write or sync ends it: `onFailure` once, no `done` ever after, no retry (fsyncgate).
  */
 import { assert } from "../base/assert.ts";
+import type { Steps } from "../base/budget.ts";
 import { encodeCbor } from "../base/cbor.ts";
 import type { Clock, Disk } from "../io/index.ts";
-import { DiskError } from "../io/index.ts";
+import { attempt, DiskError } from "../io/index.ts";
 import type { Entry, HardState } from "../raft/index.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import type { ChainState } from "./chain.ts";
@@ -21,11 +22,13 @@ import { QuietTimer } from "./quiet-timer.ts";
 import { recoverLog } from "./recovery.ts";
 import { releaseSegments } from "./release-segments.ts";
 import { RestartPoint } from "./restart-point.ts";
+import { scrubLog } from "./scrub-log.ts";
 import { type SegmentName, segmentName } from "./segment-name.ts";
 import { addHardState, encodeSegmentStart, type SegmentStart } from "./segment-start.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import {
   EMPTY_BEGINNING,
+  type LogFinding,
   type WalBeginning,
   type WalMetadata,
   type WalObserver,
@@ -79,6 +82,7 @@ export class WriteAheadLog {
   #next: NextSegment;
   #activity: Activity = "idle";
   #pumping = false;
+  #mustCut = false;
   /** Last entry, even if it is not written yet. */
   #lastIndex: number;
   #lastTerm: number;
@@ -233,6 +237,24 @@ export class WriteAheadLog {
     return releaseSegments(this.#disk, this.#directory, this.#segments, index);
   }
 
+  /** Verifies what has been written until now. Returns the first damage in each segment. */
+  scrub(): Steps<LogFinding[]> {
+    return scrubLog(this.#disk, this.#directory, [...this.#segments], this.#writer.chain.offset);
+  }
+
+  /**
+   * Continues in a new segment if `path` is the current one, so that no start reads it once its entries are
+   * applied. Does nothing if the disk has no room for that. Calls `done` when the new segment is durable.
+   */
+  leaveSegment(path: string, done: () => void): void {
+    const isWritable = this.#activity === "idle" || this.#activity === "syncing";
+    if (!isWritable || path !== this.#pathOf(this.#segments.at(-1)!)) return;
+    if (attempt(() => this.#next.take()) !== null) return;
+    this.#mustCut = true;
+    this.append([], this.#hardState);
+    this.flush(done);
+  }
+
   statistics(): WalStatistics {
     const pendingBytes = this.#builder.recordCount === 0 ? 0 : this.#builder.sealedBytes;
     return { ...this.#count, pendingBytes, segmentCount: this.#segments.length };
@@ -283,7 +305,7 @@ export class WriteAheadLog {
     try {
       while (this.#activity === "idle" && this.#waiting.length > 0) {
         this.#orFail(() => {
-          if (this.#writer.fits(this.#builder.sealedBytes)) this.#startBatch();
+          if (!this.#mustCut && this.#writer.fits(this.#builder.sealedBytes)) this.#startBatch();
           else this.#startCut();
         });
       }
@@ -340,6 +362,7 @@ export class WriteAheadLog {
     const startMs = this.#nowMs();
     const { chain } = this.#writer;
     const { file, bytes } = this.#next.take();
+    this.#mustCut = false;
     const hardState = this.#writtenHardState;
     const start = encodeSegmentStart(chain.segment + 1, chain, this.#metadata, hardState, bytes);
     file.writeAt(start.bytes, 0, start.bytes.length, 0);

@@ -2,6 +2,7 @@
 import { drainMicrotasks } from "bun:jsc";
 import { AssertionError } from "../../src/base/assert.ts";
 import { TreeDamage } from "../../src/bbolt/index.ts";
+import { DatabaseDamage } from "../../src/database/index.ts";
 import { DiskError } from "../../src/io/index.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { LostLog } from "../../src/raft/index.ts";
@@ -208,7 +209,10 @@ function isDiskFailure(end: ProcessEnd): boolean {
 /** Bit rot excuses an exit that reports a corrupt or incomplete log, but not a crash. */
 function isRejectedLog(end: ProcessEnd): boolean {
   if (end.kind === "exit") return end.reason.startsWith("refused: ");
-  return end.kind === "broken" && (end.error instanceof WalDamage || end.error instanceof LostLog);
+  if (end.kind !== "broken") return false;
+  // A real member would fetch a database that begins after the damage.
+  if (end.error instanceof DatabaseDamage) return end.error.reason.includes("log is corrupt");
+  return end.error instanceof WalDamage || end.error instanceof LostLog;
 }
 
 function textOf(end: ProcessEnd): string {

@@ -110,6 +110,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => s.scrub.rewrittenPages,
   ],
   [
+    "cairn_scrub_corrupt_wal_segments",
+    "gauge",
+    "Segments of the write-ahead log in which the latest pass of the background scrub found corruption.",
+    (s) => s.scrub.corruptLogSegments,
+  ],
+  [
     "cairn_scrub_passes_total",
     "counter",
     "Completed passes of the background scrub over the database file.",

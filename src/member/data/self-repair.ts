@@ -25,7 +25,13 @@ import {
   storedMembersOf,
 } from "../../server/index.ts";
 import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
-import { logLockPath, verifyLog, type WalReport } from "../../wal/index.ts";
+import {
+  describeLogDamage,
+  logLockPath,
+  verifyLog,
+  WalDamage,
+  type WalReport,
+} from "../../wal/index.ts";
 import { fetchMemberList } from "../cluster/remote-cluster.ts";
 import type { Ending, RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
@@ -96,7 +102,7 @@ export class SelfRepair {
     logger.error("found corruption in the database file", corruptionFields(cause));
     if (config["force-new-cluster"]) throw cause;
     this.#lock(cause);
-    const log = this.#wholeLog(cause);
+    const log = this.#usableLog();
     const { memberId, clusterId } = log.metadata!;
     const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
     const others = repairPeers(members, memberId);
@@ -161,7 +167,7 @@ export class SelfRepair {
   async install(given: FetchedState | null, cause: Corruption): Promise<RepairHistory> {
     const { disk, logger } = this.#parts.options;
     this.#lock(cause);
-    const log = this.#wholeLog(cause);
+    const log = this.#usableLog();
     const fetched = given ?? (await this.#fetchWithoutPeers(log));
     if (fetched === null) return { ...this.#history, streak: this.#streak() + 1 };
     const error = await installDatabase(disk, this.#paths, fetched, log, () => {
@@ -216,7 +222,7 @@ export class SelfRepair {
   #misfit(state: FetchedState): string | null {
     const { disk, walDirectory } = this.#parts.options;
     const report = verifyLog(disk, walDirectory);
-    if (report.verdict === "damaged") return "the write-ahead log is corrupt, too";
+    if (report.verdict === "damaged") return `this member's ${describeLogDamage(report.finding!)}`;
     const place = placeOf(state, report);
     return typeof place === "string" ? null : place.refusal;
   }
@@ -243,11 +249,19 @@ export class SelfRepair {
     if (!isLocked) throw cause;
   }
 
-  /** Throws `cause` unless the log is intact, because only then are this member's promises kept. */
-  #wholeLog(cause: Corruption): WalReport {
-    const { disk, walDirectory } = this.#parts.options;
+  /**
+   * Throws WalDamage unless the log has its hard state and is intact after some entry. A database that has
+   * applied this entry then keeps all of the member's promises.
+   */
+  #usableLog(): WalReport {
+    const { disk, walDirectory, logger } = this.#parts.options;
     const report = verifyLog(disk, walDirectory);
-    if (report.verdict === "damaged" || report.metadata === null) throw cause;
+    const { verdict, finding, passedDamage } = report;
+    if (verdict === "damaged") throw new WalDamage(finding!.file, finding!.offset, finding!.reason);
+    if (passedDamage !== null) {
+      const { file: path, offset, reason } = passedDamage;
+      logger.error("found corruption in the write-ahead log", { path, offset, reason });
+    }
     return report;
   }
 

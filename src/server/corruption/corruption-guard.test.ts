@@ -97,6 +97,24 @@ test("a linearizable read fails at once if an entry with a change cannot be appl
   world.stop();
 });
 
+test("the scrub names a corrupt log record, and the next start does not need its segment", () => {
+  const world = new MemberWorld({ scrubIntervalMs: 1000, onCorruption: () => {} }).start();
+  world.put("account", BALANCE);
+  world.run(200);
+  const { walDirectory } = world.options();
+  const path = `${walDirectory}/${world.disk.list(walDirectory).find((name) => name.endsWith(".wal"))}`;
+  // Every start reads the first batch of the current segment.
+  world.disk.rot(path, 100, 1);
+  for (let n = 0; n < 10; n++) world.run(1000);
+  expect(world.logger.lines.filter(({ level }) => level === "error")).toMatchObject([
+    { message: "found corruption in the write-ahead log", fields: { path, offset: 96 } },
+  ]);
+  expect(world.member.parts.scrubber.corruptLogSegments).toBe(1);
+  world.stop();
+  expect(world.start().get("account")).toBe(BALANCE);
+  world.stop();
+});
+
 test("the scrub finds corruption that nobody reads, and the log names the key", () => {
   const { world, causes } = corruptMember(60_000);
   expect(world.member.api.health.corruption()).toBeNull();

@@ -1,15 +1,16 @@
 /**
  * Scrubs the database file in the background: it verifies every page, so that corruption of data
  * that nobody reads is found while other copies still exist. Pages without a checksum, which etcd or
- * an earlier release wrote, are rewritten with one.
+ * an earlier release wrote, are rewritten with one. Each pass begins with the write-ahead log.
  *
  * After each step the scrubber rests for a multiple of the step's cost. That cost includes waits for
  * the disk, so the scrub slows down on a slow or busy disk.
  */
 import type { ScrubStatistics } from "../../api/index.ts";
-import { budget } from "../../base/budget.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import type { Database, Scrub } from "../../database/index.ts";
 import type { Background, Clock, Logger, Timer } from "../../io/index.ts";
+import type { LogFinding, WriteAheadLog } from "../../wal/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
 
 const START_DELAY_MS = 1000;
@@ -20,6 +21,7 @@ const REST_MS_MAX = 1000;
 
 export interface ScrubberParts {
   readonly database: Pick<Database, "beginScrub" | "hasManyChangedPages">;
+  readonly wal: Pick<WriteAheadLog, "scrub" | "leaveSegment">;
   readonly committer: Pick<DatabaseCommitter, "commit" | "onApplied">;
   readonly background: Background;
   readonly clock: Clock;
@@ -34,6 +36,9 @@ export class Scrubber implements ScrubStatistics {
   passes = 0;
   finishedSeconds = 0;
   readonly #parts: ScrubberParts;
+  /** Null between passes, and "done" while a pass reads the database. */
+  #logPass: Steps<LogFinding[]> | "done" | null = null;
+  #logFindings: readonly LogFinding[] = [];
   #pass: Scrub | null = null;
   #startMs = 0;
   #timer: Timer | null = null;
@@ -41,6 +46,10 @@ export class Scrubber implements ScrubStatistics {
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
+  }
+
+  get corruptLogSegments(): number {
+    return this.#logFindings.length;
   }
 
   start(): void {
@@ -60,7 +69,12 @@ export class Scrubber implements ScrubStatistics {
 
   readonly #step = (): boolean => {
     if (this.#stopped) return false;
-    const { database, committer, clock } = this.#parts;
+    const { database, wal, committer, clock } = this.#parts;
+    this.#logPass ??= wal.scrub();
+    if (this.#logPass !== "done") {
+      this.#scrubLog(this.#logPass);
+      return false;
+    }
     if (this.#pass === null) this.#startMs = clock.monotonicMs();
     this.#pass ??= database.beginScrub();
     const pass = this.#pass;
@@ -81,8 +95,36 @@ export class Scrubber implements ScrubStatistics {
     return false;
   };
 
+  #scrubLog(pass: Steps<LogFinding[]>): void {
+    const unitsBefore = budget.total;
+    const step = pass.next();
+    if (step.done) {
+      this.#logPass = "done";
+      for (const finding of step.value) this.#onCorruptLog(finding);
+      this.#logFindings = step.value;
+    }
+    this.#continueAfter(Math.min((budget.total - unitsBefore) * VERIFY_REST_MS, REST_MS_MAX));
+  }
+
+  /** The member has everything in memory, so it can make the segment unnecessary for its next start. */
+  #onCorruptLog({ file, offset, reason }: LogFinding): void {
+    const { wal, committer, logger } = this.#parts;
+    wal.leaveSegment(file, () => {
+      if (!this.#stopped) committer.commit();
+    });
+    if (this.#logFindings.some((known) => known.file === file)) return;
+    logger.error("found corruption in the write-ahead log", {
+      path: file,
+      offset,
+      reason,
+      "what-to-do":
+        "check the disk; the member continues, and removes the file when it trims its log",
+    });
+  }
+
   #finish({ verifiedPages, rewrittenPages }: Scrub): void {
     const { committer, clock, logger, intervalMs } = this.#parts;
+    this.#logPass = null;
     this.#pass = null;
     this.passes++;
     this.finishedSeconds = Math.floor(clock.wallMs() / 1000);

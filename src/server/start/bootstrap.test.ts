@@ -198,7 +198,8 @@ test("bootstrap names a database that is older than the log, and allows a repair
   const { disk, clock } = ranBefore();
   advanceLog(disk, clock);
   const text = new RegExp(`^${DATABASE}: the database ends at entry \\d+, but .* after entry 1000`);
-  expect(refusal(() => start(disk, clock))).toMatch(text);
+  // A single member may have an archive.
+  expect(() => start(disk, clock)).toThrow(DatabaseDamage);
   // The latest snapshot file does not list this peer, so it has left the cluster.
   change(disk, (database) => new Membership(database).add(PEER));
   expect(refusal(() => start(disk, clock))).toMatch(text);

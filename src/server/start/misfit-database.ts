@@ -6,7 +6,7 @@
 import { type Database, DatabaseDamage } from "../../database/index.ts";
 import type { Disk } from "../../io/index.ts";
 import { hexId, Membership } from "../../state/cluster/index.ts";
-import { newestSnapshotFile, verifyLog } from "../../wal/index.ts";
+import { describeLogDamage, newestSnapshotFile, verifyLog } from "../../wal/index.ts";
 import { labelOwner } from "./database-identity.ts";
 import { DamagedFiles } from "./start-problem.ts";
 
@@ -15,15 +15,17 @@ export interface MisfitPlaces {
   readonly snapshotDirectory: string;
 }
 
-/** Throws if the log is intact but begins after the end of the database. Reads the whole log. */
+/** Throws if the log is intact only from a point after the end of the database. Reads the whole log. */
 export function rejectOutdatedDatabase(disk: Disk, places: MisfitPlaces, database: Database): void {
-  const { verdict, previous, metadata } = verifyLog(disk, places.walDirectory);
+  const { verdict, previous, metadata, passedDamage } = verifyLog(disk, places.walDirectory);
   const appliedIndex = database.appliedIndex();
   if (verdict === "damaged" || metadata === null || previous.index <= appliedIndex) return;
-  const reason =
-    `the database ends at entry ${appliedIndex}, but the write-ahead ` +
-    `log begins after entry ${previous.index}: the database is an ` +
-    "older copy, or the first segments of the log are missing";
+  const gap =
+    passedDamage === null
+      ? `write-ahead log begins after entry ${previous.index}: the database is an ` +
+        "older copy, or the first segments of the log are missing"
+      : describeLogDamage(passedDamage);
+  const reason = `the database ends at entry ${appliedIndex}, but the ${gap}`;
   const damage = new DatabaseDamage(database.path, reason);
   // A repair contacts the members in this database, so they must still be this member's peers. They
   // are not if it comes from another cluster, or from before --force-new-cluster.
@@ -39,7 +41,7 @@ export function rejectOutdatedDatabase(disk: Disk, places: MisfitPlaces, databas
   const canRepair =
     stored.length === 0 ||
     (stored.some(({ id }) => id === metadata.memberId) &&
-      stored.some(({ id }) => isCurrentPeer(id)));
+      (stored.length === 1 || stored.some(({ id }) => isCurrentPeer(id))));
   throw canRepair ? damage : new DamagedFiles(damage.message);
 }
 

@@ -136,7 +136,15 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   );
   parts.add(corruptionChecker);
   const intervalMs = options.scrubIntervalMs ?? 0;
-  const scrubber = new Scrubber({ database, committer, background, clock, logger, intervalMs });
+  const scrubber = new Scrubber({
+    database,
+    wal,
+    committer,
+    background,
+    clock,
+    logger,
+    intervalMs,
+  });
   parts.add(scrubber);
   parts.add(
     new RepairSource({

@@ -144,7 +144,7 @@ describeLong("cairn util repair", () => {
           const statuses = await Promise.all(cluster.othersOf(member).map((m) => m.status()));
           return statuses.every((status) => status !== null && status.leaderId !== "0");
         });
-        damage(walFiles(member)[0]!, at === 0 ? 100 : 3000, 1);
+        damage(walFiles(member)[0]!, 100, 1);
         if (at === 0) removeSnapshotFiles(member);
         if (at === 0) await refusesToStart(member);
         expect((await repair(member)).output).toContain("the log is damaged");

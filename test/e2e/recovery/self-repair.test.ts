@@ -6,6 +6,7 @@ import {
   closeSync,
   linkSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -52,9 +53,9 @@ async function start(size: number, flags: readonly string[]): Promise<void> {
   );
 }
 
-function flipAt(member: ClusterMember, positions: readonly number[]): void {
-  const content = readFileSync(pathOf(member));
-  const file = openSync(pathOf(member), "r+");
+function flipAt(member: ClusterMember, positions: readonly number[], path = pathOf(member)): void {
+  const content = readFileSync(path);
+  const file = openSync(path, "r+");
   for (const at of positions) writeSync(file, Uint8Array.of(content[at]! ^ 8), 0, 1, at);
   closeSync(file);
 }
@@ -258,6 +259,28 @@ describeLong("a member with a flipped bit", () => {
         expect(await member.client.unary(PUT, { key: "k", value: "v" })).toMatchObject(rejected);
         expect(await page(member, "/readyz")).toMatch(/^503 \[-\]data_corruption failed/);
       }
+    },
+    TEST_MS,
+  );
+
+  test(
+    "is repaired although an old record of its log is corrupt, too",
+    async () => {
+      await start(3, [NO_SCRUB]);
+      const member = await follower();
+      const directory = join(member.dataDirectory, "member", "wal");
+      const segment = join(
+        directory,
+        readdirSync(directory).find((name) => name.endsWith(".wal"))!,
+      );
+      await expectRepair(member, async () => {
+        flipAt(member, [readFileSync(segment).indexOf("filler-3")], segment);
+        flipBalance(member);
+        await member.client.unary(RANGE, { key: "account" });
+      });
+      expect(member.log()).toContain(
+        `write-ahead log","path":${JSON.stringify(segment)},"offset":`,
+      );
     },
     TEST_MS,
   );

@@ -180,11 +180,13 @@ function judge(
       `member ${hexId(memberId)} was removed from its cluster, so its data can no longer be used`,
     );
   }
-  const { previous } = report;
+  const { previous, passedDamage } = report;
   if (database.index < previous.index && adoptable(log, received) === null) {
-    const reason =
-      `the log continues from a snapshot at entry ${previous.index}, but that ` +
-      `snapshot is missing and the database ends at entry ${database.index}`;
+    const gap =
+      passedDamage === null
+        ? `the log continues from a snapshot at entry ${previous.index}, but that snapshot is missing`
+        : `the log is intact only after entry ${previous.index},`;
+    const reason = `${gap} and the database ends at entry ${database.index}`;
     return { damaged: "database", reason };
   }
   return { damaged: "nothing", reason: "" };

@@ -102,7 +102,14 @@ test("inspect tells a damaged database from a damaged log", () => {
   expect(look(missing)).toMatchObject({ damaged: "database", reason: "the file is missing" });
   for (const position of [20, 600, 4000, 9000]) {
     const log = RepairFixture.whole();
-    log.rotLog(position);
+    log.rotLog(0, position);
+    expect([position, look(log).damaged]).toEqual([position, "nothing"]);
+    expect(reportLines(PATHS, look(log)).join()).toMatch(/damaged: \S+\.wal at offset \d+/);
+    // The database now lacks entries that the log cannot provide.
+    log.disk.remove(PATHS.databasePath);
+    makeDatabase(log.disk, PATHS.databasePath, { index: 0, term: 0 });
+    expect([position, look(log).damaged]).toEqual([position, "database"]);
+    log.rotLog();
     expect([position, look(log).damaged]).toEqual([position, "log"]);
   }
   const none = RepairFixture.whole();

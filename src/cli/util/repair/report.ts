@@ -55,9 +55,12 @@ function snapshotText({ file, content }: SnapshotFileContent): string {
 function logText({ log }: Inspection): string {
   if (log.kind === "missing") return "missing";
   if (log.kind === "damaged") return `damaged: ${log.problem}`;
-  const { previous, lastIndex, lastTerm } = log.report;
+  const { previous, lastIndex, lastTerm, passedDamage } = log.report;
   const last = `${lastIndex} of term ${lastTerm}`;
-  return `${wholeText(log.report)}, entries ${previous.index + 1} to ${last}`;
+  const text = `${wholeText(log.report)}, entries ${previous.index + 1} to ${last}`;
+  if (passedDamage === null) return text;
+  const { file, offset, reason } = passedDamage;
+  return `${text}; an earlier part is damaged: ${file} at offset ${offset}: ${reason}`;
 }
 
 function wholeText({ verdict, closedInGoodOrder }: WalReport): string {

@@ -170,9 +170,9 @@ export class RepairFixture {
     }
   }
 
-  /** Damages a byte of an entry in the middle of the first segment. */
-  rotLog(position = 4000): void {
-    const [first] = this.disk.list(PATHS.walDirectory);
-    this.disk.rot(`${PATHS.walDirectory}/${first}`, position, 0xff);
+  /** Damages a byte of the log, by default in the first batch of the last segment, which every start needs. */
+  rotLog(segment = -1, position = 100): void {
+    const segments = this.disk.list(PATHS.walDirectory).filter((name) => name.endsWith(".wal"));
+    this.disk.rot(`${PATHS.walDirectory}/${segments.at(segment)}`, position, 0xff);
   }
 }
