@@ -12,6 +12,7 @@ import { readLastRestore } from "../../../src/database/index.ts";
 import type { Stage } from "../archive/stage.ts";
 import type { Instance } from "../managed/instance.ts";
 import { Ledger } from "../managed/ledger.ts";
+import type { Source } from "./live-restore.ts";
 import { Watches } from "./watches.ts";
 
 /** Every write has its own key, which can be recognized in a log object without the archive's code. */
@@ -20,11 +21,18 @@ const ALL_KEYS = { key: utf8("key-"), range_end: utf8("key.") };
 
 /** A live restore that the next check has to account for. */
 export interface Attempt {
-  readonly keys: ReadonlySet<string>;
+  readonly source: Pick<Source, "keys" | "uncertainKeys">;
   id: string;
   /** Which state the members must have, according to the responses that the operator got. */
   outcome: "old" | "restored" | "either";
   isArchived?: boolean;
+}
+
+/** A state that a client has read. */
+export interface Point {
+  readonly revision: number;
+  readonly wallMs: number;
+  readonly keys: ReadonlySet<string>;
 }
 
 export class History extends Ledger {
@@ -32,8 +40,12 @@ export class History extends Ledger {
   /** Keys that every member must have, with the revisions at which clients have seen them. */
   readonly required = new Map<string, number>();
   attempt: Attempt | null = null;
+  /** The state that the last restore has replaced. */
+  undo: Source | null = null;
   readonly #stage: Stage;
   readonly #archived = new Set<string>();
+  /** Keys whose writes were sent, but have not been seen to take effect. */
+  readonly #unseen = new Set<string>();
   /** Keys that a restore or an accepted loss has removed. */
   readonly #removed = new Set<string>();
   readonly #keysByRevision = new Map<number, string>();
@@ -57,6 +69,10 @@ export class History extends Ledger {
     return this.#removed.has(key);
   }
 
+  isArchived(key: string): boolean {
+    return this.#archived.has(key);
+  }
+
   noteObject(name: string, bytes: Uint8Array): void {
     if (!name.includes("/log/")) return;
     for (const [key] of latin1Text(bytes).matchAll(KEY)) {
@@ -70,11 +86,17 @@ export class History extends Ledger {
   }
 
   override async write(instance: Instance): Promise<boolean> {
+    return (await this.writeKey(instance)) !== null;
+  }
+
+  /** Returns the key if its write was acknowledged. */
+  async writeKey(instance: Instance): Promise<string | null> {
     const key = `key-${++this.#writeCount};`;
+    this.#unseen.add(key);
     const floor = this.#revisionMax;
     const request = decodePutRequest(encoded(encodePutRequest, { key: utf8(key) }));
     const response = await this.call(instance, ({ kv }, call) => kv.put(request, call));
-    if (response === null) return false;
+    if (response === null) return null;
     const { revision } = response.header;
     const { clusterId } = instance.member!;
     this.#stage.world.note(`${instance.machine.name} put ${key} at revision ${revision}`);
@@ -89,19 +111,23 @@ export class History extends Ledger {
     }
     this.#observe(key, revision);
     this.watches.checkResponse(instance, revision);
-    return true;
+    return key;
+  }
+
+  async readPoint(instance: Instance): Promise<Point | null> {
+    const read = await this.#read(instance);
+    if (read === null) return null;
+    const wallMs = Math.round(instance.process.wallMs());
+    return { revision: read.revision, wallMs, keys: new Set(read.state.keys()) };
   }
 
   /** Compares a member's keys with the model. Returns false if the member does not respond. */
   async check(instance: Instance): Promise<boolean> {
     const seen = new Set([...this.required.keys(), ...this.#archived]);
-    const request = decodeRangeRequest(encoded(encodeRangeRequest, ALL_KEYS));
-    const response = await this.call(instance, ({ kv }, call) => kv.range(request, call));
-    if (response === null) return false;
+    const read = await this.#read(instance);
+    if (read === null) return false;
     const { name } = instance.machine;
-    const records = (response.kvs ?? []).map((record) => decodeKeyValue(record));
-    const state = new Map(records.map((each) => [latin1Text(each.key), Number(each.mod_revision)]));
-    this.watches.checkResponse(instance, response.header.revision);
+    const { state } = read;
     this.#resolveAttempt(instance, state);
     for (const key of seen) {
       if (state.has(key) || this.#removed.has(key)) continue;
@@ -119,6 +145,18 @@ export class History extends Ledger {
     return true;
   }
 
+  /** Returns the revision of each key, or null if the member does not respond. */
+  async #read(instance: Instance) {
+    const request = decodeRangeRequest(encoded(encodeRangeRequest, ALL_KEYS));
+    const response = await this.call(instance, ({ kv }, call) => kv.range(request, call));
+    if (response === null) return null;
+    const records = (response.kvs ?? []).map((record) => decodeKeyValue(record));
+    const state = new Map(records.map((each) => [latin1Text(each.key), Number(each.mod_revision)]));
+    const { revision } = response.header;
+    this.watches.checkResponse(instance, revision);
+    return { state, revision };
+  }
+
   /** The first member that is checked shows whether the restore took effect. All others must then agree with it. */
   #resolveAttempt({ member, machine }: Instance, state: ReadonlyMap<string, number>): void {
     const { attempt } = this;
@@ -133,12 +171,17 @@ export class History extends Ledger {
       this.#stage.report("wrong-outcome", `${machine.name} has the ${outcome} state`);
     }
     if (outcome === "old") return;
+    const { keys, uncertainKeys = [] } = attempt.source;
+    const replaced = new Set([...this.required.keys(), ...this.#archived]);
+    const moment = { revision: last!.revision - 1 };
+    this.undo = { kind: "undo", moment, keys: replaced, uncertainKeys: [...this.#unseen] };
     for (const key of new Set([...this.required.keys(), ...this.#archived, ...state.keys()])) {
       // A write that nobody has seen may have come before the restore.
       const revision = this.required.get(key) ?? state.get(key) ?? 0;
       if (revision <= last!.revision) this.#remove(key);
+      else replaced.delete(key);
     }
-    for (const key of attempt.keys) {
+    for (const key of [...keys, ...uncertainKeys.filter((each) => state.has(each))]) {
       this.#removed.delete(key);
       this.required.set(key, state.get(key) ?? 0);
       if (!state.has(key))
@@ -152,6 +195,7 @@ export class History extends Ledger {
       this.#stage.report("revision-twice", `${key} and ${other} have revision ${revision}`);
     }
     this.#keysByRevision.set(revision, key);
+    this.#unseen.delete(key);
     this.#revisionMax = Math.max(this.#revisionMax, revision);
     if (!this.#removed.has(key)) this.required.set(key, revision);
   }

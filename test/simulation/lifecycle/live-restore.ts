@@ -1,5 +1,5 @@
-/** Restores a running cluster as `cairn ctl restore --snapshot` does, and tells the model what the responses promise. */
-import { decodeKeyValue, EtcdError } from "../../../src/api/index.ts";
+/** Restores a running cluster as `cairn ctl restore` does, and tells the model what the responses promise. */
+import { decodeKeyValue, EtcdError, type RestoreMoment } from "../../../src/api/index.ts";
 import { latin1Text } from "../../../src/base/bytes.ts";
 import { openTestDatabase } from "../../../src/database/testing/open-test-database.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
@@ -11,6 +11,15 @@ import type { Attempt, History } from "./history.ts";
 const REQUEST_MS = 10_000;
 const POLL_MS = 20;
 const CHUNK_BYTES = 1 << 18;
+
+/** A state in the cluster's archive, as `--at` selects it. */
+export interface Source {
+  readonly kind: string;
+  readonly moment: RestoreMoment;
+  readonly keys: ReadonlySet<string>;
+  /** Keys that the state may have too, because nobody has seen whether their writes took effect. */
+  readonly uncertainKeys?: readonly string[];
+}
 
 function keysIn(bytes: Uint8Array): Set<string> {
   const disk = new FaultDisk();
@@ -25,21 +34,24 @@ function keysIn(bytes: Uint8Array): Set<string> {
   return keys;
 }
 
-/** The snapshot is the member's database file. Returns whether the restore was reported as done. */
+/** Without a source, the member's database file serves as a snapshot. Returns the error, or null after a success. */
 export async function restoreLive(
   instance: Instance,
   history: History,
+  source: Source | null,
   untilMs: number,
-): Promise<boolean> {
+): Promise<string | null> {
   const { site, process, disk } = instance;
   const { stage } = site;
   const member = instance.member!;
   const { restores } = member.edge;
   restores.openPorts = async () => restorePorts(member, site.bucket?.filesOf(process) ?? null);
+  let lastError = "the member does not respond";
   const request = (action) => {
     const response = new Promise((resolve, reject) => {
       const fail = (error: Error): void => {
         stage.world.note(`restore: ${action.action} failed: ${error.message}`);
+        lastError = error.message;
         if (error instanceof EtcdError) resolve(undefined);
         else reject(error);
       };
@@ -48,13 +60,13 @@ export async function restoreLive(
     return stage.within(REQUEST_MS, response);
   };
   const bytes = disk.contents(DATABASE_PATH).slice();
-  const attempt: Attempt = { keys: keysIn(bytes), id: "", outcome: "old" };
+  const attempt: Attempt = { source: source ?? { keys: keysIn(bytes) }, id: "", outcome: "old" };
   history.attempt = attempt;
-  // The snapshot lacks this write, so the two states always differ.
+  // The source lacks this write, so the two states always differ.
   await history.write(instance);
   let status = await request({
     action: "begin",
-    source: { sizeBytes: bytes.length },
+    source: source?.moment ?? { sizeBytes: bytes.length },
     keepLeases: false,
   });
   const id = status?.id ?? "";
@@ -64,7 +76,8 @@ export async function restoreLive(
       // Without an archive, or with a warning, an accepted loss may still include the restore.
       attempt.outcome = "restored";
       attempt.isArchived = status.hasArchive && status.warnings.length === 0;
-      return true;
+      stage.count(`restored: ${source?.kind ?? "snapshot"}`);
+      return null;
     }
     if (status.phase === "uploading") {
       const offset = status.doneBytes;
@@ -82,6 +95,7 @@ export async function restoreLive(
       status = await request({ action: "status", id });
     }
   }
+  const error = status === undefined ? lastError : (status.error ?? `it is still ${status.phase}`);
   if (id !== "") await request({ action: "abandon", id });
-  return false;
+  return error;
 }

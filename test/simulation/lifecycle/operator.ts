@@ -3,10 +3,12 @@
  * at the same time. The operator then follows the manual, and the cluster must serve the state that the model allows.
  */
 import { ArchiveProblem } from "../../../src/archive/index.ts";
+import { RECOVERY_REJECTED } from "../../../src/base/member-paths.ts";
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { compareLogs, quorumOf } from "../../../src/self-managed/index.ts";
 import { Bucket, LINK_FAULTS } from "../archive/bucket.ts";
+import { DATA_DIRECTORY } from "../archive/instance.ts";
 import { restore } from "../archive/restores.ts";
 import { type Stage, scaled } from "../archive/stage.ts";
 import { Faults } from "../managed/faults.ts";
@@ -14,7 +16,8 @@ import type { Instance } from "../managed/instance.ts";
 import { type Machine, type Profile, Site } from "../managed/site.ts";
 import { corruptDatabase, hasIntactDatabase } from "./corruption.ts";
 import { History } from "./history.ts";
-import { restoreLive } from "./live-restore.ts";
+import { restoreLive, type Source } from "./live-restore.ts";
+import { type SourceKind, Sources } from "./sources.ts";
 
 const POLL_MS = 250;
 /** Time without faults in which a cluster must settle. */
@@ -24,10 +27,13 @@ const DIAGNOSIS_MS = 6000;
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 2000;
 const THINK_MS = 500;
+const REJECTION_PATH = `${DATA_DIRECTORY}/member/${RECOVERY_REJECTED}`;
 
 export interface Round {
   readonly disturbance: string;
   readonly hasRestore?: boolean;
+  /** Drawn at random unless it is set. */
+  readonly source?: SourceKind;
 }
 
 /** A member can be repaired only from a peer, so the peers of a corrupt member keep their disks. */
@@ -47,6 +53,7 @@ export class Operator {
   readonly #history: History;
   readonly #site: Site;
   readonly #faults: LifecycleFaults;
+  readonly #sources: Sources;
   readonly #machines: readonly Machine[];
   readonly #script: readonly Round[] | undefined;
   /** Whether all disks were lost without a clean stop, which justifies a wait for --wake-after-crash. */
@@ -65,6 +72,7 @@ export class Operator {
     const bucket = profile.hasArchive ? new Bucket(stage, scaled(this.#random, 1, 100)) : null;
     if (bucket !== null) bucket.onCreate = (name, bytes) => this.#history.noteObject(name, bytes);
     this.#site = new Site(stage, profile, bucket, this.#history);
+    this.#sources = new Sources(this.#site, this.#history);
     this.#faults = new LifecycleFaults(this.#site);
     this.#faults.mayLoseQuorum = profile.mayLoseQuorum;
     this.#machines = this.#site.machines.slice(0, profile.founderCount);
@@ -79,25 +87,39 @@ export class Operator {
       disturbance: this.#random.pick([...disturbances.keys()]),
       hasRestore: this.#random.chance(0.5),
     }));
-    for (const { disturbance, hasRestore } of this.#script ?? rounds) {
-      const restoring = hasRestore ? this.#restore(disturbance === "nothing") : null;
+    for (const { disturbance, hasRestore, source: kind } of this.#script ?? rounds) {
+      if (this.#site.bucket !== null && this.#random.chance(0.3)) await this.#sources.markPoint();
+      const source = hasRestore ? await this.#sources.choose(kind) : null;
+      const restoring = hasRestore ? this.#restore(source, disturbance === "nothing") : true;
       if (hasRestore) await this.#stage.sleep(scaled(this.#random, 10, 2000));
       this.#stage.announce(disturbance);
       await disturbances.get(disturbance)!();
-      await restoring;
-      await this.#settle();
-      // A member that a delayed stop has ended was not checked, so the outcome of the restore is still unknown.
-      if (this.#history.attempt !== null) await this.#settle();
+      const isDone = await restoring;
+      await this.#settleRestore();
+      if (isDone) continue;
+      await this.#restore(source, true);
+      await this.#settleRestore();
     }
     await this.#checkArchive();
   }
 
-  async #restore(mustSucceed: boolean): Promise<void> {
+  /** Returns whether the restore was reported as done. */
+  async #restore(source: Source | null, mustSucceed: boolean): Promise<boolean> {
     const instance = this.#random.pick(this.#site.serving());
     const untilMs = this.#stage.nowMs + (mustSucceed ? SETTLE_MS : DIAGNOSIS_MS);
-    this.#stage.announce("live restore", instance.machine.name);
-    if ((await restoreLive(instance, this.#history, untilMs)) || !mustSucceed) return;
-    this.#stage.report("restore-failed", "a restore does not succeed although no fault is active");
+    const moment = source === null ? "snapshot" : JSON.stringify(source.moment);
+    this.#stage.announce("live restore", `${instance.machine.name} ${moment}`);
+    const error = await restoreLive(instance, this.#history, source, untilMs);
+    if (error !== null && mustSucceed) {
+      this.#stage.report("restore-failed", `a restore fails although no fault is active: ${error}`);
+    }
+    return error === null;
+  }
+
+  async #settleRestore(): Promise<void> {
+    await this.#settle();
+    // A member that a delayed stop has ended was not checked, so the outcome of the restore is still unknown.
+    if (this.#history.attempt !== null) await this.#settle();
   }
 
   #disturbances(): Map<string, () => Promise<void>> {
@@ -112,6 +134,7 @@ export class Operator {
     if (this.#faults.mayLoseQuorum && this.#machines.length > 1) {
       all.set("loss of the quorum", () => this.#loseQuorum(false));
       all.set("loss of the quorum beside a lagging follower", () => this.#loseQuorum(true));
+      all.set("needless request for a recovery", () => this.#requestNeedlessly());
     }
     if (this.#site.bucket !== null) {
       all.set("sleep", () => this.#sleep());
@@ -126,7 +149,8 @@ export class Operator {
       await this.#stage.sleep(-THINK_MS * Math.log(1 - this.#random.next()));
       const serving = this.#site.serving();
       for (const instance of serving) this.#history.watches.open(instance);
-      if (serving.length > 0) void this.#history.write(this.#random.pick(serving));
+      if (serving.length === 0 || this.#sources.isQuiet) continue;
+      void this.#history.write(this.#random.pick(serving));
     }
   }
 
@@ -176,6 +200,26 @@ export class Operator {
     const survivor = isLagging ? await this.#isolateFollower() : this.#random.pick(this.#machines);
     this.#wipe(this.#machines.filter((machine) => machine !== survivor));
     if (this.#random.chance(0.3)) survivor.instance?.kill();
+  }
+
+  /** The majority is alive, which a member that is cut off can learn only from the archive. */
+  async #requestNeedlessly(): Promise<void> {
+    const site = this.#site;
+    const isCutOff = site.bucket !== null && this.#random.chance(0.7);
+    const machine = isCutOff ? await this.#isolateFollower() : this.#random.pick(this.#machines);
+    if (isCutOff && this.#random.chance(0.3))
+      site.bucket!.disturb("rejecting", SETTLE_MS, machine.instance!.process);
+    const instance = machine.instance!;
+    const { disk } = instance;
+    instance.recoverQuorum();
+    const isRejected = (): boolean => {
+      const leader = site.leader();
+      if (leader !== undefined) void this.#history.write(leader);
+      return instance.isUp && disk.exists(REJECTION_PATH);
+    };
+    await this.#until(() => instance.isStopping || isRejected());
+    if (isRejected()) disk.remove(REJECTION_PATH);
+    else this.#stage.report("needless-recovery", `${machine.name} does not reject the request`);
   }
 
   async #sleep(): Promise<void> {

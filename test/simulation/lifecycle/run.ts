@@ -2,19 +2,20 @@
 import { runOnStage, type StageRun, type StageRunOptions } from "../archive/stage-run.ts";
 import { Operator, type Round } from "./operator.ts";
 
-/** Only runs with the focus "recovery" or "volumes-recovery" lose their quorum. */
+/** Runs with the focus "volumes" or "archive" never lose their quorum. Without a focus, the seed draws one. */
 export const KINDS = ["volumes", "archive", "recovery", "volumes-recovery"];
 
 /** With a `script`, the cluster has three members and goes through exactly those rounds. */
 export function runLifecycleSeed(options: StageRunOptions, script?: readonly Round[]): StageRun {
   return runOnStage(options, (stage) => {
     const random = stage.world.random("profile");
-    const kind = random.chance(0.8) ? "archive" : "volumes";
+    const kinds = random.chance(0.8) ? ["archive", "recovery"] : ["volumes", "volumes-recovery"];
+    const kind = options.focus ?? kinds[Number(random.chance(0.7))]!;
     const profile = {
       founderCount: script === undefined ? random.pick([1, 3, 3, 3, 3, 3]) : 3,
       dns: random.pick(["none", "exact", "unreliable"] as const),
-      hasArchive: !(options.focus ?? kind).startsWith("volumes"),
-      mayLoseQuorum: options.focus?.endsWith("recovery") === true,
+      hasArchive: !kind.startsWith("volumes"),
+      mayLoseQuorum: kind.endsWith("recovery"),
       scrubIntervalMs: 5000,
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
