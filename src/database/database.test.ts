@@ -103,6 +103,22 @@ function compare(database: Database, rows: Map<number, string>, small: Map<strin
   expect(seen).toEqual(small);
 }
 
+test("a page that is corrupted during a commit fails the next read, and not the commit", () => {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk);
+  disk.syncMode = "step";
+  database.appendRevision(2, 0, false, utf8("row"));
+  let isCommitted = false;
+  database.commit(() => {
+    isCommitted = true;
+  });
+  const pageCount = disk.contents("db").length / 4096;
+  for (let page = 2; page < pageCount; page++) disk.rot("db", page * 4096 + 20, 1);
+  while (disk.step());
+  expect(isCommitted).toBe(true);
+  expect(() => database.getRevision(2, 0)).toThrow("does not match its checksum");
+});
+
 test("Database.commit calls back once all writes before it are durable, one commit at a time", () => {
   const disk = new FaultDisk();
   const database = openTestDatabase(disk);

@@ -50,7 +50,8 @@ const CHANGED_PAGES_MAX = 256;
 export class Database {
   #tree: TreeFile;
   #reader: ReadTransaction;
-  #keyReader: BucketReader;
+  /** Opened on demand after a commit, so that a corrupt page fails a read and not the commit's callback. */
+  #keyReader: BucketReader | null;
   #writer: WriteTransaction | null = null;
   #keyWriter: BucketWriter | null = null;
   #committing: WriteTransaction | null = null;
@@ -178,7 +179,7 @@ export class Database {
     const pending = this.#rows.get(main, sub) ?? this.#committingRows.get(main, sub);
     if (pending !== undefined) return pending;
     writeRevisionKey(this.#rowKey, main, sub, false);
-    return this.#keyReader.get(this.#rowKey);
+    return this.#keys().get(this.#rowKey);
   }
 
   /**
@@ -203,13 +204,13 @@ export class Database {
    */
   rows(main: number, sub: number): RevisionRows {
     const pending = [this.#committingRows, this.#rows];
-    return new RevisionRows(this.#keyReader.cursor(), this.#path, main, sub, pending);
+    return new RevisionRows(this.#keys().cursor(), this.#path, main, sub, pending);
   }
 
   /** Like `rows`, but faster for long walks. A key or value is only valid until the next row. */
   scanRows(main: number): RevisionRows {
     const pending = [this.#committingRows, this.#rows];
-    return new RevisionRows(this.#keyReader.scan(), this.#path, main, 0, pending);
+    return new RevisionRows(this.#keys().scan(), this.#path, main, 0, pending);
   }
 
   /** Number of rows that are not durable yet. */
@@ -565,7 +566,7 @@ export class Database {
     this.#committing = null;
     this.#reader.close();
     this.#reader = this.#tree.beginProvisionalRead();
-    this.#keyReader = bucketOf(this.#reader.root(), "key");
+    this.#keyReader = null;
     this.#committingRows.clear();
     this.#callAll(this.#committingDone);
     if (this.#onIdle !== null && this.#committing === null) {
@@ -573,6 +574,11 @@ export class Database {
       return;
     }
     this.#commitIfWanted();
+  }
+
+  #keys(): BucketReader {
+    this.#keyReader ??= bucketOf(this.#reader.root(), "key");
+    return this.#keyReader;
   }
 
   #commitIfWanted(): void {
