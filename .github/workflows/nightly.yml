@@ -31,6 +31,7 @@ jobs:
           - npx bun test/simulation/mutants.ts --guards
           - npx bun test/simulation/mutants.ts --archive
           - npx bun test/simulation/mutants.ts --managed
+          - npx bun test/simulation/mutants.ts --lifecycle
           - npx bun test/simulation/mutants.ts --plan
           - CAIRN_SEED=1 npx bun src/raft/testing/mutants.ts
           - npm run fuzz -- --seconds 1800

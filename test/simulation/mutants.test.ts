@@ -8,9 +8,17 @@ import { archiveMutants } from "./archive/mutants.ts";
 import { planMutants } from "./enumeration/mutants.ts";
 import { guards } from "./guards.ts";
 import { incidents } from "./incidents.ts";
+import { lifecycleMutants } from "./lifecycle/mutants.ts";
 import { managedMutants } from "./managed/mutants.ts";
 
-const mutants = [...incidents, ...guards, ...archiveMutants, ...managedMutants, ...planMutants];
+const mutants = [
+  ...incidents,
+  ...guards,
+  ...archiveMutants,
+  ...managedMutants,
+  ...lifecycleMutants,
+  ...planMutants,
+];
 
 test("every edit of a mutant matches the source exactly once", () => {
   const edits = mutants.flatMap((it) => it.edits);

@@ -1,6 +1,6 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
 // If a mutant names a test, that test is run instead and must fail.
-//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --plan] [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --plan] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
@@ -9,6 +9,7 @@ import { archiveMutants } from "./archive/mutants.ts";
 import { planMutants } from "./enumeration/mutants.ts";
 import { guards } from "./guards.ts";
 import { type Incident, incidents, type NamedTest } from "./incidents.ts";
+import { lifecycleMutants } from "./lifecycle/mutants.ts";
 import { managedMutants } from "./managed/mutants.ts";
 
 const RUN_SECONDS_MAX = 900;
@@ -25,6 +26,8 @@ const { values } = parseArgs({
     archive: { type: "boolean", default: false },
     /** The safety rules of self-managed clusters, which their simulation must check. */
     managed: { type: "boolean", default: false },
+    /** The guards of the live restore and of the quorum recovery, which the combined simulation must check. */
+    lifecycle: { type: "boolean", default: false },
     /** The guards of the start plan, which the enumeration must check. */
     plan: { type: "boolean", default: false },
     /** One kind of run only. */
@@ -32,8 +35,10 @@ const { values } = parseArgs({
   },
 });
 
-const FOLDER = values.archive ? "archive/" : values.managed ? "managed/" : "";
-const MAIN = `test/simulation/${FOLDER}main.ts`;
+/** Mutants of the simulations that have their own folder, by the name of that folder and of its option. */
+const BY_FOLDER = { archive: archiveMutants, managed: managedMutants, lifecycle: lifecycleMutants };
+const FOLDER = Object.keys(BY_FOLDER).find((name) => values[name]);
+const MAIN = `test/simulation/${FOLDER ?? "."}/main.ts`;
 const source = new ChangedSource(["test"]);
 
 function simulate(seeds: string, seed: string, focus = values.focus): string {
@@ -112,8 +117,7 @@ function main(): void {
   let survivors = 0;
   let count = 0;
   const ofCluster = values.guards ? guards : values.plan ? planMutants : incidents;
-  const others = values.managed ? managedMutants : ofCluster;
-  for (const incident of values.archive ? archiveMutants : others) {
+  for (const incident of FOLDER === undefined ? ofCluster : BY_FOLDER[FOLDER]) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))
       continue;
     const isKilled = incident.test ? checkTest(incident, incident.test) : hunt(incident);

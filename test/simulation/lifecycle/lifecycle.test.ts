@@ -16,6 +16,15 @@ test("a restored state survives a repair and a sleep", () => {
   expect(run.counts.get("checked: archive")).toBe(1);
 });
 
+test("no member needs a repair after restores to a time, to a revision and back", () => {
+  const sources = ["time", "undo", "revision"] as const;
+  const rounds = sources.map((source) => ({ disturbance: "nothing", hasRestore: true, source }));
+  const run = runLifecycleSeed({ seed: testSeed, focus: "archive" }, rounds);
+  expectNoViolation(run);
+  for (const source of sources) expect(run.counts.get(`restored: ${source}`)).toBe(1);
+  expect(run.counts.has("ended: repaired")).toBe(false);
+});
+
 test("restores, repairs, sleeps and faults leave every member with an allowed state", () => {
   forEachSeed(runs(8), (seed) => expectNoViolation(runLifecycleSeed({ seed })));
 });
