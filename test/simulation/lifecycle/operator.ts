@@ -207,10 +207,11 @@ export class Operator {
     const site = this.#site;
     const isCutOff = site.bucket !== null && this.#random.chance(0.7);
     const machine = isCutOff ? await this.#isolateFollower() : this.#random.pick(this.#machines);
-    if (isCutOff && this.#random.chance(0.3))
-      site.bucket!.disturb("rejecting", SETTLE_MS, machine.instance!.process);
+    if (isCutOff && this.#random.chance(0.5))
+      site.bucket!.disturb("rejecting", 2 * SETTLE_MS, machine.instance!.process);
     const instance = machine.instance!;
     const { disk } = instance;
+    if (isCutOff) await this.#until(() => instance.member!.node.leader() === 0n);
     instance.recoverQuorum();
     const isRejected = (): boolean => {
       const leader = site.leader();
