@@ -45,7 +45,7 @@ export function applyEnvironment(context: ControlContext, flags: FlagSet): void 
   }
 }
 
-function variableName(flagName: string): string {
+export function variableName(flagName: string): string {
   return PREFIX + flagName.toUpperCase().replaceAll("-", "_");
 }
 

@@ -104,12 +104,19 @@ longTest(
       "a base",
       async () => (await run("archive", "test-restore", archive, keyFlag)).code === 0,
     );
-    const { revision, undo, warnings } = await restore(source);
+    const environment = { ETCDCTL_ENDPOINTS: endpoint(), ETCDCTL_COMMAND_TIMEOUT: "60s" };
+    const runInShell = async (words: string[]) => {
+      const cmd = [...cairnCommand("ctl"), ...words, "--yes", "-w=json"];
+      const { code, stdout, stderr } = await runProgram({ cmd, environment, limitMs: WAIT_MS });
+      if (code !== 0) throw new Error(`${words.join(" ")}: ${stderr}`);
+      return JSON.parse(stdout);
+    };
+    const { revision, undo, warnings } = await runInShell(["restore", source]);
     expect([await value(), warnings]).toEqual(["old", []]);
     expect(await rejection("restore", `--at=${2 * revision}`)).toContain(
       "Error: the restore failed: the archive does not contain",
     );
-    const undone = await restore(...undo.split(" ").slice(3, 5));
+    const undone = await runInShell(undo.split(" ").slice(2));
     expect([await value(), undone.warnings]).toEqual(["new", []]);
     expect(await checkSameState(cluster)).toEqual([]);
     for (const command of ["list", "test-restore"]) {

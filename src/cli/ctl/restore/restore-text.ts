@@ -3,6 +3,7 @@ import { shellWord } from "../../../base/shell-word.ts";
 import type { RestorePreview } from "../../../state/machine/index.ts";
 import type { FlagSet } from "../../args/index.ts";
 import type { ControlContext } from "../context.ts";
+import { variableName } from "../environment-flags.ts";
 import type { RestoreStatus } from "./restore-client.ts";
 
 const PROGRESS_MS = 1000;
@@ -88,15 +89,20 @@ function changeText(preview: RestorePreview, kind: "added" | "changed" | "remove
 }
 
 /** The revision just below that of a restore selects the state that the restore replaced. */
-export function undoCommand(flags: FlagSet, revision: number, withUsers: boolean): string {
+export function undoCommand(
+  { environment }: ControlContext,
+  flags: FlagSet,
+  revision: number,
+  withUsers: boolean,
+): string {
   const words = ["cairn ctl restore --at", String(revision - 1)];
   if (withUsers) words.push("--with-users");
-  if (flags.changed("endpoints"))
-    words.push("--endpoints", shellWord(flags.list("endpoints").join(",")));
-  for (const name of CONNECTION_FLAGS) {
-    if (flags.text(name) !== "") words.push(`--${name}`, shellWord(flags.text(name)));
-  }
-  const [user] = flags.text("user").split(":");
-  if (user) words.push("--user", shellWord(user));
+  const add = (name: string, value: string): void => {
+    // As in etcdctl, a flag is an error if its variable is set too.
+    if (value !== "" && !environment[variableName(name)]) words.push(`--${name}`, shellWord(value));
+  };
+  if (flags.changed("endpoints")) add("endpoints", flags.list("endpoints").join(","));
+  for (const name of CONNECTION_FLAGS) add(name, flags.text(name));
+  add("user", flags.text("user").split(":")[0] ?? "");
   return words.join(" ");
 }

@@ -98,7 +98,8 @@ class Restore {
         io.stderr.write(`Warning: ${warning}\n`);
       }
       const revision = done.revision!;
-      const undo = hasArchive ? undoCommand(flags, revision, withUsers) : undefined;
+      const { context } = this.#session;
+      const undo = hasArchive ? undoCommand(context, flags, revision, withUsers) : undefined;
       const undoText = undo === undefined ? "" : `To undo the restore, run: ${undo}\n`;
       report(
         { restored: true, revision, undo },
