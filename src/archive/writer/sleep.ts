@@ -12,10 +12,10 @@ import { decode } from "../format/manifests.ts";
 import { stopsOf, tokenName } from "../format/names.ts";
 import { timelineOf } from "../timeline/find-moment.ts";
 import { findEnd, type Position, readNextObject } from "../timeline/timeline-end.ts";
+import { RECOVERY_TOKEN } from "../timeline/unseen-revisions.ts";
 
 const WITHDRAWN = ".withdrawn";
 const WAKE_TOKEN = /^wake (\d+) (\d+)$/;
-const RECOVERY_TOKEN = /^recovery /;
 
 export interface Wake {
   readonly memberId: bigint;
