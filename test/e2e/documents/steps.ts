@@ -207,7 +207,8 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
     before: `export ETCD_ARCHIVE=${ARCHIVE}\n${CONNECTED_CLUSTER}`,
     steps: {
       "cairn ctl restore --at": {
-        before: `etcdctl put /app/color red; etcdctl put /app/size 42
+        before: `until cairn archive test-restore ${ARCHIVE}; do sleep 0.2; done
+etcdctl put /app/color red; etcdctl put /app/size 42
 ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db; etcdctl put /app/color bad
 until cairn archive test-restore ${ARCHIVE} --revision 4; do sleep 0.2; done`,
         with: { "10m": "3 --yes" },
