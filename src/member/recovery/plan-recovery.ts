@@ -10,7 +10,7 @@ export type LogRelation =
   | "diverged";
 
 export type ArchiveView =
-  /** The member has no archive, or the archive has no timeline of this cluster. */
+  /** The member has no archive, or nothing in the archive constrains its recovery. */
   | { readonly kind: "none" }
   | { readonly kind: "unreachable"; readonly error: string }
   | TimelineView;

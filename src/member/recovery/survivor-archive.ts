@@ -82,6 +82,11 @@ async function inspect(
   const [, first] = await findTimeline();
   await pause(clock, watchMs);
   const [lineage, end] = await findTimeline();
+  if (lineage.length === 0) {
+    // A volume that is not mounted, or a mistyped address, looks like an empty archive.
+    const error = `${archive.store.url} has no timeline of this cluster; check the address and the mount`;
+    return { view: { kind: "unreachable", error } };
+  }
   if (end === null) return { view: { kind: "none" } };
   const { timeline } = end;
   const begun = await timelineOf(archive, timeline);

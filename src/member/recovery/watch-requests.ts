@@ -1,5 +1,5 @@
 /** Waits for a request to recover the quorum, and decides on it while the member is running. */
-import type { ArchiveFiles } from "../../archive/index.ts";
+import { type ArchiveFiles, RECOVERY_REVISIONS_MIN } from "../../archive/index.ts";
 import { memberPaths, REPLACED_MEMBER } from "../../base/member-paths.ts";
 import type { Member } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
@@ -14,8 +14,6 @@ export const LEADERLESS_ELECTIONS = 3;
 /** Limits of the time for which the archive is watched, which is two of its intervals. */
 const WATCH_MS_MIN = 3000;
 const WATCH_MS_MAX = 10_000;
-/** More revisions than the lost members can have given out without this one, even if it has missed a few restores. */
-const REVISION_BUMP_MIN = 10_000_000_000;
 
 export const HAS_LEADER = "the cluster has a leader";
 
@@ -101,7 +99,7 @@ async function decide(
   const recovery = {
     target: plan.kind === "detach" ? null : inspection.target!,
     restores: plan.kind === "restore",
-    revisionBump: canRaise ? Math.max(REVISION_BUMP_MIN, unseen) : 0,
+    revisionBump: canRaise ? Math.max(RECOVERY_REVISIONS_MIN, unseen) : 0,
   };
   const text = describePlan(member, plan, inspection, recovery);
   files.describe(text);
@@ -112,7 +110,7 @@ async function decide(
 }
 
 function describePlan(
-  { options, state, memberId }: Member,
+  { options, state, memberId, node }: Member,
   plan: RecoveryPlan,
   { view }: Inspection,
   { revisionBump, restores }: AcceptedRecovery,
@@ -121,7 +119,7 @@ function describePlan(
   const names = others.map(({ id, name }) => name || hexId(id)).join(", ") || "none";
   const revision = state.store.revision();
   const lines = [
-    `Survivor: ${options.name}, at revision ${revision}.`,
+    `Survivor: ${options.name}, at revision ${revision}. Its log ends at entry ${node.raft.lastIndex}.`,
     `Members to remove: ${names}.`,
   ];
   if (view.kind !== "timeline" || plan.kind === "detach") {

@@ -1,13 +1,14 @@
 // Recoveries from quorum loss with real processes. self-managed.test.ts has those without a usable archive.
 
 import { afterEach, describe, expect } from "bun:test";
-import { existsSync, readdirSync, renameSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 
 const RAISED_REVISION = 10_000_000_000;
+const isMark = (name) => /^\d+$/.test(name);
 
 let cluster: ManagedCluster;
 
@@ -66,8 +67,12 @@ async function expectRecovered(survivor) {
   expect((await survivor.status()).revision).toBeGreaterThan(RAISED_REVISION);
 }
 
-function currentMarks() {
-  return readdirSync(join(cluster.processes.directory, "archive", "current"));
+/** Waits for the first mark, which follows the first base. */
+async function currentMarks() {
+  const directory = join(cluster.processes.directory, "archive", "current");
+  const list = () => (existsSync(directory) ? readdirSync(directory) : []).filter(isMark);
+  await cluster.processes.wait("a current timeline", async () => list().length > 0);
+  return list();
 }
 
 describe.each([
@@ -96,7 +101,7 @@ describe.each([
     "continues its timeline with the data of a running survivor",
     async () => {
       const [survivor, ...lost] = await found(isManaged, true);
-      const marks = currentMarks();
+      const marks = await currentMarks();
       expect((await run(survivor)).text).toContain("because the cluster has a leader");
       await Promise.all(lost.map((member) => member.kill()));
       const preview = await recover(survivor, "--dry-run");
@@ -110,7 +115,7 @@ describe.each([
       cluster.start(survivor);
       await expectRejoin(survivor, lost);
       await waitForArchive();
-      expect(currentMarks()).toEqual(marks);
+      expect(await currentMarks()).toEqual(marks);
     },
     TEST_MS,
   );
@@ -119,7 +124,7 @@ describe.each([
     "restores the archive if the survivor is behind it",
     async () => {
       const [survivor, ...lost] = await found(isManaged, true);
-      const marks = currentMarks();
+      const marks = await currentMarks();
       await survivor.kill();
       await write(lost[0]);
       await waitForArchive();
@@ -135,7 +140,7 @@ describe.each([
       cluster.start(survivor);
       await expectRejoin(survivor, lost);
       await waitForArchive();
-      expect(currentMarks()).toEqual(marks);
+      expect(await currentMarks()).toEqual(marks);
     },
     TEST_MS,
   );
@@ -157,6 +162,31 @@ describe.each([
     TEST_MS,
   );
 });
+
+longTest(
+  "a survivor does not take an archive that is not mounted for one without writes",
+  async () => {
+    const [survivor, ...lost] = await found(false, true);
+    await survivor.kill();
+    await write(lost[0]);
+    await waitForArchive();
+    await Promise.all(lost.map((member) => member.kill()));
+    const archive = join(cluster.processes.directory, "archive");
+    renameSync(archive, `${archive}.away`);
+    await restart(survivor);
+    expect(await recover(survivor)).toEqual({
+      code: 1,
+      text: expect.stringContaining("has no timeline of this cluster"),
+    });
+    await survivor.kill();
+    rmSync(archive, { recursive: true, force: true });
+    renameSync(`${archive}.away`, archive);
+    await restart(survivor);
+    expect((await recover(survivor)).code).toBe(0);
+    await expectRecovered(survivor);
+  },
+  TEST_MS,
+);
 
 longTest(
   "a survivor with --wal-dir that is behind the archive recovers as the error says",
