@@ -87,6 +87,9 @@ describe.each([
     } else {
       const [member] = lost;
       const words = ["member", "add", member.name, `--peer-urls=${member.advertisedPeerUrl}`];
+      // An addition that times out may still take effect, and cannot be repeated.
+      words.push("--command-timeout=60s");
+      await write(survivor);
       const isAdded = async () => (await cluster.run("ctl", words, survivor)).code === 0;
       await cluster.processes.wait("the new member", isAdded);
       member.spawn([
