@@ -109,7 +109,12 @@ export class Operator {
     const untilMs = this.#stage.nowMs + (mustSucceed ? SETTLE_MS : DIAGNOSIS_MS);
     const moment = source === null ? "snapshot" : JSON.stringify(source.moment);
     this.#stage.announce("live restore", `${instance.machine.name} ${moment}`);
-    const error = await restoreLive(instance, this.#history, source, untilMs);
+    let error = await restoreLive(instance, this.#history, source, untilMs);
+    // A restore that was proposed cannot be abandoned, so the operator waits for it, as the error says.
+    while (mustSucceed && error?.includes("is in progress") && this.#stage.nowMs < untilMs) {
+      await this.#stage.sleep(1000);
+      error = await restoreLive(instance, this.#history, source, untilMs);
+    }
     if (error !== null && mustSucceed) {
       this.#stage.report("restore-failed", `a restore fails although no fault is active: ${error}`);
     }
