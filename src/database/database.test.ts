@@ -119,6 +119,23 @@ test("a page that is corrupted during a commit fails the next read, and not the 
   expect(() => database.getRevision(2, 0)).toThrow("does not match its checksum");
 });
 
+test("a commit that finds a corrupt page does not throw once the database is frozen", () => {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk);
+  database.watchDamage(() => database.freeze());
+  database.appendRevision(2, 0, false, utf8("durable"));
+  database.commitNow();
+  const pageCount = disk.contents("db").length / 4096;
+  for (let page = 2; page < pageCount; page++) disk.rot("db", page * 4096 + 20, 1);
+  database.appendRevision(3, 0, false, utf8("pending"));
+  let isCommitted = false;
+  database.commit(() => {
+    isCommitted = true;
+  });
+  expect([isCommitted, database.isCommitting()]).toEqual([false, false]);
+  expect(database.getRevision(3, 0)).toEqual(utf8("pending"));
+});
+
 test("Database.commit calls back once all writes before it are durable, one commit at a time", () => {
   const disk = new FaultDisk();
   const database = openTestDatabase(disk);

@@ -276,7 +276,14 @@ export class Database {
       this.#callAll(this.#waitingDone);
       return;
     }
-    const writer = this.#beginCommit();
+    let writer: WriteTransaction;
+    try {
+      writer = this.#beginCommit();
+    } catch (error) {
+      // The batch has met a corrupt page, and the listener of `watchDamage` has taken over.
+      if (this.#isFrozen) return;
+      throw error;
+    }
     this.#committingDone = this.#waitingDone;
     this.#waitingDone = [];
     writer.commit((error) => {
