@@ -78,8 +78,8 @@ export class WriteTransaction implements WriterStore {
     this.pageBytes = base.pageBytes;
     this.#pages = new UnwrittenPages(base.pageBytes);
     this.transactionId = base.transactionId + 1;
-    const { rootPageId, rootChecksum, rootSequence: sequence } = base;
-    this.#root = new TreeWriter(this, { rootPageId, rootChecksum, sequence, inline: null });
+    const { rootPageId, rootSequence } = base;
+    this.#root = new TreeWriter(this, { rootPageId, sequence: rootSequence, inline: null });
   }
 
   /**
@@ -123,13 +123,12 @@ export class WriteTransaction implements WriterStore {
     const host = this.#host;
     host.assertIdle();
     this.releasePages();
-    const { rootPageId, rootChecksum } = this.#root.finish(true) ?? this.#base;
+    const changed = this.#root.finish(true);
     const freelist = this.#planFreelist();
     const mapPages = this.#planUsageMap(freelist !== null);
     const meta: Meta = {
       pageBytes: this.pageBytes,
-      rootPageId,
-      rootChecksum,
+      rootPageId: changed?.rootPageId ?? this.#base.rootPageId,
       rootSequence: this.#root.sequence(),
       freelistPageId: freelist?.pageId ?? NO_FREELIST,
       freelistChecksum: freelist === null ? null : freelistChecksum(freelist.bytes),
@@ -225,12 +224,12 @@ export class WriteTransaction implements WriterStore {
     freelist.release(this.#host.releasableTransactionId(), (pageId) => file.forget(pageId));
   }
 
-  page(pageId: number, checksum: number): Page {
-    return this.#pages.get(pageId) ?? this.#host.file.cachedPage(pageId, checksum);
+  page(pageId: number): Page {
+    return this.#pages.get(pageId) ?? this.#host.file.cachedPage(pageId);
   }
 
-  passingPage(pageId: number, checksum: number): Page {
-    return this.#pages.get(pageId) ?? this.#host.file.passingPage(pageId, checksum);
+  passingPage(pageId: number): Page {
+    return this.#pages.get(pageId) ?? this.#host.file.passingPage(pageId);
   }
 
   lastingPage(page: Page): Page {

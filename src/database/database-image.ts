@@ -2,7 +2,6 @@
  * Reads and checks a database file that the member does not use yet: one from another member, or
  * the one found at a start. Damage is returned and not thrown.
  */
-import type { Steps } from "../base/budget.ts";
 import { type ReadTransaction, TreeCheck, TreeDamage, TreeFile } from "../bbolt/index.ts";
 import { type Disk, DiskError, type DiskFile } from "../io/index.ts";
 import {
@@ -15,18 +14,6 @@ import {
 import { numberOf } from "./revision-key.ts";
 
 const PAGE_CACHE_BYTES = 1 << 20;
-
-/** Checks a whole file in steps. Returns its first corruption, or null. Throws DiskError. */
-export function* findCorruption(disk: Disk, path: string): Steps<string | null> {
-  const image = DatabaseImage.open(disk, path);
-  if (typeof image === "string") return image;
-  try {
-    while (!image.checkStep() && image.problems.length === 0) yield;
-    return image.problems.length === 0 ? null : `${path}: ${image.problems[0]}`;
-  } finally {
-    image.close();
-  }
-}
 
 export class DatabaseImage {
   readonly appliedIndex: number;
@@ -83,10 +70,9 @@ export class DatabaseImage {
     return this.#check.step();
   }
 
-  /** The first corruption that the check has found so far, if any. */
+  /** Problems that the check has found so far. */
   get problems(): readonly string[] {
-    const { damage } = this.#check;
-    return damage === null ? [] : [`page ${damage.pageId}: ${damage.reason}`];
+    return this.#check.problems;
   }
 
   close(): void {

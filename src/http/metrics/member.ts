@@ -106,7 +106,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_scrub_rewritten_pages_total",
     "counter",
-    "Database pages whose missing checksum the background scrub added.",
+    "Database pages that the background scrub rewrote to add a missing checksum.",
     (s) => s.scrub.rewrittenPages,
   ],
   [
