@@ -229,7 +229,7 @@ export class MemberInstruments {
 /** Progress of the background scrub of the database file. */
 export interface ScrubStatistics {
   readonly verifiedPages: number;
-  /** Number of pages that had no checksum and were rewritten. */
+  /** Number of pages whose checksum was added to themselves or to their parent. */
   readonly rewrittenPages: number;
   /** Number of segments of the write-ahead log in which the latest pass found corruption. */
   readonly corruptLogSegments: number;

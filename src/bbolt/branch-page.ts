@@ -2,10 +2,18 @@
 import { assert } from "../base/assert.ts";
 import { copyRange } from "../base/bytes.ts";
 import type { Node } from "./node.ts";
-import { ELEMENT_BYTES, FLAG_BRANCH, PAGE_HEADER_BYTES, writeUint32 } from "./page.ts";
-import { CHECKSUM_BYTES, writeChecksum } from "./page-checksum.ts";
+import {
+  CHECKSUM_BYTES,
+  CHILD_CHECKSUM_BYTES,
+  ELEMENT_BYTES,
+  FLAG_BRANCH,
+  PAGE_HEADER_BYTES,
+  writeUint32,
+} from "./page.ts";
+import { writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 
+/** Returns the checksum of the page. */
 export function encodeBranchPage(
   node: Node,
   from: number,
@@ -13,9 +21,10 @@ export function encodeBranchPage(
   pageId: number,
   pageCount: number,
   run: Uint8Array,
-): void {
+): number {
   writePageHeader(run, { pageId, flags: FLAG_BRANCH, count: to - from, overflow: pageCount - 1 });
-  let end = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES + CHECKSUM_BYTES;
+  const checksumsAt = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES + CHECKSUM_BYTES;
+  let end = checksumsAt + (to - from) * CHILD_CHECKSUM_BYTES;
   for (let i = from; i < to; i++) {
     const element = PAGE_HEADER_BYTES + (i - from) * ELEMENT_BYTES;
     const keyAt = node.keyAt(i);
@@ -24,8 +33,9 @@ export function encodeBranchPage(
     writeUint32(run, element, end - element);
     writeUint32(run, element + 4, keyBytes);
     writeUint32(run, element + 8, node.child(i));
+    writeUint32(run, checksumsAt + (i - from) * CHILD_CHECKSUM_BYTES, node.childChecksum(i));
     copyRange(node.bytes, keyAt, keyAt + keyBytes, run, end);
     end += keyBytes;
   }
-  writeChecksum(run);
+  return writeChecksum(run);
 }

@@ -15,22 +15,29 @@ import { BUCKET_HEADER_BYTES, decodeInlinePage, readUint64 } from "./page-decode
 /** A bucket is stored inside its parent if its only leaf takes at most a page divided by this. */
 const INLINE_DIVISOR = 4;
 
-export interface BucketHeader {
+/** The root page of a tree, as the page or the meta page above it records it. */
+export interface TreeRoot {
   /** 0 for a bucket inside its parent. */
   rootPageId: number;
+  /** NO_CHECKSUM if it is not recorded. */
+  rootChecksum: number;
+}
+
+export interface BucketHeader extends TreeRoot {
   sequence: number;
   inline: Page | null;
 }
 
-export function decodeBucketValue(value: Uint8Array): BucketHeader | string {
+/** `rootChecksum` is not part of the value, but of the leaf that holds it. */
+export function decodeBucketValue(value: Uint8Array, rootChecksum: number): BucketHeader | string {
   if (value.length < BUCKET_HEADER_BYTES) return "holds a bucket shorter than its header";
   const view = new DataView(value.buffer, value.byteOffset, BUCKET_HEADER_BYTES);
   const rootPageId = readUint64(view, 0);
   const sequence = readUint64(view, 8);
   if (sequence > Number.MAX_SAFE_INTEGER) return "holds a bucket with an invalid sequence number";
-  if (rootPageId !== 0) return { rootPageId, sequence, inline: null };
+  if (rootPageId !== 0) return { rootPageId, rootChecksum, sequence, inline: null };
   const inline = decodeInlinePage(value, BUCKET_HEADER_BYTES);
-  return typeof inline === "string" ? inline : { rootPageId, sequence, inline };
+  return typeof inline === "string" ? inline : { rootPageId, rootChecksum, sequence, inline };
 }
 
 export function encodeBucketValue(rootPageId: number, sequence: number): Uint8Array {

@@ -1,67 +1,88 @@
 /**
- * Checks a file in slices: every page below the high-water mark is either reachable or free, no
- * page is used twice, keys ascend and are within their parents' bounds, buckets are whole, and a
- * meta page is valid. Reads past the page cache, which verifies the checksums.
+ * Checks a whole state in steps. It verifies every page of the tree (tree-walk.ts), and that each page
+ * below the high-water mark is either used once or free.
  */
-import { budget } from "../base/budget.ts";
-import { compareBytes } from "../base/bytes.ts";
-import { decodeFreelist } from "./freelist-page.ts";
-import { decodeMetaPage, NO_FREELIST } from "./meta.ts";
-import type { Page } from "./page.ts";
+import { budget, type Steps } from "../base/budget.ts";
+import { equalBytes } from "../base/bytes.ts";
+import {
+  type FreePages,
+  hasUnverifiableFreelist,
+  PAGE_ID_UNITS,
+  readFreePages,
+} from "./free-pages.ts";
+import type { Meta } from "./meta.ts";
+import { NO_CHECKSUM, type Page } from "./page.ts";
 import { PageBitmap } from "./page-bitmap.ts";
-import { PassingMemory } from "./passing-memory.ts";
-import { type BucketObserver, ReachWalk } from "./reachable.ts";
-import type { ReadTransaction } from "./read-transaction.ts";
-import { TreeDamage } from "./tree-damage.ts";
-import { UsageMap } from "./usage-map.ts";
+import { storedChecksum } from "./page-checksum.ts";
+import type { PagedFile } from "./paged-file.ts";
+import type { TreeDamage } from "./tree-damage.ts";
+import { type VerifiedPage, walkTree } from "./tree-walk.ts";
 
 const PROBLEMS_MAX = 100;
 const META_PAGES = 2;
-/** Cost of comparing one page id with the used and the free pages. */
-const PAGE_ID_UNITS = 0.05;
+/** Cost of passing one entry to the observer. */
+const ENTRY_UNITS = 0.2;
+
+/** A state of a file, such as that of a read transaction. */
+export interface FileState {
+  readonly file: PagedFile;
+  readonly meta: Readonly<Meta>;
+}
+
+/** Receives the entries of one top-level bucket in key order, unless that bucket is inline. */
+export interface BucketObserver {
+  readonly name: Uint8Array;
+  /** The key and the value are valid only during the call. */
+  visit(key: Uint8Array, value: Uint8Array): void;
+}
 
 export class TreeCheck {
   /** Descriptions of at most 100 problems, and one more if there were others. */
   readonly problems: string[] = [];
-  readonly #read: ReadTransaction;
+  /** First problem that makes the state unusable. That excludes a freelist that opening would rebuild. */
+  damage: TreeDamage | null = null;
+  /** Number of the tree's pages that were verified so far, and the sum of their checksums modulo 2^32. */
+  verifiedPages = 0;
+  checksumSum = 0;
+  /** False if a parent did not record the checksum of a page, so that an earlier version could pass. */
+  hasAllChecksums = true;
+  readonly #state: FileState;
+  readonly #steps: Steps<void>;
   readonly #used = new PageBitmap();
-  readonly #free = new PageBitmap();
-  readonly #memory = new PassingMemory();
-  /** True if the free pages are stored in the file. */
-  #freeKnown = false;
-  /** Null for a corrupt map as well, because opening the file then finds the free pages by a walk. */
-  #usageMap: UsageMap | null = null;
-  #walk: ReachWalk | null = null;
+  #free: PageBitmap | null = null;
   #observer: BucketObserver | null = null;
-  #nextPageId = META_PAGES;
+  #failure: unknown = null;
 
-  constructor(read: ReadTransaction) {
-    this.#read = read;
+  /** `freePages` is checked in place of the freelist or the usage map that the file stores. */
+  constructor(state: FileState, freePages: FreePages | null = null) {
+    this.#state = state;
+    this.#steps = this.#check(freePages);
   }
 
   /**
-   * Passes the entries of a bucket to `observer` as their pages are checked, until the first problem
-   * is found. Must be called before the first step.
+   * Passes the entries of a bucket to `observer` as their pages are checked, until corruption is
+   * found. Must be called before the first step.
    */
-  observe({ name, visit }: BucketObserver): void {
-    this.#observer = {
-      name,
-      visit: (key, value) => {
-        if (this.problems.length === 0) visit(key, value);
-      },
-    };
+  observe(observer: BucketObserver): void {
+    this.#observer = observer;
+  }
+
+  /** Checks about one page. Returns true when the check is done. */
+  advance(): boolean {
+    if (this.#failure !== null) throw this.#failure;
+    try {
+      return this.#steps.next().done === true;
+    } catch (error) {
+      // The steps have ended, which must not be taken for a finished check.
+      this.#failure = error;
+      throw error;
+    }
   }
 
   /** Checks pages until the budget is spent. Returns true when the check is done. */
   step(): boolean {
-    if (this.#walk === null) {
-      this.#checkMetas();
-      this.#readFreelist();
-      this.#walk = this.#startWalk();
-      return false;
-    }
-    if (!this.#walk.step()) return false;
-    return this.#comparePages();
+    while (!this.advance()) if (budget.isSpent()) return false;
+    return true;
   }
 
   /** Runs the whole check at once, for tools and tests. */
@@ -71,128 +92,81 @@ export class TreeCheck {
     return this.problems;
   }
 
-  #report(problem: string): void {
-    if (this.problems.length < PROBLEMS_MAX) this.problems.push(problem);
-    else if (this.problems.length === PROBLEMS_MAX) this.problems.push("and more problems");
-  }
-
-  #checkMetas(): void {
-    const { pageBytes, transactionId } = this.#read.meta;
-    const reasons: string[] = [];
-    for (const slot of [0, 1]) {
-      const bytes = new Uint8Array(pageBytes);
-      this.#read.readRaw(bytes, 0, pageBytes, slot * pageBytes);
-      const meta = decodeMetaPage(bytes);
-      // A power cut may have torn one meta page. Then the other one counts.
-      if (typeof meta !== "string" && meta.transactionId >= transactionId) return;
-      reasons.push(`meta page ${slot} ${typeof meta === "string" ? meta : "is older"}`);
-    }
-    this.#report(reasons.join("; "));
-  }
-
-  #readFreelist(): void {
-    const { freelistPageId } = this.#read.meta;
-    const read = (length: number, position: number): Uint8Array => {
-      const bytes = new Uint8Array(length);
-      this.#read.readRaw(bytes, 0, length, position);
-      return bytes;
-    };
-    if (freelistPageId === NO_FREELIST) {
-      this.#usageMap = UsageMap.read(read, this.#read.meta);
-      for (const id of this.#usageMap?.pageIds() ?? []) this.#free.add(id);
-      return;
-    }
-    const stored = decodeFreelist(read, this.#read.meta);
-    if (typeof stored === "string") {
-      this.#report(`page ${freelistPageId}: the freelist ${stored}`);
-      return;
-    }
-    this.#freeKnown = true;
-    this.#markUsed(freelistPageId, stored.pageCount);
-    for (const id of stored.ids) {
-      if (!this.#free.add(id)) this.#report(`page ${id}: freed twice`);
-    }
-  }
-
-  #startWalk(): ReachWalk {
-    const visitor = {
-      visit: (
-        pageId: number,
-        lower: Uint8Array | null,
-        upper: Uint8Array | null,
-        isRoot: boolean,
-      ): Page | null => {
-        const page = this.#readPage(pageId);
-        if (page === null || !this.#markUsed(pageId, page.pageCount)) return null;
-        this.#checkBounds(page, lower, upper, isRoot);
-        return page;
-      },
-      badBucket: (page: Page, reason: string) => this.#report(`page ${page.pageId}: ${reason}`),
-    };
-    return new ReachWalk(visitor, this.#read.meta.rootPageId, this.#observer);
-  }
-
-  #readPage(pageId: number): Page | null {
-    try {
-      return this.#read.file.readPage(pageId, this.#memory);
-    } catch (error) {
-      if (!(error instanceof TreeDamage)) throw error;
-      this.#report(`page ${pageId}: ${error.reason}`);
-      // The page itself is in use, so it is not reported as lost, too.
-      if (pageId >= META_PAGES && pageId < this.#read.meta.pageCount) this.#used.add(pageId);
-      return null;
-    }
-  }
-
-  /** Returns false if a page of the run was used before. */
-  #markUsed(pageId: number, pageCount: number): boolean {
-    if (pageId + pageCount > this.#read.meta.pageCount) {
-      this.#report(`page ${pageId}: beyond the high-water mark ${this.#read.meta.pageCount}`);
-      return false;
-    }
-    for (let id = pageId; id < pageId + pageCount; id++) {
-      if (!this.#used.add(id)) {
-        this.#report(`page ${id}: used more than once`);
-        return false;
+  *#check(given: FreePages | null): Steps<void> {
+    const { file, meta } = this.#state;
+    const stored = given ?? (yield* readFreePages(file, meta));
+    if (typeof stored === "string") this.#report(meta.freelistPageId, `the freelist ${stored}`);
+    else if (stored !== null) {
+      this.#free = stored.free.copy();
+      for (let i = 0; i < stored.freelistPageCount; i++) {
+        if (!this.#free.add(meta.freelistPageId + i))
+          this.#reportFree(meta.freelistPageId + i, "both in use and free");
       }
     }
+    const skips = (pageId: number): boolean => !this.#markUsed(pageId);
+    const onDamage = (damage: TreeDamage): void => this.#reportDamage(damage);
+    for (const verified of walkTree(file, meta, { skips, onDamage })) {
+      this.#count(verified);
+      yield;
+    }
+    if (this.#free !== null) yield* this.#findLostPages(this.#free);
+  }
+
+  #count({ page, place }: VerifiedPage): void {
+    for (let i = 1; i < page.pageCount; i++) this.#markUsed(page.pageId + i);
+    this.verifiedPages += page.pageCount;
+    this.checksumSum = (this.checksumSum + storedChecksum(page.bytes)) | 0;
+    if (place.checksum === NO_CHECKSUM) this.hasAllChecksums = false;
+    if (page.isLeaf && place.buckets.length === 1) this.#passEntries(page, place.buckets[0]!);
+  }
+
+  #passEntries(leaf: Page, bucket: Uint8Array): void {
+    const observer = this.#observer;
+    if (observer === null || this.damage !== null || !equalBytes(bucket, observer.name)) return;
+    for (let i = 0; i < leaf.count; i++) observer.visit(leaf.key(i), leaf.value(i));
+    budget.spend(leaf.count * ENTRY_UNITS);
+  }
+
+  /** Returns false if the page cannot be part of the tree. */
+  #markUsed(pageId: number): boolean {
+    const { file, meta } = this.#state;
+    if (pageId >= meta.pageCount) {
+      this.#reportDamage(file.damage(pageId, `beyond the high-water mark ${meta.pageCount}`));
+      return false;
+    }
+    if (!this.#used.add(pageId)) {
+      this.#reportDamage(file.damage(pageId, "used more than once"));
+      return false;
+    }
+    if (this.#free?.has(pageId) === true) this.#reportFree(pageId, "both in use and free");
     return true;
   }
 
-  #checkBounds(
-    page: Page,
-    lower: Uint8Array | null,
-    upper: Uint8Array | null,
-    isRoot: boolean,
-  ): void {
-    if (page.count === 0) {
-      if (!isRoot) this.#report(`page ${page.pageId}: empty leaf below a branch`);
-      return;
-    }
-    if (lower !== null && compareBytes(page.key(0), lower) < 0) {
-      this.#report(
-        `page ${page.pageId}: its first key is below the range that its parent page gives it`,
-      );
-    }
-    if (upper !== null && compareBytes(page.key(page.count - 1), upper) >= 0) {
-      this.#report(`page ${page.pageId}: its last key overlaps the next page's range`);
+  *#findLostPages(free: PageBitmap): Steps<void> {
+    const { pageCount } = this.#state.meta;
+    const isComplete = META_PAGES + this.#used.count + free.count === pageCount;
+    if (isComplete && this.problems.length === 0) return;
+    for (let id = META_PAGES; id < pageCount; id++) {
+      if (!this.#used.has(id) && !free.has(id)) this.#reportFree(id, "neither in use nor free");
+      budget.spend(PAGE_ID_UNITS);
+      if (budget.isSpent()) yield;
     }
   }
 
-  #comparePages(): boolean {
-    const { pageCount } = this.#read.meta;
-    while (this.#nextPageId < pageCount) {
-      const id = this.#nextPageId++;
-      const used = this.#used.has(id);
-      const free = this.#free.has(id);
-      if (used && free) this.#report(`page ${id}: both in use and free`);
-      if (this.#freeKnown && !used && !free) this.#report(`page ${id}: neither in use nor free`);
-      if (this.#usageMap?.isUsed(id) === !used) {
-        this.#report(`page ${id}: ${used ? "both in use and free" : "neither in use nor free"}`);
-      }
-      budget.spend(PAGE_ID_UNITS);
-      if (budget.isSpent()) break;
-    }
-    return this.#nextPageId >= pageCount;
+  /** Reports that the free pages contradict the tree. */
+  #reportFree(pageId: number, reason: string): void {
+    const { file, meta } = this.#state;
+    if (this.damage !== null || hasUnverifiableFreelist(meta)) this.#report(pageId, reason);
+    else this.#reportDamage(file.damage(pageId, reason));
+  }
+
+  #reportDamage(damage: TreeDamage): void {
+    this.damage ??= damage;
+    this.#report(damage.pageId, damage.reason);
+  }
+
+  #report(pageId: number, reason: string): void {
+    if (this.problems.length < PROBLEMS_MAX) this.problems.push(`page ${pageId}: ${reason}`);
+    else if (this.problems.length === PROBLEMS_MAX) this.problems.push("and more problems");
   }
 }

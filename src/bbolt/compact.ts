@@ -6,6 +6,7 @@ import { assert } from "../base/assert.ts";
 import type { DiskError } from "../io/index.ts";
 import type { BucketReader, BucketWriter, Cursor } from "./bucket.ts";
 import { decodeBucketValue } from "./bucket-value.ts";
+import { NO_CHECKSUM } from "./page.ts";
 import type { ReadTransaction } from "./read-transaction.ts";
 import type { TreeFile } from "./tree-file.ts";
 import type { WriteTransaction } from "./write-transaction.ts";
@@ -124,7 +125,7 @@ export class TreeCompact {
 
   /** In a damaged file a bucket may contain itself, and copying it would never end. */
   #assertNotEntered(value: Uint8Array): void {
-    const header = decodeBucketValue(value);
+    const header = decodeBucketValue(value, NO_CHECKSUM);
     assert(typeof header !== "string", "the bucket was opened, so its header is valid");
     if (header.rootPageId === 0) return;
     if (this.#roots.has(header.rootPageId)) {

@@ -4,7 +4,7 @@ import { utf8 } from "../base/bytes.ts";
 import { runs } from "../io/testing/test-seed.ts";
 import type { BucketReader } from "./bucket.ts";
 import { type ReadTransaction, TreeCheck, TreeCompact, TreeDamage, TreeFile } from "./index.ts";
-import { removeChecksums } from "./testing/edit-pages.ts";
+import { editUnnoticed, removeChecksums } from "./testing/edit-pages.ts";
 import { MemoryFile } from "./testing/memory-file.ts";
 
 const options = { pageCacheBytes: 1 << 16, pageBytes: 1024 };
@@ -172,12 +172,11 @@ test("a bucket that contains itself is TreeDamage for deleting and copying", () 
   for (let n = 0; n < 100; n++) inner.put(utf8(`${n}`), utf8("a value of some length"));
   write.commitNow();
   const content = file.content();
-  removeChecksums(content);
   // The inner bucket's header in its parent gets the parent's own root.
   const name = Buffer.from(content).indexOf("nested");
   const outerName = Buffer.from(content).indexOf("key", 2048);
   const outerRoot = new DataView(content.buffer).getUint32(outerName + 3, true);
-  new DataView(content.buffer).setUint32(name + 6, outerRoot, true);
+  editUnnoticed(content, () => new DataView(content.buffer).setUint32(name + 6, outerRoot, true));
   expect(Math.floor(name / 1024)).toBe(outerRoot);
   const damaged = TreeFile.open(new MemoryFile(content), options);
   const read = damaged.beginRead();

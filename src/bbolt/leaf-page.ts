@@ -2,16 +2,18 @@
 import { copyRange } from "../base/bytes.ts";
 import type { Node } from "./node.ts";
 import {
+  CHECKSUM_BYTES,
+  CHILD_CHECKSUM_BYTES,
   ELEMENT_BYTES,
   ELEMENT_FLAG_BUCKET,
   FLAG_LEAF,
   PAGE_HEADER_BYTES,
   writeUint32,
 } from "./page.ts";
-import { CHECKSUM_BYTES, writeChecksum } from "./page-checksum.ts";
+import { writeChecksum } from "./page-checksum.ts";
 import { writePageHeader } from "./page-decode.ts";
 
-/** Writes entries [from, to) into a run of pages that is filled with zeros. */
+/** Writes entries [from, to) into a run of pages that is filled with zeros. Returns its checksum. */
 export function encodeLeafPage(
   node: Node,
   from: number,
@@ -19,10 +21,17 @@ export function encodeLeafPage(
   pageId: number,
   pageCount: number,
   run: Uint8Array,
-): void {
+): number {
   writePageHeader(run, { pageId, flags: FLAG_LEAF, count: to - from, overflow: pageCount - 1 });
-  writeLeafElements(node, from, to, run, CHECKSUM_BYTES);
-  writeChecksum(run);
+  const tableEnd = PAGE_HEADER_BYTES + (to - from) * ELEMENT_BYTES;
+  let gapBytes = CHECKSUM_BYTES;
+  for (let i = from; i < to; i++) {
+    if (!node.isBucket(i)) continue;
+    writeUint32(run, tableEnd + gapBytes, node.childChecksum(i));
+    gapBytes += CHILD_CHECKSUM_BYTES;
+  }
+  writeLeafElements(node, from, to, run, gapBytes);
+  return writeChecksum(run);
 }
 
 /**

@@ -13,6 +13,7 @@
  *   80 64 copy of bytes 16..79   144 4 CRC-32 of the freelist   148 4 CRC-32 of bytes 80..147
  *   152 16 label (optional)      168 4 CRC-32 of the label
  *   172 12 root of the usage map (optional)   184 4 CRC-32 of bytes 80..143 and 172..183
+ *   188 4 checksum of the root page          192 4 CRC-32 of bytes 80..143 and 188..191
  *
  * Without the copy, a flipped bit would look like a torn write and revert a durable commit.
  */
@@ -20,7 +21,7 @@
 import { assert } from "../base/assert.ts";
 import { equalBytes, TWO_32 } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
-import { FLAG_META, PAGE_HEADER_BYTES, PAGE_ID_LIMIT } from "./page.ts";
+import { FLAG_META, NO_CHECKSUM, PAGE_HEADER_BYTES, PAGE_ID_LIMIT } from "./page.ts";
 import { readUint64, writePageHeader } from "./page-decode.ts";
 
 export const PAGE_BYTES_MIN = 1024;
@@ -29,7 +30,7 @@ export const PAGE_BYTES_MAX = 65536;
 export const NO_FREELIST = -1;
 export const META_END = 80;
 /** End of the fields that cairn adds. */
-export const EXTENSION_END = 188;
+export const EXTENSION_END = 196;
 export const LABEL_BYTES = 16;
 
 /** Smallest number of pages: two metas and a root. */
@@ -43,6 +44,8 @@ const LABEL_AT = 152;
 const LABEL_SUM_AT = 168;
 const USAGE_MAP_AT = 172;
 const USAGE_MAP_SUM_AT = 184;
+const ROOT_CHECKSUM_AT = 188;
+const ROOT_SUM_AT = 192;
 
 /** Location and checksum of the directory of a usage map. */
 export interface UsageMapRoot {
@@ -54,6 +57,8 @@ export interface UsageMapRoot {
 export interface Meta {
   pageBytes: number;
   rootPageId: number;
+  /** Checksum of the root page, or NO_CHECKSUM if the writer did not store it. */
+  rootChecksum: number;
   rootSequence: number;
   freelistPageId: number;
   /** Null if no freelist is stored, or if its writer stored no checksum. */
@@ -85,12 +90,15 @@ export function decodeMetaPage(page: Uint8Array): Meta | string {
   // The checksum of zeros is not zero, so a page without a label fails this check.
   const label = new Uint8Array(page.subarray(LABEL_AT, LABEL_SUM_AT));
   if (view.getUint32(LABEL_SUM_AT, true) === crc32(label)) meta.label = label;
-  if (view.getUint32(USAGE_MAP_SUM_AT, true) === usageMapSum(page)) {
+  if (view.getUint32(USAGE_MAP_SUM_AT, true) === fieldSum(page, USAGE_MAP_AT, USAGE_MAP_SUM_AT)) {
     meta.usageMap = {
       pageId: view.getUint32(USAGE_MAP_AT, true),
       partCount: view.getUint32(USAGE_MAP_AT + 4, true),
       checksum: view.getUint32(USAGE_MAP_AT + 8, true),
     };
+  }
+  if (view.getUint32(ROOT_SUM_AT, true) === fieldSum(page, ROOT_CHECKSUM_AT, ROOT_SUM_AT)) {
+    meta.rootChecksum = view.getInt32(ROOT_CHECKSUM_AT, true);
   }
   return meta;
 }
@@ -111,6 +119,7 @@ export function decodeMeta(bytes: Uint8Array, at: number): Meta | string {
   const meta: Meta = {
     pageBytes: view.getUint32(24, true),
     rootPageId: readUint64(view, 32),
+    rootChecksum: NO_CHECKSUM,
     rootSequence: readUint64(view, 40),
     freelistPageId: noFreelist ? NO_FREELIST : readUint64(view, 48),
     freelistChecksum: null,
@@ -173,15 +182,17 @@ export function encodeMetaPage(meta: Meta, pageId: number): Uint8Array {
     view.setUint32(USAGE_MAP_AT, meta.usageMap.pageId, true);
     view.setUint32(USAGE_MAP_AT + 4, meta.usageMap.partCount, true);
     view.setUint32(USAGE_MAP_AT + 8, meta.usageMap.checksum, true);
-    view.setUint32(USAGE_MAP_SUM_AT, usageMapSum(bytes), true);
+    view.setUint32(USAGE_MAP_SUM_AT, fieldSum(bytes, USAGE_MAP_AT, USAGE_MAP_SUM_AT), true);
   }
+  view.setInt32(ROOT_CHECKSUM_AT, meta.rootChecksum, true);
+  view.setUint32(ROOT_SUM_AT, fieldSum(bytes, ROOT_CHECKSUM_AT, ROOT_SUM_AT), true);
   return bytes;
 }
 
-/** Covers the copy of bbolt's fields as well, which ties the map to this transaction. */
-function usageMapSum(page: Uint8Array): number {
+/** Covers the copy of bbolt's fields as well, which ties the field to this transaction. */
+function fieldSum(page: Uint8Array, start: number, end: number): number {
   const copySum = crc32(page.subarray(META_END, FREELIST_SUM_AT));
-  return crc32(page.subarray(USAGE_MAP_AT, USAGE_MAP_SUM_AT), copySum);
+  return crc32(page.subarray(start, end), copySum);
 }
 
 export function writeUint64(view: DataView, at: number, value: number): void {

@@ -3,20 +3,28 @@
  * appended to, so views of it stay valid, and a table has their places. There is no object for each
  * entry.
  *
- *   table per entry: flags | key position | key bytes | value position | value bytes
- *   (in a branch the child's page id stands for the value position)
+ *   table per entry: flags | key position | key bytes | value position | value bytes | checksum
+ *   (in a branch the child's page id stands for the value position; the checksum is that of
+ *   the child, or of a bucket's root page)
  *
  * A branch entry with a child Node (children[i]) gets new page ids when that child is written.
  */
 import { assert } from "../base/assert.ts";
 import { copyRange, EMPTY_BYTES } from "../base/bytes.ts";
-import { ELEMENT_BYTES, ELEMENT_FLAG_BUCKET, PAGE_HEADER_BYTES, type Page } from "./page.ts";
+import {
+  ELEMENT_BYTES,
+  ELEMENT_FLAG_BUCKET,
+  NO_CHECKSUM,
+  PAGE_HEADER_BYTES,
+  type Page,
+} from "./page.ts";
 
-const STRIDE = 5;
+const STRIDE = 6;
 const KEY_AT = 1;
 const KEY_BYTES = 2;
 const VALUE_AT = 3;
 const VALUE_BYTES = 4;
+const CHILD_CHECKSUM = 5;
 const FIRST_ENTRIES = 16;
 const FIRST_HEAP_BYTES = 512;
 /**
@@ -70,6 +78,7 @@ export class Node {
         node.#insertEntry(i, 0, keyAt, keyBytes, page.child(i), 0);
         node.children.push(null);
       }
+      if (node.hasChild(i)) node.setChildChecksum(i, page.childChecksum(i));
     }
     return node;
   }
@@ -119,6 +128,19 @@ export class Node {
 
   child(index: number): number {
     return this.#table[index * STRIDE + VALUE_AT]!;
+  }
+
+  /** Returns whether the entry refers to another page or to a bucket, and so has a checksum. */
+  hasChild(index: number): boolean {
+    return !this.isLeaf || this.isBucket(index);
+  }
+
+  childChecksum(index: number): number {
+    return this.#table[index * STRIDE + CHILD_CHECKSUM]!;
+  }
+
+  setChildChecksum(index: number, checksum: number): void {
+    this.#table[index * STRIDE + CHILD_CHECKSUM] = checksum;
   }
 
   key(index: number): Uint8Array {
@@ -194,10 +216,17 @@ export class Node {
   }
 
   /** Inserts a written page under the key of another node's entry, or an empty key if it has none. */
-  insertPage(index: number, source: Node, sourceIndex: number, pageId: number): void {
+  insertPage(
+    index: number,
+    source: Node,
+    sourceIndex: number,
+    pageId: number,
+    checksum: number,
+  ): void {
     const start = source.keyAt(sourceIndex);
     const end = source.count === 0 ? start : start + source.keyBytes(sourceIndex);
     this.#insertChild(index, source.#heap, start, end, pageId, null);
+    this.setChildChecksum(index, checksum);
   }
 
   /** Inserts a child under its first key. Unlike `child.key`, this lets the child's heap be reused. */
@@ -258,6 +287,7 @@ export class Node {
       } else {
         this.insertBranch(this.#count, other.key(i), other.child(i), other.children[i] ?? null);
       }
+      this.setChildChecksum(this.#count - 1, other.childChecksum(i));
     }
   }
 
@@ -314,6 +344,7 @@ export class Node {
     table[base + KEY_BYTES] = keyBytes;
     table[base + VALUE_AT] = valueAt;
     table[base + VALUE_BYTES] = valueBytes;
+    table[base + CHILD_CHECKSUM] = NO_CHECKSUM;
     this.#count++;
     this.#payloadBytes += keyBytes + valueBytes;
   }

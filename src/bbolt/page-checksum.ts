@@ -2,28 +2,42 @@
  * Stores and verifies the checksum of a branch or leaf page. It lies between the element table and
  * the first key, where bbolt never looks, because each element states the position of its key:
  *
- *   header | elements | "crc" | CRC-32 (4 bytes) | keys and values | unused
+ *   header | elements | "crc" | CRC-32 (4 bytes) | children's checksums | keys and values | unused
  *
  * The checksum covers the run from its first byte to the end of its last value, with the checksum
- * field itself read as zeros.
+ * field itself read as zeros. An earlier version of a page matches its own checksum too, so a page
+ * also stores the checksum of each page that it refers to (`Page.childChecksum`).
  *
  * bbolt and cairn before 0.3.0 put the first key directly behind the table. Such a page has no
- * checksum, and every other page must have a valid one. The gap is 7 bytes long, so it takes three
- * particular bit flips to make a page with a checksum look like one without. No stored key or value
- * can cause the opposite.
+ * checksum, and every other page must have a valid one. The gap is at least 7 bytes long and its
+ * length is 3 modulo 4, so no single bit flip makes a page with a checksum look like one without.
+ * No stored key or value can cause the opposite.
  */
 import { crc32 } from "../base/crc32.ts";
-import { ELEMENT_BYTES, FLAG_LEAF, PAGE_HEADER_BYTES, writeUint32 } from "./page.ts";
+import {
+  CHECKSUM_BYTES,
+  ELEMENT_BYTES,
+  FLAG_LEAF,
+  NO_CHECKSUM,
+  PAGE_HEADER_BYTES,
+  readInt32,
+  writeUint32,
+} from "./page.ts";
 
 const TAG: readonly number[] = [0x63, 0x72, 0x63];
-/** Size of the tag and the checksum. */
-export const CHECKSUM_BYTES: number = TAG.length + 4;
 
-/** Writes the checksum into an encoded run, which must have left room for it. */
-export function writeChecksum(run: Uint8Array): void {
+/** Writes the checksum into an encoded run, which must have left room for it, and returns it. */
+export function writeChecksum(run: Uint8Array): number {
   const at = tableEnd(run);
   for (let i = 0; i < TAG.length; i++) run[at + i] = TAG[i]!;
-  writeUint32(run, at + TAG.length, crc32(run.subarray(0, usedBytes(run))));
+  const checksum = crc32(run.subarray(0, usedBytes(run))) | 0;
+  writeUint32(run, at + TAG.length, checksum);
+  return checksum;
+}
+
+/** Returns the checksum of a run that has passed `verifyChecksum`, or NO_CHECKSUM. */
+export function storedChecksum(run: Uint8Array): number {
+  return hasChecksum(run) ? readInt32(run, tableEnd(run) + TAG.length) : NO_CHECKSUM;
 }
 
 /** Returns whether the page was written with a checksum. Its element table must lie in `run`. */
@@ -69,7 +83,5 @@ function usedBytes(run: Uint8Array): number {
 }
 
 function readUint32(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  );
+  return readInt32(bytes, at) >>> 0;
 }

@@ -12,6 +12,12 @@
  */
 export const PAGE_HEADER_BYTES = 16;
 export const ELEMENT_BYTES = 16;
+/** Size of the page's own checksum and its tag, which follow the elements (page-checksum.ts). */
+export const CHECKSUM_BYTES = 7;
+/** Size of the checksum that a page stores for each page that it refers to. */
+export const CHILD_CHECKSUM_BYTES = 4;
+/** Stands for a checksum that is not known. Checksums of pages are signed 32-bit integers. */
+export const NO_CHECKSUM = 0;
 export const FLAG_BRANCH = 0x01;
 export const FLAG_LEAF = 0x02;
 export const FLAG_META = 0x04;
@@ -39,6 +45,10 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
   bytes[at + 1] = value >>> 8;
   bytes[at + 2] = value >>> 16;
   bytes[at + 3] = value >>> 24;
+}
+
+export function readInt32(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }
 
 export class Page {
@@ -95,6 +105,23 @@ export class Page {
   /** Returns the child of a branch element. It was checked to be a page of the file. */
   child(index: number): number {
     return this.words[HEADER_WORDS + index * 4 + 2]!;
+  }
+
+  /**
+   * Returns the checksum of the child of a branch element, or of the root page of the bucket in a
+   * leaf element. Returns NO_CHECKSUM if the writer of this page did not store it.
+   */
+  childChecksum(index: number): number {
+    const at = this.childChecksumAt(index);
+    return at + CHILD_CHECKSUM_BYTES <= this.keyAt(0) ? readInt32(this.bytes, at) : NO_CHECKSUM;
+  }
+
+  /** Returns the position of `childChecksum`. A leaf stores checksums only for its buckets. */
+  childChecksumAt(index: number): number {
+    let slot = index;
+    if (this.isLeaf) for (let i = 0; i < index; i++) if (!this.isBucket(i)) slot--;
+    const tableEnd = PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES;
+    return tableEnd + CHECKSUM_BYTES + slot * CHILD_CHECKSUM_BYTES;
   }
 
   key(index: number): Uint8Array {

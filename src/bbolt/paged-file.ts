@@ -9,22 +9,29 @@ import { budget } from "../base/budget.ts";
 import type { DiskFile } from "../io/index.ts";
 import { DiskError } from "../io/index.ts";
 import { type CommitPlan, type CommitStep, commitSteps, STEP_BYTES_MAX } from "./commit-plan.ts";
-import { FLAG_LEAF, LONG_RUN_BYTES, Page } from "./page.ts";
+import type { RawReader } from "./freelist-page.ts";
+import { FLAG_LEAF, LONG_RUN_BYTES, NO_CHECKSUM, Page } from "./page.ts";
 import { PageAdmission } from "./page-admission.ts";
 import { PageCache } from "./page-cache.ts";
-import { verifyChecksum } from "./page-checksum.ts";
+import { storedChecksum, verifyChecksum } from "./page-checksum.ts";
 import { decodePage, headProblem, type PageHeader, readPageHeader } from "./page-decode.ts";
 import { PassingMemory } from "./passing-memory.ts";
 import { TreeDamage } from "./tree-damage.ts";
 import type { UnwrittenPages } from "./unwritten-pages.ts";
 
+/** Reason for a page whose bytes have changed since it was written. */
+export const CHECKSUM_MISMATCH = "does not match its checksum";
+
 /** Source of pages for trees. */
 export interface PageSource {
   readonly pageBytes: number;
-  /** Returns a branch or leaf page. Throws TreeDamage if there is none. */
-  page(pageId: number): Page;
+  /**
+   * Returns a branch or leaf page. `checksum` is what its parent records for it. Throws TreeDamage if
+   * the file has anything else in its place.
+   */
+  page(pageId: number, checksum: number): Page;
   /** Like `page`, but a leaf that is not cached is read into `memory` and not into the cache. */
-  passingPage(pageId: number, memory: PassingMemory): Page;
+  passingPage(pageId: number, checksum: number, memory: PassingMemory): Page;
   damage(pageId: number, reason: string): TreeDamage;
 }
 
@@ -76,18 +83,18 @@ export class PagedFile implements PageSource {
     this.#cache.scale(part);
   }
 
-  page(pageId: number): Page {
-    return this.#inMemory(pageId) ?? this.#load(pageId);
+  page(pageId: number, checksum: number): Page {
+    return this.#inMemory(pageId) ?? this.#load(pageId, checksum);
   }
 
   /**
    * Returns a page and keeps it in the cache, because a writer needs it again when it commits. The
    * run of a long value is treated as for a reader, since it would displace many other pages.
    */
-  cachedPage(pageId: number): Page {
+  cachedPage(pageId: number, checksum: number): Page {
     const known = this.#cache.get(pageId) ?? this.#unwritten?.get(pageId);
     if (known !== undefined) return known;
-    const page = this.#admission.recent(pageId) ?? this.#load(pageId);
+    const page = this.#admission.recent(pageId) ?? this.#load(pageId, checksum);
     if (page.bytes.length <= LONG_RUN_BYTES) this.#cache.put(page);
     return page;
   }
@@ -102,10 +109,10 @@ export class PagedFile implements PageSource {
    * Returns a page for a short look. A leaf that is not in the cache is read into memory that later
    * calls use again, and not into the cache.
    */
-  passingPage(pageId: number, memory: PassingMemory = this.#passing): Page {
+  passingPage(pageId: number, checksum: number, memory: PassingMemory = this.#passing): Page {
     const known = this.#inMemory(pageId);
     if (known !== null) return known;
-    const page = this.readPage(pageId, memory);
+    const page = this.readPage(pageId, checksum, memory);
     if (!page.isLeaf) this.#cache.put(page);
     return page;
   }
@@ -120,7 +127,7 @@ export class PagedFile implements PageSource {
    * Reads a page past the cache, for walks over the whole file. With `passing`, a leaf without
    * buckets is only valid until the second read after this one.
    */
-  readPage(pageId: number, passing: PassingMemory | null = null): Page {
+  readPage(pageId: number, checksum: number, passing: PassingMemory | null = null): Page {
     this.refuseAfterFailure();
     if (pageId < 2 || pageId >= this.pageCount) {
       throw this.damage(pageId, "is referenced but lies outside the file");
@@ -136,6 +143,9 @@ export class PagedFile implements PageSource {
       this.#readHead(run, pageId);
     }
     if (!verifyChecksum(run)) throw this.checksumDamage(pageId, run);
+    if (checksum !== NO_CHECKSUM && checksum !== storedChecksum(run)) {
+      throw this.damage(pageId, "is not the version that was last written");
+    }
     const page = decodePage(pageId, memory, overflow + 1, this.pageCount);
     if (typeof page === "string") throw this.damage(pageId, page);
     if (passing === null || (page.isLeaf && !page.holdsBucket())) return page;
@@ -151,6 +161,23 @@ export class PagedFile implements PageSource {
     if (count < length) target.fill(0, offset + count, offset + length);
   }
 
+  /**
+   * Reads part of a freelist or a usage map. Returns zeros if the disk cannot read it, so that it is
+   * rebuilt like a corrupt one.
+   */
+  readonly readOrZeros: RawReader = (length, position) => {
+    this.refuseAfterFailure();
+    budget.spendItem(length);
+    const bytes = new Uint8Array(length);
+    try {
+      this.#file.readAt(bytes, 0, length, position);
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      bytes.fill(0);
+    }
+    return bytes;
+  };
+
   damage(pageId: number, reason: string, unverified: Page | null = null): TreeDamage {
     const place = `${reason} (offset ${pageId * this.pageBytes})`;
     const damage = new TreeDamage(this.path, pageId, place);
@@ -163,7 +190,7 @@ export class PagedFile implements PageSource {
     const pageCount = run.length / this.pageBytes;
     const page = decodePage(pageId, run.slice().buffer, pageCount, this.pageCount);
     const unverified = typeof page === "string" ? null : page;
-    return this.damage(pageId, "does not match its checksum", unverified);
+    return this.damage(pageId, CHECKSUM_MISMATCH, unverified);
   }
 
   /** Serves these pages from memory from now on, because a commit is going to write them. */
@@ -299,8 +326,8 @@ export class PagedFile implements PageSource {
     if (!this.#isSyncing) this.#afterSync();
   }
 
-  #load(pageId: number): Page {
-    const page = this.readPage(pageId);
+  #load(pageId: number, checksum: number): Page {
+    const page = this.readPage(pageId, checksum);
     if (this.#admission.admits(page)) this.#cache.put(page);
     return page;
   }
@@ -324,7 +351,7 @@ export class PagedFile implements PageSource {
     try {
       return this.#file.readAt(target, offset, length, position);
     } catch (error) {
-      if (!(error instanceof DiskError) || error.code !== "EIO") throw error;
+      if (!isUnreadable(error)) throw error;
       const reason = `failed to read ${length} bytes from the disk: ${error.code}`;
       throw this.damage(Math.floor(position / this.pageBytes), reason);
     }
@@ -371,6 +398,11 @@ export class PagedFile implements PageSource {
     }
     this.#sizeBytes = Math.max(this.#sizeBytes, grown);
   }
+}
+
+/** Returns whether an error says that the disk cannot read a sector. */
+export function isUnreadable(error: unknown): error is DiskError {
+  return error instanceof DiskError && error.code === "EIO";
 }
 
 function stepBytes(step: CommitStep): number {

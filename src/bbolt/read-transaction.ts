@@ -19,36 +19,14 @@ export class ReadTransaction {
     this.meta = meta;
     this.#file = file;
     this.#release = release;
-    const { rootPageId, rootSequence } = meta;
-    this.#root = new TreeReader(file, { rootPageId, sequence: rootSequence, inline: null });
+    const { rootPageId, rootChecksum, rootSequence: sequence } = meta;
+    this.#root = new TreeReader(file, { rootPageId, rootChecksum, sequence, inline: null });
   }
 
   /** The bucket of buckets. */
   root(): BucketReader {
     this.#assertOpen();
     return this.#root;
-  }
-
-  /** Number of pages of the state, used or free. */
-  pageCount(): number {
-    return this.meta.pageCount;
-  }
-
-  /**
-   * Reads the bytes of a page from the file. Pages that this state does not use may change at any
-   * time.
-   */
-  readPage(pageId: number): Uint8Array {
-    assert(pageId >= 0 && pageId < this.meta.pageCount, "a page of the state is read");
-    const bytes = new Uint8Array(this.meta.pageBytes);
-    this.readRaw(bytes, 0, bytes.length, pageId * this.meta.pageBytes);
-    return bytes;
-  }
-
-  /** Reads any part of the file, past the page cache. */
-  readRaw(target: Uint8Array, offset: number, length: number, position: number): void {
-    this.#assertOpen();
-    this.#file.readRaw(target, offset, length, position);
   }
 
   /** File of the state, for the check. */

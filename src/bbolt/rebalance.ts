@@ -10,7 +10,7 @@ import type { Page } from "./page.ts";
 /** Part of the running transaction that rebalancing needs. */
 export interface NodeStore {
   readonly pageBytes: number;
-  page(pageId: number): Page;
+  page(pageId: number, checksum: number): Page;
   /** Called when a stored page becomes a node, which the commit will write. */
   noteChanged(page: Page): void;
   free(pageId: number, pageCount: number): void;
@@ -35,7 +35,7 @@ export function rebalance(root: Node, store: NodeStore): Node {
 export function childNode(parent: Node, index: number, store: NodeStore): Node {
   const present = parent.children[index];
   if (present) return present;
-  const page = store.page(parent.child(index));
+  const page = store.page(parent.child(index), parent.childChecksum(index));
   refuseMisplaced(page, parent, index, store);
   store.noteChanged(page);
   const child = Node.fromPage(page);

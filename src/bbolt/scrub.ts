@@ -1,119 +1,75 @@
 /**
- * Makes one pass over a file that is in use: it reads every page from the disk, which verifies its
- * checksum, and rewrites the pages that have none. Between steps it remembers only a bucket and a
- * key, so a slow pass does not keep old pages from being reused. Pages that are written behind that
- * position, or appended to a bucket after the pass has entered it, are verified by the next pass.
- *
- * Buckets within buckets are skipped; etcd has none.
+ * Makes one pass over a file that is in use: it verifies every page (tree-walk.ts), and adds the
+ * checksums that other writers left out. Between steps it remembers only a position, so a slow pass
+ * does not keep old pages from being reused. Pages that are written behind that position, or appended
+ * to a bucket after the pass has entered it, are verified by the next pass.
  */
 import { budget } from "../base/budget.ts";
-import { compareBytes, copyPart } from "../base/bytes.ts";
-import { decodeBucketValue } from "./bucket-value.ts";
-import { DEPTH_MAX, type Page } from "./page.ts";
-import { hasChecksum } from "./page-checksum.ts";
-import { PassingMemory } from "./passing-memory.ts";
+import { compareBytes, equalBytes } from "../base/bytes.ts";
+import { NO_CHECKSUM } from "./page.ts";
+import { storedChecksum } from "./page-checksum.ts";
 import type { ReadTransaction } from "./read-transaction.ts";
+import { isPlainLeaf, type VerifiedPage, type WalkPosition, walkTree } from "./tree-walk.ts";
+import type { TreeWriter } from "./tree-writer.ts";
 import type { WriteTransaction } from "./write-transaction.ts";
 
 const FIRST_KEY = new Uint8Array(0);
 
 export class TreeScrub {
   verifiedPages = 0;
-  /** Number of pages that had no checksum, and were added to a write transaction. */
+  /** Number of pages whose checksum was missing in themselves or in their parent, and is being added. */
   rewrittenPages = 0;
-  /** Current bucket; null for the bucket of buckets. */
-  #bucket: Uint8Array | null = null;
-  /** First key of the next leaf in that bucket. */
-  #from: Uint8Array = FIRST_KEY;
-  /** Last key that the bucket had when the pass entered it; null for the bucket of buckets. */
-  #last: Uint8Array | null = null;
-  #isDone = false;
-  readonly #memory = new PassingMemory();
+  /** Null when the pass is done. */
+  #position: WalkPosition | null = [];
+  /** Top-level bucket in which the pass has paused, and the last key that it had at the first pause. */
+  #end: { bucket: Uint8Array; key: Uint8Array } | null = null;
 
   /**
    * Verifies pages of `read` until the budget is spent, and returns true when the pass is done.
-   * `writer` is called only if a page must be rewritten. Throws TreeDamage.
+   * `writer` is called only if a checksum must be added. Throws TreeDamage.
    */
   step(read: ReadTransaction, writer: () => WriteTransaction): boolean {
-    while (!this.#isDone) {
-      const rootPageId = this.#rootPageId(read);
-      const next = rootPageId === 0 ? null : this.#verifyPath(read, rootPageId, writer);
-      if (next === null || (this.#last !== null && compareBytes(next, this.#last) > 0)) {
-        this.#nextBucket(read);
-      } else this.#from = next;
-      if (budget.isSpent()) break;
-    }
-    return this.#isDone;
-  }
-
-  /** Returns 0 if the bucket is gone, or is stored in its parent, whose checksum covers it. */
-  #rootPageId(read: ReadTransaction): number {
-    if (this.#bucket === null) return read.meta.rootPageId;
-    const cursor = read.root().cursor();
-    const isFound = cursor.seek(this.#bucket) && compareBytes(cursor.key(), this.#bucket) === 0;
-    if (!isFound || !cursor.isBucket()) return 0;
-    const header = decodeBucketValue(cursor.value());
-    if (typeof header === "string") throw read.file.damage(read.meta.rootPageId, header);
-    return header.rootPageId;
-  }
-
-  /**
-   * Verifies the next leaf, and each branch whose first leaf it is. Returns the key of the leaf
-   * after it, or null.
-   */
-  #verifyPath(
-    { file }: ReadTransaction,
-    rootPageId: number,
-    writer: () => WriteTransaction,
-  ): Uint8Array | null {
-    const from = this.#from;
-    let next: Uint8Array | null = null;
-    let pageId = rootPageId;
-    let isFirstVisit = from === FIRST_KEY;
-    for (let depth = 0; depth < DEPTH_MAX; depth++) {
-      let page = isFirstVisit ? null : file.page(pageId);
-      if (page === null || page.isLeaf) {
-        page = file.readPage(pageId, this.#memory);
-        this.#note(page, writer);
+    if (this.#position === null) return true;
+    for (const verified of walkTree(read.file, read.meta, { from: this.#position })) {
+      const { page, place } = verified;
+      if (place.checksum === NO_CHECKSUM) {
+        this.rewrittenPages += page.pageCount;
+        addChecksum(verified, writer());
+      } else this.verifiedPages += page.pageCount;
+      if (budget.isSpent() && isPlainLeaf(page)) {
+        this.#position = this.#positionAfter(verified, read);
+        return this.#position === null;
       }
-      if (page.isLeaf) return next;
-      const found = page.search(from);
-      const index = found >= 0 ? found : Math.max(~found - 1, 0);
-      if (index + 1 < page.count) next = copyKey(page, index + 1);
-      isFirstVisit ||= found >= 0;
-      pageId = page.child(index);
     }
-    throw file.damage(pageId, "is part of a loop");
+    this.#position = null;
+    return true;
   }
 
-  #note(page: Page, writer: () => WriteTransaction): void {
-    if (hasChecksum(page.bytes)) {
-      this.verifiedPages += page.pageCount;
-      return;
+  #positionAfter({ place }: VerifiedPage, read: ReadTransaction): WalkPosition | null {
+    const { buckets, upper } = place;
+    const name = buckets.at(-1);
+    if (name === undefined) return upper === null ? null : [upper];
+    if (upper !== null && !(buckets.length === 1 && this.#isAppended(name, upper, read))) {
+      return [...buckets, upper];
     }
-    this.rewrittenPages += page.pageCount;
-    const root = writer().tree;
-    const bucket = this.#bucket === null ? root : root.bucket(this.#bucket);
-    bucket?.rewritePath(page.count > 0 ? page.key(0) : FIRST_KEY);
+    return [...buckets.slice(0, -1), Uint8Array.of(...name, 0)];
   }
 
-  #nextBucket(read: ReadTransaction): void {
-    const before = this.#bucket ?? FIRST_KEY;
-    const cursor = read.root().cursor();
-    let more = cursor.seek(before);
-    while (more && (!cursor.isBucket() || compareBytes(cursor.key(), before) === 0)) {
-      more = cursor.next();
+  /** Returns whether `key` lies behind all keys that a top-level bucket had when the pass entered it. */
+  #isAppended(bucket: Uint8Array, key: Uint8Array, read: ReadTransaction): boolean {
+    if (this.#end === null || !equalBytes(this.#end.bucket, bucket)) {
+      const entries = read.root().bucket(bucket)!.cursor();
+      this.#end = { bucket, key: entries.last() ? entries.key().slice() : FIRST_KEY };
     }
-    this.#isDone = !more;
-    if (!more) return;
-    this.#bucket = cursor.key().slice();
-    this.#from = FIRST_KEY;
-    const entries = read.root().bucket(this.#bucket)!.cursor();
-    this.#last = entries.last() ? entries.key().slice() : FIRST_KEY;
+    return compareBytes(key, this.#end.key) > 0;
   }
 }
 
-function copyKey(page: Page, index: number): Uint8Array {
-  const at = page.keyAt(index);
-  return copyPart(page.bytes, at, at + page.keyBytes(index));
+function addChecksum({ page, place }: VerifiedPage, write: WriteTransaction): void {
+  let tree: TreeWriter | undefined = write.tree;
+  for (const name of place.buckets) tree = tree?.bucket(name);
+  const key = page.count > 0 ? page.key(0) : FIRST_KEY;
+  const checksum = storedChecksum(page.bytes);
+  if (checksum === NO_CHECKSUM) tree?.rewritePath(key);
+  else tree?.recordChecksum(key, page.pageId, checksum);
 }

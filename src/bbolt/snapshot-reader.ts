@@ -1,18 +1,22 @@
 /**
- * Reads a copy of one state as a stream of bytes. Every page of the tree is verified before any of
- * its bytes are returned, so corruption does not spread to another member or to a backup. The meta
- * pages, the freelist and the usage map are encoded from memory, and free pages are zeros. The read
- * transaction must stay open until the end.
+ * Reads a copy of one state as a stream of bytes. The meta pages, the freelist and the usage map are
+ * encoded from memory, and free pages are zeros. The read transaction must stay open until the end.
+ *
+ * Corruption must not spread to another member or to a backup. The copy is in the order of the file,
+ * but a page can only be checked against its parent in the order of the tree. A TreeCheck therefore
+ * runs in step with the copy, and the last bytes are returned only after it has passed. The disk could
+ * return other bytes to the copy than to the check, so both sum up the checksums of their pages.
  */
 import { assert } from "../base/assert.ts";
 import { budget } from "../base/budget.ts";
+import { TreeCheck } from "./check.ts";
+import type { FreePages } from "./free-pages.ts";
 import { encodeFreelistPage, freelistChecksum } from "./freelist-page.ts";
 import { encodeMetaPage, type Meta, NO_FREELIST } from "./meta.ts";
-import type { PageBitmap } from "./page-bitmap.ts";
-import { verifyChecksum } from "./page-checksum.ts";
+import { NO_CHECKSUM } from "./page.ts";
+import { storedChecksum, verifyChecksum } from "./page-checksum.ts";
 import { headProblem, readPageHeader } from "./page-decode.ts";
 import type { ReadTransaction } from "./read-transaction.ts";
-import type { UsageMap } from "./usage-map.ts";
 
 const META_PAGES = 2;
 /** Bytes that are read from the file at once, unless a single run is longer. */
@@ -22,12 +26,16 @@ export class SnapshotReader {
   /** Length of the copy, a multiple of the page size. */
   readonly totalBytes: number;
   readonly #read: ReadTransaction;
-  readonly #freePages: PageBitmap | null;
-  readonly #freelistPageCount: number;
+  readonly #freePages: FreePages | null;
+  readonly #check: TreeCheck;
   /** Pages of the usage map by ID. They are among the free pages. */
   readonly #mapPages: ReadonlyMap<number, Uint8Array>;
   /** First pages of the windows found so far, in ascending order. No run spans two windows. */
   readonly #starts: number[] = [0];
+  /** Sum of the checksums of the tree's pages in all windows before each of `#starts`. */
+  readonly #sums: number[] = [0];
+  /** Sum of those checksums up to the window that is being loaded, and including it. */
+  #sum = 0;
   #buffer: Uint8Array | null = null;
   /** Verified bytes, and their position in the copy. */
   #window: Uint8Array = new Uint8Array(0);
@@ -35,23 +43,18 @@ export class SnapshotReader {
   #position = 0;
 
   /**
-   * `free` has the pages that the state does not use, and must not change. It is null for a file
+   * `freePages` has the pages that the state does not use, and must not change. It is null for a file
    * that was opened read-only, which cannot be copied.
    */
-  constructor(
-    read: ReadTransaction,
-    free: PageBitmap | null,
-    freelistPageCount: number,
-    usageMap: UsageMap | null,
-  ) {
-    this.#mapPages = usageMap?.pages() ?? new Map();
+  constructor(read: ReadTransaction, freePages: FreePages | null) {
+    this.#mapPages = freePages?.usageMap?.pages() ?? new Map();
     this.#read = read;
-    this.#freePages = free;
-    this.#freelistPageCount = freelistPageCount;
+    this.#freePages = freePages;
+    this.#check = new TreeCheck(read, freePages);
     this.totalBytes = read.meta.pageCount * read.meta.pageBytes;
   }
 
-  get #free(): PageBitmap {
+  get #unused(): FreePages {
     assert(this.#freePages !== null, "a file that is copied was opened for writing");
     return this.#freePages;
   }
@@ -92,7 +95,21 @@ export class SnapshotReader {
       done += piece.length;
     }
     budget.spendItem(count);
+    this.#checkUpTo(position + count);
     return count;
+  }
+
+  /** Checks as large a share of the tree as the first `end` bytes are of the copy. */
+  #checkUpTo(end: number): void {
+    const { file, meta } = this.#read;
+    const check = this.#check;
+    const isLast = end >= this.totalBytes;
+    const wanted = ((meta.pageCount - this.#unused.free.count) * end) / this.totalBytes;
+    while (check.damage === null && (isLast || check.verifiedPages < wanted) && !check.advance());
+    if (check.damage !== null) throw check.damage;
+    if (isLast && this.#sums.at(-1) !== check.checksumSum) {
+      throw file.damage(meta.rootPageId, "leads to a page that changed between two reads");
+    }
   }
 
   /** Loads the last known window that starts at or before `position`. */
@@ -104,7 +121,13 @@ export class SnapshotReader {
     const first = starts[index]!;
     // The buffer is about to be overwritten, and must not be served if verification fails.
     this.#window = new Uint8Array(0);
-    this.#window = this.#windowFrom(first);
+    this.#sum = this.#sums[index]!;
+    const window = this.#windowFrom(first);
+    this.#sums[index + 1] ??= this.#sum;
+    if (this.#sum !== this.#sums[index + 1]) {
+      throw this.#read.file.damage(first, "or a page after it changed between two reads");
+    }
+    this.#window = window;
     this.#windowAt = first * pageBytes;
     const end = first + this.#window.length / pageBytes;
     starts[index + 1] = end;
@@ -123,11 +146,11 @@ export class SnapshotReader {
     const end = Math.min(first + WINDOW_BYTES / pageBytes, limit);
     this.#buffer ??= new Uint8Array(WINDOW_BYTES);
     const bytes = this.#buffer.subarray(0, (end - first) * pageBytes);
-    if (this.#free.runLength(first, end - first) === end - first) return bytes.fill(0);
+    if (this.#unused.free.runLength(first, end - first) === end - first) return bytes.fill(0);
     file.readRaw(bytes, 0, bytes.length, first * pageBytes);
     for (let pageId = first; pageId < end; ) {
       const at = (pageId - first) * pageBytes;
-      if (this.#free.has(pageId)) {
+      if (this.#unused.free.has(pageId)) {
         bytes.fill(0, at, at + pageBytes);
         pageId++;
         continue;
@@ -138,13 +161,20 @@ export class SnapshotReader {
       if (problem !== null) throw file.damage(pageId, problem);
       const runPages = header.overflow + 1;
       if (pageId + runPages > end) {
-        return at > 0 ? bytes.subarray(0, at) : file.readPage(pageId).bytes;
+        if (at > 0) return bytes.subarray(0, at);
+        return this.#addToSum(file.readPage(pageId, NO_CHECKSUM).bytes);
       }
       const run = rest.subarray(0, runPages * pageBytes);
       if (!verifyChecksum(run)) throw file.checksumDamage(pageId, run);
+      this.#addToSum(run);
       pageId += runPages;
     }
     return bytes;
+  }
+
+  #addToSum(run: Uint8Array): Uint8Array {
+    this.#sum = (this.#sum + storedChecksum(run)) | 0;
+    return run;
   }
 
   #encodeMetas(): Uint8Array {
@@ -162,6 +192,7 @@ export class SnapshotReader {
 
   #encodeFreelist(): Uint8Array {
     const { freelistPageId, pageBytes } = this.#read.meta;
-    return encodeFreelistPage(this.#free, freelistPageId, this.#freelistPageCount, pageBytes);
+    const { free, freelistPageCount } = this.#unused;
+    return encodeFreelistPage(free, freelistPageId, freelistPageCount, pageBytes);
   }
 }

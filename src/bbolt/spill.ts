@@ -5,10 +5,10 @@
  */
 import { assert } from "../base/assert.ts";
 import { encodeBranchPage } from "./branch-page.ts";
+import type { TreeRoot } from "./bucket-value.ts";
 import { encodeLeafPage } from "./leaf-page.ts";
 import { Node } from "./node.ts";
-import { ELEMENT_BYTES, PAGE_HEADER_BYTES } from "./page.ts";
-import { CHECKSUM_BYTES } from "./page-checksum.ts";
+import { CHECKSUM_BYTES, CHILD_CHECKSUM_BYTES, ELEMENT_BYTES, PAGE_HEADER_BYTES } from "./page.ts";
 
 /** Pages that a commit may use or return. */
 export interface PageSpace {
@@ -30,11 +30,12 @@ const LARGE_ENTRIES_MAX = 2;
 const PACKED_BYTES_MAX = 24 * 1024;
 
 /** Writes the tree below `root`. Returns the new root page. */
-export function spill(root: Node, space: PageSpace, fillPercent: number): number {
+export function spill(root: Node, space: PageSpace, fillPercent: number): TreeRoot {
   for (let node = root; ; ) {
     const above = new Node(false);
     spillNode(node, space, fillPercent, above, 0);
-    if (above.count === 1) return above.child(0);
+    if (above.count === 1)
+      return { rootPageId: above.child(0), rootChecksum: above.childChecksum(0) };
     node = above;
   }
 }
@@ -60,8 +61,8 @@ export function spillNode(
     if (ready.isLeaf && fillPercent >= PACKED_FILL_MIN) to = packedEnd(ready, from, to, pageBytes);
     const pageCount = Math.ceil(chunkBytes(ready, from, to) / pageBytes);
     const pageId = space.allocate(pageCount);
-    encode(ready, from, to, pageId, pageCount, space.addRun(pageId, pageCount));
-    parent.insertPage(index + count++, ready, from, pageId);
+    const checksum = encode(ready, from, to, pageId, pageCount, space.addRun(pageId, pageCount));
+    parent.insertPage(index + count++, ready, from, pageId, checksum);
   }
   return count;
 }
@@ -72,7 +73,7 @@ function withSpilledChildren(node: Node, space: PageSpace, fillPercent: number):
   for (let i = 0; i < node.count; i++) {
     const child = node.children[i] ?? null;
     if (child === null) {
-      out.insertPage(out.count, node, i, node.child(i));
+      out.insertPage(out.count, node, i, node.child(i), node.childChecksum(i));
       continue;
     }
     assert(child.count > 0, "rebalancing has removed empty nodes");
@@ -128,5 +129,6 @@ function chunkBytes(node: Node, from: number, to: number): number {
 }
 
 function entryBytes(node: Node, index: number): number {
-  return ELEMENT_BYTES + node.keyBytes(index) + (node.isLeaf ? node.valueBytes(index) : 0);
+  const bytes = ELEMENT_BYTES + node.keyBytes(index) + (node.isLeaf ? node.valueBytes(index) : 0);
+  return node.hasChild(index) ? bytes + CHILD_CHECKSUM_BYTES : bytes;
 }

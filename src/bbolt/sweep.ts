@@ -7,7 +7,7 @@ import { type NodeStore, refuseMisplaced } from "./rebalance.ts";
 
 export interface PassingPages extends NodeStore {
   /** Returns a page that is valid until the next call. */
-  passingPage(pageId: number): Page;
+  passingPage(pageId: number, checksum: number): Page;
   /** Returns the same page in memory of its own. */
   lastingPage(page: Page): Page;
 }
@@ -40,7 +40,7 @@ export function judgeLeaf(
     const changed = parent instanceof Node ? parent.children[index] : null;
     if (changed) leaf = changed;
     else {
-      const page = store.passingPage(parent.child(index));
+      const page = store.passingPage(parent.child(index), parent.childChecksum(index));
       refuseMisplaced(page, parent, index, store);
       leaf = page;
     }

@@ -8,9 +8,10 @@
 import { assert } from "../base/assert.ts";
 import { runSteps, type Steps } from "../base/budget.ts";
 import type { DiskError, DiskFile } from "../io/index.ts";
+import { loadFreelist } from "./free-pages.ts";
 import { Freelist } from "./freelist.ts";
 import { type Meta, NO_FREELIST } from "./meta.ts";
-import { createEmpty, isUnfinishedCreation, loadFreelist, readNewestMeta } from "./open-file.ts";
+import { createEmpty, isUnfinishedCreation, readNewestMeta } from "./open-file.ts";
 import { PageBitmap } from "./page-bitmap.ts";
 import { PagedFile } from "./paged-file.ts";
 import { ReadTransaction } from "./read-transaction.ts";
@@ -106,7 +107,7 @@ export class TreeFile {
   *#loadFreelist(): Steps<void> {
     const stored = yield* loadFreelist(this.#file, this.#meta, this.#freelist);
     const { freelistPageCount: pageCount, usageMap } = stored;
-    // The pages of a corrupt list are free now.
+    // The pages of a list that was not used are free now.
     if (pageCount === 0) this.#meta.freelistPageId = NO_FREELIST;
     this.#host.freelistPageCount = pageCount;
     this.#durableFreelistPageCount = pageCount;
@@ -172,8 +173,12 @@ export class TreeFile {
   /** Returns a verified byte stream of the durable state, which `read` must have opened. */
   snapshotReader(read: ReadTransaction): SnapshotReader {
     assert(read.meta === this.#durable, "the durable state is copied");
-    const free = this.#readOnly ? null : this.#durableFree.copy();
-    return new SnapshotReader(read, free, this.#durableFreelistPageCount, this.#durableUsageMap);
+    if (this.#readOnly) return new SnapshotReader(read, null);
+    return new SnapshotReader(read, {
+      free: this.#durableFree.copy(),
+      freelistPageCount: this.#durableFreelistPageCount,
+      usageMap: this.#durableUsageMap,
+    });
   }
 
   /** Returns whether another commit would free more pages, or make the file shorter. */

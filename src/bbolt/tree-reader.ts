@@ -34,7 +34,7 @@ export class TreeReader implements BucketReader, TreeView {
     const page = this.#leafOf(name);
     const index = page.search(name);
     if (index < 0 || !page.isBucket(index)) return undefined;
-    const header = decodeBucketValue(page.value(index));
+    const header = decodeBucketValue(page.value(index), page.childChecksum(index));
     if (typeof header === "string") throw this.#source.damage(page.pageId, header);
     const bucket = new TreeReader(this.#source, header);
     this.#buckets.set(text, bucket);
@@ -50,7 +50,8 @@ export class TreeReader implements BucketReader, TreeView {
     return new TreeCursor({
       changes: 0,
       rootUnit: () => this.rootUnit(),
-      childUnit: (parent, index) => this.#source.passingPage(parent.child(index), memory),
+      childUnit: (parent, index) =>
+        this.#source.passingPage(parent.child(index), parent.childChecksum(index), memory),
       damage: (pageId, reason) => this.damage(pageId, reason),
     });
   }
@@ -60,11 +61,12 @@ export class TreeReader implements BucketReader, TreeView {
   }
 
   rootUnit(): Page {
-    return this.#header.inline ?? this.#source.page(this.#header.rootPageId);
+    const { inline, rootPageId, rootChecksum } = this.#header;
+    return inline ?? this.#source.page(rootPageId, rootChecksum);
   }
 
   childUnit(parent: Unit, index: number): Page {
-    return this.#source.page(parent.child(index));
+    return this.#source.page(parent.child(index), parent.childChecksum(index));
   }
 
   damage(pageId: number, reason: string): TreeDamage {
@@ -76,7 +78,7 @@ export class TreeReader implements BucketReader, TreeView {
     for (let depth = 0; !page.isLeaf; depth++) {
       if (depth >= DEPTH_MAX) throw this.#source.damage(page.pageId, "is part of a loop");
       const found = page.search(key);
-      page = this.#source.page(page.child(found >= 0 ? found : ~found > 0 ? ~found - 1 : 0));
+      page = this.childUnit(page, found >= 0 ? found : ~found > 0 ? ~found - 1 : 0);
     }
     return page;
   }

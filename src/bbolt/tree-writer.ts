@@ -12,11 +12,19 @@ import {
   encodeBucketValue,
   encodeInlineBucketValue,
   fitsInline,
+  type TreeRoot,
 } from "./bucket-value.ts";
 import { TreeCursor, type TreeView, type Unit } from "./cursor.ts";
 import { findPagesFrom } from "./find-pages.ts";
 import { Node } from "./node.ts";
-import { DEPTH_MAX, ELEMENT_FLAG_BUCKET, KEY_BYTES_MAX, LONG_RUN_BYTES, Page } from "./page.ts";
+import {
+  DEPTH_MAX,
+  ELEMENT_FLAG_BUCKET,
+  KEY_BYTES_MAX,
+  LONG_RUN_BYTES,
+  NO_CHECKSUM,
+  Page,
+} from "./page.ts";
 import { childNode, readNeighbour, rebalance } from "./rebalance.ts";
 import { type PageSpace, spill, spillNode } from "./spill.ts";
 import { judgeLeaf, type PassingPages } from "./sweep.ts";
@@ -140,7 +148,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     const leaf = this.#leafOf(name);
     const index = leaf.search(name);
     if (index < 0 || !leaf.isBucket(index)) return undefined;
-    const header = decodeBucketValue(leaf.value(index));
+    const header = decodeBucketValue(leaf.value(index), leaf.childChecksum(index));
     if (typeof header === "string") throw this.#store.damaged(leaf.pageId, header);
     return this.#addBucket(name, header);
   }
@@ -151,7 +159,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     assert(this.#leafOf(name).search(name) < 0, "a new bucket's name is free");
     const value = encodeInlineBucketValue(new Node(true), 0);
     this.#put(name, value, ELEMENT_FLAG_BUCKET);
-    const header = decodeBucketValue(value);
+    const header = decodeBucketValue(value, NO_CHECKSUM);
     assert(typeof header !== "string", "an empty bucket is a valid one");
     return this.#addBucket(name, header);
   }
@@ -170,12 +178,12 @@ export class TreeWriter implements BucketWriter, TreeView {
   }
 
   rootUnit(): Unit {
-    return this.#root ?? this.#header.inline ?? this.#store.page(this.#header.rootPageId);
+    return this.#root ?? this.#storedRoot();
   }
 
   childUnit(parent: Unit, index: number): Unit {
-    if (parent instanceof Page) return this.#store.page(parent.child(index));
-    return parent.children[index] ?? this.#store.page(parent.child(index));
+    const changed = parent instanceof Page ? null : parent.children[index];
+    return changed ?? this.#store.page(parent.child(index), parent.childChecksum(index));
   }
 
   damage(pageId: number, reason: string): TreeDamage {
@@ -186,15 +194,15 @@ export class TreeWriter implements BucketWriter, TreeView {
    * Writes the bucket and the buckets in it. Returns null if nothing changed. The root bucket is
    * never stored inside a value.
    */
-  finish(isRootBucket: boolean): { rootPageId: number; value: Uint8Array } | null {
+  finish(isRootBucket: boolean): (TreeRoot & { value: Uint8Array }) | null {
     for (const { name, bucket } of this.#buckets.values()) {
       const changed = bucket.finish(false);
-      if (changed !== null) this.#put(name, changed.value, ELEMENT_FLAG_BUCKET);
+      if (changed !== null) this.#replaceBucket(name, changed.value, changed.rootChecksum);
     }
     if (this.#root === null && !this.#sequenceChanged) return null;
     const { inline, sequence } = this.#header;
     if (this.#root === null && inline !== null) this.#materializeRoot();
-    let rootPageId = this.#header.rootPageId;
+    let { rootPageId, rootChecksum } = this.#header;
     let value: Uint8Array | null = null;
     if (this.#root !== null) {
       this.#store.onStage("rebalance");
@@ -203,14 +211,15 @@ export class TreeWriter implements BucketWriter, TreeView {
       if (!isRootBucket && fitsInline(root, this.#store.pageBytes)) {
         if (root.pageCount > 0) this.#store.free(root.pageId, root.pageCount);
         rootPageId = 0;
+        rootChecksum = NO_CHECKSUM;
         value = encodeInlineBucketValue(root, sequence);
       } else {
-        rootPageId = spill(root, this.#store, this.fillPercent);
+        ({ rootPageId, rootChecksum } = spill(root, this.#store, this.fillPercent));
       }
     }
     value ??= encodeBucketValue(rootPageId, sequence);
     // From now on the bucket reads the written pages.
-    const header = decodeBucketValue(value);
+    const header = decodeBucketValue(value, rootChecksum);
     assert(typeof header !== "string", "a spilled bucket has a valid header");
     this.#header = header;
     this.#root = null;
@@ -218,7 +227,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     this.#spent = null;
     this.#sequenceChanged = false;
     this.changes++;
-    return { rootPageId, value };
+    return { rootPageId, rootChecksum, value };
   }
 
   /**
@@ -235,6 +244,32 @@ export class TreeWriter implements BucketWriter, TreeView {
     this.#store.assertWritable();
     this.changes++;
     this.#locate(key);
+  }
+
+  /**
+   * Makes the commit record the checksum of a stored page in its parent. `key` leads through that
+   * page. Only the pages above it are written again, unless it is the root or has been changed.
+   */
+  recordChecksum(key: Uint8Array, pageId: number, checksum: number): void {
+    this.#store.assertWritable();
+    this.changes++;
+    let node = this.#root ?? this.#materializeRoot();
+    for (let depth = 0; !node.isLeaf && node.pageId !== pageId; depth++) {
+      if (depth >= DEPTH_MAX) throw this.damage(node.pageId, "is part of a loop");
+      const found = node.search(key);
+      const index = found >= 0 ? found : Math.max(~found - 1, 0);
+      if (node.child(index) === pageId) {
+        node.setChildChecksum(index, checksum);
+        return;
+      }
+      node = childNode(node, index, this.#store);
+    }
+  }
+
+  #replaceBucket(name: Uint8Array, value: Uint8Array, rootChecksum: number): void {
+    this.#put(name, value, ELEMENT_FLAG_BUCKET);
+    const leaf = this.#locate(name);
+    leaf.setChildChecksum(leaf.search(name), rootChecksum);
   }
 
   #addBucket(name: Uint8Array, header: BucketHeader): TreeWriter {
@@ -344,9 +379,13 @@ export class TreeWriter implements BucketWriter, TreeView {
     return node;
   }
 
+  #storedRoot(): Page {
+    const { inline, rootPageId, rootChecksum } = this.#header;
+    return inline ?? this.#store.page(rootPageId, rootChecksum);
+  }
+
   #materializeRoot(): Node {
-    const { inline, rootPageId } = this.#header;
-    this.#root = Node.fromPage(inline ?? this.#store.page(rootPageId));
+    this.#root = Node.fromPage(this.#storedRoot());
     return this.#root;
   }
 

@@ -125,7 +125,9 @@ test("the check reports a map that has valid checksums but disagrees with the tr
   const usageMap = { ...meta.usageMap, checksum: crc32(directory) };
   const slot = meta.transactionId % 2;
   pageAt(slot).set(encodeMetaPage({ ...meta, usageMap }, slot));
-  expect(problemsOf(reopen(content).tree)).toEqual(["page 800: neither in use nor free"]);
+  expect(problemsOf(reopen(content).tree)).toEqual([
+    "page 800: neither in use nor free (offset 819200)",
+  ]);
 });
 
 test("provisional commits keep the durable map intact, and the next commit includes them", () => {

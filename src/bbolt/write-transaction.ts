@@ -78,8 +78,8 @@ export class WriteTransaction implements WriterStore {
     this.pageBytes = base.pageBytes;
     this.#pages = new UnwrittenPages(base.pageBytes);
     this.transactionId = base.transactionId + 1;
-    const { rootPageId, rootSequence } = base;
-    this.#root = new TreeWriter(this, { rootPageId, sequence: rootSequence, inline: null });
+    const { rootPageId, rootChecksum, rootSequence: sequence } = base;
+    this.#root = new TreeWriter(this, { rootPageId, rootChecksum, sequence, inline: null });
   }
 
   /**
@@ -123,12 +123,13 @@ export class WriteTransaction implements WriterStore {
     const host = this.#host;
     host.assertIdle();
     this.releasePages();
-    const changed = this.#root.finish(true);
+    const { rootPageId, rootChecksum } = this.#root.finish(true) ?? this.#base;
     const freelist = this.#planFreelist();
     const mapPages = this.#planUsageMap(freelist !== null);
     const meta: Meta = {
       pageBytes: this.pageBytes,
-      rootPageId: changed?.rootPageId ?? this.#base.rootPageId,
+      rootPageId,
+      rootChecksum,
       rootSequence: this.#root.sequence(),
       freelistPageId: freelist?.pageId ?? NO_FREELIST,
       freelistChecksum: freelist === null ? null : freelistChecksum(freelist.bytes),
@@ -224,12 +225,12 @@ export class WriteTransaction implements WriterStore {
     freelist.release(this.#host.releasableTransactionId(), (pageId) => file.forget(pageId));
   }
 
-  page(pageId: number): Page {
-    return this.#pages.get(pageId) ?? this.#host.file.cachedPage(pageId);
+  page(pageId: number, checksum: number): Page {
+    return this.#pages.get(pageId) ?? this.#host.file.cachedPage(pageId, checksum);
   }
 
-  passingPage(pageId: number): Page {
-    return this.#pages.get(pageId) ?? this.#host.file.passingPage(pageId);
+  passingPage(pageId: number, checksum: number): Page {
+    return this.#pages.get(pageId) ?? this.#host.file.passingPage(pageId, checksum);
   }
 
   lastingPage(page: Page): Page {

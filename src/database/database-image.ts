@@ -2,6 +2,7 @@
  * Reads and checks a database file that the member does not use yet: one from another member, or
  * the one found at a start. Damage is returned and not thrown.
  */
+import type { Steps } from "../base/budget.ts";
 import { type ReadTransaction, TreeCheck, TreeDamage, TreeFile } from "../bbolt/index.ts";
 import { type Disk, DiskError, type DiskFile } from "../io/index.ts";
 import {
@@ -14,6 +15,18 @@ import {
 import { numberOf } from "./revision-key.ts";
 
 const PAGE_CACHE_BYTES = 1 << 20;
+
+/** Checks a whole file in steps. Returns its first corruption, or null. Throws DiskError. */
+export function* findCorruption(disk: Disk, path: string): Steps<string | null> {
+  const image = DatabaseImage.open(disk, path);
+  if (typeof image === "string") return image;
+  try {
+    while (!image.checkStep() && image.problems.length === 0) yield;
+    return image.problems.length === 0 ? null : `${path}: ${image.problems[0]}`;
+  } finally {
+    image.close();
+  }
+}
 
 export class DatabaseImage {
   readonly appliedIndex: number;
@@ -70,9 +83,10 @@ export class DatabaseImage {
     return this.#check.step();
   }
 
-  /** Problems that the check has found so far. */
+  /** The first corruption that the check has found so far, if any. */
   get problems(): readonly string[] {
-    return this.#check.problems;
+    const { damage } = this.#check;
+    return damage === null ? [] : [`page ${damage.pageId}: ${damage.reason}`];
   }
 
   close(): void {

@@ -123,8 +123,8 @@ export class Database {
     this.#tree.setLabel(label);
   }
 
-  /** Writes the label to both meta pages before it returns. Throws DiskError. */
-  commitLabelNow(): void {
+  /** Commits twice before it returns, so that both meta pages have the state and the label. Throws DiskError. */
+  commitToBothMetasNow(): void {
     for (let page = 0; page < 2; page++) {
       this.#isForced = true;
       this.commitNow();

@@ -16,7 +16,7 @@ export { CheckpointFile } from "./checkpoint-file.ts";
 export type { DatabaseOptions } from "./database.ts";
 export { Database } from "./database.ts";
 export { type Corruption, DatabaseDamage, isCorruption } from "./database-damage.ts";
-export { DatabaseImage } from "./database-image.ts";
+export { DatabaseImage, findCorruption } from "./database-image.ts";
 export type { DatabaseSnapshot } from "./database-snapshot.ts";
 export type { Defragmentation } from "./defragmentation.ts";
 export {
@@ -38,3 +38,4 @@ export {
 export type { RevisionRows } from "./revision-rows.ts";
 export type { Scrub } from "./scrub.ts";
 export type { SweptRow } from "./swept-row.ts";
+export { appliedIndexIn } from "./tree-buckets.ts";

@@ -6,6 +6,6 @@ export interface Scrub {
    */
   step(): boolean;
   readonly verifiedPages: number;
-  /** Number of pages that had no checksum. */
+  /** Number of pages that had no checksum, or whose parent did not record it. */
   readonly rewrittenPages: number;
 }

@@ -123,7 +123,7 @@ export async function prepareStart(
   const isMisplaced = !isFollower && readMarkers(config["data-dir"]).followsEtcd;
   const planned = new PlannedStart(options, {
     followerDirectory: isMisplaced ? config["data-dir"] : undefined,
-    waitForFiles: () => waitForDatabase(options, paths.databasePath),
+    waitForFiles: () => waitForDatabase(options, paths),
     beforeConversion: peers.beforeTakeover,
     openEntrance: () => managed!.openEntrance(guarded, () => archive?.open()),
     closeEntrance: () => managed?.closeEntrance(),

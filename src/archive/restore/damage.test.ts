@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, test } from "bun:test";
 import { concatBytes } from "../../base/bytes.ts";
+import { storedRuns } from "../../bbolt/testing/edit-pages.ts";
 import { readSwitches } from "../catalog/current-timeline.ts";
 import { mergedName } from "../format/names.ts";
 import { PeriodicPruner } from "../retention/periodic-pruner.ts";
@@ -45,6 +46,25 @@ test("an older copy of the database makes up for a damaged one", async () => {
   damage(/\/part\//);
   expect((await fixture.restore({ kind: "newest" })).index).toBe(10);
   damage(/\/base\//);
+  expect((await fixture.restore({ kind: "newest" })).index).toBe(10);
+});
+
+test("an older base makes up for one that was archived with a corrupt page", async () => {
+  const { log } = fixture;
+  const openDatabase = member.openDatabase.bind(member);
+  member.openDatabase = async () => {
+    const image = await openDatabase();
+    const content = new Uint8Array(image.totalBytes);
+    image.readAt(0, content);
+    const { page, at } = storedRuns(content).at(-1)!;
+    content[at + page.keyAt(0)]! ^= 1;
+    image.readAt = (position, target) => Buffer.from(content).copy(target, 0, position);
+    return image;
+  };
+  const end = await endOfTimeline(log.files, timeline);
+  const writing = new BaseWriter(log.files, member, log.clock).write(end);
+  await log.advance(1000);
+  expect(await writing).toBe(true);
   expect((await fixture.restore({ kind: "newest" })).index).toBe(10);
 });
 

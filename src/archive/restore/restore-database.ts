@@ -4,8 +4,8 @@
  * again.
  */
 import { equalBytes } from "../../base/bytes.ts";
-import { CheckpointFile } from "../../database/index.ts";
-import type { Disk, DiskFile } from "../../io/index.ts";
+import { CheckpointFile, findCorruption } from "../../database/index.ts";
+import { type Disk, type DiskFile, paced } from "../../io/index.ts";
 import type { Member } from "../../state/cluster/index.ts";
 import type { ReplicatedState } from "../../state/machine/index.ts";
 import { chooseTimelines } from "../catalog/choose-timeline.ts";
@@ -189,7 +189,12 @@ async function fetchBase(
       if (base.index.sizeBytes > 0) await fetchTo(indexPath, found, base.index);
       else if (disk.exists(indexPath)) disk.remove(indexPath);
       await fetchTo(path, found, base);
-      return found;
+      // A timeline that begins with the first entry has an empty file as its base.
+      if (base.sizeBytes === 0) return found;
+      // The digests also match a database that was corrupt when an earlier release archived it.
+      const problem = await paced(archive.tools, findCorruption(disk, path));
+      if (problem === null) return found;
+      throw new ArchiveProblem(`the base at entry ${base.mark.index} is corrupt: ${problem}`);
     } catch (error) {
       if (!isDamage(error)) throw error;
       onDamage(error);

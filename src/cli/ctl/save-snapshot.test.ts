@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type FakeCall, FakeMember } from "../../client/testing/fake-member.ts";
+import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import { DiskError } from "../../io/index.ts";
 import { runControl } from "./run-control.ts";
@@ -23,7 +24,17 @@ afterEach(() => {
   for (const name of readdirSync(directory)) rmSync(join(directory, name));
 });
 
-const CONTENT = Buffer.alloc(100_000, "database ");
+function sampleDatabase(): Buffer {
+  const database = openTestDatabase();
+  database.put("alarm", Buffer.from("filler"), Buffer.alloc(80_000, "database "));
+  database.commitNow();
+  const snapshot = database.openSnapshot();
+  const content = Buffer.alloc(snapshot.totalBytes);
+  snapshot.read(content);
+  return content;
+}
+
+const CONTENT = sampleDatabase();
 const DIGEST = createHash("sha256").update(CONTENT).digest();
 
 async function save(
@@ -61,6 +72,19 @@ test("a whole snapshot appears under its name, readable by its owner only", asyn
   const bytes = readFileSync(join(directory, "s.db"));
   expect(bytes.equals(Buffer.concat([CONTENT, DIGEST]))).toBe(true);
   expect(statSync(join(directory, "s.db")).mode & 0o777).toBe(0o600);
+});
+
+test("a snapshot with a corrupt page is refused although its SHA-256 matches", async () => {
+  const content = Buffer.from(CONTENT);
+  content[content.indexOf("database ")]! ^= 1;
+  const { code, stderr } = await save((call) => {
+    call.send({ blob: content, remaining_bytes: 0 });
+    call.send({ blob: createHash("sha256").update(content).digest() });
+    call.finish(0);
+  });
+  expect(code).toBe(5);
+  expect(stderr).toContain("does not match its checksum");
+  expect(readdirSync(directory)).toEqual([]);
 });
 
 test("a damaged snapshot is refused and an earlier one kept", async () => {

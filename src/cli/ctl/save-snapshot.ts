@@ -1,7 +1,7 @@
 /**
  * Downloads a member's database into a file. The data goes to NAME.part first. Only after its
- * SHA-256 is verified and the file is synced is it renamed, so an incomplete download never appears
- * under the final name.
+ * SHA-256 and its pages are verified and the file is synced is it renamed, so an incomplete or corrupt
+ * download never appears under the final name.
  */
 import { type Stats, statSync } from "node:fs";
 import { EtcdError, errContextDeadlineExceeded, type SnapshotResponse } from "../../api/index.ts";
@@ -39,6 +39,10 @@ export async function saveSnapshot(
     log(context, "created temporary db file", [["path", partPath]]);
     const version = await download(session, file, endpoints[0]!, options);
     file.syncNow();
+    // etcd and earlier releases send corrupt pages without noticing.
+    const { databaseProblem } = await import("../util/repair/check-database.ts");
+    const problem = databaseProblem(context.disk, partPath);
+    if (problem !== null) fail(`the received snapshot is corrupt: ${problem}`);
     context.disk.rename(partPath, path);
     isRenamed = true;
     context.disk.syncDirectory(parentDirectory(path));

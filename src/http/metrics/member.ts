@@ -106,7 +106,7 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
   [
     "cairn_scrub_rewritten_pages_total",
     "counter",
-    "Database pages that the background scrub rewrote to add a missing checksum.",
+    "Database pages whose missing checksum the background scrub added.",
     (s) => s.scrub.rewrittenPages,
   ],
   [

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { encodePutRequest } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
+import { storedRuns } from "../../bbolt/testing/edit-pages.ts";
 import { DatabaseImage, revisionKey } from "../../database/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
@@ -230,7 +231,7 @@ test("SnapshotReceiver gives up when the disk fails, and the member goes on", ()
     ["sync", ".part", 0],
     ["rename", ".part", 0],
     ["sync-directory", SNAPSHOTS, 0],
-    ["read", ".part", 3],
+    ["read", ".part", 2],
   ] as const;
   for (const [operation, pathIncludes, skip] of faults) {
     const fixture = newFixture();
@@ -266,14 +267,13 @@ test("SnapshotReceiver does not accept damage, or another state than was announc
   const configuration = { voters: [77n], learners: [] };
   refused({ message: { ...message, snapshot: { ...snapshot, configuration } } });
   // Damages the tree: each page in turn is overwritten with the bytes of another one.
-  let damaged = 0;
-  for (let page = 2; page < sent.bytes.length / 4096; page++) {
-    const bytes = sent.bytes.slice();
-    bytes.copyWithin(page * 4096, 4096, 8192);
-    const fixture = newFixture();
-    if (receive(fixture, { ...sent, bytes }) === false) damaged++;
+  const large = sentBy(400);
+  const runs = storedRuns(large.bytes);
+  expect(runs.length).toBeGreaterThan(1);
+  for (const { at } of runs) {
+    const bytes = large.bytes.slice().copyWithin(at, 4096, 8192);
+    expect(receive(newFixture(), { ...large, bytes })).toBe(false);
   }
-  expect(damaged).toBeGreaterThan(1);
 });
 
 test("SnapshotReceiver corrects the members in a database of etcd by their message (etcd#19557)", () => {

@@ -244,7 +244,7 @@ test("bootstrap gives a database without a label the identity of the log", () =>
   change(disk, (database) => {
     label = database.label();
     database.setLabel(null);
-    database.commitLabelNow();
+    database.commitToBothMetasNow();
   });
   expect(label).toHaveLength(16);
   expect(start(disk, clock).database.label()).toEqual(label);

@@ -58,7 +58,7 @@ export function tieToLog(parts: IdentityParts, database: Database, memberId: big
   new DataView(label.buffer).setBigUint64(0, memberId);
   database.setLabel(label);
   // The label of an earlier log must be gone before this log gets its own, or a crash would leave a conflict.
-  if (isOwn) database.commitLabelNow();
+  if (isOwn) database.commitToBothMetasNow();
   // If the file cannot be created or is lost in a crash, the next start makes another identity.
   const path = `${walDirectory}/${PREFIX}${bytesToHex(label)}`;
   attempt(() => disk.open(path, { create: true }).close());

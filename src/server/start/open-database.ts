@@ -8,6 +8,7 @@ import { Database, DatabaseDamage } from "../../database/index.ts";
 import { DiskError, type DiskFile } from "../../io/index.ts";
 import { adoptReceivedSnapshot } from "./adopt-snapshot.ts";
 import type { BootstrapOptions } from "./bootstrap-options.ts";
+import { discardLostCommit } from "./lost-commit.ts";
 import { refuseNewerState } from "./older-and-newer.ts";
 import { StartProblem } from "./start-problem.ts";
 
@@ -28,6 +29,7 @@ export function openDatabase(
   const startMs = clock.monotonicMs();
   let file = locked;
   try {
+    if (hasLog) discardLostCommit(options, paths, file);
     if (hasLog) refuseNewerState(disk, databasePath);
     const adopted = adoptReceivedSnapshot({ disk, logger, ...paths, walDirectory, hasLog });
     if (adopted > 0) {
@@ -78,10 +80,17 @@ export function openLocked(options: LockOptions, path: string): DiskFile {
 
 /**
  * Waits until no other process uses the database, if there is one. A start calls this before it
- * draws conclusions from the member's files, because a running member still changes them.
+ * draws conclusions from the member's files, because a running member still changes them. For the
+ * same reason, a last commit that the disk has lost is discarded here already.
  */
-export function waitForDatabase(options: LockOptions, path: string): void {
-  if (options.disk.exists(path)) openLocked(options, path).close();
+export function waitForDatabase(options: LockOptions, paths: MemberPaths): void {
+  if (!options.disk.exists(paths.databasePath)) return;
+  const file = openLocked(options, paths.databasePath);
+  try {
+    discardLostCommit(options, paths, file);
+  } finally {
+    file.close();
+  }
 }
 
 function lock({ logger, clock }: LockOptions, file: DiskFile, path: string): void {

@@ -5,6 +5,7 @@
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { attempt, type Disk, type DiskFile, listContents, removeTree } from "../../../io/index.ts";
+import { isEtcdLog } from "../../../migrate/index.ts";
 import {
   badArguments,
   boolFlag,
@@ -17,7 +18,9 @@ import {
 import { goQuoteText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
 import { copyBytes } from "../copy-bytes.ts";
+import { databaseProblem } from "../repair/check-database.ts";
 import { holdLog } from "../repair/hold-database.ts";
+import { inspect } from "../repair/inspect.ts";
 import { RepairProblem } from "../repair/repair-problem.ts";
 import { openWhenFree, withExpectedErrors } from "./database-command.ts";
 import { toolLog } from "./tool-log.ts";
@@ -54,6 +57,10 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
     heldLog = holdLog(disk, source.walDirectory);
     for (const [from, to] of pairs) copyDirectory(context, from, to);
     disk.syncDirectory(target.memberDirectory);
+    const problem = startProblem(disk, target);
+    if (problem !== null) {
+      throw new ExitError(ExitCode.error, `no member could start from the copy: ${problem}`);
+    }
   } catch (error) {
     for (const [, to] of pairs) attempt(() => removeTree(disk, to));
     throw error instanceof RepairProblem ? new ExitError(ExitCode.error, error.message) : error;
@@ -61,6 +68,13 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
     heldLog?.close();
     held.close();
   }
+}
+
+/** Checks the copy instead of the source, which also covers errors in copying it. */
+function startProblem(disk: Disk, copy: MemberPaths): string | null {
+  if (isEtcdLog(disk, copy.walDirectory)) return databaseProblem(disk, copy.databasePath);
+  const { damaged, reason } = inspect(disk, copy);
+  return damaged === "nothing" ? null : reason;
 }
 
 function directoryPairs(source: MemberPaths, target: MemberPaths): [string, string][] {

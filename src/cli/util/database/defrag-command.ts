@@ -5,7 +5,7 @@
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
-import { TreeCompact, TreeFile } from "../../../bbolt/index.ts";
+import { TreeCheck, TreeCompact, TreeFile } from "../../../bbolt/index.ts";
 import { attempt, type Disk, type DiskFile } from "../../../io/index.ts";
 import { type Command, ExitError, stringFlag } from "../../args/index.ts";
 import { byteSizeText } from "../../output/index.ts";
@@ -79,6 +79,9 @@ function rewrite(disk: Disk, from: DiskFile, path: string): number {
   const file = disk.open(path, { create: true, exclusive: true });
   const read = source.beginRead();
   try {
+    const check = new TreeCheck(read);
+    check.run();
+    if (check.damage !== null) throw check.damage;
     const target = TreeFile.open(file, { ...options, pageBytes: source.pageBytes });
     const compact = new TreeCompact(read, target);
     for (;;) {
@@ -86,6 +89,8 @@ function rewrite(disk: Disk, from: DiskFile, path: string): number {
       if (progress === "done") break;
       if (progress === "commit") compact.commitNow();
     }
+    // If a meta page is lost, the other one must not describe a partial copy.
+    target.beginWrite().commitNow();
     // Drop the preallocated space, which only a running member needs.
     file.truncate(target.sizeBytes());
     file.syncNow();

@@ -6,7 +6,14 @@
  */
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { Database, META_CONF_STATE, META_STORAGE_VERSION } from "../../../database/index.ts";
-import { attempt, type Clock, type Disk, type LogFields, type Logger } from "../../../io/index.ts";
+import {
+  attempt,
+  type Clock,
+  type Disk,
+  type LogFields,
+  type Logger,
+  removeTree,
+} from "../../../io/index.ts";
 import {
   EtcdProblem,
   FIRST_LOG_FILE,
@@ -20,6 +27,7 @@ import { Membership } from "../../../state/cluster/index.ts";
 import { WriteAheadLog } from "../../../wal/index.ts";
 import type { LogLine } from "../../output/index.ts";
 import { copyBytes } from "../copy-bytes.ts";
+import { databaseProblem } from "../repair/check-database.ts";
 import { removeCheckpoints } from "./lease-checkpoints.ts";
 
 export interface ExportParts {
@@ -46,6 +54,8 @@ export function exportMember(parts: ExportParts): void {
       disk.makeDirectory(directory);
     }
     copyDatabase(parts);
+    const problem = databaseProblem(disk, target.databasePath);
+    if (problem !== null) throw new EtcdProblem(`the copy of the database is corrupt: ${problem}`);
     const database = openDatabase(parts);
     try {
       writeFiles(parts, database);
@@ -62,7 +72,7 @@ export function exportMember(parts: ExportParts): void {
       disk.syncDirectory(directory);
     }
   } catch (error) {
-    attempt(() => disk.remove(target.memberDirectory));
+    attempt(() => removeTree(disk, target.memberDirectory));
     throw error;
   }
 }

@@ -32,10 +32,6 @@ export function checkDatabase(disk: Disk, path: string): DatabaseState {
   const image = DatabaseImage.open(disk, path);
   if (typeof image === "string") return { kind: "damaged", problem: image };
   try {
-    do budget.renew();
-    while (!image.checkStep());
-    const [problem] = image.problems;
-    if (problem !== undefined) return { kind: "damaged", problem: `${path}: ${problem}` };
     return contentOf(image, path);
   } catch (error) {
     if (!(error instanceof TreeDamage || error instanceof DiskError)) throw error;
@@ -45,11 +41,20 @@ export function checkDatabase(disk: Disk, path: string): DatabaseState {
   }
 }
 
+/** Returns why no member could start from the database, or null. */
+export function databaseProblem(disk: Disk, path: string): string | null {
+  const state = checkDatabase(disk, path);
+  if (state.kind === "whole") return null;
+  return state.kind === "damaged" ? state.problem : `${path}: the file is missing`;
+}
+
 function contentOf(image: DatabaseImage, path: string): DatabaseState {
   const reader = new RecordReader();
   let revision = 0;
   let problem: string | null = null;
-  image.forEach("key", (key, value) => {
+  let hasRows = false;
+  const checkRow = (key: Uint8Array, value: Uint8Array): void => {
+    hasRows = true;
     if (problem !== null) return;
     if (!isRevisionKey(key))
       problem = "the key bucket contains an entry that is not a valid revision";
@@ -57,7 +62,14 @@ function contentOf(image: DatabaseImage, path: string): DatabaseState {
     else if (!reader.read(value) || reader.keyEnd === reader.keyStart) {
       problem = `the record for revision ${revisionKeyMain(key)} cannot be decoded`;
     } else revision = revisionKeyMain(key);
-  });
+  };
+  image.observeRows(checkRow);
+  do budget.renew();
+  while (!image.checkStep());
+  const [pageProblem] = image.problems;
+  if (pageProblem !== undefined) return { kind: "damaged", problem: `${path}: ${pageProblem}` };
+  // The check does not pass the rows of an inline bucket.
+  if (!hasRows) image.forEach("key", checkRow);
   const members: Member[] = [];
   image.forEach("members", (_key, value) => {
     const member = decodeMember(utf8Text(value));

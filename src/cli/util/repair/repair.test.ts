@@ -58,7 +58,7 @@ test("inspect does not trust a log whose identity differs from that of the datab
   const owner = SELF.toString(16).padStart(16, "0");
   const database = openTestDatabase(fixture.disk, PATHS.databasePath);
   database.setLabel(Uint8Array.fromHex(`${owner}${"1".repeat(16)}`));
-  database.commitLabelNow();
+  database.commitToBothMetasNow();
   database.close();
   expect(look(fixture).damaged).toBe("nothing");
   const path = `${PATHS.walDirectory}/identity.${owner}${"2".repeat(16)}`;

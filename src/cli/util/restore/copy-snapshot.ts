@@ -1,6 +1,7 @@
 /**
  * Copies the database out of a snapshot file in large chunks and computes the checksum on the way.
- * A file without a checksum is checked page by page instead.
+ * The copy is then checked page by page, because the checksum also matches a database that was corrupt
+ * when it was saved.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import { fileErrorText } from "../../../base/file-error-text.ts";
@@ -13,7 +14,7 @@ import {
 } from "../../../io/index.ts";
 import type { LogLine } from "../../output/index.ts";
 import { copyChunks } from "../copy-bytes.ts";
-import { checkDatabase } from "../repair/check-database.ts";
+import { databaseProblem } from "../repair/check-database.ts";
 import { RestoreProblem } from "./restore-problem.ts";
 import { handleSignals } from "./unfinished-output.ts";
 
@@ -59,11 +60,8 @@ export async function copySnapshot(parts: CopyParts): Promise<void> {
   } finally {
     source.close();
   }
-  if (!isCheckSkipped) return;
-  const state = checkDatabase(disk, databasePath);
-  if (state.kind === "whole") return;
-  const problem = state.kind === "damaged" ? state.problem : "the file is empty";
-  throw new RestoreProblem(`invalid database ${path}: ${problem}`);
+  const problem = databaseProblem(disk, databasePath);
+  if (problem !== null) throw new RestoreProblem(`invalid database ${path}: ${problem}`);
 }
 
 function openSource({ disk, path }: CopyParts): DiskFile {
