@@ -32,7 +32,8 @@ const archiveOfEach = each(
         "This cluster is not writing to the current timeline of its " +
         "archive, so a restore would not use its data.";
       const remedy =
-        "Unless this cluster is a test copy, run: cairn archive promote URL " +
+        "If a quorum recovery has removed these members, stop them, because the survivor has the current " +
+        "data. Otherwise, and unless this cluster is a test copy, run: cairn archive promote URL " +
         `--timeline NAME (use the latest such command in the log of ${name}). ` +
         "If you have just done so, wait a few seconds and check again.";
       return { severity: "fault", what, remedy };

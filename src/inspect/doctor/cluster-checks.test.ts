@@ -212,7 +212,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         [
           "quorum",
           /lost quorum.*Only 1 of 3/,
-          /If you have confirmed.*only then.*recover-quorum.*snapshot restore/,
+          /If you have confirmed.*only then.*recover-quorum.*--await-restore/,
         ],
       ],
     ],

@@ -142,7 +142,7 @@ export function lostQuorumFinding(
       ? recoveryAdvice(survivor)
       : "run this command on the machine of the most up-to-date survivor: cairn util " +
         "recover-quorum --data-dir DIR. If no member has usable data, " +
-        "restore a backup: cairn util snapshot restore FILE");
+        "start an empty cluster with --await-restore, and run: cairn ctl restore --from ARCHIVE, or --snapshot FILE");
   return { severity: "fault", what, remedy };
 }
 

@@ -162,6 +162,15 @@ test("a login that cannot connect is reported as unreachable, not as a wrong use
   expect(stdout).toContain("may be running but unreachable from here");
 });
 
+test("a member without data says what it is waiting for", async () => {
+  const page = "this member has no data: waiting for m2\n";
+  const reject = (_name, _request, call) =>
+    call.finish(GrpcCode.Unavailable, "503 (Service Unavailable)");
+  const text = await doctorWithPage("/readyz", page, reject, ["--command-timeout=1s"]);
+  expect(text).toMatch(/^BROKEN {2}The member at \S+ has no data: waiting for m2\.\n/);
+  expect(text).not.toContain("No member responds");
+});
+
 test("doctor names what it could not check instead of reporting that all is well", async () => {
   const fake = await FakeMember.start((name: string, _request: unknown, call: FakeCall) => {
     if (name === "Alarm") return call.finish(GrpcCode.PermissionDenied, "denied");

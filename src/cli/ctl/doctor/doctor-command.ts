@@ -24,6 +24,7 @@ import { memberPage } from "../member-page.ts";
 import { errorText, isLostAnswer, type Session, withSession } from "../session.ts";
 import { clusterFacts } from "./cluster-facts.ts";
 import { quorumFinding } from "./lost-quorum.ts";
+import { waitingFindings } from "./waiting-members.ts";
 
 /** Exit code for risks without present faults, for scripts. */
 const EXIT_RISKS = 2;
@@ -95,7 +96,8 @@ async function clusterFindings(session: Session, unchecked: string[]): Promise<N
     }
     const { endpoints, failures } = session;
     const problems = endpoints.map((endpoint) => failures.get(endpoint) ?? errorText(error));
-    return [nobodyAnswers(endpoints, problems)];
+    const waiting = await waitingFindings(session);
+    return waiting.length > 0 ? waiting : [nobodyAnswers(endpoints, problems)];
   }
 }
 
@@ -173,7 +175,8 @@ function nobodyAnswers(endpoints: readonly string[], problems: readonly string[]
   const places = [...groups].map(([problem, group]) => `${group.join(", ")}: ${problem}`);
   const general =
     "The cluster may be running but unreachable from here, so " +
-    "check --endpoints and the network first. If a " +
+    "check --endpoints and the network first. A self-managed member without data responds only on " +
+    "its metrics and peer URLs, so pass one of those to see what it is waiting for. If a " +
     "member is not running, read the end of its log and check its files: cairn ctl doctor --data-dir=DIR";
   const ofSilence = silenceRemedy(problems);
   return {
