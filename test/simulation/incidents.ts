@@ -59,7 +59,7 @@ export const incidents: readonly Incident[] = [
     name: "14685 defragmentation commits without the applied index",
     edits: [
       {
-        file: "database/database.ts",
+        file: "database/batched-buckets.ts",
         from: "if (this.#indexChanged) {",
         to: "if (this.#indexChanged && !this.#isForced) {",
       },
@@ -90,12 +90,12 @@ export const incidents: readonly Incident[] = [
       this.#parts.database.setApplied(entry.index, entry.term, isWritten);`,
       },
       {
-        file: "database/database.ts",
+        file: "database/batched-buckets.ts",
         from: "setApplied(index: number, term: number): void {",
         to: "setApplied(index: number, term: number, isWritten = true): void {",
       },
       {
-        file: "database/database.ts",
+        file: "database/batched-buckets.ts",
         from: "this.#indexChanged = true;",
         to: "if (isWritten) this.#indexChanged = true;",
       },
@@ -248,17 +248,17 @@ export const incidents: readonly Incident[] = [
     edits: [
       {
         file: "database/database.ts",
-        from: "if (this.#committing === null) idle();",
+        from: "if (this.committing === null) idle();",
         to: "idle();",
       },
       {
         file: "database/database.ts",
-        from: `assert(this.#onIdle !== null && this.#committing === null, "replaced while suspended");`,
+        from: `assert(this.#onIdle !== null && this.committing === null, "replaced while suspended");`,
         to: "",
       },
       {
         file: "database/database.ts",
-        from: `assert(this.#onIdle !== null && this.#committing === null, "resumed after a suspension");`,
+        from: `assert(this.#onIdle !== null && this.committing === null, "resumed after a suspension");`,
         to: "",
       },
     ],
