@@ -1,3 +1,5 @@
+const INITIAL_PLACES = 256;
+
 /**
  * Ids of the last changes with their revisions, in a ring buffer, so that recent changes are found
  * without looking at all keys. An id may have LIVE_BIT, whose meaning is up to the user.
@@ -5,8 +7,8 @@
 export class RecentIds {
   /** Number of places, a power of two. */
   readonly #capacity: number;
-  readonly #revisions: Float64Array;
-  readonly #ids: Uint32Array;
+  #revisions: Float64Array = new Float64Array(INITIAL_PLACES);
+  #ids: Uint32Array = new Uint32Array(INITIAL_PLACES);
   /** Number of all changes until now. The ring has the last ones. */
   #total = 0;
   #startRevision: number;
@@ -14,18 +16,27 @@ export class RecentIds {
   /** Changes at or below `startRevision` are unknown. */
   constructor(capacity: number, startRevision: number) {
     this.#capacity = capacity;
-    this.#revisions = new Float64Array(capacity);
-    this.#ids = new Uint32Array(capacity);
     this.#startRevision = startRevision;
   }
 
   /** Adds a change. Revisions must ascend. */
   add(revision: number, id: number): void {
     const slot = this.#total & (this.#capacity - 1);
+    if (slot === this.#ids.length) this.#grow();
     if (this.#total >= this.#capacity) this.#startRevision = this.#revisions[slot]!;
     this.#revisions[slot] = revision;
     this.#ids[slot] = id;
     this.#total++;
+  }
+
+  /** The full ring is allocated late, because loading a store creates several that stay empty. */
+  #grow(): void {
+    const revisions = new Float64Array(this.#capacity);
+    const ids = new Uint32Array(this.#capacity);
+    revisions.set(this.#revisions);
+    ids.set(this.#ids);
+    this.#revisions = revisions;
+    this.#ids = ids;
   }
 
   /** Returns the number of changes after `revision`, or Infinity if it is not known any more. */
