@@ -32,6 +32,9 @@ export function readEndedRestores(database: Pick<Database, "get">): string[] {
   return value === undefined ? [] : (JSON.parse(utf8Text(value)) as string[]);
 }
 
-export function writeEndedRestores(database: Database, ids: readonly string[]): void {
-  database.put("meta", META_ENDED_RESTORES, utf8(JSON.stringify(ids.slice(-ENDED_RESTORES_MAX))));
+/** Stores the latest of the IDs, and returns them. */
+export function writeEndedRestores(database: Database, ids: readonly string[]): string[] {
+  const latest = ids.slice(-ENDED_RESTORES_MAX);
+  database.put("meta", META_ENDED_RESTORES, utf8(JSON.stringify(latest)));
+  return latest;
 }

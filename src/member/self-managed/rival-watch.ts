@@ -2,7 +2,6 @@
 import * as z from "zod/mini";
 import { EtcdError, GrpcCode } from "../../api/index.ts";
 import { hexId } from "../../base/hex-id.ts";
-import { readLastRestore } from "../../database/index.ts";
 import { type Identity, mustYield } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
 import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
@@ -89,7 +88,7 @@ export class RivalWatch {
     const isExempt =
       rival === undefined ||
       options.ignoredClusters?.includes(hexId(rival)) ||
-      readLastRestore(state.storage.database) !== null;
+      state.membership.restores.last !== null;
     const yieldsTo = isExempt ? undefined : rival;
     if (yieldsTo !== this.#stored.yieldsTo) this.#store({ yieldsTo });
     const id = yieldsTo === undefined ? undefined : hexId(yieldsTo);

@@ -12,6 +12,7 @@ import { decodeMember, encodeMember, type Member } from "./member.ts";
 import { MemberTable } from "./member-table.ts";
 import { NeededRelease } from "./needed-release.ts";
 import { PrefixQuotas } from "./prefix-quotas.ts";
+import { RestoreHistory } from "./restore-history.ts";
 import { StorageVersion } from "./storage-version.ts";
 
 const CLUSTER_VERSION_KEY = utf8("clusterVersion");
@@ -27,6 +28,7 @@ export class Membership extends MemberTable {
   readonly settings: ClusterSettings;
   readonly prefixQuotas: PrefixQuotas;
   readonly neededRelease: NeededRelease;
+  readonly restores: RestoreHistory;
   readonly storageVersion: StorageVersion;
   readonly #database: Database;
   #clusterVersion = "";
@@ -38,6 +40,7 @@ export class Membership extends MemberTable {
     this.settings = new ClusterSettings(database);
     this.prefixQuotas = new PrefixQuotas(database);
     this.neededRelease = new NeededRelease(database);
+    this.restores = new RestoreHistory(database);
     this.storageVersion = new StorageVersion(database);
     this.reload();
   }
@@ -46,6 +49,7 @@ export class Membership extends MemberTable {
     this.settings.reload();
     this.prefixQuotas.reload();
     this.neededRelease.reload();
+    this.restores.reload();
     this.storageVersion.reload();
     const members: Member[] = [];
     const removedIds: bigint[] = [];

@@ -41,7 +41,7 @@ import { assert } from "../../base/assert.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { ENTRY_MEMBERSHIP } from "../../base/entry-kind.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import { type Database, readEndedRestores, writeEndedRestores } from "../../database/index.ts";
+import type { Database } from "../../database/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import { type AuthStore, MEMBER_ITSELF, type Need } from "../auth/index.ts";
 import type { Alarms, Membership } from "../cluster/index.ts";
@@ -200,14 +200,12 @@ export class StateMachine {
     const request = decodeRestoreRequest(command.request);
     if (request === null) return errInvalidRestore;
     // A proposal may reach the log twice, or after the members have removed its image.
-    if (readEndedRestores(this.#parts.database).includes(request.id)) return errEndedRestore;
+    if (this.#parts.membership.restores.hasEnded(request.id)) return errEndedRestore;
     return this.#refuse(command, () => "root") ?? request;
   }
 
   #cancelRestore(id: string): Reply {
-    const { database } = this.#parts;
-    const ended = readEndedRestores(database);
-    if (!ended.includes(id)) writeEndedRestores(database, [...ended, id]);
+    this.#parts.membership.restores.cancel(id);
     return {};
   }
 

@@ -1,6 +1,5 @@
 /** Keeps a watch of all keys on each member, and checks that none of them outlives a restore. */
 import { latin1Text } from "../../../src/base/bytes.ts";
-import { readLastRestore } from "../../../src/database/index.ts";
 import type { Stage } from "../archive/stage.ts";
 import { CLIENT_CONTEXT } from "../client-call.ts";
 import type { Instance } from "../managed/instance.ts";
@@ -58,7 +57,7 @@ export class Watches {
   checkResponse(instance: Instance, revision: number): void {
     const created = this.#createdRevisions.get(instance) ?? Number.POSITIVE_INFINITY;
     if (revision <= created || !instance.isServing) return;
-    const restored = readLastRestore(instance.member!.state.storage.database)?.revision ?? 0;
+    const restored = instance.member!.state.membership.restores.last?.revision ?? 0;
     if (created >= restored || revision < restored) return;
     const message = `${instance.machine.name} responds at revision ${revision} beside a watch from ${created}`;
     this.#stage.report("stale-watch", message);

@@ -266,7 +266,7 @@ const SCRIPTED: readonly [name: string, file: string, test: string, edit: Edit][
     "a restored cluster yields",
     RIVALS,
     "once it has applied a restore",
-    edit(WATCH, "readLastRestore(state.storage.database) !== null", "false"),
+    edit(WATCH, "state.membership.restores.last !== null", "false"),
   ],
   [
     "a former member stops the cluster",

@@ -110,6 +110,7 @@ test("a member no longer yields once it has applied a restore", () => {
     await returnDisks(1, 2);
     expect(stopped()).toEqual([0]);
     writeLastRestore(memberAt(0).state.storage.database, RESTORE);
+    memberAt(0).state.membership.restores.reload();
     await site.stage.sleep(SETTLE_MS);
     expect(stopped()).toEqual([]);
   });
