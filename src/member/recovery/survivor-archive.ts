@@ -127,7 +127,7 @@ export async function takeTimeline(
   const check = (latest: Position): undefined => {
     if (latest.last.index === end.last.index && latest.epoch === end.epoch) return;
     if (latest.takeover?.token === token) return;
-    throw new ArchiveProblem("another member is still writing to it");
+    throw new ArchiveProblem("another member has written to it; if all others are down, retry");
   };
   try {
     await archive.prepare();

@@ -16,6 +16,8 @@ export function attachRestores(
   const directory = `${config["data-dir"]}/restore-source`;
   // A member that is killed while it reads its archive leaves this directory behind.
   if (disk.exists(directory)) disk.remove(directory);
+  // The process of an abandoned restore uses the directory until it has exited.
+  let lastChild: Promise<unknown> = Promise.resolve();
   // The archive's code is loaded late, so that a member without an archive starts without it.
   member.edge.restores.openPorts = async (): Promise<RestorePorts> => {
     const { restorePorts } = await import("./restore-ports.ts");
@@ -34,8 +36,13 @@ export function attachRestores(
         }
       }, CHECK_MS);
       const child = { config, member, program: program!, signal: abandoned.signal };
+      const output = lastChild.then(() => {
+        onProgress();
+        return runTestRestore(child, directory, [point, `--output=${path}`]);
+      });
+      lastChild = output.catch(() => {});
       try {
-        return JSON.parse(await runTestRestore(child, directory, [point, `--output=${path}`]));
+        return JSON.parse(await output);
       } catch (error) {
         // The command that reports the failure adds this prefix itself.
         throw new Error((error as Error).message.replace(/^Error: /, ""));

@@ -41,6 +41,8 @@ export interface ImageExchangeParts {
   /** Returns the ID of the restore that this member coordinates, or "". */
   readonly activeId: () => string;
   readonly hasArchive: () => boolean;
+  /** Called before the image of another member's restore is loaded, which unloads any other. */
+  readonly onDownloaded: () => void;
   /** Returns whether this member has applied an entry after which no other can use the image. */
   readonly hasEnded: (id: string) => boolean;
   /** Proposes such an entry. */
@@ -111,7 +113,7 @@ export class ImageExchange {
   }
 
   /** Returns the ID of the restore that a member coordinates, "" for none, or null if it does not respond. */
-  async activeOn(member: bigint): Promise<string | null> {
+  async #activeOn(member: bigint): Promise<string | null> {
     if (member === this.#parts.memberId) return this.#parts.activeId();
     const response = await this.#request(member, "restore-active", "0".repeat(ID_BYTES));
     return typeof response === "string" ? null : utf8Text(response);
@@ -126,7 +128,7 @@ export class ImageExchange {
   async #sweep(): Promise<void> {
     const { images, logger, activeId, hasEnded, cancel } = this.#parts;
     for (const id of images.ids()) {
-      const isActive = (await this.activeOn(coordinatorOf(id))) === id;
+      const isActive = (await this.#activeOn(coordinatorOf(id))) === id;
       if (this.#isStopped) return;
       if (isActive) continue;
       // The restore's proposal may still be on its way to the log.
@@ -151,7 +153,7 @@ export class ImageExchange {
   }
 
   async #fetch(from: bigint, download: Download, sizeBytes: number): Promise<void> {
-    const { images, disk } = this.#parts;
+    const { images, disk, onDownloaded } = this.#parts;
     const { id } = download;
     const isCancelled = (): boolean => this.#download !== download;
     this.sweepLater();
@@ -163,6 +165,7 @@ export class ImageExchange {
       });
       if (failure !== null) throw new Error(failure);
       download.receivedBytes = sizeBytes;
+      onDownloaded();
       await images.stage(id, () => {
         if (isCancelled()) throw new Error("the restore was abandoned");
       });
@@ -170,7 +173,8 @@ export class ImageExchange {
     } catch (error) {
       download.error = (error as Error).message;
       // The coordinator does not count this copy, because it was never reported as ready.
-      if (!this.#isStopped) images.remove(id);
+      const isRepeated = isCancelled() && this.#download?.id === id;
+      if (!this.#isStopped && !isRepeated) images.remove(id);
     }
   }
 

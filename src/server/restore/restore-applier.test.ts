@@ -1,7 +1,5 @@
 import { expect, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
-import type { RestoreAction, RestoreStatus } from "../../api/index.ts";
-import { buildImage } from "../../archive/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
@@ -9,14 +7,9 @@ import {
   encodeRestoreRequest,
   type RestoreRequest,
 } from "../../state/machine/index.ts";
-import { MemberWorld } from "../testing/member-world.ts";
+import type { MemberWorld } from "../testing/member-world.ts";
 import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
-
-async function request(world: MemberWorld, action: RestoreAction): Promise<RestoreStatus> {
-  const response = world.member.edge.restores.request(action);
-  await world.settle();
-  return response;
-}
+import { prepare, request } from "./testing/prepared-restore.ts";
 
 /** Proposes a restore entry without a coordinator, and returns its errors. */
 async function propose(world: MemberWorld, restore: RestoreRequest): Promise<string[]> {
@@ -30,26 +23,6 @@ async function propose(world: MemberWorld, restore: RestoreRequest): Promise<str
   );
   await world.settle();
   return errors;
-}
-
-/** Returns a member in which `a` is "new", with a prepared restore that makes it "old". */
-async function prepare(): Promise<{ world: MemberWorld; id: string }> {
-  const world = new MemberWorld().start();
-  const pacing = { nextTurn: async () => {} };
-  world.member.edge.restores.openPorts = async () => ({
-    buildImage: (options) => buildImage({ ...options, disk: world.disk, pacing }),
-    archive: null,
-  });
-  world.put("a", "old");
-  world.run(1000);
-  const chunk = world.disk.contents(world.member.state.storage.databasePath).slice();
-  world.put("a", "new");
-  world.run();
-  const source = { sizeBytes: chunk.length };
-  const { id } = await request(world, { action: "begin", source, keepLeases: false });
-  await request(world, { action: "upload", id, offset: 0, chunk });
-  expect((await request(world, { action: "status", id })).phase).toBe("ready");
-  return { world, id };
 }
 
 test("a power cut at any step of a restore leaves the old state or the restored one", async () => {

@@ -12,7 +12,6 @@ import {
 } from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { bytesToHex, concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
-import { readEndedRestores, readLastRestore } from "../../database/index.ts";
 import type { Random, Timer } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
@@ -33,6 +32,7 @@ const NEWLINE = 10;
 const IDLE_MS = 600_000;
 /** Largest upload, as a multiple of the quota. A source has history and free pages that its image lacks. */
 const UPLOAD_QUOTAS_MAX = 4;
+const REPLACED = "another restore has replaced this one";
 const UNARCHIVED =
   "the restore is applied, but its log entry is not in the archive yet; check `cairn ctl doctor`";
 
@@ -56,16 +56,18 @@ export class RestoreCoordinator {
   readonly #exchange: ImageExchange;
   #run: RestoreRun | null = null;
   #idleTimer: Timer | null = null;
+  #beginCount = 0;
   #isStopped = false;
 
   constructor(parts: RestoreCoordinatorParts) {
     this.#parts = parts;
-    const { memberId, database } = parts.state.storage;
+    const { storage, membership } = parts.state;
     this.#exchange = new ImageExchange({
       ...parts,
-      memberId,
+      memberId: storage.memberId,
       activeId: () => this.#activeId(),
-      hasEnded: (id) => readEndedRestores(database).includes(id),
+      onDownloaded: () => this.#run?.abandon(REPLACED),
+      hasEnded: (id) => membership.restores.hasEnded(id),
       cancel: (id) => this.#propose(encodeRestoreCancellation(id)),
     });
     parts.peerRequests.register(FORWARD_REQUEST, (_from, body, respond) => {
@@ -122,7 +124,8 @@ export class RestoreCoordinator {
   async #serve(request: Exclude<RestoreAction, { action: "begin" }>): Promise<RestoreStatus> {
     const run = this.#run;
     if (run?.status.id !== request.id) {
-      const message = "there is no such restore; its member may have restarted";
+      const message =
+        "there is no such restore; another may have replaced it, or its member restarted";
       return this.#applied(request.id, new EtcdError(GrpcCode.NotFound, message));
     }
     this.#keepAlive(run);
@@ -138,6 +141,7 @@ export class RestoreCoordinator {
 
   async #begin(request: Extract<RestoreAction, { action: "begin" }>): Promise<RestoreStatus> {
     const { state, random, knownCommands, catchUp, quotaBytes, logger } = this.#parts;
+    const beginCount = ++this.#beginCount;
     const ports = await this.openPorts?.();
     const { source } = request;
     if (ports === undefined) throw precondition("this member cannot begin a restore");
@@ -150,14 +154,16 @@ export class RestoreCoordinator {
     if (!(await catchUp())) throw errNoLeader;
     const unknown = await new Promise((resolve) => knownCommands.ask(CommandKind.restore, resolve));
     if (unknown !== null) throw unknown;
-    const others = await Promise.all(this.#peers().map((peer) => this.#exchange.activeOn(peer)));
-    const active = [this.#activeId(), ...others].find(Boolean);
-    if (active) {
+    if (this.#isStopped) throw errStopped;
+    // The client of a slow request may have given up and sent another one.
+    if (beginCount !== this.#beginCount) throw precondition(REPLACED);
+    if (this.#run?.isCommitting === true) {
+      const active = this.#run.status.id;
       throw precondition(
         `restore ${active} is in progress; wait for it, or abandon it with DELETE /restore/${active}`,
       );
     }
-    if (this.#isStopped) throw errStopped;
+    this.#run?.abandon(REPLACED);
     const bytes = new Uint8Array(16);
     random.fill(bytes);
     new DataView(bytes.buffer).setBigUint64(0, state.storage.memberId);
@@ -187,7 +193,7 @@ export class RestoreCoordinator {
 
   async #doneStatus(id: string): Promise<RestoreStatus | null> {
     if (this.#isStopped) throw errStopped;
-    const last = readLastRestore(this.#parts.state.storage.database);
+    const { last } = this.#parts.state.membership.restores;
     if (last?.id !== id) return null;
     const hasArchive = this.#parts.hasArchive();
     const { revision } = last;

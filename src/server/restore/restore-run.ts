@@ -4,7 +4,6 @@
  */
 import { EtcdError, GrpcCode, type RestoreAction, type RestoreStatus } from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
-import { readEndedRestores, readLastRestore } from "../../database/index.ts";
 import { type Clock, type Disk, DiskError, type Logger, type Pacing } from "../../io/index.ts";
 import {
   encodeRestoreRequest,
@@ -73,6 +72,12 @@ export class RestoreRun {
 
   get isActive(): boolean {
     return this.status.phase !== "done" && this.status.phase !== "failed";
+  }
+
+  /** True from the operator's confirmation on. The restore then ends without any further request. */
+  get isCommitting(): boolean {
+    const { phase } = this.status;
+    return phase === "distributing" || phase === "archiving" || phase === "committing";
   }
 
   /** Adds the next chunk of the source. A chunk that is sent again is ignored. Throws EtcdError. */
@@ -180,10 +185,10 @@ export class RestoreRun {
     this.#isProposed = true;
     const failure = await propose(encodeRestoreRequest({ id, sourceRevision, withUsers }));
     if (failure !== null) await catchUp();
-    const last = readLastRestore(state.storage.database);
+    const { last } = state.membership.restores;
     if (last?.id !== id) {
       throw new Error(
-        readEndedRestores(state.storage.database).includes(id)
+        state.membership.restores.hasEnded(id)
           ? "a member that could not reach the coordinating member has canceled the restore"
           : `the restore was proposed, and may still be applied: ${failure?.message}`,
       );

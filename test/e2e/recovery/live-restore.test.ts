@@ -73,10 +73,11 @@ test(
     await start(1);
     const snapshot = await snapshotAndChange();
     const canceled = await watch(endpoints()[0]!);
-    const run = new LiveRestore(endpoints());
+    const [replaced, run] = [new LiveRestore(endpoints()), new LiveRestore(endpoints())];
+    await replaced.upload(snapshot);
     await run.upload(snapshot);
     expect((await run.until("ready")).preview).toMatchObject({ changed: 1, removed: 1 });
-    await expect(new LiveRestore(endpoints()).upload(snapshot)).rejects.toThrow(/in progress/);
+    await expect(replaced.commit()).rejects.toThrow(/replaced/);
     expect(await get("a")).toBe("new");
     const { revision } = await run.commit();
     await expectRestored();

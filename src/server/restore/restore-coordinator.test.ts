@@ -1,0 +1,50 @@
+import { expect, spyOn, test } from "bun:test";
+import { prepare, request } from "./testing/prepared-restore.ts";
+
+const BEGIN = { action: "begin", source: { sizeBytes: 4096 }, keepLeases: false } as const;
+
+test("a new restore replaces one that was not confirmed, and removes its image", async () => {
+  const { world, id } = await prepare();
+  expect((await request(world, BEGIN)).phase).toBe("uploading");
+  expect(world.member.parts.restoreImages.ids()).toEqual([]);
+  const commit = request(world, { action: "commit", id, withUsers: false });
+  await expect(commit).rejects.toThrow(/replaced/);
+  expect(world.get("a")).toBe("new");
+});
+
+test("a new restore does not replace one that was confirmed", async () => {
+  const { world, id } = await prepare();
+  const { restores } = world.member.edge;
+  const ports = await restores.openPorts!();
+  const stored = Promise.withResolvers<void>();
+  Object.assign(ports, { archive: { storeImage: () => stored.promise } });
+  await request(world, { action: "commit", id, withUsers: false });
+  await expect(request(world, BEGIN)).rejects.toThrow(`restore ${id} is in progress`);
+  stored.resolve();
+  await world.settle();
+  expect(world.get("a")).toBe("old");
+});
+
+test("a slow request to begin does not replace the restore of a later one", async () => {
+  const { world } = await prepare();
+  const { restores } = world.member.edge;
+  const ports = await restores.openPorts!();
+  const opened = Promise.withResolvers<typeof ports>();
+  restores.openPorts = () => opened.promise;
+  const slow = restores.request(BEGIN).catch((error: Error) => error.message);
+  restores.openPorts = async () => ports;
+  const { id } = await request(world, BEGIN);
+  opened.resolve(ports);
+  await world.settle();
+  expect(await slow).toContain("replaced");
+  expect((await request(world, { action: "status", id })).phase).toBe("uploading");
+});
+
+test("the outcome of a restore is known without reading pages, which may be corrupt", async () => {
+  const { world, id } = await prepare();
+  await request(world, { action: "commit", id, withUsers: false });
+  await request(world, BEGIN);
+  const get = spyOn(world.member.state.storage.database, "get");
+  expect((await request(world, { action: "status", id })).phase).toBe("done");
+  expect(get).not.toHaveBeenCalled();
+});
