@@ -8,10 +8,11 @@ import {
   encodeRangeRequest,
 } from "../../../src/api/index.ts";
 import { latin1Text, utf8 } from "../../../src/base/bytes.ts";
-import { readLastRestore } from "../../../src/database/index.ts";
+import type { Member } from "../../../src/server/index.ts";
 import type { Stage } from "../archive/stage.ts";
 import type { Instance } from "../managed/instance.ts";
 import { Ledger } from "../managed/ledger.ts";
+import { ImageCopies } from "./image-copies.ts";
 import type { Source } from "./live-restore.ts";
 import { Watches } from "./watches.ts";
 
@@ -43,6 +44,7 @@ export class History extends Ledger {
   /** The state that the last restore has replaced. */
   undo: Source | null = null;
   readonly #stage: Stage;
+  readonly #images: ImageCopies;
   readonly #archived = new Set<string>();
   /** Keys whose writes were sent, but have not been seen to take effect. */
   readonly #unseen = new Set<string>();
@@ -58,11 +60,17 @@ export class History extends Ledger {
   constructor(stage: Stage, size: number) {
     super(stage, size);
     this.#stage = stage;
+    this.#images = new ImageCopies(stage);
     this.watches = new Watches(stage, (key, revision) => this.#observe(key, revision));
   }
 
   override get hasWrites(): boolean {
     return this.#clusterId !== null;
+  }
+
+  override watch(instance: Instance, member: Member): void {
+    super.watch(instance, member);
+    this.#images.watch(member);
   }
 
   isRemoved(key: string): boolean {
@@ -162,7 +170,7 @@ export class History extends Ledger {
     const { attempt } = this;
     if (attempt === null) return;
     this.attempt = null;
-    const last = readLastRestore(member!.state.storage.database);
+    const { last } = member!.state.membership.restores;
     const outcome = last?.id === attempt.id ? "restored" : "old";
     this.#stage.count(`restore: ${outcome} state, ${attempt.outcome} expected`);
     const mayBeLost = !attempt.isArchived && Number.isFinite(this.#keptRevision);

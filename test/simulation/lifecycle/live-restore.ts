@@ -34,12 +34,16 @@ function keysIn(bytes: Uint8Array): Set<string> {
   return keys;
 }
 
-/** Without a source, the member's database file serves as a snapshot. Returns the error, or null after a success. */
+/**
+ * Without a source, the member's database file serves as a snapshot. Returns the error, or null after a success.
+ * A command that `isKilled` ends at `untilMs` or at its question, and leaves its restore behind.
+ */
 export async function restoreLive(
   instance: Instance,
   history: History,
   source: Source | null,
   untilMs: number,
+  isKilled = false,
 ): Promise<string | null> {
   const { site, process, disk } = instance;
   const { stage } = site;
@@ -88,6 +92,7 @@ export async function restoreLive(
         chunk: bytes.subarray(offset, offset + CHUNK_BYTES),
       });
     } else if (status.phase === "ready") {
+      if (isKilled) break;
       attempt.outcome = "either";
       status = await request({ action: "commit", id, withUsers: false });
     } else {
@@ -96,6 +101,6 @@ export async function restoreLive(
     }
   }
   const error = status === undefined ? lastError : (status.error ?? `it is still ${status.phase}`);
-  if (id !== "") await request({ action: "abandon", id });
+  if (id !== "" && !isKilled) await request({ action: "abandon", id });
   return error;
 }

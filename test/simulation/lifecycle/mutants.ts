@@ -6,6 +6,7 @@ function edit(file: string, from: string, to: string): Edit {
   return { file, from, to };
 }
 
+const COORDINATOR = "server/restore/restore-coordinator.ts";
 const RUN = "server/restore/restore-run.ts";
 const APPLIER = "server/restore/restore-applier.ts";
 const EXCHANGE = "server/restore/image-exchange.ts";
@@ -36,7 +37,17 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a restore that has ended blocks the next one",
     "volumes",
-    edit("server/restore/restore-coordinator.ts", "this.#run?.isActive === true", "this.#run"),
+    edit(COORDINATOR, "this.#run?.isCommitting === true", 'this.#run?.status.phase === "done"'),
+  ],
+  [
+    "a restore whose command was killed blocks the next one",
+    "volumes",
+    edit(COORDINATOR, "this.#run?.isCommitting === true", "this.#run?.isActive === true"),
+  ],
+  [
+    "a restore is proposed although no quorum has its image",
+    "volumes",
+    edit(RUN, "2 * holders.length > voters.length", "true"),
   ],
   [
     "an undo returns the restored state",

@@ -58,6 +58,10 @@ export class Operator {
   readonly #script: readonly Round[] | undefined;
   /** Whether all disks were lost without a clean stop, which justifies a wait for --wake-after-crash. */
   #hasCrashed = false;
+  /** The machine that got the last request for a recovery. */
+  #survivor: Machine | null = null;
+  /** Whether a write of a dead member has reached the archive since then, which no survivor can tell from a live one. */
+  #hasLateWrite = false;
 
   /** `script` replaces the random rounds. */
   constructor(
@@ -70,7 +74,13 @@ export class Operator {
     this.#random = stage.world.random("operator");
     this.#history = new History(stage, profile.founderCount);
     const bucket = profile.hasArchive ? new Bucket(stage, scaled(this.#random, 1, 100)) : null;
-    if (bucket !== null) bucket.onCreate = (name, bytes) => this.#history.noteObject(name, bytes);
+    if (bucket !== null) {
+      bucket.onCreate = (name, bytes, sender) => {
+        this.#history.noteObject(name, bytes);
+        if (name.includes("/log/") && sender !== undefined && sender.life > 0)
+          this.#hasLateWrite = true;
+      };
+    }
     this.#site = new Site(stage, profile, bucket, this.#history);
     this.#sources = new Sources(this.#site, this.#history);
     this.#faults = new LifecycleFaults(this.#site);
@@ -90,6 +100,7 @@ export class Operator {
     for (const { disturbance, hasRestore, source: kind } of this.#script ?? rounds) {
       if (this.#site.bucket !== null && this.#random.chance(0.3)) await this.#sources.markPoint();
       const source = hasRestore ? await this.#sources.choose(kind) : null;
+      if (hasRestore && this.#random.chance(0.15)) await this.#killRestoreCommand(source);
       const restoring = hasRestore ? this.#restore(source, disturbance === "nothing") : true;
       if (hasRestore) await this.#stage.sleep(scaled(this.#random, 10, 2000));
       this.#stage.announce(disturbance);
@@ -121,6 +132,13 @@ export class Operator {
     return error === null;
   }
 
+  async #killRestoreCommand(source: Source | null): Promise<void> {
+    const instance = this.#random.pick(this.#site.serving());
+    this.#stage.announce("killed restore command", instance.machine.name);
+    const untilMs = this.#stage.nowMs + scaled(this.#random, 1, 2000);
+    await restoreLive(instance, this.#history, source, untilMs, true);
+  }
+
   async #settleRestore(): Promise<void> {
     await this.#settle();
     // A member that a delayed stop has ended was not checked, so the outcome of the restore is still unknown.
@@ -134,6 +152,7 @@ export class Operator {
     ]);
     if (this.#machines.length > 1) {
       all.set("corruption", () => this.#corrupt());
+      all.set("restart of a majority", async () => this.#restartMajority());
       all.set("lagging follower", () => this.#isolateFollower());
     }
     if (this.#faults.mayLoseQuorum && this.#machines.length > 1) {
@@ -172,6 +191,11 @@ export class Operator {
     if (this.#random.chance(0.5)) machine.instance?.kill();
     corruptDatabase(machine, this.#random);
     if (this.#random.chance(0.5)) await this.#strike(3);
+  }
+
+  #restartMajority(): void {
+    const spared = this.#random.pick(this.#machines);
+    for (const machine of this.#machines) if (machine !== spared) machine.instance?.kill();
   }
 
   /** Cuts a follower off, in some runs for so many writes that it needs a snapshot. */
@@ -271,8 +295,9 @@ export class Operator {
       if (this.#stage.nowMs > untilMs)
         return this.#stage.report("no-progress", "the cluster does not settle");
       if (this.#hasCrashed) await this.#wakeAfterCrash();
-      else if (this.#faults.hasLostDisk) await this.#recoverQuorum();
+      else if (this.#faults.hasLostDisk || this.#mayRepeatRecovery()) await this.#recoverQuorum();
     }
+    this.#survivor = null;
     this.#hasCrashed = false;
     this.#faults.hasLostDisk = false;
     // An old disk in the place of a voter is a second lost disk.
@@ -309,7 +334,13 @@ export class Operator {
     site.mayWakeAfterCrash = false;
   }
 
-  /** Does nothing while a quorum of the voters has its data. One request must be enough. */
+  /** One request must be enough, unless a late write has made the survivor reject it. */
+  #mayRepeatRecovery(): boolean {
+    const disk = this.#survivor?.instance?.disk;
+    return this.#hasLateWrite && disk?.exists(REJECTION_PATH) === true;
+  }
+
+  /** Does nothing while a quorum of the voters has its data. */
   async #recoverQuorum(): Promise<void> {
     const survivors = this.#site.instances().filter(({ member }) => member !== null);
     const [best] = survivors.toSorted((one, other) =>
@@ -325,6 +356,9 @@ export class Operator {
     this.#history.acceptLoss(best.member!.state.store.revision());
     // The recovery removes members that have their data.
     this.#history.sizeMin = 0;
+    this.#survivor = best.machine;
+    this.#hasLateWrite = false;
+    if (best.disk.exists(REJECTION_PATH)) best.disk.remove(REJECTION_PATH);
     best.recoverQuorum();
   }
 
