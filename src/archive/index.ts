@@ -62,7 +62,7 @@ export {
   type Position,
   readNextObject,
 } from "./timeline/timeline-end.ts";
-export { RECOVERY_REVISIONS_MIN } from "./timeline/unseen-revisions.ts";
+export { announceRevision, RECOVERY_REVISIONS_MIN } from "./timeline/unseen-revisions.ts";
 export { Archiver, type ArchiverOptions, type StartedTimeline } from "./writer/archiver.ts";
 export { PlaceCheck } from "./writer/place-check.ts";
 export {

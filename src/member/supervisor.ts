@@ -161,7 +161,8 @@ class Supervisor {
         onCorruption: repair?.onCorruption,
         onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count,
-        revisionBump: recovery?.revisionBump,
+        // The takeover of a restore has already skipped to the announced revision.
+        revisionBump: recovery?.restores ? 0 : recovery?.revisionBump,
       });
     } catch (error) {
       return recover(planned, error, repair);

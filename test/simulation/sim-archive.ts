@@ -165,6 +165,7 @@ class Life {
       hasLeader: () => feed.hasLeader(),
       termStart: () => feed.termStart(),
       isAlone: () => feed.isAlone(),
+      isMember: (id) => feed.isMember(id),
       committed: () => feed.committed(),
       applied: () => feed.applied(),
       lastWriteIndex: () => feed.lastWriteIndex(),

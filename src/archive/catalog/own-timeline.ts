@@ -71,7 +71,11 @@ export function isOwnTimeline(
   const { names, current, timelines } = excerpt;
   if (timeline === own?.timeline) return isSameTimeline(own, timelines.get(timeline)!.begun);
   const ancestry = ancestryOf(excerpt, timeline);
-  if (own !== null) return ancestry.includes(own.timeline);
+  if (own !== null) {
+    // After a takeover, the gap is in the log of other members.
+    const child = timelines.get(ancestry[ancestry.indexOf(own.timeline) - 1] ?? "");
+    return child !== undefined && (child.begun?.parentEpoch ?? 0) <= own.epoch;
+  }
   if (!hasJoined || timeline !== names.at(-1)) return false;
   // A timeline is marked as current only once it has a base, and the leader that began it may have crashed since.
   return current ? ancestry.includes(current) : names.length === 1;

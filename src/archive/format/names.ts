@@ -12,7 +12,7 @@ export const IMAGES = "images/";
 const DIGITS = 16;
 /** The objects that are found by listing. The time of a restore test may have a fraction. */
 const LISTED_NAMES = [
-  "timelines/TIMELINE|current/NUMBER|clock/HEX",
+  "timelines/TIMELINE|current/NUMBER|clock/HEX|revisions/HEX-NUMBER",
   "images/HEX/HEX/(?:manifest|part/[0-9a-f]{64})",
   "TIMELINE/(?:log|takeover|yield|base)/NUMBER|TIMELINE/merged/NUMBER-NUMBER",
   "TIMELINE/part/NUMBER/[0-9a-f]{64}|TIMELINE/clock/NUMBER-NUMBER-NUMBER|TIMELINE/proof/[0-9.]{16,}",
@@ -70,6 +70,12 @@ export function yieldName(timeline: string, epoch: number): string {
 
 export function tokenName(clusterId: bigint, digest: string): string {
   return `tokens/${hexId(clusterId).padStart(DIGITS, "0")}-${digest}`;
+}
+
+/** Returns the name that announces a revision of a cluster, or the prefix of all such names. */
+export function revisionName(clusterId: bigint, revision?: number): string {
+  const number = revision === undefined ? "" : digits(revision);
+  return `revisions/${hexId(clusterId).padStart(DIGITS, "0")}-${number}`;
 }
 
 /** Returns the prefix of the stop records of an epoch, or of all epochs. */

@@ -99,6 +99,7 @@ export class ArchivingMember implements LogSource {
   /** False while it cannot reach the others, and does not know it. */
   isConnected = true;
   isAloneInCluster = false;
+  memberIds: readonly bigint[] = [];
   takenOver: TakenOver | null = null;
   epoch: Epoch | null = null;
   appliedIndex = 0;
@@ -154,6 +155,10 @@ export class ArchivingMember implements LogSource {
 
   isAlone(): boolean {
     return this.isAloneInCluster;
+  }
+
+  isMember(id: bigint): boolean {
+    return this.memberIds.includes(id);
   }
 
   committed(): number {

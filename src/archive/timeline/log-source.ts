@@ -12,6 +12,8 @@ export interface LogSource {
   termStart(): number;
   /** Whether this member is the whole cluster. */
   isAlone(): boolean;
+  /** Returns whether an ID is that of a current member. */
+  isMember(id: bigint): boolean;
   /** Returns whether an ID is that of a current or removed member. Absent unless the member is self-managed. */
   readonly wasMember?: ((id: bigint) => boolean) | undefined;
   /** Returns the last committed index. */

@@ -1,12 +1,19 @@
 import { expect, test } from "bun:test";
-import { recoveryToken } from "../writer/sleep.ts";
-import { RECOVERY_REVISIONS_MIN, unseenRevisions } from "./unseen-revisions.ts";
+import { ArchiveFixture } from "../testing/archive-fixture.ts";
+import { ScriptedCluster } from "../testing/scripted-cluster.ts";
+import { announceRevision, RECOVERY_REVISIONS_MIN } from "./unseen-revisions.ts";
 
-const EMPTY_ARCHIVE = { clock: { wallMs: () => 1000 }, list: async () => [] };
-
-test("a wake skips the revisions of a recovery whose raise was not archived", async () => {
-  const end = { timeline: "00000000000000ab-0001", wallMs: 1000, last: { index: 5 } };
-  const unseen = (takeover) => unseenRevisions(EMPTY_ARCHIVE, { ...end, takeover });
-  expect(await unseen(undefined)).toBeLessThan(RECOVERY_REVISIONS_MIN);
-  expect(await unseen({ token: recoveryToken("a") })).toBeGreaterThan(RECOVERY_REVISIONS_MIN);
+test("a takeover skips to the revision of a recovery once, although earlier entries were archived since", async () => {
+  const fixture = new ArchiveFixture();
+  const { files } = fixture.log;
+  const survivor = new ScriptedCluster(files);
+  await survivor.begin("first", false);
+  const { timeline } = survivor;
+  const revision = 3 * RECOVERY_REVISIONS_MIN;
+  for (const each of [revision, 9]) await announceRevision(files, timeline, each);
+  await survivor.put("written before the recovery");
+  const bump = async () => (await fixture.takeOver(timeline)).end.takeover!.revisionBump;
+  expect(await bump()).toBeGreaterThan(revision);
+  await (await ScriptedCluster.restore(files, timeline)).put("written after the takeover");
+  expect(await bump()).toBeLessThan(RECOVERY_REVISIONS_MIN);
 });

@@ -1,13 +1,19 @@
 /** Estimates from above how far the revision may have advanced after the end of an archived log. */
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { RESTORE_MARGIN_REVISIONS } from "../../state/machine/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import { readImage } from "../format/images.ts";
-import { clusterOf, imageManifestName, imagePrefix, imagesOf } from "../format/names.ts";
+import {
+  clusterOf,
+  imageManifestName,
+  imagePrefix,
+  imagesOf,
+  revisionName,
+} from "../format/names.ts";
+import { newestRevision, surveyArchive } from "./survey.ts";
 import type { Position } from "./timeline-end.ts";
 
-/** Matches the token of the takeovers with which a survivor recovers the quorum. */
-export const RECOVERY_TOKEN = /^recovery /;
 /** More revisions than the lost members can have given out without a survivor, even if it has missed a few restores. */
 export const RECOVERY_REVISIONS_MIN = 10_000_000_000;
 /** More revisions than anybody gives out between two objects. */
@@ -21,15 +27,31 @@ const PROPOSAL_DELAY_MS_MAX = 3_600_000;
 
 /** Returns more revisions than the instance before can have given out since the end of the archived log. */
 export async function unseenRevisions(archive: ArchiveFiles, end: Position): Promise<number> {
-  const restored = recoveredRevisions(end) + (await restoredRevisions(archive, end));
-  if (end.wallMs === undefined) return restored + UNSEEN_REVISIONS_MAX;
+  const [announced, restored] = await Promise.all([
+    announcedRevisions(archive, end),
+    restoredRevisions(archive, end),
+  ]);
+  const jumps = announced + restored;
+  if (end.wallMs === undefined) return jumps + UNSEEN_REVISIONS_MAX;
   const sinceMs = Math.ceil(Math.abs(archive.clock.wallMs() - end.wallMs));
-  return restored + Math.min(UNSEEN_REVISIONS_MAX, UNSEEN_REVISIONS + sinceMs * REVISIONS_PER_MS);
+  return jumps + Math.min(UNSEEN_REVISIONS_MAX, UNSEEN_REVISIONS + sinceMs * REVISIONS_PER_MS);
 }
 
-/** A survivor raises its revision with an entry that follows its takeover, and may serve before that is archived. */
-function recoveredRevisions({ takeover }: Position): number {
-  return RECOVERY_TOKEN.test(takeover?.token ?? "") ? RECOVERY_REVISIONS_MIN : 0;
+/** Records a revision to which a member is about to jump, because it may serve before that entry is archived. */
+export async function announceRevision(
+  { store }: ArchiveFiles,
+  timeline: string,
+  revision: number,
+): Promise<void> {
+  await store.create(revisionName(clusterOf(timeline), revision), EMPTY_BYTES);
+}
+
+/** Returns the distance from the end of a timeline to the highest announced revision; 0 if the log has reached it. */
+async function announcedRevisions(archive: ArchiveFiles, { timeline }: Position): Promise<number> {
+  const prefix = revisionName(clusterOf(timeline));
+  const highest = (await archive.list(prefix)).at(-1)?.name.slice(prefix.length);
+  if (highest === undefined) return 0;
+  return Math.max(0, Number(highest) - newestRevision(await surveyArchive(archive, [timeline])));
 }
 
 /** Adds up the gaps of the restores whose entries may follow the end. Their images were archived beforehand. */

@@ -12,10 +12,10 @@ import { decode } from "../format/manifests.ts";
 import { stopsOf, tokenName } from "../format/names.ts";
 import { timelineOf } from "../timeline/find-moment.ts";
 import { findEnd, type Position, readNextObject } from "../timeline/timeline-end.ts";
-import { RECOVERY_TOKEN } from "../timeline/unseen-revisions.ts";
 
 const WITHDRAWN = ".withdrawn";
 const WAKE_TOKEN = /^wake (\d+) (\d+)$/;
+const RECOVERY_TOKEN = /^recovery /;
 
 export interface Wake {
   readonly memberId: bigint;
@@ -141,8 +141,13 @@ export async function findWake(
 }
 
 /** Returns the token of the takeovers with which a survivor recovers the quorum. */
-export function recoveryToken(id: string): string {
-  return `recovery ${id}`;
+export function recoveryToken(id: string, removedIds: readonly bigint[]): string {
+  return ["recovery", id, ...removedIds].join(" ");
+}
+
+/** Returns the IDs of the members that a recovery has removed. */
+export function removedBy({ token }: Takeover): bigint[] {
+  return token.split(" ").slice(2).map(BigInt);
 }
 
 /** Returns the latest takeover after an epoch with which a survivor has recovered the quorum, or null. */

@@ -39,7 +39,7 @@ import {
   startOfTimeline,
 } from "../timeline/timeline-end.ts";
 import type { MarkSampler } from "./mark-sampler.ts";
-import { findWake } from "./sleep.ts";
+import { findRecovery, findWake, removedBy } from "./sleep.ts";
 
 /** The cluster has no leader, or this member cannot reach it. */
 export class NoLeader extends Error {
@@ -143,8 +143,8 @@ export class TimelineWriter {
     const { begun, relation } = found;
     let { end } = found;
     // Once members without data have woken the cluster, all earlier members must stop.
-    const wake = source.wasMember ? await findWake(this.#deps.archive, end, 0) : null;
-    if (wake !== null && !source.wasMember!(wake.memberId)) throw new TakenOver(wake.takeover);
+    const wake = await this.#findForeignWake(end);
+    if (wake !== null) throw new TakenOver(wake);
     if (relation === "unrelated") {
       // Another instance continued from a copy of this disk. The restart finds that it is out of date.
       if (source.isAlone()) throw new TakenOver(null, !this.isOwner);
@@ -280,9 +280,7 @@ export class TimelineWriter {
       throw new ArchiveProblem(`${logName(position.timeline, position.number + 1)} already exists`);
     }
     const end = endAfter(position.timeline, next);
-    const isAhead =
-      mayBeAhead && end.epoch === position.epoch && end.last.index > this.#deps.source.committed();
-    const continues = isAhead || (await this.#relationTo(end, true)) === "continues";
+    const continues = (await this.#relationTo(end, true, mayBeAhead)) === "continues";
     this.position = continues ? end : null;
     return continues;
   }
@@ -338,16 +336,30 @@ export class TimelineWriter {
       return null;
     });
     if (end === null || (successorOf(end) !== "" && !source.isAlone())) return null;
-    const isAhead = end.last.index > source.committed();
-    if (mayBeAhead && isAhead && (isOwn || own === null)) {
-      return { end, begun, relation: "continues" };
-    }
-    const relation = await this.#relationTo(end, isOwn);
-    return relation === "continues" || isOwn ? { end, begun, relation } : null;
+    const relation = await this.#relationTo(end, isOwn, mayBeAhead && (isOwn || own === null));
+    if (relation === "unrelated") return isOwn ? { end, begun, relation } : null;
+    const isLeftBehind = timeline !== own?.timeline && (await this.#isLeftBehind(end));
+    return { end, begun, relation: isLeftBehind ? "unrelated" : relation };
+  }
+
+  /** Without a stored epoch of the timeline, only the tokens show whether a takeover has removed this member. */
+  async #isLeftBehind(end: Position): Promise<boolean> {
+    const { archive, source } = this.#deps;
+    // Takeovers are kept forever, so an old one that cannot be read must not stop the archiving.
+    const recovery = await unlessKeyIsMissing(unlessDamaged(findRecovery(archive, end, 0)));
+    if (recovery !== null && removedBy(recovery).some((id) => source.isMember(id))) return true;
+    return (await this.#findForeignWake(end)) !== null;
+  }
+
+  /** Returns the latest wake if this member's cluster has never had the member that woke it; otherwise null. */
+  async #findForeignWake(end: Position): Promise<Takeover | null> {
+    const { archive, source } = this.#deps;
+    const wake = source.wasMember ? await findWake(archive, end, 0) : null;
+    return wake !== null && !source.wasMember!(wake.memberId) ? wake.takeover : null;
   }
 
   /** Throws TakenOver if another instance took over this member's timeline. */
-  async #relationTo(end: Position, isOwn: boolean): Promise<Relation> {
+  async #relationTo(end: Position, isOwn: boolean, mayBeAhead = false): Promise<Relation> {
     const { source, archive } = this.#deps;
     const { index } = end.last;
     const own = this.#own;
@@ -361,6 +373,7 @@ export class TimelineWriter {
     // The entry was committed before it was archived. So once this member is up to date, an entry
     // that it does not have is one of another cluster.
     const isAhead = index > source.committed();
+    if (isAhead && mayBeAhead) return "continues";
     if (isAhead && !(await source.catchUp())) throw new NoLeader("the leader does not respond");
     if (index > source.committed()) return "unrelated";
     const [entry] = index === 0 ? [] : ((await source.read(index - 1, 1)) ?? []);

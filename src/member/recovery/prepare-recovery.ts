@@ -6,17 +6,17 @@ import type { AcceptedRecovery } from "./watch-requests.ts";
 
 /** Returns false if the recovery has failed. The member then starts again with its previous peers. */
 export async function prepareRecovery(
-  { target, restores }: AcceptedRecovery,
+  recovery: AcceptedRecovery,
   options: MemberOptions,
   openArchive: () => Promise<ArchiveFiles>,
 ): Promise<boolean> {
-  if (target === null) return true;
+  if (recovery.target === null) return true;
   const { takeTimeline } = await import("./survivor-archive.ts");
   const files = new RecoveryFiles(options);
-  const reason = await takeTimeline(await openArchive(), options, target, restores);
+  const reason = await takeTimeline(await openArchive(), options, recovery.target, recovery);
   if (reason !== null) {
     options.logger.warn("failed to recover the quorum", { reason });
     files.fail(reason);
-  } else if (restores) files.keepAfterRestore();
+  } else if (recovery.restores) files.keepAfterRestore();
   return reason === null;
 }

@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 import {
   type ArchiveFiles,
   ArchiveProblem,
+  announceRevision,
   beginEpoch,
   findEnd,
   isArchiveError,
@@ -50,6 +51,15 @@ export interface Target {
   readonly lineage: readonly string[];
   /** A revision above all that clients may have seen. */
   readonly safeRevision: number;
+}
+
+export interface RecoveryChanges {
+  /** Whether the archive replaces the survivor's data. */
+  readonly restores: boolean;
+  readonly removedIds: readonly bigint[];
+  /** The survivor's revision, and the amount by which it rises. */
+  readonly revision: number;
+  readonly revisionBump: number;
 }
 
 /** Watches the end of the survivor's timeline for `watchMs`, and compares it with the log. Changes nothing. */
@@ -116,13 +126,13 @@ export async function takeTimeline(
   archive: ArchiveFiles,
   options: MemberOptions,
   { end, timelineId, lineage }: Target,
-  restores: boolean,
+  { restores, removedIds, revision, revisionBump }: RecoveryChanges,
 ): Promise<string | null> {
   const { disk, dataDirectory } = options;
   const { timeline } = end;
   const directory = `${dataDirectory}/member`;
   const instance = { id: archive.randomId(), host: hostname(), isSynced: false };
-  const token = recoveryToken(instance.id);
+  const token = recoveryToken(instance.id, removedIds);
   // The plan holds only for the end that it has seen.
   const check = (latest: Position): undefined => {
     if (latest.last.index === end.last.index && latest.epoch === end.epoch) return;
@@ -132,6 +142,7 @@ export async function takeTimeline(
   try {
     await archive.prepare();
     for (const each of lineage) await withdrawAllStops(archive, each);
+    await announceRevision(archive, timeline, revision + revisionBump);
     const claim = { keepsRevision: !restores, token, check };
     if (restores) {
       const self = identityOf(randomMemberId(options), options);

@@ -6,7 +6,7 @@ import { hexId } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import { planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import { RecoveryFiles } from "./recovery-files.ts";
-import type { Inspection, Target } from "./survivor-archive.ts";
+import type { Inspection, RecoveryChanges, Target } from "./survivor-archive.ts";
 
 const CHECK_MS = 1000;
 /** Election timeouts without a leader after which a member assumes that the quorum is lost. */
@@ -27,11 +27,9 @@ export interface RequestParts {
 }
 
 /** A recovery that the member has accepted, and that its next start carries out. */
-export interface AcceptedRecovery {
+export interface AcceptedRecovery extends RecoveryChanges {
   /** Null if the member does not continue a timeline of the archive. */
   readonly target: Target | null;
-  readonly restores: boolean;
-  readonly revisionBump: number;
 }
 
 /** Resolves when the member has accepted a request, or with null when it stops. */
@@ -95,10 +93,16 @@ async function decide(
   const canRaise = state.membership
     .members()
     .every(({ newestCommand = Infinity }) => newestCommand >= CommandKind.raiseRevision);
-  const unseen = (inspection.target?.safeRevision ?? 0) - state.store.revision();
+  const revision = state.store.revision();
+  const unseen = (inspection.target?.safeRevision ?? 0) - revision;
+  const restores = plan.kind === "restore";
+  const ids = state.membership.members().map(({ id }) => id);
   const recovery = {
     target: plan.kind === "detach" ? null : inspection.target!,
-    restores: plan.kind === "restore",
+    restores,
+    // A survivor that restores the archive gets a new ID.
+    removedIds: ids.filter((id) => restores || id !== member.memberId),
+    revision,
     revisionBump: canRaise ? Math.max(RECOVERY_REVISIONS_MIN, unseen) : 0,
   };
   const text = describePlan(member, plan, inspection, recovery);

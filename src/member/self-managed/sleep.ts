@@ -85,16 +85,10 @@ export class Sleeper {
     const own = readEpoch(disk, memberDirectory);
     if (own === null || own.takenOver !== undefined) return false;
     const name = newStopName(this.#archive, own.timeline, own.epoch);
-    let isReplaced = false;
-    const isWritten = await this.#retry(async () => {
-      // A follower adopts the latest epoch, which may be that of members that have woken the cluster since.
-      const wake = await findLaterWake(this.#archive, own.timeline, 0);
-      isReplaced = wake !== null && !this.#member.state.membership.hasHad(wake.memberId);
-      if (isReplaced || this.#ended.signal.aborted) return;
+    return this.#retry(async () => {
       writeJsonFile(disk, memberDirectory, FILE, { record: name });
       await Promise.all([this.#recordToken(), writeStop(this.#archive, name, record)]);
     }, RETRY_MS_MIN);
-    return isWritten && !isReplaced;
   }
 
   #recordToken(): Promise<void> {

@@ -165,6 +165,10 @@ export class StateFeed {
     return membership.count() < 2 && !membership.isRemoved(storage.memberId);
   }
 
+  isMember(id: bigint): boolean {
+    return this.#core.state.membership.member(id) !== undefined;
+  }
+
   applied(): { readonly index: number; readonly revision: number } {
     const { stateMachine, store } = this.#core.state;
     return { index: stateMachine.appliedIndex(), revision: store.revision() };

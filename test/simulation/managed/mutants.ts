@@ -139,11 +139,6 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     ),
   ],
   [
-    "members that were replaced by a wake record their stop in the new epoch",
-    "archive",
-    edit("member/self-managed/sleep.ts", "isReplaced = wake !== null &&", "isReplaced = false &&"),
-  ],
-  [
     "a shrink removes the lowest-numbered members",
     "volumes",
     edit("next-change.ts", ".sort(byName).slice(0, size)", ".sort(byName).slice(-size)"),
@@ -208,6 +203,16 @@ const SPREADS = "the stop spreads";
 
 /** Guards whose situation only a scripted test creates. */
 const SCRIPTED: readonly [name: string, file: string, test: string, edit: Edit][] = [
+  [
+    "a follower that was replaced by a wake adopts the new epoch",
+    "src/archive/writer/removed-members.test.ts",
+    "a follower without an epoch adds nothing",
+    edit(
+      "archive/writer/timeline-writer.ts",
+      "(await this.#findForeignWake(end)) !== null",
+      "false",
+    ),
+  ],
   [
     "an applicant is not called back",
     SCENARIOS,
