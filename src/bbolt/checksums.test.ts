@@ -92,6 +92,12 @@ test("a flipped bit is never read, copied or made permanent, and the scrub finds
   const valid = sampleFile(40);
   const expected = contentHash(open(valid));
   const expectedSnapshot = Bun.hash.crc32(snapshotOf(open(valid)));
+  const metaAt = (open(valid).transactionId() % 2) * PAGE_BYTES;
+  // These fields of the latest meta page vouch for the checksum of the root, which the scrub adds again.
+  const losesRootChecksum = (position: number): boolean => {
+    const at = position - metaAt;
+    return (at >= 80 && at < 152) || (at >= 188 && at < 196);
+  };
   let detected = 0;
   // Every bit of the first bytes of each page is tried, and one bit of every other byte.
   const bits: number[] = [];
@@ -110,9 +116,7 @@ test("a flipped bit is never read, copied or made permanent, and the scrub finds
       expect([bit, copied, scrubbed]).toEqual([bit, "damage", "damage"]);
       continue;
     }
-    expect([bit, read]).toEqual([bit, expected]);
-    // A meta page may lose the checksum of the root, which the scrub then adds again.
-    expect(scrubbed).toBeLessThanOrEqual(bit >> 3 < 2 * PAGE_BYTES ? 1 : 0);
+    expect([bit, read, scrubbed]).toEqual([bit, expected, losesRootChecksum(bit >> 3) ? 1 : 0]);
     if (copied === expectedSnapshot) continue;
     // The bit is in unused space or in the freelist, which must not hand out a page that is in use.
     const tree = open(content);
@@ -243,8 +247,7 @@ test("on a slow disk, a step of any long loop reads only a few pages, and a comm
   const check = new TreeCheck(read);
   expect(file.readsPerStep(() => check.step())).toBeLessThan(8);
   const pass = new TreeScrub();
-  // The first step in a bucket reads the paths to both its first and its last leaf.
-  expect(file.readsPerStep(() => pass.step(read, () => tree.beginWrite()))).toBeLessThan(10);
+  expect(file.readsPerStep(() => pass.step(read, () => tree.beginWrite()))).toBeLessThan(8);
   read.close();
 
   let write = tree.beginWrite();

@@ -30,6 +30,10 @@ export class TreeScrub {
    */
   step(read: ReadTransaction, writer: () => WriteTransaction): boolean {
     if (this.#position === null) return true;
+    const end = this.#end;
+    this.#position = this.#skipAppended(this.#position, read);
+    // Finding the end of a bucket reads as many pages as a step of the walk.
+    if (this.#end !== end && budget.isSpent()) return false;
     for (const verified of walkTree(read.file, read.meta, { from: this.#position })) {
       const { page, place } = verified;
       if (place.checksum === NO_CHECKSUM) {
@@ -37,7 +41,7 @@ export class TreeScrub {
         addChecksum(verified, writer());
       } else this.verifiedPages += page.pageCount;
       if (budget.isSpent() && isPlainLeaf(page)) {
-        this.#position = this.#positionAfter(verified, read);
+        this.#position = positionAfter(verified);
         return this.#position === null;
       }
     }
@@ -45,24 +49,25 @@ export class TreeScrub {
     return true;
   }
 
-  #positionAfter({ place }: VerifiedPage, read: ReadTransaction): WalkPosition | null {
-    const { buckets, upper } = place;
-    const name = buckets.at(-1);
-    if (name === undefined) return upper === null ? null : [upper];
-    if (upper !== null && !(buckets.length === 1 && this.#isAppended(name, upper, read))) {
-      return [...buckets, upper];
-    }
-    return [...buckets.slice(0, -1), Uint8Array.of(...name, 0)];
-  }
-
-  /** Returns whether `key` lies behind all keys that a top-level bucket had when the pass entered it. */
-  #isAppended(bucket: Uint8Array, key: Uint8Array, read: ReadTransaction): boolean {
+  /** Leaves a top-level bucket behind the last key that it had at the first pause, so that the pass ends. */
+  #skipAppended(position: WalkPosition, read: ReadTransaction): WalkPosition {
+    if (position.length !== 2) return position;
+    const [bucket, key] = position as [Uint8Array, Uint8Array];
     if (this.#end === null || !equalBytes(this.#end.bucket, bucket)) {
-      const entries = read.root().bucket(bucket)!.cursor();
-      this.#end = { bucket, key: entries.last() ? entries.key().slice() : FIRST_KEY };
+      const entries = read.root().bucket(bucket)?.cursor();
+      this.#end = { bucket, key: entries?.last() ? entries.key().slice() : FIRST_KEY };
     }
-    return compareBytes(key, this.#end.key) > 0;
+    return compareBytes(key, this.#end.key) > 0 ? [successor(bucket)] : position;
   }
+}
+
+function positionAfter({ place: { buckets, upper } }: VerifiedPage): WalkPosition | null {
+  if (upper !== null) return [...buckets, upper];
+  return buckets.length === 0 ? null : [...buckets.slice(0, -1), successor(buckets.at(-1)!)];
+}
+
+function successor(key: Uint8Array): Uint8Array {
+  return Uint8Array.of(...key, 0);
 }
 
 function addChecksum({ page, place }: VerifiedPage, write: WriteTransaction): void {
