@@ -10,7 +10,7 @@ import { TreeCheck } from "./check.ts";
 import { readFreePages } from "./free-pages.ts";
 import { encodeMetaPage, type Meta } from "./meta.ts";
 import { readMetas } from "./open-file.ts";
-import { CHECKSUM_MISMATCH, PagedFile } from "./paged-file.ts";
+import { PagedFile } from "./paged-file.ts";
 import { ReadTransaction } from "./read-transaction.ts";
 import { TreeDamage } from "./tree-damage.ts";
 import { walkTree } from "./tree-walk.ts";
@@ -62,8 +62,9 @@ function findMissingPage(file: DiskFile, last: Meta, previous: Meta): TreeDamage
     return null;
   } catch (error) {
     if (!(error instanceof TreeDamage)) throw error;
-    // Such a page did reach the disk. It is reported as corruption, like in any other commit.
-    return error.reason.startsWith(CHECKSUM_MISMATCH) ? null : error;
+    // A single page that fails its own checksum did reach the disk, and is reported as corruption like
+    // in any other commit. A longer run also fails it if one of its overflow pages is missing.
+    return error.unverified?.pageCount === 1 ? null : error;
   }
 }
 

@@ -212,6 +212,26 @@ test("a last commit that lacks any of its pages can be discarded", () => {
   }
 });
 
+test("a last commit that lacks an overflow page can be discarded, but not one with a flipped bit", () => {
+  const file = new MemoryFile(versions(2, 100)[1]!.slice());
+  const write = TreeFile.open(file, options).beginWrite();
+  write
+    .root()
+    .bucket(utf8("outer"))!
+    .put(key(7), new Uint8Array(3 * PAGE_BYTES).fill(1));
+  write.commitNow();
+  const runs = storedRuns(file.content());
+  const { page } = runs.find((run) => run.page.pageCount > 1)!;
+  for (let pageId = page.pageId; pageId < page.pageId + page.pageCount; pageId++) {
+    const content = file.content().slice();
+    pageOf(content, pageId).fill(0);
+    expect(findLostCommit(new MemoryFile(content))?.damage.pageId).toBe(page.pageId);
+  }
+  const flipped = file.content().slice();
+  flipped[runs[0]!.at + runs[0]!.page.keyAt(0)]! ^= 1;
+  expect(findLostCommit(new MemoryFile(flipped))).toBeNull();
+});
+
 test("a last commit is kept if the state before it is not proven to be intact", () => {
   const [, , before, content] = versions(4, 300);
   const root = storedRuns(content!)[0]!;

@@ -19,9 +19,6 @@ import { PassingMemory } from "./passing-memory.ts";
 import { TreeDamage } from "./tree-damage.ts";
 import type { UnwrittenPages } from "./unwritten-pages.ts";
 
-/** Reason for a page whose bytes have changed since it was written. */
-export const CHECKSUM_MISMATCH = "does not match its checksum";
-
 /** Source of pages for trees. */
 export interface PageSource {
   readonly pageBytes: number;
@@ -190,7 +187,7 @@ export class PagedFile implements PageSource {
     const pageCount = run.length / this.pageBytes;
     const page = decodePage(pageId, run.slice().buffer, pageCount, this.pageCount);
     const unverified = typeof page === "string" ? null : page;
-    return this.damage(pageId, CHECKSUM_MISMATCH, unverified);
+    return this.damage(pageId, "does not match its checksum", unverified);
   }
 
   /** Serves these pages from memory from now on, because a commit is going to write them. */
