@@ -4,7 +4,7 @@ export type { CommitPlan, CommitStep, PageRun } from "./commit-plan.ts";
 export { commitSteps } from "./commit-plan.ts";
 export type { CompactProgress } from "./compact.ts";
 export { TreeCompact } from "./compact.ts";
-export { findLostCommit } from "./lost-commit.ts";
+export { findLostCommit, type LostCommit } from "./lost-commit.ts";
 export { decodeMeta, LABEL_BYTES, META_END } from "./meta.ts";
 export { TailMove } from "./move-tail.ts";
 export { KEY_BYTES_MAX } from "./page.ts";

@@ -3,7 +3,7 @@
  * commit before, and the member applies the missing entries again, as it does after a crash.
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
-import { findLostCommit } from "../../bbolt/index.ts";
+import { findLostCommit, type LostCommit } from "../../bbolt/index.ts";
 import { appliedIndexIn } from "../../database/index.ts";
 import type { Disk, DiskFile, Logger } from "../../io/index.ts";
 import { verifyLog, WalDamage } from "../../wal/index.ts";
@@ -14,10 +14,9 @@ export function discardLostCommit(
   { walDirectory }: MemberPaths,
   file: DiskFile,
 ): void {
-  const lost = findLostCommit(file);
+  const lost = findRepeatableCommit(disk, walDirectory, file);
   if (lost === null) return;
   const appliedIndex = appliedIndexIn(lost.previous);
-  if (!continuesFrom(disk, walDirectory, appliedIndex)) return;
   lost.discard();
   logger.warn("the disk lost a write to the database file; recovering from the write-ahead log", {
     path: file.path,
@@ -25,6 +24,18 @@ export function discardLostCommit(
     reason: lost.damage.reason,
     "applied-index": appliedIndex,
   });
+}
+
+/** Returns the last commit of the locked database if it is incomplete and the log has its entries. */
+export function findRepeatableCommit(
+  disk: Disk,
+  walDirectory: string,
+  file: DiskFile,
+): LostCommit | null {
+  const lost = findLostCommit(file);
+  return lost !== null && continuesFrom(disk, walDirectory, appliedIndexIn(lost.previous))
+    ? lost
+    : null;
 }
 
 function continuesFrom(disk: Disk, walDirectory: string, index: number): boolean {

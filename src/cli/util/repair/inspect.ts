@@ -8,9 +8,10 @@
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { DatabaseImage, isCorruption } from "../../../database/index.ts";
-import { type Disk, listContents } from "../../../io/index.ts";
+import { attempt, type Disk, listContents } from "../../../io/index.ts";
 import { isEtcdLog } from "../../../migrate/index.ts";
 import {
+  findRepeatableCommit,
   identityConflict,
   ReceivedSnapshots,
   refuseNewerState,
@@ -54,6 +55,8 @@ export interface Inspection {
   readonly owner: WalMetadata | null;
   /** Number of members in the cluster; 0 if the files do not tell. */
   readonly memberCount: number;
+  /** True if the database lacks only its last commit, which a start repeats from the log. */
+  readonly recoversAtStart: boolean;
   readonly damaged: "nothing" | "database" | "log";
   /** Reason in one line; empty when nothing is damaged. */
   readonly reason: string;
@@ -93,9 +96,23 @@ function inspectKnown(disk: Disk, paths: MemberPaths): Inspection {
     snapshotFiles,
     owner,
     memberCount: storedMemberCount(disk, paths.databasePath, owner) || memberCountOf(snapshotFiles),
+    recoversAtStart: database.kind === "damaged" && hasRepeatableCommit(disk, paths),
     // Either file may be the wrong one, so the log cannot be trusted.
     ...(conflict === null ? judge(database, log, received) : { damaged: "log", reason: conflict }),
   };
+}
+
+function hasRepeatableCommit(disk: Disk, { databasePath, walDirectory }: MemberPaths): boolean {
+  let isRepeatable = false;
+  attempt(() => {
+    const file = disk.open(databasePath, { readOnly: true });
+    try {
+      isRepeatable = findRepeatableCommit(disk, walDirectory, file) !== null;
+    } finally {
+      file.close();
+    }
+  });
+  return isRepeatable;
 }
 
 /** Returns 0 if the list of members cannot be read. The rest of the file may be corrupt. */

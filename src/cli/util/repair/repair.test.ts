@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../../base/bytes.ts";
+import { storedRuns } from "../../../bbolt/testing/edit-pages.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
 import { PowerCut } from "../../../io/testing/fault-disk.ts";
 import { RecordingLogger } from "../../../io/testing/recording-logger.ts";
@@ -67,6 +68,23 @@ test("inspect does not trust a log whose identity differs from that of the datab
     damaged: "log",
     reason: expect.stringMatching(/identity/),
   });
+});
+
+test("the report advises a start instead of a restore if only the last commit is incomplete", () => {
+  const fixture = RepairFixture.whole();
+  const database = openTestDatabase(fixture.disk, PATHS.databasePath);
+  database.setLabel(new Uint8Array(16).fill(1));
+  database.commitToBothMetasNow();
+  database.setApplied(46, 3);
+  database.commitNow();
+  database.close();
+  const [root] = storedRuns(fixture.disk.contents(PATHS.databasePath));
+  fixture.disk.open(PATHS.databasePath).writeAt(new Uint8Array(4096), 0, 4096, root!.at);
+  const before = filesOf(fixture);
+  expect(reportLines(PATHS, look(fixture)).at(-1)).toContain("start the member");
+  expect(filesOf(fixture)).toBe(before);
+  fixture.rotDatabase();
+  expect(reportLines(PATHS, look(fixture)).at(-1)).toContain("--from-peers");
 });
 
 test("inspect finds nothing in whole files, and changes nothing whatever it finds", () => {

@@ -23,7 +23,8 @@ export function reportLines(paths: MemberPaths, inspection: Inspection): string[
   return [...lines, `result     the ${damaged} is damaged: ${reason}`, `repair     ${advice}`];
 }
 
-function adviceOf({ damaged, memberCount }: Inspection): string {
+function adviceOf({ damaged, memberCount, recoversAtStart }: Inspection): string {
+  if (recoversAtStart) return "start the member, which repeats the lost write from its log";
   if (memberCount === 1) return `this is the only member, so ${RESTORE}`;
   const advice =
     damaged === "log"
