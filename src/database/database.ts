@@ -120,7 +120,10 @@ export class Database extends BatchedBuckets {
     this.#callAll(this.#waitingDone);
   }
 
-  /** Commits twice before it returns, so that both meta pages have the state and the label. Throws DiskError. */
+  /**
+   * Commits twice before it returns, so that the state and the label survive the loss of either meta page. Changes
+   * that a start cannot repeat from the log need this. Throws DiskError.
+   */
   commitToBothMetasNow(): void {
     for (let page = 0; page < 2; page++) {
       this.forceNextCommit();

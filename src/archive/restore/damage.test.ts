@@ -3,6 +3,8 @@
 import { beforeEach, expect, test } from "bun:test";
 import { concatBytes } from "../../base/bytes.ts";
 import { storedRuns } from "../../bbolt/testing/edit-pages.ts";
+import { DatabaseImage } from "../../database/index.ts";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { readSwitches } from "../catalog/current-timeline.ts";
 import { mergedName } from "../format/names.ts";
 import { PeriodicPruner } from "../retention/periodic-pruner.ts";
@@ -10,9 +12,11 @@ import { pruneTimelines } from "../retention/prune-archive.ts";
 import { Pruner } from "../retention/pruning.ts";
 import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
+import { beginCluster } from "../timeline/begin-epoch.ts";
 import { surveyTimeline } from "../timeline/survey.ts";
 import { appendObject, endOfTimeline } from "../timeline/timeline-end.ts";
 import { BaseWriter } from "../writer/base-writer.ts";
+import { restoreDatabase } from "./restore-database.ts";
 
 let fixture: ArchiveFixture;
 let member: ArchivingMember;
@@ -66,6 +70,24 @@ test("an older base makes up for one that was archived with a corrupt page", asy
   await log.advance(1000);
   expect(await writing).toBe(true);
   expect((await fixture.restore({ kind: "newest" })).index).toBe(10);
+});
+
+test("a timeline that begins with the first entry is restored from its empty base", async () => {
+  fixture = new ArchiveFixture();
+  const { files } = fixture.log;
+  const instance = { id: files.randomId(), host: "first", isSynced: false };
+  await beginCluster(files, instance, member.clusterId, member.replay);
+  expect(await fixture.restore({ kind: "newest" })).toMatchObject({ index: 0, revision: 1 });
+});
+
+test("a restored database survives the loss of either meta page", async () => {
+  for (const position of [0, 4096]) {
+    const disk = new FaultDisk();
+    const options = { disk, path: "db", timeline, onProgress: () => {} };
+    await restoreDatabase(fixture.log.files, { ...options, moment: { kind: "newest" } });
+    disk.open("db").writeAt(new Uint8Array(4096), 0, 4096, position);
+    expect(DatabaseImage.open(disk, "db")).toMatchObject({ appliedIndex: 10 });
+  }
 });
 
 test("pruning keeps the older base while the newer one is corrupt", async () => {

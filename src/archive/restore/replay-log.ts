@@ -104,7 +104,7 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
       const rest = await takeOver(replay.state.membership.members());
       if (rest !== null) await apply(rest);
     }
-    database.commitNow();
+    database.commitToBothMetasNow();
     const { state } = replay;
     const revision = state.store.revision();
     const mark = { ...replay.mark, index: database.appliedIndex(), revision };

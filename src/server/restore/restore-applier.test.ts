@@ -54,6 +54,30 @@ test("a power cut at any step of a restore leaves the old state or the restored 
   expect([...outcomes].sort()).toEqual(["new", "old", "replayed"]);
 });
 
+test.each([0, 1])("the restored state survives the loss of meta page %d", async (pageId) => {
+  const { world, id } = await prepare();
+  const { disk, clock, member } = world;
+  const { databasePath } = member.state.storage;
+  const { restoreImages } = member.parts;
+  const release = restoreImages.release.bind(restoreImages);
+  let installed = new Uint8Array();
+  restoreImages.release = () => {
+    installed = disk.contents(databasePath).slice();
+    release();
+  };
+  await request(world, { action: "commit", id, withUsers: false });
+  clock.forgetAll();
+  disk.crash(1);
+  installed.fill(0, pageId * 4096, (pageId + 1) * 4096);
+  const file = disk.open(databasePath);
+  file.writeAt(installed, 0, installed.length, 0);
+  file.close();
+  world.start();
+  await world.settle();
+  expect(world.member.state.store.revision()).toBeGreaterThan(1e9);
+  expect(world.get("a")).toBe("old");
+});
+
 test("the image of a restore that a crash interrupted is removed, and its delayed proposal is rejected", async () => {
   const { world, id } = await prepare();
   const { sourceRevision } = (await request(world, { action: "status", id })).summary!;

@@ -106,7 +106,7 @@ export class RestoreApplier {
   #install(image: LoadedImage, entry: Entry, request: RestoreRequest): LastRestore {
     const { images, replacement, database, disk, directory, databasePath } = this.#parts;
     const restored = adoptImage(image.database, database, entry, request);
-    image.database.commitNow();
+    image.database.commitToBothMetasNow();
     disk.rename(images.path(image.id), databasePath);
     disk.syncDirectory(directory);
     images.release();

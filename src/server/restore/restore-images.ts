@@ -7,7 +7,7 @@
  * The latest image stays open with its key index in memory, so that applying its entry takes no time.
  */
 import type { Steps } from "../../base/budget.ts";
-import { Database, DatabaseDamage, DatabaseImage } from "../../database/index.ts";
+import { Database, DatabaseDamage, findCorruption } from "../../database/index.ts";
 import { attempt, type Disk, DiskError, type Pacing, paced } from "../../io/index.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Loading, StateReplacement } from "../snapshots/state-replacement.ts";
@@ -139,14 +139,8 @@ export class RestoreImages {
   }
 
   *#verify(path: string): Steps<void> {
-    const image = DatabaseImage.open(this.#parts.disk, path);
-    if (typeof image === "string") throw new Error(image);
-    try {
-      while (!image.checkStep()) yield;
-      if (image.problems.length > 0) throw new Error(`${path}: ${image.problems[0]}`);
-    } finally {
-      image.close();
-    }
+    const problem = yield* findCorruption(this.#parts.disk, path);
+    if (problem !== null) throw new Error(problem);
   }
 }
 

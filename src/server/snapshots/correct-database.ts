@@ -31,6 +31,6 @@ export function correctDatabase(
     },
   });
   correctMembers(new Membership(database), agreed, logger);
-  database.commitNow();
+  database.commitToBothMetasNow();
   database.close();
 }

@@ -103,7 +103,7 @@ const SCRIPTED: readonly [name: string, file: string, test: string, ...edits: Ed
     "an image replaces the database before it is committed",
     APPLIER_TEST,
     "a power cut at any step",
-    edit(APPLIER, "image.database.commitNow();", ""),
+    edit(APPLIER, "image.database.commitToBothMetasNow();", ""),
   ],
   [
     "an image is removed without a cancellation of its restore",

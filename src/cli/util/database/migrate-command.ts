@@ -67,7 +67,7 @@ async function migrate(context: UtilityContext, flags: FlagSet): Promise<void> {
     if (target < MARKED_MINOR && !flags.flag("force")) refuseNewerLog(context, paths);
     if (target < MARKED_MINOR) database.delete("meta", META_STORAGE_VERSION);
     else database.put("meta", META_STORAGE_VERSION, utf8(`3.${target}.0`));
-    database.commitNow();
+    database.commitToBothMetasNow();
     for (let minor = current; minor !== target; ) {
       minor += Math.sign(target - minor);
       log("updated storage version", [["new-storage-version", `3.${minor}.0`]]);

@@ -104,7 +104,7 @@ function prepareForEtcd(database: Database): void {
   // Delete the stored member configuration and storage version, which are out of date.
   for (const key of [META_CONF_STATE, META_STORAGE_VERSION]) database.delete("meta", key);
   removeCheckpoints(database);
-  database.commitNow();
+  database.commitToBothMetasNow();
 }
 
 function writeFiles({ disk, source, target, log }: ExportParts, database: Database): void {

@@ -94,7 +94,6 @@ function changeDatabase(parts: RestoreParts): { needed: Release; revision: numbe
     for (const member of cluster.members) addMember(database, member, parts);
     database.put("meta", META_CONSISTENT_INDEX, uint64Bytes(cluster.members.length));
     database.put("meta", META_TERM, uint64Bytes(FIRST_TERM));
-    // If a meta page is lost, the other one must not bring back the old members.
     database.commitToBothMetasNow();
     const needed = neededRelease(database);
     const revision = latestRevision(database);
