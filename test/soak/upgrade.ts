@@ -1,6 +1,6 @@
 // A rolling upgrade from another build of cairn, and back again, while a client writes. Members are stopped and
 // started one after the other, so that both versions are in one cluster most of the time. `upgrade.test.ts` does the
-// first round with a build out of the history.
+// same with the latest release, and the first round with earlier ones.
 //
 //   bun test/soak/upgrade.ts --from VERSION [--to VERSION]
 //
@@ -36,11 +36,9 @@ try {
     ["down", older],
     ["up", newer],
   ] as const) {
-    for (const member of upgrade.cluster.members) {
-      await upgrade.replace(member, command, (what, problem) =>
-        tell(`${direction}: ${what}`, problem),
-      );
-    }
+    const tellStep: Tell = (what, problem) => tell(`${direction}: ${what}`, problem);
+    for (const member of upgrade.cluster.members) await upgrade.replace(member, command, tellStep);
+    await upgrade.checkFiles(tellStep);
   }
   await upgrade.finish(tell);
 } finally {

@@ -10,6 +10,7 @@ import { WriteProbe } from "./cluster/write-probe.ts";
 import { WAIT_MS } from "./limits.ts";
 
 const WRITE_INTERVAL_MS = 10;
+const CORRUPTION_LINE = /"level":"(warn|error|fatal)".*(corrupt|diverge|lost a write).*/;
 const ROOT = { name: "root", password: "root-pw" };
 
 /** What failed, or null. */
@@ -67,6 +68,18 @@ export class RollingUpgrade {
     await this.cluster.waitHealthy();
     tell(`${member.name}: equal hashes`, await this.#differentHashes());
     if (this.hasUsers) tell(`${member.name}: a read without a login`, await this.#openRead());
+  }
+
+  /** Waits until each member has scrubbed its files, if its version does that. None may have reported corruption. */
+  async checkFiles(tell: Tell): Promise<void> {
+    for (const member of this.cluster.members) {
+      const report = (): string | null => CORRUPTION_LINE.exec(member.log())?.[0] ?? null;
+      await this.cluster.wait(`the scrub of ${member.name}`, async () => {
+        const metrics = await (await fetch(`http://${member.endpoint}/metrics`)).text();
+        return report() !== null || !metrics.includes("\ncairn_scrub_passes_total 0\n");
+      });
+      tell(`${member.name}: intact files`, report());
+    }
   }
 
   /** Ends the writes and looks for those that were acknowledged. */

@@ -1,5 +1,5 @@
-// A cluster of an earlier release is upgraded member by member, under load and with users. `npm run upgrade` goes back
-// and up again, too.
+// A cluster of an earlier release is upgraded member by member, under load and with users. A cluster of the latest
+// release is then rolled back and upgraded again.
 
 import { expect, test } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
@@ -20,7 +20,8 @@ for (const commit of RELEASES) {
   test.skipIf(isMissing || !hasLongTests)(
     `a cluster of ${commit} is upgraded while it is written to${why}`,
     async () => {
-      const upgrade = await RollingUpgrade.start([releasedProgram(commit)!, "server"], QUICK);
+      const older = [releasedProgram(commit)!, "server"];
+      const upgrade = await RollingUpgrade.start(older, QUICK);
       try {
         expect(upgrade.hasUsers).toBe(true);
         const problems: string[] = [];
@@ -28,7 +29,11 @@ for (const commit of RELEASES) {
           if (problem !== null) problems.push(`${what}: ${problem}`);
         };
         const newer = cairnCommand("server");
-        for (const member of upgrade.cluster.members) await upgrade.replace(member, newer, tell);
+        for (const command of commit === RELEASES[0] ? [newer, older, newer] : [newer]) {
+          for (const member of upgrade.cluster.members)
+            await upgrade.replace(member, command, tell);
+          await upgrade.checkFiles(tell);
+        }
         await upgrade.finish(tell);
         expect(problems).toEqual([]);
       } finally {
