@@ -64,6 +64,7 @@ export {
 } from "./timeline/timeline-end.ts";
 export { announceRevision, RECOVERY_REVISIONS_MIN } from "./timeline/unseen-revisions.ts";
 export { Archiver, type ArchiverOptions, type StartedTimeline } from "./writer/archiver.ts";
+export { isLeftBehind, type KnownMembers } from "./writer/left-behind.ts";
 export { PlaceCheck } from "./writer/place-check.ts";
 export {
   epochToWake,

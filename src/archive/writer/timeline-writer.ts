@@ -38,8 +38,8 @@ import {
   readNextObject,
   startOfTimeline,
 } from "../timeline/timeline-end.ts";
+import { findForeignWake, isLeftBehind } from "./left-behind.ts";
 import type { MarkSampler } from "./mark-sampler.ts";
-import { findRecovery, findWake, removedBy } from "./sleep.ts";
 
 /** The cluster has no leader, or this member cannot reach it. */
 export class NoLeader extends Error {
@@ -143,7 +143,7 @@ export class TimelineWriter {
     const { begun, relation } = found;
     let { end } = found;
     // Once members without data have woken the cluster, all earlier members must stop.
-    const wake = await this.#findForeignWake(end);
+    const wake = await findForeignWake(this.#deps.archive, end, source);
     if (wake !== null) throw new TakenOver(wake);
     if (relation === "unrelated") {
       // Another instance continued from a copy of this disk. The restart finds that it is out of date.
@@ -338,24 +338,8 @@ export class TimelineWriter {
     if (end === null || (successorOf(end) !== "" && !source.isAlone())) return null;
     const relation = await this.#relationTo(end, isOwn, mayBeAhead && (isOwn || own === null));
     if (relation === "unrelated") return isOwn ? { end, begun, relation } : null;
-    const isLeftBehind = timeline !== own?.timeline && (await this.#isLeftBehind(end));
-    return { end, begun, relation: isLeftBehind ? "unrelated" : relation };
-  }
-
-  /** Without a stored epoch of the timeline, only the tokens show whether a takeover has removed this member. */
-  async #isLeftBehind(end: Position): Promise<boolean> {
-    const { archive, source } = this.#deps;
-    // Takeovers are kept forever, so an old one that cannot be read must not stop the archiving.
-    const recovery = await unlessKeyIsMissing(unlessDamaged(findRecovery(archive, end, 0)));
-    if (recovery !== null && removedBy(recovery).some((id) => source.isMember(id))) return true;
-    return (await this.#findForeignWake(end)) !== null;
-  }
-
-  /** Returns the latest wake if this member's cluster has never had the member that woke it; otherwise null. */
-  async #findForeignWake(end: Position): Promise<Takeover | null> {
-    const { archive, source } = this.#deps;
-    const wake = source.wasMember ? await findWake(archive, end, 0) : null;
-    return wake !== null && !source.wasMember!(wake.memberId) ? wake.takeover : null;
+    const isRemoved = timeline !== own?.timeline && (await isLeftBehind(archive, end, source));
+    return { end, begun, relation: isRemoved ? "unrelated" : relation };
   }
 
   /** Throws TakenOver if another instance took over this member's timeline. */

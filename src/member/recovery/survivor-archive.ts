@@ -7,8 +7,10 @@ import {
   beginEpoch,
   findEnd,
   isArchiveError,
+  isLeftBehind,
   isSameTimeline,
   isTakenOver,
+  type KnownMembers,
   lineageOf,
   type Position,
   recoveryToken,
@@ -32,7 +34,7 @@ import type { ArchiveView } from "./plan-recovery.ts";
 /** Shorter than the time for which `recover-quorum` waits for a decision. */
 const INSPECTION_TIMEOUT_MS = 30_000;
 
-export interface Survivor {
+export interface Survivor extends KnownMembers {
   readonly clusterId: bigint;
   readonly committedIndex: number;
 }
@@ -77,9 +79,10 @@ export async function inspectArchive(
 async function inspect(
   archive: ArchiveFiles,
   options: MemberOptions,
-  { clusterId, committedIndex }: Survivor,
+  survivor: Survivor,
   watchMs: number,
 ): Promise<Inspection> {
+  const { clusterId, committedIndex } = survivor;
   const { disk, dataDirectory, clock } = options;
   const { hasJoined, isForkPending } = readMarkers(dataDirectory, disk);
   // An earlier --force-new-cluster has already separated this member from the timeline.
@@ -110,7 +113,9 @@ async function inspect(
     isOwn: own === null ? hasJoined : isKnown || lineage.slice(1).includes(own.timeline),
     // The survivor itself may still be archiving what it has committed.
     isAdvancing: hasMoved && end.last.index > committedIndex,
-    isTakenOver: isKnown ? isTakenOver(own, end) : (end.takeover?.revisionBump ?? 0) > 0,
+    isTakenOver: isKnown
+      ? isTakenOver(own, end)
+      : (end.takeover?.revisionBump ?? 0) > 0 || (await isLeftBehind(archive, end, survivor)),
     successor: successorOf(end),
     revision: missing === null ? (moments?.newest.revision ?? null) : null,
   };

@@ -73,7 +73,12 @@ async function decide(
   if (archive !== null) {
     const { inspectArchive } = await import("./survivor-archive.ts");
     const watchMs = Math.min(WATCH_MS_MAX, Math.max(WATCH_MS_MIN, 2 * archiveIntervalMs));
-    const survivor = { clusterId, committedIndex: node.raft.commit };
+    const survivor = {
+      clusterId,
+      committedIndex: node.raft.commit,
+      isMember: (id: bigint) => state.membership.member(id) !== undefined,
+      wasMember: options.isSelfManaged ? (id: bigint) => state.membership.hasHad(id) : undefined,
+    };
     inspection = await inspectArchive(archive, options, survivor, watchMs);
   }
   if (parts.isStopping()) return null;

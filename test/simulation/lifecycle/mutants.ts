@@ -16,6 +16,7 @@ const SURVIVOR = "member/recovery/survivor-archive.ts";
 
 const APPLIER_TEST = "src/server/restore/restore-applier.test.ts";
 const SCENARIOS = "test/simulation/lifecycle/lifecycle.test.ts";
+const SURVIVORS = "test/simulation/lifecycle/outdated-survivors.test.ts";
 
 /** The simulation must find these with the given focus. */
 const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
@@ -124,6 +125,36 @@ const SCRIPTED: readonly [name: string, file: string, test: string, ...edits: Ed
     "no member needs a repair",
     edit(RUN, "await Promise.all(transfers);", "void Promise.allSettled(transfers);"),
     edit(EXCHANGE, "void this.#fetch(from, this.#download, sizeBytes);", ""),
+  ],
+  [
+    "a survivor whose log is longer than the archived one ignores a wake",
+    SURVIVORS,
+    "from before a wake",
+    edit(PLAN, 'relation === "contains" && !archive.isTakenOver', 'relation === "contains"'),
+  ],
+  [
+    "a survivor without a stored epoch notices a takeover only at the end of the log",
+    SURVIVORS,
+    "from before a wake",
+    edit(SURVIVOR, "await isLeftBehind(archive, end, survivor)", "false"),
+  ],
+  [
+    "a survivor whose log another recovery has overwritten cannot restore the archive",
+    SURVIVORS,
+    "from before another recovery",
+    edit(PLAN, 'relation === "diverged" && !archive.isTakenOver', 'relation === "diverged"'),
+  ],
+  [
+    "a survivor takes over a timeline that was replaced",
+    SURVIVORS,
+    "an interrupted promotion",
+    edit(PLAN, 'if (successor !== "")', "if (false)"),
+  ],
+  [
+    "a recovery leaves the records of a clean stop valid",
+    SURVIVORS,
+    "does not pass for a clean stop",
+    edit(SURVIVOR, "for (const each of lineage) await withdrawAllStops(archive, each);", ""),
   ],
 ];
 

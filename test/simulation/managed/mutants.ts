@@ -132,11 +132,7 @@ const MUTANTS: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "old members keep serving after a wake",
     "archive",
-    edit(
-      "archive/writer/timeline-writer.ts",
-      "wake !== null && !source.wasMember!(wake.memberId)",
-      "false",
-    ),
+    edit("archive/writer/left-behind.ts", "wake !== null && !wasMember!(wake.memberId)", "false"),
   ],
   [
     "a shrink removes the lowest-numbered members",
@@ -208,8 +204,8 @@ const SCRIPTED: readonly [name: string, file: string, test: string, edit: Edit][
     "src/archive/writer/removed-members.test.ts",
     "a follower without an epoch adds nothing",
     edit(
-      "archive/writer/timeline-writer.ts",
-      "(await this.#findForeignWake(end)) !== null",
+      "archive/writer/left-behind.ts",
+      "(await findForeignWake(archive, end, members)) !== null",
       "false",
     ),
   ],
