@@ -137,6 +137,22 @@ tests:
             value: 3
           - labels: '{alertname="CairnNoFailureLeft"}'
             value: 1
+  - name: both sides of a divergence alert
+    interval: 1m
+    input_series:
+      - series: 'cairn_diverged_members{job="etcd", instance="a"}'
+        values: '0 1 1 0'
+      - series: 'cairn_diverged_members{job="etcd", instance="c"}'
+        values: '0 2 2 0'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="CairnMembersDiverged", alertstate="firing"})'
+        eval_time: 1m
+        exp_samples:
+          - labels: '{}'
+            value: 2
+      - expr: 'ALERTS{alertname="CairnMembersDiverged"}'
+        eval_time: 3m
+        exp_samples: []
   - name: a cluster in good order is quiet
     interval: 1m
     input_series:

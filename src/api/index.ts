@@ -1,6 +1,7 @@
 export { ALARM_NAMES, alarmText } from "./alarm-names.ts";
 export * from "./applied-write.ts";
 export * from "./calls.ts";
+export { divergedIdsOf, divergenceText } from "./divergence-text.ts";
 export { EncodedMessage, encodedPieces, outlineOf, plainMessage } from "./encoded-message.ts";
 export { errorOfMessage } from "./error-lookup.ts";
 export * from "./errors.ts";

@@ -32,6 +32,8 @@ export interface MemberSample {
   readonly diskStalledSeconds: number;
   /** Description of corruption in the database file, or null. */
   readonly corruption: string | null;
+  /** Members whose history differs from this member's. */
+  readonly divergedIds: readonly bigint[];
   readonly databaseRepairsTotal: number;
   readonly scrub: ScrubStatistics;
   /** Infinity without a quota. */

@@ -29,6 +29,8 @@ const CHANGED_PAGES_MAX = 256;
 
 export class BatchedBuckets {
   readonly path: string;
+  /** Returns further rows of the bucket `meta`, which a commit writes together with a new applied index. */
+  appliedRows: () => readonly (readonly [Uint8Array, Uint8Array])[] = () => [];
   #tree: TreeFile;
   #reader: ReadTransaction;
   /** Opened on demand after a commit, so that a corrupt page fails a read and not the commit's callback. */
@@ -234,6 +236,7 @@ export class BatchedBuckets {
       const meta = bucketOf(writer.root(), "meta");
       meta.put(META_CONSISTENT_INDEX, uint64Bytes(this.#appliedIndex));
       meta.put(META_TERM, uint64Bytes(this.#appliedTerm));
+      for (const [key, value] of this.appliedRows()) meta.put(key, value);
     }
     this.#committing = writer;
     this.#writer = null;

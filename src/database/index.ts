@@ -29,6 +29,7 @@ export {
 export { LONG_ROW_BYTES } from "./revision-buffer.ts";
 export {
   isRevisionKey,
+  numberOf,
   revisionKey,
   revisionKeyMain,
   revisionKeySub,

@@ -1,5 +1,6 @@
 export type { TokenSettings } from "./access/open-tokens.ts";
 export { corruptionFields } from "./corruption/corruption-fields.ts";
+export { DivergenceRecords } from "./corruption/divergence-records.ts";
 export { type FetchParts, fetchDatabase } from "./corruption/fetch-database.ts";
 export { repairPeers } from "./corruption/repair-peers.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";

@@ -85,8 +85,9 @@ export const incidents: readonly Incident[] = [
       {
         file: "state/machine/state-machine.ts",
         from: `    // This comes before the reply, whose receiver may commit the database at once.
-    this.#applied(entry);`,
+    this.#applied(entry, command.origin);`,
         to: `      const isWritten = !isAuthChange(command.kind);
+      this.chain.add(entry.index, entry.term, entry.data, store.revision());
       this.#parts.database.setApplied(entry.index, entry.term, isWritten);`,
       },
       {

@@ -9,6 +9,7 @@ import { silentLogger } from "../../src/io/index.ts";
 import type { MemberOptions, RemoteCluster } from "../../src/server/index.ts";
 import { Member, StartProblem } from "../../src/server/index.ts";
 import { NO_MEMORY, TEST_AUTH } from "../../src/server/testing/stand-ins.ts";
+import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import type { SimArchive } from "./sim-archive.ts";
 import { SimDisk } from "./sim-disk.ts";
@@ -276,6 +277,7 @@ export class SimMember {
     transport.memberId = member.memberId;
     transport.leaseSettings = settings;
     oracles.watch(this.name, member);
+    forbidDivergence(member);
     const { store, stateMachine } = member.state;
     const apply = stateMachine.apply.bind(stateMachine);
     const random = world.random(`long entries of ${this.name}`);

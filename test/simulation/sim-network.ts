@@ -128,11 +128,11 @@ export class SimNetwork {
   }
 
   /** How long something takes; null when it is lost. */
-  delayMs(from: string, to: string): number | null {
+  delayMs(from: string, to: string, random: SeededRandom = this.#random): number | null {
     const link = this.#link(from, to);
-    if (!isOpen(link) || this.#random.chance(link.quality.loss)) return null;
+    if (!isOpen(link) || random.chance(link.quality.loss)) return null;
     const { delayMsMin, delayMsMean } = link.quality;
-    return Math.min(delayMsMin - delayMsMean * Math.log(1 - this.#random.next()), DELAY_MS_MAX);
+    return Math.min(delayMsMin - delayMsMean * Math.log(1 - random.next()), DELAY_MS_MAX);
   }
 
   /** Messages of one turn to one member. */

@@ -13,6 +13,7 @@ import {
   type SnapshotSource,
 } from "../../src/peer/index.ts";
 import type { Message } from "../../src/raft/index.ts";
+import { CHAIN_REQUEST } from "../../src/server/corruption/divergence-watch.ts";
 import { type SimNetwork, textOf } from "./sim-network.ts";
 import type { SimProcess } from "./sim-process.ts";
 import { SnapshotSending } from "./snapshot-sending.ts";
@@ -167,7 +168,10 @@ export class SimTransport implements PeerTransport {
     };
     const timer = process.setTimer(timeoutMs, () => finish(null));
     const receiver = network.endpoint(to);
-    const delayMs = receiver === undefined ? null : network.delayMs(this.name, receiver.name);
+    // Comparing the chains must not change anything else that happens in a run.
+    const random = name === CHAIN_REQUEST ? network.world.random("entry chains") : undefined;
+    const delayMs =
+      receiver === undefined ? null : network.delayMs(this.name, receiver.name, random);
     if (receiver === undefined || !network.isConnected(this, receiver)) {
       process.soon(() => finish(null));
       return;
@@ -176,7 +180,7 @@ export class SimTransport implements PeerTransport {
     const copy = body.slice();
     receiver.process.input(delayMs, () => {
       receiver.events?.request(this.memberId, name, copy, (answer) => {
-        const backMs = network.delayMs(receiver.name, this.name);
+        const backMs = network.delayMs(receiver.name, this.name, random);
         if (backMs !== null) process.input(backMs, () => finish(answer));
       });
     });

@@ -92,6 +92,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => Number(s.corruption !== null),
   ],
   [
+    "cairn_diverged_members",
+    "gauge",
+    "Number of members whose history of applied entries differs from this member's.",
+    (s) => s.divergedIds.length,
+  ],
+  [
     "cairn_database_repairs_total",
     "counter",
     "Number of times that this process replaced its corrupt database with a copy from a peer.",

@@ -26,6 +26,7 @@ function sampleSource(): MetricsSource & { counts: Record<string, number> } {
       isLeader: true,
       isLearner: false,
       alarms: [{ memberId: 0xabn, type: "NOSPACE" }],
+      divergedIds: [],
       prefixQuotas: [
         { prefix: "/a", limitBytes: 900, usedBytes: 800, refusedTotal: 7 },
         { prefix: "/b", limitBytes: 0, usedBytes: 5, refusedTotal: 0 },

@@ -23,6 +23,7 @@ const REPORT: MemberReport = {
   keys: 50,
   isMemoryFull: false,
   corruption: null,
+  divergedIds: [],
   stalledSeconds: 0,
   syncSeconds: 0.004,
   roundTripSeconds: 0.001,
@@ -358,6 +359,15 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         corruption: "etcdserver: corrupt database file: db: page 7: why; this member waits",
       }),
       [["corruption", /^m3 has a corrupt database file: db: page 7: why\.$/, /snapshot restore/]],
+    ],
+    [
+      "members have diverged",
+      {
+        members: [[3n], [3n], [1n, 2n]].map((divergedIds, i) =>
+          member(i + 1, { report: { ...REPORT, divergedIds } }),
+        ),
+      },
+      [["divergence", /one history on m1, m2 and another on m3\.$/, /Choose the side to keep/]],
     ],
     [
       "a slow disk",

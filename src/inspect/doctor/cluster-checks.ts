@@ -9,6 +9,7 @@ import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, each, nameOf, namesOf, reporting } from "./member-check.ts";
 import { oneCluster } from "./one-cluster.ts";
+import { oneHistory } from "./one-history.ts";
 import { access, certificates } from "./security-checks.ts";
 import {
   emptyMemberFinding,
@@ -452,8 +453,9 @@ const syncs = each("settings", "Does every member sync its files?", ({ isSynced 
   return { severity: "fault", what, remedy: "Start it without --unsafe-no-fsync." };
 });
 
-/** The first finding is the headline, so the checks for rejected writes come first. */
+/** The first finding is the headline, so the checks for wrong reads and rejected writes come first. */
 export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
+  oneHistory,
   quorum,
   alarms,
   memory,

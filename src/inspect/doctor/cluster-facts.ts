@@ -43,6 +43,8 @@ export interface MemberReport {
   readonly isMemoryFull: boolean;
   /** Description of corruption in its database file, with the way back; null if there is none. */
   readonly corruption: string | null;
+  /** Members whose history differs from its own. */
+  readonly divergedIds: readonly bigint[];
   /** Since when the disk of the log has finished no sync. */
   readonly stalledSeconds: number;
   /** 99th percentile of the log's sync latency, or 0 if there have been too few syncs. */

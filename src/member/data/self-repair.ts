@@ -13,6 +13,7 @@ import { type Corruption, DatabaseImage, isCorruption } from "../../database/ind
 import { pause } from "../../io/index.ts";
 import {
   corruptionFields,
+  DivergenceRecords,
   type FetchedState,
   type FetchParts,
   fetchDatabase,
@@ -213,6 +214,7 @@ export class SelfRepair {
       transport,
       path: fetchedPath(this.#paths),
       copyFromArchive: archive && copyFromArchive,
+      obstacle: (peer) => new DivergenceRecords(disk, options.dataDirectory).repairObstacle(peer),
       misfit: (state) => this.#misfit(state),
       onReceiving,
     });

@@ -44,6 +44,7 @@ const FORM = z.object({
     keys: z.number(),
     isMemoryFull: z._default(z.boolean(), false),
     corruption: z._default(z.nullable(z.string()), null),
+    divergedIds: z._default(z.array(JSON_ID), []),
     stalledSeconds: z.number(),
     syncSeconds: z.number(),
     roundTripSeconds: z.number(),

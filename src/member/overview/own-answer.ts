@@ -51,6 +51,7 @@ export function ownAnswer(
       keys: sample.keys,
       isMemoryFull: sample.isMemoryFull,
       corruption: sample.corruption,
+      divergedIds: [...sample.divergedIds],
       stalledSeconds: sample.diskStalledSeconds,
       ...latenciesOf(walFsyncSeconds, roundTrips),
       heartbeatMs: config["heartbeat-interval"],

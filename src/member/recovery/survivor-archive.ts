@@ -22,7 +22,7 @@ import {
   withdrawAllStops,
 } from "../../archive/index.ts";
 import { pause } from "../../io/index.ts";
-import { type MemberOptions, StartProblem } from "../../server/index.ts";
+import { DivergenceRecords, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch, writeEpoch } from "../archive/epoch-file.ts";
 import { restoreMember } from "../archive/restore-member.ts";
@@ -106,10 +106,12 @@ async function inspect(
   const { moments, missing } = await surveyTimeline(archive, timeline);
   const isKnown = own?.timeline === timeline && isSameTimeline(own, begun);
   const hasMoved = first?.timeline !== timeline || first.number !== end.number;
+  // After a divergence, both sides apply the same entries again, so the last one does not identify a history.
+  const isDiverged = new DivergenceRecords(disk, dataDirectory).peers().length > 0;
   const view: ArchiveView = {
     kind: "timeline",
     timeline,
-    relation: compareLog(archive, options, end.last, committedIndex),
+    relation: isDiverged ? "diverged" : compareLog(archive, options, end.last, committedIndex),
     isOwn: own === null ? hasJoined : isKnown || lineage.slice(1).includes(own.timeline),
     // The survivor itself may still be archiving what it has committed.
     isAdvancing: hasMoved && end.last.index > committedIndex,

@@ -49,6 +49,8 @@ export interface FetchParts {
   readonly path: string;
   /** Returns the lowest applied index that the copy may have, after this many failed rounds. */
   readonly indexMin: (failedRounds: number) => number;
+  /** Returns why a peer, or the archive for null, must not be used. */
+  readonly obstacle: (peer: bigint | null) => string | null;
   /** Returns why an intact copy cannot be installed, or null. */
   readonly misfit: (state: FetchedState) => string | null;
   readonly isCancelled: () => boolean;
@@ -110,7 +112,7 @@ function sourcesOf(parts: FetchParts): Source[] {
   const sources: Source[] = peers.map((peer) => ({
     name: "a peer",
     fields: { "remote-peer-id": hexId(peer) },
-    copy: (indexMin) => download(parts, peer, indexMin),
+    copy: async (indexMin) => parts.obstacle(peer) ?? download(parts, peer, indexMin),
     delayMsMax: 0,
     dueMs: nowMs,
     failures: 0,
@@ -120,7 +122,7 @@ function sourcesOf(parts: FetchParts): Source[] {
   sources.push({
     name: "the archive",
     fields: {},
-    copy: copyFromArchive,
+    copy: async (indexMin) => parts.obstacle(null) ?? copyFromArchive(indexMin),
     delayMsMax: ARCHIVE_RETRY_MS_MAX,
     dueMs: peers.length > 0 ? nowMs + PEERS_FIRST_MS : nowMs,
     failures: 0,

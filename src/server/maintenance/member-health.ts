@@ -6,7 +6,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Fence } from "../replication/fence.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
-import type { CorruptionState } from "../requests/call-gate.ts";
+import type { CallGateParts, CorruptionState } from "../requests/call-gate.ts";
 
 export interface HealthParts {
   readonly node: NodeView;
@@ -14,6 +14,7 @@ export interface HealthParts {
   readonly membership: Membership;
   readonly reads: Reads;
   readonly corruption: Pick<CorruptionState, "rejection">;
+  readonly divergence?: CallGateParts["divergence"];
   readonly fence?: Pick<Fence, "writeRejection">;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
@@ -59,7 +60,7 @@ export class MemberHealth implements HealthService {
       done(null);
       return;
     }
-    const rejection = this.#parts.fence?.writeRejection;
+    const rejection = this.#parts.fence?.writeRejection ?? this.#parts.divergence?.rejection;
     if (rejection) done(rejection.message);
     else this.#parts.reads.wait((failure) => done(failure === null ? null : failure.message));
   }

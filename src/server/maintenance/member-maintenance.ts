@@ -57,6 +57,7 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
+  readonly divergence?: { statusError(): string | null };
   readonly corruption: Pick<CorruptionState, "rejection">;
   readonly defragmenter: Defragmenter;
   readonly memberId: bigint;
@@ -112,6 +113,8 @@ export class MemberMaintenance implements MaintenanceService {
     for (const alarm of alarms.list()) errors.push(alarmText(alarm.memberId, alarm.type));
     const { rejection } = this.#parts.corruption;
     if (rejection !== null) errors.push(rejection.message);
+    const divergence = this.#parts.divergence?.statusError();
+    if (divergence) errors.push(divergence);
     call.succeed({
       header: headers.header(store.revision()),
       version: ETCD_VERSION,

@@ -51,6 +51,8 @@ export interface CallGateParts {
   /** Counts calls by type and by the API version that the client reports. */
   readonly clientRequests: Labelled<Counter>;
   readonly corruption: CorruptionState;
+  /** Has a rejection while this member's history differs from the leader's. */
+  readonly divergence?: { readonly rejection: EtcdError | null };
   readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
   /** Returns whether the cluster is still empty and waits for its restore. */
   readonly awaitsRestore?: (() => boolean) | undefined;
@@ -80,7 +82,7 @@ const INSPECTION_METHODS: ReadonlySet<MethodName> = new Set([
   "HashKV",
   "Snapshot",
 ]);
-/** Methods that a cluster rejects while it waits for its restore. */
+/** Methods that a cluster rejects while it waits for its restore, and a member that has diverged from the leader. */
 const KEY_METHODS: ReadonlySet<MethodName> = new Set([
   "Range",
   "RangeStream",
@@ -159,6 +161,7 @@ export class CallGate {
       const refused =
         this.#refuse(given.context, rule, requests) ??
         this.#refuseCorrupt(name) ??
+        this.#rejectDiverged(name, rule, requests) ??
         this.#rejectUnready(name);
       if (refused !== null) {
         given.fail(refused);
@@ -212,6 +215,13 @@ export class CallGate {
     const { rejection, servesReads } = this.#parts.corruption;
     if (rejection === null || DIAGNOSTIC_METHODS.has(name)) return null;
     return servesReads && READ_METHODS.has(name) ? null : rejection;
+  }
+
+  /** Like a learner, a diverged member serves serializable reads, so that an operator can compare the histories. */
+  #rejectDiverged(name: MethodName, { learner }: MethodRule, request: object): EtcdError | null {
+    const rejection = this.#parts.divergence?.rejection ?? null;
+    if (rejection === null || !KEY_METHODS.has(name)) return null;
+    return learner?.(request as never, false) === true ? null : rejection;
   }
 
   #rejectUnready(name: MethodName): EtcdError | null {

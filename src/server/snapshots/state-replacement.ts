@@ -235,6 +235,7 @@ export class StateReplacement {
     lessor.replaceBy(leases);
     membership.reload();
     alarms.reload();
+    this.#parts.stateMachine.reload();
     // This also drops all simple tokens.
     if (withUsers) auth.reload();
     hub.onStoreReplaced();

@@ -10,6 +10,8 @@ import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { Access } from "../access/access.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { CorruptionGuard } from "../corruption/corruption-guard.ts";
+import { DivergenceRecords } from "../corruption/divergence-records.ts";
+import { DivergenceWatch } from "../corruption/divergence-watch.ts";
 import { repairPeers } from "../corruption/repair-peers.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
@@ -136,6 +138,18 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   });
   parts.add(committer);
   const peerRequests = new PeerRequests();
+  const divergence = new DivergenceWatch({
+    chain: stateMachine.chain,
+    records: new DivergenceRecords(disk, options.dataDirectory),
+    membership,
+    memberId,
+    node,
+    transport,
+    peerRequests,
+    clock,
+    logger,
+  });
+  parts.add(divergence);
 
   const access = new Access({
     auth,
@@ -382,6 +396,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     memory,
     background,
     corruption,
+    divergence,
     committer,
     peerRequests,
     access,

@@ -253,6 +253,7 @@ export function buildServices(
       : null;
   if (manager !== null) parts.add(manager);
   const maintenance = new MemberMaintenance({
+    divergence: core.divergence,
     corruption: core.corruption,
     defragmenter: upkeep.defragmenter,
     moveLeadership: (target, done) => transferTo(handOver, target, done),
@@ -297,6 +298,7 @@ export function buildServices(
   const health = new MemberHealth({
     fence: core.fence,
     corruption: core.corruption,
+    divergence: core.divergence,
     node,
     alarms,
     membership,
@@ -348,6 +350,7 @@ export function buildServices(
   const gate = new CallGate({
     corruption: core.corruption,
     fence: core.fence,
+    divergence: core.divergence,
     // A restore raises the revision, and so does the first write to a cluster without the flag.
     awaitsRestore: options.awaitsRestore === true ? () => store.revision() === 1 : undefined,
     node,
@@ -362,6 +365,7 @@ export function buildServices(
   });
   parts.add(gate);
   core.corruption.onCorruption((error) => gate.failLongCalls(error));
+  core.divergence.onRejection = (error) => gate.failLongCalls(error);
   const auditLog =
     options.audit === null
       ? null

@@ -30,6 +30,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     diskStallsTotal: parts.diskWatch.stalls,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
     corruption: parts.corruption.rejection?.message ?? null,
+    divergedIds: parts.divergence.records.peers(),
     databaseRepairsTotal: options.repairCount ?? 0,
     scrub: parts.scrubber,
     quotaBytes,

@@ -119,7 +119,9 @@ export class Member {
           if (this.#takesPart) parts.loop.memberConnected(member);
         },
         beginSnapshot: (transfer) =>
-          this.#takesPart ? parts.snapshotReceiver.begin(transfer) : null,
+          this.#takesPart && parts.divergence.allowsSnapshotFrom(transfer.message.from)
+            ? parts.snapshotReceiver.begin(transfer)
+            : null,
         request: (from, request, body, respond) =>
           parts.peerRequests.handle(from, request, body, respond),
         removed: () => options.onRemoved(),

@@ -8,6 +8,7 @@ export {
 export { decodeCommand, encodeCommand } from "./command-codec.ts";
 export { commandText, methodOfCommand } from "./command-text.ts";
 export { ApplyCounters } from "./counters.ts";
+export { EntryChain } from "./entry-chain.ts";
 export { etcdVersionNumber, UnknownEtcdVersion } from "./etcd-judge.ts";
 export { type KeyInterval, KeyIntervals } from "./key-intervals.ts";
 export { encodeLargeTxn, isLargeTxn, isLargeTxnCommand } from "./large-txn.ts";

@@ -50,9 +50,11 @@ import { applyAlarm } from "./alarm-command.ts";
 import { alarmGate } from "./alarm-gate.ts";
 import { applyGuardedPut, applyPlainPut } from "./apply-received.ts";
 import { applyAuthChange, isAuthChange } from "./auth-command.ts";
+import { chainRows, readChain } from "./chain-rows.ts";
 import { type Command, CommandKind } from "./command.ts";
 import { decodeCommand, hasKind } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
+import { EntryChain } from "./entry-chain.ts";
 import { EtcdJudge } from "./etcd-judge.ts";
 import { KvWriter } from "./kv-writer.ts";
 import { decodeLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
@@ -127,6 +129,7 @@ const NOTHING = (): void => {};
 
 export class StateMachine {
   readonly counters = new ApplyCounters();
+  readonly chain = new EntryChain();
   readonly #parts: StateMachineParts;
   readonly #etcd: EtcdJudge;
   /** The entry that is being applied in steps. */
@@ -139,6 +142,13 @@ export class StateMachine {
   constructor(parts: StateMachineParts) {
     this.#parts = parts;
     this.#etcd = new EtcdJudge(parts);
+    parts.database.appliedRows = () => chainRows(this.chain.position());
+    this.reload();
+  }
+
+  /** Must be called after the database and the store have been replaced. */
+  reload(): void {
+    this.chain.reset(readChain(this.#parts.database), this.#parts.store.revision());
   }
 
   appliedIndex(): number {
@@ -172,7 +182,7 @@ export class StateMachine {
       this.#applyMembership(entry, sink, onMembership);
     } else if (entry.data.length === 0) {
       this.#parts.times.noteLeader(this.#parts.store.revision(), entry.term, this.appliedTerm());
-      this.#applied(entry);
+      this.#applied(entry, 0);
     } else {
       const command = decodeCommand(entry.data);
       if (command === null) assert(false, `log entry ${entry.index} contains no command`);
@@ -248,7 +258,7 @@ export class StateMachine {
   #finish(entry: LogEntry, command: Command, reply: Reply, sink: ReplySink): void {
     const { database, store } = this.#parts;
     // This comes before the reply, whose receiver may commit the database at once.
-    this.#applied(entry);
+    this.#applied(entry, command.origin);
     if (database.areCommitsHeld()) database.releaseCommits();
     if (command.requestId === 0) return;
     if (store.revision() !== this.#revisionBefore) this.lastWriteIndex = entry.index;
@@ -267,7 +277,9 @@ export class StateMachine {
     return new KvWriter(store, lessor, this.counters);
   }
 
-  #applied({ index, term }: LogEntry): void {
+  /** Each member converts etcd's entries, whose origin is 0, by itself, so their data is not compared. */
+  #applied({ index, term, data }: LogEntry, origin: number): void {
+    this.chain.add(index, term, origin === 0 ? null : data, this.#parts.store.revision());
     this.#parts.database.setApplied(index, term);
   }
 
@@ -522,7 +534,7 @@ export class StateMachine {
     const request = decodeMembershipEntry(entry.data);
     if (request === null) assert(false, `log entry ${entry.index} contains no membership change`);
     const outcome = applyMembership(membership, request);
-    this.#applied(entry);
+    this.#applied(entry, request.origin);
     onMembership(entry.index, outcome instanceof EtcdError ? null : outcome);
     if (request.requestId === 0) return;
     const reply: MembershipReply | EtcdError =

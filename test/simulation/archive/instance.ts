@@ -16,6 +16,7 @@ import {
   initialClusterOf as foundCluster,
   parseInitialCluster,
 } from "../../../src/state/cluster/index.ts";
+import { forbidDivergence } from "../forbid-divergence.ts";
 import { initialClusterOf } from "../sim-cluster.ts";
 import { SimDisk } from "../sim-disk.ts";
 import { FIXED_OPTIONS, type MemberSettings } from "../sim-member.ts";
@@ -202,6 +203,7 @@ export class Instance {
       takeEarlier: start?.takeEarlier,
     });
     this.member = member;
+    forbidDivergence(member);
     this.#transport.memberId = member.memberId;
     this.#transport.leaseSettings = SETTINGS;
     this.onOpen(member);

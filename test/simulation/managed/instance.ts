@@ -2,6 +2,7 @@
  * One start of a self-managed member. It follows the order of src/member/supervisor.ts, managed-start.ts
  * and running-member.ts. A restart within the process is a new instance here.
  */
+
 import { RECOVERY_EXPIRY, RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
 import { isCorruption } from "../../../src/database/index.ts";
 import type { LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
@@ -13,6 +14,7 @@ import { PlannedStart } from "../../../src/member/data/follow-plan.ts";
 import { Takeover } from "../../../src/member/data/take-over.ts";
 import { prepareRecovery } from "../../../src/member/recovery/prepare-recovery.ts";
 import { RecoveryFiles } from "../../../src/member/recovery/recovery-files.ts";
+import { forbidDivergence } from "../forbid-divergence.ts";
 // A member loads this module on demand, which would take real time in the middle of a simulation.
 import "../../../src/member/recovery/survivor-archive.ts";
 import { watchRequests } from "../../../src/member/recovery/watch-requests.ts";
@@ -238,6 +240,7 @@ export class Instance {
     };
     try {
       this.member = new Member({ ...options, onCorruption: repair.onCorruption });
+      forbidDivergence(this.member);
     } catch (error) {
       if (!isCorruption(error)) throw error;
       return install(await repair.fetchForUnopened(error));

@@ -86,6 +86,14 @@ groups:
           summary: A member has found corruption in its database file.
           description: 'Cluster {{ $labels.job }}: check the disk and the memory of {{ $labels.instance }}. A member with peers repairs itself; a single member must be restored from a snapshot.'
 
+      - alert: CairnMembersDiverged
+        expr: cairn_diverged_members{job=~".*(etcd|cairn).*"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Members have applied different entries and hold different data.
+          description: 'Cluster {{ $labels.job }}: the history of {{ $labels.instance }} differs from that of {{ $value }} other members. Run `cairn ctl doctor` to see both sides, and choose the one to keep.'
+
       - alert: CairnMemoryFull
         expr: cairn_memory_full{job=~".*(etcd|cairn).*"} == 1
         for: 1m

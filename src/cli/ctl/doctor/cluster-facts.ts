@@ -4,6 +4,7 @@
  */
 import type { ClusterOverview, MemberStatus } from "../../../api/answers/index.ts";
 import {
+  divergedIdsOf,
   EtcdError,
   GrpcCode,
   type SpaceUse,
@@ -238,6 +239,7 @@ export function reportOf(
     keys: number("etcd_debugging_mvcc_keys_total"),
     isMemoryFull: number("cairn_memory_full") === 1,
     corruption: status.errors.find((text) => text.includes("corrupt database file")) ?? null,
+    divergedIds: divergedIdsOf(status.errors),
     stalledSeconds: number("cairn_disk_stalled_seconds"),
     ...latenciesOf(metrics.histograms(SYNCS)[0], metrics.histograms(ROUND_TRIPS)),
     heartbeatMs: Number(settings["heartbeat-interval"] ?? 100),

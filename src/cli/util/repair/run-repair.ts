@@ -2,10 +2,12 @@
  * Runs `repair`: checks the arguments, locks the files, prints the report, and repairs if asked to.
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
+import { hexId } from "../../../base/hex-id.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { BunClock } from "../../../io/bun/index.ts";
 import { DiskError } from "../../../io/index.ts";
+import { DivergenceRecords } from "../../../server/index.ts";
 import { badArguments, ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { withSession } from "../../ctl/session.ts";
 import { onInterrupt } from "../../signals.ts";
@@ -104,7 +106,15 @@ async function repairWhat(
     return;
   }
   if (damaged === "nothing" && replace === "") return;
+  const records = new DivergenceRecords(parts.disk, parts.paths.dataDirectory);
+  if (replace === "" && records.peers().length > 0) {
+    throw new RepairProblem(
+      `this member's history has diverged from that of members ${records.peers().map(hexId).join(", ")}; ` +
+        "to discard it, add --replace=member and list only the members to keep in --endpoints",
+    );
+  }
   await replaceDatabase(parts, inspection);
+  for (const peer of records.peers()) records.remove(peer);
   const after = inspect(parts.disk, parts.paths);
   for (const line of reportLines(parts.paths, after)) parts.say(line);
   if (after.damaged !== "nothing") throw new RepairProblem(`still damaged: ${after.reason}`);

@@ -1,0 +1,138 @@
+/**
+ * Sends the summary of this member's entry chain to every peer, and compares the summaries that arrive.
+ *
+ * A mismatch says nothing about which side is right, so both sides report it, and each keeps its data until an operator
+ * chooses. Meanwhile a member whose history differs from the leader's serves no keys, because a read index means
+ * nothing for its state. A record ends when the peer leaves the cluster, or when the chains match again.
+ */
+import { divergenceText, EtcdError, GrpcCode } from "../../api/index.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { hexId } from "../../base/hex-id.ts";
+import type { Clock, Logger, Timer } from "../../io/index.ts";
+import type { PeerTransport } from "../../peer/index.ts";
+import type { Membership } from "../../state/cluster/index.ts";
+import type { EntryChain } from "../../state/machine/index.ts";
+import type { NodeView } from "../replication/node-view.ts";
+import type { PeerRequests } from "../requests/peer-requests.ts";
+import type { DivergenceRecords } from "./divergence-records.ts";
+
+/** Releases up to 0.3.0 respond that they do not know this request. */
+export const CHAIN_REQUEST = "entry-chain";
+const INTERVAL_MS = 1000;
+
+const errDiverged = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: this member's history has diverged from the leader's; run `cairn ctl doctor`",
+);
+
+export interface DivergenceWatchParts {
+  readonly chain: EntryChain;
+  readonly records: DivergenceRecords;
+  readonly membership: Pick<Membership, "members" | "member">;
+  readonly memberId: bigint;
+  readonly node: Pick<NodeView, "leader" | "onLeadership">;
+  readonly transport: Pick<PeerTransport, "request">;
+  readonly peerRequests: PeerRequests;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class DivergenceWatch {
+  /** Error for requests for keys while this member's history differs from the leader's; otherwise null. */
+  rejection: EtcdError | null = null;
+  /** Called when the member begins to reject requests. */
+  onRejection: (error: EtcdError) => void = () => {};
+  readonly #parts: DivergenceWatchParts;
+  #timer: Timer | null = null;
+  #isStopped = false;
+  #hasRejectedSnapshot = false;
+
+  constructor(parts: DivergenceWatchParts) {
+    this.#parts = parts;
+    parts.peerRequests.register(CHAIN_REQUEST, (from, body, respond) => {
+      if (!this.#isStopped) this.#compare(from, body);
+      respond({ status: 0, body: EMPTY_BYTES });
+    });
+    parts.node.onLeadership(() => this.#updateRejection());
+  }
+
+  get records(): DivergenceRecords {
+    return this.#parts.records;
+  }
+
+  /** Returns the error for the member's status, or null if no peer has diverged. */
+  statusError(): string | null {
+    const peers = this.records.peers();
+    return peers.length > 0 ? divergenceText(peers) : null;
+  }
+
+  /** A snapshot from the other side would erase this member's history. */
+  allowsSnapshotFrom(peer: bigint): boolean {
+    if (!this.records.indexes.has(peer)) return true;
+    if (!this.#hasRejectedSnapshot) {
+      const fields = { "remote-peer-id": hexId(peer) };
+      this.#parts.logger.warn(
+        "rejected a snapshot from a member whose history has diverged",
+        fields,
+      );
+    }
+    this.#hasRejectedSnapshot = true;
+    return false;
+  }
+
+  start(): void {
+    const { chain, records, membership, memberId, transport, clock } = this.#parts;
+    for (const peer of records.peers()) {
+      if (membership.member(peer) === undefined) this.#resolve(peer);
+    }
+    for (const { id } of membership.members()) {
+      if (id !== memberId)
+        transport.request(id, CHAIN_REQUEST, chain.summary(), INTERVAL_MS, () => {});
+    }
+    this.#timer = clock.setTimer(INTERVAL_MS, () => this.start());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #compare(peer: bigint, summary: Uint8Array): void {
+    const { chain, records, membership } = this.#parts;
+    const comparison = membership.member(peer) === undefined ? null : chain.compare(summary);
+    if (comparison === null) return;
+    const { verdict, index } = comparison;
+    const divergedIndex = records.indexes.get(peer);
+    if (divergedIndex !== undefined) {
+      // An earlier mark may date from before the histories parted.
+      if (verdict === "same" && index >= divergedIndex) this.#resolve(peer);
+    } else if (verdict === "different") this.#record(peer, index);
+    else chain.adopt(summary);
+  }
+
+  #record(peer: bigint, index: number): void {
+    const { records, memberId, logger } = this.#parts;
+    records.add(peer, index);
+    logger.error("found a member whose history has diverged from this member's", {
+      "local-member-id": hexId(memberId),
+      "remote-peer-id": hexId(peer),
+      "compared-index": index,
+      "what-to-do": "run `cairn ctl doctor`, and choose the history to keep",
+    });
+    this.#updateRejection();
+  }
+
+  #resolve(peer: bigint): void {
+    const { records, logger } = this.#parts;
+    records.remove(peer);
+    logger.info("the divergence from a member is resolved", { "remote-peer-id": hexId(peer) });
+    this.#updateRejection();
+  }
+
+  #updateRejection(): void {
+    const { records, node } = this.#parts;
+    const before = this.rejection;
+    this.rejection = records.indexes.has(node.leader()) ? errDiverged : null;
+    if (before === null && this.rejection !== null) this.onRejection(this.rejection);
+  }
+}

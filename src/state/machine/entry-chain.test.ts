@@ -1,0 +1,127 @@
+import { expect, test } from "bun:test";
+import { encodePutRequest } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { WriteTimes } from "../../mvcc/index.ts";
+import { CommandKind } from "./command.ts";
+import { encodeCommand } from "./command-codec.ts";
+import { EntryChain } from "./entry-chain.ts";
+import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
+
+/** Returns a chain over the entries after `start`, of which the one at `oddIndex` is not the usual one. */
+function chainOf(start: number, end: number, oddIndex = 0): EntryChain {
+  const chain = new EntryChain();
+  chain.reset({ start, index: start, hash: 0 }, start);
+  return extend(chain, end, oddIndex);
+}
+
+function extend(chain: EntryChain, end: number, oddIndex = 0): EntryChain {
+  for (let index = chain.position().index + 1; index <= end; index++) {
+    chain.add(index, 1, utf8(index === oddIndex ? "odd" : `entry ${index}`), index);
+  }
+  return chain;
+}
+
+const verdictOf = (one: EntryChain, other: EntryChain) => one.compare(other.summary())?.verdict;
+
+test("one different entry is noticed long afterwards, also if one member lags", () => {
+  for (const lag of [0, 1, 7, 300]) {
+    expect(verdictOf(chainOf(0, 5000), chainOf(0, 5000 - lag))).toBe("same");
+    expect(verdictOf(chainOf(0, 5000), chainOf(0, 5000 - lag, 3))).toBe("different");
+  }
+});
+
+test("the same data in another term or in another order is a different history", () => {
+  const chain = (...entries: [term: number, text: string][]) => {
+    const made = chainOf(0, 0);
+    for (const [at, [term, text]] of entries.entries()) made.add(at + 1, term, utf8(text), 1);
+    return made;
+  };
+  expect(verdictOf(chain([1, "a"], [1, "b"]), chain([1, "a"], [2, "b"]))).toBe("different");
+  expect(verdictOf(chain([1, "a"], [1, "b"]), chain([1, "b"], [1, "a"]))).toBe("different");
+});
+
+test("indexes beyond 32 bits are compared", () => {
+  const start = 2 ** 32 - 10;
+  const odd = chainOf(start, 2 ** 32, start + 1);
+  expect(chainOf(start, 2 ** 32 + 500).compare(odd.summary())).toEqual({
+    index: 2 ** 32,
+    verdict: "different",
+  });
+});
+
+test("a chain that began later adopts the older one, and never the reverse", () => {
+  const [older, newer] = [chainOf(10, 100), chainOf(50, 103)];
+  expect(verdictOf(older, newer)).toBe("unrelated");
+  older.adopt(newer.summary());
+  newer.adopt(older.summary());
+  expect(verdictOf(older, newer)).toBe("same");
+  expect(newer.position()).toEqual(chainOf(10, 103).position());
+  expect(verdictOf(extend(older, 200), extend(newer, 200, 150))).toBe("different");
+});
+
+test("different revisions reveal a divergence from before both chains", () => {
+  const other = new EntryChain();
+  other.reset({ start: 100, index: 100, hash: 0 }, 99);
+  expect(verdictOf(chainOf(50, 100), other)).toBe("different");
+});
+
+test("a malformed summary is ignored", () => {
+  const chain = chainOf(5, 20);
+  for (const summary of [chain.summary().subarray(8), chain.summary().fill(0xff, 0, 8)]) {
+    expect(chain.compare(summary)).toBeNull();
+  }
+});
+
+function put(fixture: MachineFixture, value: string, etcdVersion = 0): void {
+  const request = { key: utf8("key"), value: utf8(value) };
+  const data =
+    etcdVersion === 0
+      ? commandOf(CommandKind.put, 0, encodePutRequest, request)
+      : encodeCommand(CommandKind.put, 0, etcdVersion, "", 0, Uint8Array.of(10, 1, 107));
+  fixture.apply({ index: fixture.machine.appliedIndex() + 1, term: 1, kind: ENTRY_COMMAND, data });
+}
+
+function restart(fixture: MachineFixture): EntryChain {
+  fixture.database.commitNow();
+  fixture.database.close();
+  fixture.open();
+  return fixture.machine.chain;
+}
+
+const newMachine = () => new MachineFixture(new FaultDisk());
+
+test("the chain survives a restart", () => {
+  const [one, twin, other] = [newMachine(), newMachine(), newMachine()];
+  put(one, "a");
+  put(twin, "a");
+  put(other, "b");
+  for (const fixture of [one, twin, other]) put(fixture, "c");
+  expect(verdictOf(restart(one), twin.machine.chain)).toBe("same");
+  expect(verdictOf(one.machine.chain, restart(other))).toBe("different");
+});
+
+test("a new chain begins after a program that does not update the rows", () => {
+  const fixture = newMachine();
+  put(fixture, "a");
+  restart(fixture);
+  fixture.database.appliedRows = () => [];
+  put(fixture, "b");
+  expect(restart(fixture).position()).toEqual({ start: 2, index: 2, hash: 0 });
+});
+
+test("the encoding of etcd's entries does not count", () => {
+  const [one, other] = [newMachine(), newMachine()];
+  put(one, "", 3_005_020);
+  put(other, "", 3_005_030);
+  expect(verdictOf(one.machine.chain, other.machine.chain)).toBe("same");
+});
+
+test("the rows are not mistaken for write times", () => {
+  const fixture = newMachine();
+  put(fixture, "a");
+  restart(fixture);
+  const times = new WriteTimes(fixture.database);
+  expect(times.revisionAt(100, { revision: 2, compactRevision: 0 })).toEqual({ knownFrom: 0 });
+});
