@@ -10,8 +10,7 @@ const releases = join(repositoryDirectory, ".reference", "releases");
 
 /** Returns whether the program of a commit is already built or can be built from this clone. */
 export function hasRelease(commit: string): boolean {
-  const isBuilt = existsSync(join(releases, commit, "cairn"));
-  return isBuilt || succeeds(["git", "cat-file", "-e", `${commit}^{commit}`]);
+  return existsSync(join(releases, commit, "cairn")) || hasCommit(commit);
 }
 
 /** The program that a commit builds; null where this clone does not have the commit. */
@@ -20,12 +19,8 @@ export function releasedProgram(commit: string): string | null {
   if (existsSync(program)) return program;
   if (!hasRelease(commit)) return null;
   const sources = join(releases, `${commit}.${process.pid}`);
-  mkdirSync(sources, { recursive: true });
   try {
-    const archive = join(sources, "sources.tar");
-    run(["git", "archive", `--output=${archive}`, commit, ...SOURCES]);
-    run(["tar", "-xf", archive, "-C", sources]);
-    symlinkSync(join(repositoryDirectory, "node_modules"), join(sources, "node_modules"));
+    extractRelease(commit, SOURCES, sources);
     run([process.execPath, join(sources, "build", "compile.ts")]);
     mkdirSync(join(releases, commit), { recursive: true });
     renameSync(join(sources, "dist", "cairn"), program);
@@ -33,6 +28,20 @@ export function releasedProgram(commit: string): string | null {
     rmSync(sources, { recursive: true, force: true });
   }
   return program;
+}
+
+/** Writes paths of a commit into a directory, in which they can import this clone's packages. */
+export function extractRelease(commit: string, paths: readonly string[], directory: string): void {
+  mkdirSync(directory, { recursive: true });
+  const archive = join(directory, "sources.tar");
+  run(["git", "archive", `--output=${archive}`, commit, ...paths]);
+  run(["tar", "-xf", archive, "-C", directory]);
+  symlinkSync(join(repositoryDirectory, "node_modules"), join(directory, "node_modules"));
+}
+
+/** Returns whether this clone has a commit, which a shallow one may lack. */
+export function hasCommit(commit: string): boolean {
+  return succeeds(["git", "cat-file", "-e", `${commit}^{commit}`]);
 }
 
 function run(cmd: readonly string[]): void {

@@ -68,7 +68,12 @@ const RULES: Rules<MemberSettings> = {
  * const kv = member.connect();
  */
 export async function startMember(given?: MemberSettings): Promise<LocalMember> {
-  const settings = checkOptions("startMember", given, RULES);
+  const settings = checkOptions(
+    "startMember",
+    given,
+    RULES,
+    /^(?:data|datadir|dir|directory|path|flags)$/,
+  );
   const { port } = settings;
   return port === undefined
     ? onFreePorts(1, ([free]) => start(settings, free!))

@@ -33,7 +33,6 @@ afterAll(async () => {
 test.each([
   () => kv.get("a", { at: "10m" }),
   () => kv.get("a", { at: Number.NaN }),
-  () => kv.get("a", AbortSignal.abort()),
   () => kv.get("a", { signal: new AbortController() }),
   () => kv.get("a", { timeout: true }),
   () => kv.put("a", "b", 60),
@@ -43,8 +42,6 @@ test.each([
   () => kv.put("a", "b", { schema: {} }),
   () => kv.put("a", { json: 1, schema: {} }),
   () => kv.put("a", { json: 1, schema: null }),
-  () => kv.put("a", { json: [new Date(Number.NaN)] }),
-  () => kv.put("a", { json: { error: new Error("lost") } }),
   () => kv.transaction(async (t) => t.put("a", "b", { ttl: "2s" })),
   () => kv.put("a", { json: { names: new Map([["a", 1]]).keys() } }),
   () => kv.put("a", { json: [(function* () {})()] }),
@@ -55,32 +52,24 @@ test.each([
   () => kv.getMany(null),
   () => kv.getMany(utf8("ab")),
   () => kv.getMany(["a", undefined]),
-  () => kv.getMany(["a"], { limit: 1 }),
   () => kv.list("a", { cursor: 7 }),
   () => kv.watch("a", { ready: true }),
-  () => kv.watch("a", { snapshot: true, onReady() {} }),
   () => kv.tryLock("a", { ttl: 0 }),
-  () => kv.tryLock("a", { wait: "1s" }),
   () => connect(server.endpoint, { onConnection: "log" }),
   () => kv.put("a", "b", { ifRevison: 0 }),
   () => kv.put("a", "b", { ifRevision: 1.5 }),
   () => kv.put("a", "b", { id: "1", release() {} }),
   () => kv.put("a\ud800", "b"),
-  () => kv.put("a", "b\ud800"),
   () => kv.put("a", { json: 1, ttl: 5 }),
   () => kv.put("a", { json: { tags: new Set([1]) } }),
-  () => kv.put("a", { json: [Number.NaN] }),
   () => kv.delete("a", { prefix: true }),
   () => kv.deleteAll("a", { limit: 1 }),
   () => kv.deleteAll("a", { ifRevision: 3 }),
   () => kv.list("a", { limit: "ten" }),
-  () => kv.watch("a", { snapshot: true, after: 3 }),
-  () => kv.lock("a", { timeout: "1s" }),
   () => connect("https://127.0.0.1:1", { tls: { ca: "certs/ca.crt" } }),
   () => kv.revision("a").is("seven"),
   () => kv.if(true, (t) => t.put("a", "b")),
   () => kv.if(always, (t) => void t.put("a", "b")),
-  () => kv.if(always, (t) => t.put("a", "b") && t.get("a")),
   () => kv.if(always, async (t) => t.put("a", "b")),
   () => kv.if(always, (t) => t.delete("a", { ifRevision: 3 })),
   () => kv.transaction(async (t) => t.put("a", "b", { ifRevision: 0 })),
@@ -88,14 +77,14 @@ test.each([
   () => kv.etcd.deleteRange({ key: 1, range_end: 2 }),
   () => kv.etcd.deleteRange({ key: "a", prefix: true }),
   () => kv.etcd.put({ key: "a", TTL: 5 }),
+  () => kv.etcd.txn({ compares: [], success: [] }),
+  () => kv.etcd.leaseGrant({ ttl: 5 }),
+  () => connect(server.endpoint, { nameSpace: "a/" }),
   () => kv.etcd.put({ key: "a", lease: 2 ** 60 }),
   () => kv.etcd.range({ key: "a", sort_order: "down" }),
   () => kv.etcd.txn({ success: { request_put: { key: "a" } } }),
   () => kv.etcd.txn({ success: [{ request_put: {}, request_range: {} }] }),
-  () => kv.etcd.status({}, { timeout: "1s" }),
   () => Array.fromAsync(kv.etcd.watch([{ create_request: { key: 7 } }])),
-  () => connect(server.endpoint, { username: "ann" }),
-  () => connect(server.endpoint, { tls: { rejectUnauthorized: "false" } }),
 ])("invalid call %# is rejected before anything is sent", async (call) => {
   await expect((async () => call())()).rejects.toBeInstanceOf(TypeError);
   expect(seen).toEqual([]);
@@ -116,6 +105,66 @@ test("arguments with an obvious meaning are converted", async () => {
   expect(utf8Text(last().value)).toBe('{"a":null,"b":{},"c":[]}');
   await using other = connect(new URL(`http://${server.endpoint}`));
   expect(await other.get("a")).toBeNull();
+});
+
+const { signal } = new AbortController();
+const shared = {
+  signal,
+  timeout: "1m",
+  lease: "1",
+  limit: 5,
+  at: 3,
+  user: {},
+  path: "/",
+  retries: 2,
+};
+const term = { token: 7, signal, release() {} };
+
+test.each([
+  [() => kv.put("a", "b", term), { value: utf8("b"), lease: 0n }],
+  [() => kv.put("a", "b", shared), { lease: 1n }],
+  [() => kv.put("a", "b", false), { lease: 0n }],
+  [() => kv.put("a", "b", { ttl: false, returnOld: "yes" }), { lease: 0n, prev_kv: true }],
+  [() => kv.delete("a", shared), { key: utf8("a") }],
+  [() => kv.deleteAll("a", { lease: "1", keysOnly: true }), { range_end: utf8("b") }],
+  [() => kv.count("a", shared), { limit: 0, revision: 3 }],
+  [() => Promise.all(["a", "b"].map(kv.get.bind(kv))), { key: utf8("b"), revision: 0 }],
+  [() => Promise.all(["a", "b"].map(kv.delete.bind(kv))), { key: utf8("b") }],
+  [() => kv.get("a", { at: -1 }), { revision: 0 }],
+  [() => kv.list("a", { limit: 5 / 2 }).next(), { limit: 2 }],
+  [
+    () => kv.watch("a", { ...shared, snapshot: true, ready: true, after: 3 }).next(),
+    { revision: 0 },
+  ],
+  [() => kv.transaction(async (t) => t.put("a", "b", shared), shared), { compare: [] }],
+  [() => kv.if(always, (t) => [t.put("a", "b"), t.delete("a")][0]), { success: [{}] }],
+  [() => kv.if(kv.version("a").isBelow(1.5), () => []), { compare: [{ version: 1 }] }],
+  [() => kv.put("a", "\u{1f600}".slice(0, 1)), { value: utf8("\ufffd") }],
+  [() => kv.put("a", { json: 1, id: 7 }), { value: utf8("1") }],
+  [
+    () => kv.put("a", { json: [1 / 0, new Date(Number.NaN), /x/, new Float32Array(1)] }),
+    { value: utf8('[null,null,{},{"0":0}]') },
+  ],
+  [() => kv.etcd.range({ key: utf8("a"), range_end: false, note: 1 }, shared), { key: utf8("a") }],
+  [() => kv.etcd.leaseGrant({ TTL: 2.5 }), { TTL: 2 }],
+  [() => kv.etcd.leaseRevoke({ ID: 1n, TTL: 5 }), { ID: 1n }],
+  [
+    async () => {
+      const settings = { ...shared, user: null, users: [], tls: false, dataDir: "data" };
+      await using other = connect(server.endpoint, settings);
+      await other.get("c");
+    },
+    { key: utf8("c") },
+  ],
+])("harmless call %# of release 0.2.0 still works", async (call, request) => {
+  using _ = spyOn(console, "warn").mockImplementation(() => {});
+  await call();
+  expect(last()).toMatchObject(request);
+});
+
+test("a lock that is passed as the options cancels the call with its signal", async () => {
+  const put = kv.put("a", "b", { ...term, signal: AbortSignal.abort() });
+  await expect(put).rejects.toMatchObject({ code: "CANCELED" });
 });
 
 test("a harmless unknown option causes one warning", async () => {

@@ -24,8 +24,8 @@ export function reject(name: string, expected: string, value: unknown): never {
 }
 
 export function integer(value: unknown, name: string): number {
-  const isDigits = typeof value === "string" && /^-?\d+$/.test(value);
-  const number = isDigits || typeof value === "bigint" ? Number(value) : value;
+  const isDigits = typeof value === "string" && /^(?:-?\d+)?$/.test(value);
+  const number = isDigits || typeof value === "bigint" || value === false ? Number(value) : value;
   return Number.isSafeInteger(number) ? (number as number) : reject(name, "an integer", value);
 }
 
@@ -34,15 +34,20 @@ export function nonNegative(value: unknown, name: string): number {
   return number >= 0 ? number : reject(name, "0 or greater", number);
 }
 
-/** Checks a limit, which may be `Infinity`. */
-export function limit(value: unknown, name: string): number {
-  return value === Number.POSITIVE_INFINITY ? value : nonNegative(value, name);
+/** Rounds down a number that the caller has computed. It may be `Infinity`. */
+export function rounded(value: unknown, name: string): number {
+  return typeof value === "number" && !Number.isNaN(value)
+    ? Math.floor(value)
+    : integer(value, name);
 }
 
-export function boolean(value: unknown, name: string): boolean {
-  if (value === true || value === 1 || value === "true") return true;
-  if (value === false || value === 0 || value === "false" || value === "") return false;
-  return reject(name, "true or false", value);
+/** Like `rounded`, but a negative number counts as 0. */
+export function clamped(value: unknown, name: string): number {
+  return Math.max(0, rounded(value, name));
+}
+
+export function boolean(value: unknown): boolean {
+  return Boolean(value) && value !== "false";
 }
 
 export function string(value: unknown, name: string): string {
@@ -59,77 +64,82 @@ export function abortSignal(value: unknown, name: string): unknown {
   return isSignal ? value : reject(name, "an AbortSignal", value);
 }
 
-/** Checks a revision for which null means 0, that is, "no key" or "no change yet". */
+/** Checks a revision for which null and false mean 0, that is, "no key" or "no change yet". */
 export function revisionOrNull(value: unknown, name: string): number {
-  return value === null ? 0 : nonNegative(value, name);
+  return integer(value ?? 0, name);
 }
 
 const NO_OPTIONS = Object.freeze({});
 
-/** Returns a checked and converted copy of a call's options. Null counts as absent. */
+/**
+ * Returns a checked and converted copy of a call's options. Programs share one object among calls, so an option that
+ * the call does not have only causes a warning, unless `unsafe` matches its name in lower case without separators.
+ */
 export function checkOptions<Options extends object>(
   call: string,
   options: Options | undefined,
   rules: Rules<Options>,
+  unsafe?: RegExp,
 ): Options {
-  if (options === undefined || options === null) return NO_OPTIONS as Options;
-  const given = options as Record<string, unknown>;
-  const isLease = "lease" in rules && typeof given.release === "function";
-  if (isLease) throw new TypeError(`pass the lease to ${call} inside an options object: { lease }`);
+  if (!options) return NO_OPTIONS as Options;
   if (typeof options !== "object" || NOT_OPTIONS.has(tagOf(options))) {
-    reject(`the options of ${call}`, "an object", options);
+    warnOnce(
+      `${call} ignores its options, because they are a ${tagOf(options)}, not a plain object`,
+    );
+    return NO_OPTIONS as Options;
   }
+  const given = options as Record<string, unknown>;
   const checked: Record<string, unknown> = {};
   for (const name in rules) {
-    const value = given[name];
+    const [value, rule] = [given[name], rules[name]];
     if (value === undefined && name === "ifRevision" && name in given) {
       warnOnce(
         '"ifRevision" is undefined, so the write is unconditional; pass 0 to require that the key does not exist',
       );
     }
-    if (value === undefined || (value === null && rules[name] !== revisionOrNull)) continue;
-    checked[name] = rules[name](value, name);
+    const isUnset =
+      value === null ? rule !== revisionOrNull : value === false && !TAKE_FALSE.has(rule);
+    if (value !== undefined && !isUnset) checked[name] = rule(value, name);
   }
+  // A lock or a lease is passed for its signal.
+  if (typeof given.release === "function") return checked as Options;
   for (const name of Object.keys(given)) {
-    if (Object.hasOwn(rules, name) || given[name] === undefined || given[name] === null) continue;
-    unknownOption(call, name, given[name], Object.keys(rules));
+    if (!Object.hasOwn(rules, name)) unknownOption(call, name, given, Object.keys(rules), unsafe);
   }
   return checked as Options;
 }
 
-const NOT_OPTIONS = new Set(["Array", "AbortSignal", "Map", "Promise", "Uint8Array", "Date"]);
-
-/** Options of other calls and other stores that change a result, in lower case without separators. */
-const SIGNIFICANT = new RegExp(
-  `^(?:${[
-    "ttl.*|expir.*|ex|px|exat|pxat|keepttl|maxage|lease.*|ignorelease|ignorevalue",
-    "if.*|onlyif.*|nx|xx|cas|prev.*|version|versionstamp|returnold|withbefore",
-    "prefix|withprefix|recursive|range|rangeend|start.*|end|from.*|cursor|offset|limit|sort.*|order",
-    "at|rev|revision|after|since|exact|snapshot|filters?|(?:on|with)?ready|schema|validat.*",
-    "timeout.*|deadline|wait|blocking|tries|retries|namespace",
-    "user|username|password|auth|credentials|tls|ssl|ca|cert|passphrase|pfx",
-    "data|datadir|dir|directory|path|port|members",
-  ].join("|")})$`,
-);
-
-/** Options with which a caller expects a lock or another condition to protect a write. */
-const FENCING = /^(?:fenc.*|lock|term|guard|conditions?|compare)$/;
-
-function unknownOption(call: string, name: string, value: unknown, known: readonly string[]): void {
-  const plain = normalized(name);
-  const meant = known.find((each) => isMisspelling(plain, normalized(each)));
-  const problem = `${call} has no option "${name}"`;
-  if (value !== false && FENCING.test(plain)) {
-    throw new TypeError(`${problem}; to fence a write, use kv.if(lock.fence, (t) => t.put(...))`);
-  }
-  if (meant !== undefined) throw new TypeError(`${problem}; did you mean "${meant}"?`);
-  if (value !== false && SIGNIFICANT.test(plain)) {
-    throw new TypeError(`${problem}; its options are ${known.join(", ")}`);
-  }
-  warnOnce(`${problem}, so it is ignored`);
+/** Nothing but `false` itself turns such an option off. */
+export function unlessFalse(value: unknown): boolean {
+  return value !== false;
 }
 
-function normalized(name: string): string {
+const TAKE_FALSE: ReadonlySet<Check> = new Set([boolean, unlessFalse, revisionOrNull]);
+const NOT_OPTIONS = new Set(["Array", "AbortSignal", "Map", "Promise", "Uint8Array", "Date"]);
+
+/** Options with which a caller expects a lock or another condition to protect a write. */
+export const FENCING = /^(?:fenc.*|lock|term|guard|conditions?|compare)$/;
+
+/** Warns about a name that is not one of `known`, or throws if `unsafe` matches it or the name that it misspells. */
+export function unknownOption(
+  call: string,
+  name: string,
+  given: Record<string, unknown>,
+  known: readonly string[],
+  unsafe?: RegExp,
+): void {
+  if (given[name] === undefined || given[name] === null || given[name] === false) return;
+  const plain = normalized(name);
+  const meant = known.find((each) => !(each in given) && isMisspelling(plain, normalized(each)));
+  const problem = `${call} has no option "${name}"`;
+  const hint = meant === undefined ? "" : `; did you mean "${meant}"?`;
+  if (!unsafe?.test(normalized(meant ?? name))) warnOnce(`${problem}, so it is ignored${hint}`);
+  else if (meant === undefined && FENCING.test(plain)) {
+    throw new TypeError(`${problem}; to fence a write, use kv.if(lock.fence, (t) => t.put(...))`);
+  } else throw new TypeError(problem + (hint || `, and cannot safely ignore it`));
+}
+
+export function normalized(name: string): string {
   return name.toLowerCase().replace(/[-_]/g, "");
 }
 

@@ -6,21 +6,24 @@ import {
   abortSignal,
   boolean,
   checkOptions,
-  integer,
+  clamped,
   nonNegative,
+  normalized,
   type Rules,
   reject,
+  rounded,
   string,
   tagOf,
+  unknownOption,
 } from "./arguments.ts";
-import { binaryOf, encodeText } from "./values.ts";
+import { UNSAFE_IN_DELETE, UNSAFE_IN_DELETE_ALL, UNSAFE_IN_PUT } from "./option-rules.ts";
+import { binaryOf, keyBytesOf } from "./values.ts";
 
 type Message = Record<string, unknown>;
 type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unknown>;
 
 const RULES: Rules<Omit<CallOptions, "isRetried">> = {
-  timeoutMs: (value, name) =>
-    typeof value === "number" && !Number.isNaN(value) ? value : nonNegative(value, name),
+  timeoutMs: rounded,
   requireLeader: boolean,
   awaitsLeader: boolean,
   signal: abortSignal,
@@ -34,9 +37,9 @@ export function checkedCalls(calls: Calls): Calls {
   for (const { handlerKey, requestType, clientStream, serverStream } of RPCS) {
     const name = `etcd.${handlerKey}`;
     const check = clientStream ? checkedStream : checkedMessage;
-    const call = (request: unknown = {}, options?: CallOptions) =>
+    const call = (request: unknown, options?: CallOptions) =>
       (calls as unknown as AnyCalls)[handlerKey]!(
-        check(requestType, request, requestType),
+        check(requestType, request || {}, requestType),
         checkOptions(name, options, RULES),
       );
     checked[handlerKey] = serverStream ? call : async (request, options) => call(request, options);
@@ -68,10 +71,10 @@ function checkedMessage(type: string, given: unknown, path: string): Message {
     const snakeName = name.replace(/(?<=[a-z])[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
     const field = fields.find((row) => row.name === name || row.name === snakeName);
     if (field === undefined) {
-      if (isFromResponse(source, name)) continue;
-      const known = fields.map((row) => row.name).join(", ") || "none";
-      throw new TypeError(`${path} has no field "${name}"; its fields are: ${known}`);
+      if (!isFromResponse(source, name)) unknownField(type, name, source, path);
+      continue;
     }
+    if (value === false && field.oneof === undefined) continue;
     const slot = field.oneof ?? field.name;
     if (taken.has(slot)) {
       throw new TypeError(`${path} cannot have both "${taken.get(slot)}" and "${name}"`);
@@ -80,6 +83,24 @@ function checkedMessage(type: string, given: unknown, path: string): Message {
     message[field.name] = checkedField(field, value, `${path}.${name}`);
   }
   return message;
+}
+
+/** Unknown fields that a message must not ignore, because a write would then do something else. */
+const UNSAFE_FIELDS: Readonly<Record<string, string>> = {
+  PutRequest: UNSAFE_IN_PUT.source,
+  DeleteRangeRequest: `${UNSAFE_IN_DELETE.source}|${UNSAFE_IN_DELETE_ALL.source}`,
+  TxnRequest: "^(?:if|conditions?|then|else)$",
+  RequestOp: ".",
+  Compare: ".",
+  MemberAddRequest: "learner",
+};
+
+/** A misspelled field is always an error, because the request would lack the field that was meant. */
+function unknownField(type: string, name: string, source: Message, path: string): void {
+  const known = MESSAGE_FIELDS[type]!.map((row) => row.name);
+  const misspelled = `^(?:${known.map(normalized).join("|")})$`;
+  const unsafe = new RegExp(`${misspelled}|${UNSAFE_FIELDS[type] ?? misspelled}`);
+  unknownOption(path, name, source, known, unsafe);
 }
 
 /** Whether a field belongs to a whole response that is passed on, as in `leaseRevoke(await leaseGrant(…))`. */
@@ -107,10 +128,9 @@ function checkedValue(type: string, value: unknown, path: string): unknown {
     case "bytes":
       return checkedBytes(value, path);
     case "string":
-      encodeText(string(value, path));
-      return value;
+      return string(value, path);
     case "bool":
-      return boolean(value, path);
+      return boolean(value);
     case "enum":
       return checkedEnum(ENUM_VALUES[detail]!, value, path);
     case "big":
@@ -119,13 +139,12 @@ function checkedValue(type: string, value: unknown, path: string): unknown {
       return nonNegative(value, path) < 2 ** 32 ? Number(value) : reject(path, "below 2^32", value);
     default:
       // The encoder writes numbers from 2^63 on as the largest integer, which means "no bound".
-      if (typeof value === "number" && value > Number.MAX_SAFE_INTEGER) return value;
-      return kind === "uint64" ? nonNegative(value, path) : integer(value, path);
+      return kind === "uint64" ? clamped(value, path) : rounded(value, path);
   }
 }
 
 function checkedBytes(value: unknown, path: string): Uint8Array {
-  if (typeof value === "string") return encodeText(value);
+  if (typeof value === "string") return keyBytesOf(value);
   const isByteList = Array.isArray(value) && value.every((byte) => byte === (Number(byte) & 0xff));
   const bytes = isByteList ? (value as number[]) : binaryOf(value);
   return bytes === null ? reject(path, "a string or a Uint8Array", value) : new Uint8Array(bytes);

@@ -6,11 +6,16 @@ import {
   type RequestOpInit,
   type ResponseOp,
 } from "../../api/index.ts";
-import { callback, checkOptions, integer, reject } from "./arguments.ts";
+import { callback, checkOptions, reject, rounded, warnOnce } from "./arguments.ts";
 import type { Entry } from "./entry.ts";
 import { leaseId } from "./entry.ts";
 import type { Lease } from "./lease.ts";
-import { NO_RULES, PUT_OPERATION_RULES } from "./option-rules.ts";
+import {
+  checkPutOptions,
+  NO_RULES,
+  PUT_OPERATION_RULES,
+  UNSAFE_IN_DELETE,
+} from "./option-rules.ts";
 import type { Scope } from "./scope.ts";
 import { type Key, ownBytesOf, type Value } from "./values.ts";
 
@@ -47,12 +52,12 @@ export function comparison<Operand>(make: (operand: Operand) => CompareInit): Co
 
 /** A missing operand, as in `is(entry?.revision)`, stands for a missing key. */
 export function compareRevision(key: Uint8Array, revision: number): CompareInit {
-  const mod_revision = integer(revision ?? 0, "a revision");
+  const mod_revision = rounded(revision ?? 0, "a revision");
   return { key, target: CompareCompareTarget.MOD, mod_revision };
 }
 
 export function compareVersion(key: Uint8Array, version: number): CompareInit {
-  return { key, target: CompareCompareTarget.VERSION, version: integer(version ?? 0, "a version") };
+  return { key, target: CompareCompareTarget.VERSION, version: rounded(version ?? 0, "a version") };
 }
 
 export function compareValue(key: Uint8Array, value: Value): CompareInit {
@@ -141,7 +146,7 @@ export class Operations {
    * (t) => t.put("a", { json: [1, 2] })
    */
   put(key: Key, value: Value, options?: PutOperationOptions): Operation<void> {
-    const lease = idOf(checkOptions("t.put", options, PUT_OPERATION_RULES).lease);
+    const lease = idOf(checkPutOptions("t.put", options, PUT_OPERATION_RULES).lease);
     const request_put = { key: this.#scope.ownKeyOf(key), value: ownBytesOf(value), lease };
     return this.#write({ request: { request_put }, resultOf: () => {} });
   }
@@ -153,7 +158,7 @@ export class Operations {
    * (t) => t.delete("a")
    */
   delete(key: Key, options?: never): Operation<boolean> {
-    checkOptions<object>("t.delete", options, NO_RULES);
+    checkOptions<object>("t.delete", options, NO_RULES, UNSAFE_IN_DELETE);
     return this.#write({
       request: { request_delete_range: { key: this.#scope.ownKeyOf(key) } },
       resultOf: ({ response_delete_range }) => (response_delete_range?.deleted ?? 0) > 0,
@@ -184,7 +189,10 @@ export function checkOutsideBranch(method: string): void {
 
 type MakeBranch = (operations: Operations) => Branch;
 
-/** Runs the functions of both branches, and rejects writes that they create but do not return. */
+const UNRETURNED =
+  "a branch of kv.if runs only the writes that it returns: (t) => [t.put(…), t.delete(…)]";
+
+/** Runs the functions of both branches. A function may choose among its writes, but must not forget to return them. */
 export function branchesOf(scope: Scope, then: MakeBranch, otherwise?: MakeBranch): Branch[] {
   const unused = new Set<Operation<unknown>>();
   const operations = new Operations(scope, unused);
@@ -192,7 +200,10 @@ export function branchesOf(scope: Scope, then: MakeBranch, otherwise?: MakeBranc
     callback(make, "a branch of kv.if");
     branchDepth++;
     try {
-      return make(operations) ?? [];
+      const countBefore = unused.size;
+      const branch = make(operations);
+      if (branch === undefined && unused.size > countBefore) throw new TypeError(UNRETURNED);
+      return branch ?? [];
     } finally {
       branchDepth--;
     }
@@ -203,10 +214,8 @@ export function branchesOf(scope: Scope, then: MakeBranch, otherwise?: MakeBranc
     }
     unused.delete(operation);
   }
-  if (unused.size === 0) return branches;
-  throw new TypeError(
-    "a branch of kv.if must return every write that it creates: (t) => [t.put(…), t.delete(…)]",
-  );
+  if (unused.size > 0) warnOnce(UNRETURNED);
+  return branches;
 }
 
 export function operationsOf(branch: Branch): readonly Operation<unknown>[] {

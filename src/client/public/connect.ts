@@ -7,9 +7,9 @@ import {
   callback,
   checkOptions,
   type Rules,
-  reject,
   string,
   tagOf,
+  unlessFalse,
   warnOnce,
 } from "./arguments.ts";
 import { type ConnectionEvent, connectionReporter } from "./connection-events.ts";
@@ -83,9 +83,7 @@ const TLS_RULES: Rules<TlsOptions> = {
   cert: pem,
   key: pem,
   serverName: string,
-  // Nothing but `false` itself may turn the verification off.
-  rejectUnauthorized: (value, name) =>
-    typeof value === "boolean" ? value : reject(name, "true or false", value),
+  rejectUnauthorized: unlessFalse,
 };
 
 function clientTlsOf(given: TlsOptions): ClientTlsOptions {
@@ -117,7 +115,7 @@ export type NewClient = (options: Omit<ClientOptions, "clock">, fetch?: Fetch) =
 
 /** Checks the arguments of `connect`, which are the same for every transport. */
 export function connectWith(newClient: NewClient, urls: unknown, options?: ConnectOptions): Kv {
-  options = checkOptions("connect", options, CONNECT_RULES);
+  options = checkOptions("connect", options, CONNECT_RULES, /^(?:namespace|tls|ssl)$/);
   const { tls, token, signal } = options;
   const { endpoints, credentials } = parseUrls(urls);
   const { user, password } = options.user === undefined ? { ...options, ...credentials } : options;

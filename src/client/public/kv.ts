@@ -44,12 +44,16 @@ import { type Listing, type ListOptions, listingOf } from "./list.ts";
 import { Lock } from "./lock.ts";
 import {
   CALL_RULES,
+  checkPutOptions,
   DELETE_RULES,
   GET_RULES,
   LIST_RULES,
   LOCK_RULES,
   PUT_RULES,
   TRY_LOCK_RULES,
+  UNSAFE_IN_DELETE,
+  UNSAFE_IN_DELETE_ALL,
+  UNSAFE_IN_TRANSACTION,
   WATCH_RULES,
 } from "./option-rules.ts";
 import { type CallOptions, Scope } from "./scope.ts";
@@ -134,7 +138,7 @@ export class Kv {
    */
   async put(key: Key, value: Value, options?: PutOptions): Promise<PutResult> {
     checkOutsideBranch("put");
-    options = checkOptions("put", options, PUT_RULES);
+    options = checkPutOptions("put", options, PUT_RULES);
     const { ifRevision, ttl, returnOld: prev_kv = false } = options;
     if (ttl !== undefined && options.lease !== undefined) {
       throw new TypeError('put takes either a "ttl" or a "lease", not both');
@@ -170,7 +174,7 @@ export class Kv {
    */
   async delete(key: Key, options?: DeleteOptions): Promise<boolean> {
     checkOutsideBranch("delete");
-    options = checkOptions("delete", options, DELETE_RULES);
+    options = checkOptions("delete", options, DELETE_RULES, UNSAFE_IN_DELETE);
     const bytes = this.#scope.keyOf(key);
     const request = { key: bytes };
     if (options.ifRevision !== undefined) {
@@ -191,7 +195,7 @@ export class Kv {
    */
   async deleteAll(prefix: Key, options?: CallOptions): Promise<number> {
     checkOutsideBranch("deleteAll");
-    options = checkOptions("deleteAll", options, CALL_RULES);
+    options = checkOptions("deleteAll", options, CALL_RULES, UNSAFE_IN_DELETE_ALL);
     const range = this.#scope.rangeOf(prefix);
     return (await this.#scope.calls.deleteRange(range, this.#scope.optionsOf(options))).deleted;
   }
@@ -273,7 +277,7 @@ export class Kv {
     | { succeeded: true; result: ResultOf<Then>; revision: number }
     | { succeeded: false; result: ResultOf<Else>; revision: number }
   > {
-    options = checkOptions("if", options, CALL_RULES);
+    options = checkOptions("if", options, CALL_RULES, UNSAFE_IN_TRANSACTION);
     const branches = branchesOf(this.#scope, then, otherwise);
     const [success, failure] = branches.map(operationsOf);
     const request = {

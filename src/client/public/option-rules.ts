@@ -2,8 +2,9 @@
 import {
   abortSignal,
   boolean,
-  limit,
-  nonNegative,
+  checkOptions,
+  clamped,
+  FENCING,
   type Rules,
   reject,
   revisionOrNull,
@@ -37,11 +38,41 @@ function lease(value: unknown, name: string): string {
   return typeof id === "string" ? id : reject(name, "a Lease or its hexadecimal id", value);
 }
 
+/**
+ * Options, of this client or of other stores, that a write must not ignore, because it would then change or keep keys
+ * against the caller's will.
+ */
+function unsafeInWrite(others: string): RegExp {
+  const conditions = "if.*|onlyif.*|nx|xx|cas|prev(?:value|index|exist)|versionstamp";
+  return new RegExp(`${FENCING.source}|^(?:${conditions}|${others})$`);
+}
+
+export const UNSAFE_IN_PUT = unsafeInWrite(
+  "ttl.*|expir.*|ex|px|exat|pxat|keepttl|maxage|lease|leaseid|ignorelease|ignorevalue|schema",
+);
+export const UNSAFE_IN_DELETE = unsafeInWrite("prefix|withprefix|recursive|rangeend");
+export const UNSAFE_IN_DELETE_ALL = unsafeInWrite("limit|start|end|rangeend|cursor|exact");
+export const UNSAFE_IN_TRANSACTION = unsafeInWrite("tries");
+
+/** Like `checkOptions`, but also rejects a TTL or a lease in place of the options, because the key would not expire. */
+export function checkPutOptions<Options extends object>(
+  call: string,
+  options: Options | undefined,
+  rules: Rules<Options>,
+): Options {
+  if (!options) return checkOptions(call, options, rules);
+  if (typeof options !== "object") reject(`the options of ${call}`, "an object", options);
+  if ("release" in options && "id" in options) {
+    throw new TypeError(`pass the lease to ${call} inside an options object: { lease }`);
+  }
+  return checkOptions(call, options, rules, UNSAFE_IN_PUT);
+}
+
 export const NO_RULES: Rules<object> = {};
 export const CALL_RULES: Rules<CallOptions> = { signal: abortSignal, timeout: duration };
 export const GET_RULES: Rules<GetOptions> = {
   ...CALL_RULES,
-  at: nonNegative,
+  at: clamped,
   serializable: boolean,
   mayBeOld: boolean,
 };
@@ -54,9 +85,9 @@ export const TRY_LOCK_RULES: Rules<TryLockOptions> = { ...LOCK_RULES, ...CALL_RU
 export const LIST_RULES: Rules<ListOptions> = {
   ...CALL_RULES,
   keysOnly: boolean,
-  at: nonNegative,
+  at: clamped,
   reverse: boolean,
-  limit,
+  limit: clamped,
   cursor: (value, name) => string(value, name) || undefined,
 };
 

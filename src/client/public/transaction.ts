@@ -3,11 +3,18 @@ import type { KeyValue, RequestOpInit } from "../../api/index.ts";
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { latin1Text } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
-import { callback, checkOptions, limit, type Rules, reject } from "./arguments.ts";
+import { callback, checkOptions, clamped, type Rules, reject } from "./arguments.ts";
 import { compareRevision, idOf, type PutOperationOptions } from "./conditions.ts";
 import type { Entry } from "./entry.ts";
 import { AppliedError, CompactedError, ConflictError } from "./errors.ts";
-import { CALL_RULES, NO_RULES, PUT_OPERATION_RULES } from "./option-rules.ts";
+import {
+  CALL_RULES,
+  checkPutOptions,
+  NO_RULES,
+  PUT_OPERATION_RULES,
+  UNSAFE_IN_DELETE,
+  UNSAFE_IN_TRANSACTION,
+} from "./option-rules.ts";
 import type { CallOptions, Scope } from "./scope.ts";
 import { type Key, ownBytesOf, type Value } from "./values.ts";
 
@@ -24,7 +31,7 @@ export interface TransactionOptions extends CallOptions {
 
 const TRANSACTION_RULES: Rules<TransactionOptions> = {
   ...CALL_RULES,
-  tries: (value, name) => limit(value, name) || reject(name, "1 or greater", value),
+  tries: (value, name) => clamped(value, name) || reject(name, "1 or greater", value),
 };
 
 const TRIES_DEFAULT = 100;
@@ -83,7 +90,7 @@ export class Transaction {
    * t.put("stock", "7");
    */
   put(name: Key, value: Value, options?: PutOperationOptions): void {
-    const lease = idOf(checkOptions("t.put", options, PUT_OPERATION_RULES).lease);
+    const lease = idOf(checkPutOptions("t.put", options, PUT_OPERATION_RULES).lease);
     const key = this.#scope.ownKeyOf(name);
     this.#write(key, { request_put: { key, value: ownBytesOf(value), lease } });
   }
@@ -95,7 +102,7 @@ export class Transaction {
    * t.delete("stock");
    */
   delete(name: Key, options?: never): void {
-    checkOptions<object>("t.delete", options, NO_RULES);
+    checkOptions<object>("t.delete", options, NO_RULES, UNSAFE_IN_DELETE);
     const key = this.#scope.ownKeyOf(name);
     this.#write(key, { request_delete_range: { key } });
   }
@@ -182,7 +189,7 @@ export async function runTransaction<Result>(
   given: TransactionOptions | undefined,
 ): Promise<Result> {
   callback(work, "the function of a transaction");
-  const options = checkOptions("transaction", given, TRANSACTION_RULES);
+  const options = checkOptions("transaction", given, TRANSACTION_RULES, UNSAFE_IN_TRANSACTION);
   const { tries = TRIES_DEFAULT } = options;
   for (let number = 0; number < tries; number++) {
     // Many who try at the same time, again and again, would let only one through each time.

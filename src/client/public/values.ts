@@ -1,6 +1,6 @@
 /** Texts, bytes and JSON as keys and values, and lengths of time. */
 import { utf8 } from "../../base/bytes.ts";
-import { tagOf } from "./arguments.ts";
+import { tagOf, unknownOption, warnOnce } from "./arguments.ts";
 import { parseAsync, parseSync, type Schema } from "./schema.ts";
 
 /**
@@ -34,8 +34,8 @@ interface JsonValue {
  */
 export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
-/** Encodes text as UTF-8. Half a surrogate pair would become U+FFFD, so that different keys would collide. */
-export function encodeText(text: string): Uint8Array {
+/** Encodes a key as UTF-8. Half a surrogate pair would become U+FFFD, so that different keys would collide. */
+function encodeKey(text: string): Uint8Array {
   if (text.isWellFormed()) return utf8(text);
   throw new TypeError("this string has an unpaired surrogate, which UTF-8 cannot represent");
 }
@@ -52,7 +52,7 @@ export function binaryOf(value: unknown): Uint8Array | null {
 
 /** The result may be the caller's buffer, so it must be encoded before the call returns. */
 export function bytesOf(value: Value): Uint8Array {
-  if (typeof value === "string") return encodeText(value);
+  if (typeof value === "string") return utf8(value);
   const binary = binaryOf(value);
   if (binary !== null) return binary;
   const text = jsonOf(value);
@@ -77,6 +77,10 @@ export function ownBytesOf(value: Value): Uint8Array {
   return binary === null ? bytesOf(value) : new Uint8Array(binary);
 }
 
+const FIELDS = ["json", "schema"];
+/** Options of `put` that have ended up in its value. */
+const UNSAFE_FIELDS = /^(?:ttl|lease|ifrevision|schema)$/;
+
 function jsonOf(value: unknown): string {
   const { json } = Object(value) as { json?: unknown };
   const text = JSON.stringify(json);
@@ -85,47 +89,50 @@ function jsonOf(value: unknown): string {
       "a value must be a string, a Uint8Array, or { json: … } with JSON-serializable data",
     );
   }
-  for (const [name, other] of Object.entries(value as object)) {
-    if (name === "json" || name === "schema" || other === undefined) continue;
-    throw new TypeError(
-      `the value has a field "${name}" next to "json", and that field would not be stored`,
-    );
+  for (const name of Object.keys(value as object)) {
+    if (FIELDS.includes(name)) continue;
+    unknownOption("{ json }", name, value as Record<string, unknown>, FIELDS, UNSAFE_FIELDS);
   }
   // A replacer is slow, so it runs only if the text has a trace of something that was lost.
-  if (LOSS_TRACE.test(text)) JSON.stringify(json, rejectLoss);
+  if (LOSS_TRACE.test(text)) JSON.stringify(json, checkLoss);
   return text;
 }
 
 const LOSS_TRACE = /null|\{\}|\{"0":/;
-const LOST_IN_JSON = /^(?:(?:Weak)?(?:Map|Set)|Promise|RegExp|ArrayBuffer|DataView|\w+Array)$/;
 /** These types keep their contents in internal slots, so that they are written as {}. */
-const WRITTEN_EMPTY = /^(?:Error|Blob|File|FormData|Headers|URLSearchParams|Request|Response)$/;
+const CONTAINERS =
+  /^(?:(?:Weak)?(?:Map|Set)|ArrayBuffer|DataView|Blob|File|FormData|Headers|URLSearchParams|Request|Response)$/;
+const ALTERED = /^(?:RegExp|Error|\w+Array)$/;
 
-function rejectLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
-  const lost = lossOf(this[name], value);
-  if (lost === null) return value;
-  throw new TypeError(`JSON cannot represent ${lost}`);
+/**
+ * Rejects a container whose contents would be lost, and warns about a value that JSON only writes in another form. The
+ * latter depends on a program's data, so an error would first appear in production.
+ */
+function checkLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const tag = tagOf(value);
+  const isNull =
+    value === null ? tagOf(this[name]) === "Date" : tag === "Number" && !Number.isFinite(value);
+  if (isNull) warnOnce("JSON stores NaN, Infinity and an invalid Date as null");
+  else if (ALTERED.test(tag)) warnOnce(`JSON stores a value of type ${tag} as a plain object`);
+  else if (typeof value === "object" && value !== null && !Array.isArray(value)) {
+    const lost = CONTAINERS.test(tag) ? `a value of type ${tag}` : pendingContentOf(value);
+    if (lost !== null) throw new TypeError(`JSON cannot represent ${lost}`);
+  }
+  return value;
 }
 
-/** Describes a value that JSON would change, or returns null. `value` is the original after its `toJSON`. */
-function lossOf(original: unknown, value: unknown): string | null {
-  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
-  if (value === null) return tagOf(original) === "Date" ? "an invalid Date" : null;
-  if (typeof value !== "object" || Array.isArray(value)) return null;
-  const tag = tagOf(value);
-  const isEmpty = Object.keys(value).length === 0;
-  if (LOST_IN_JSON.test(tag) || (isEmpty && WRITTEN_EMPTY.test(tag)))
-    return `a value of type ${tag}`;
+/** Describes a promise or an iterator, and returns null for any other object. */
+function pendingContentOf(value: object): string | null {
   const { then, next } = value as Record<string, unknown>;
   if (typeof then === "function") return "a promise; await it first";
   const isIterator =
     Symbol.asyncIterator in value ||
-    (Symbol.iterator in value && (isEmpty || typeof next === "function"));
+    (Symbol.iterator in value && (Object.keys(value).length === 0 || typeof next === "function"));
   return isIterator ? "an iterator; collect its items in an array first" : null;
 }
 
 export function keyBytesOf(key: Key): Uint8Array {
-  const bytes = typeof key === "string" ? encodeText(key) : binaryOf(key);
+  const bytes = typeof key === "string" ? encodeKey(key) : binaryOf(key);
   if (bytes === null) throw new TypeError("a key must be a string or a Uint8Array");
   return bytes;
 }

@@ -119,12 +119,14 @@ export function changesOf(
   range: KeyRange,
   options: AnyWatchOptions,
 ): AsyncGenerator<Change | Ready, void, void> {
-  const { snapshot, after } = options;
+  const { snapshot } = options;
+  // As in etcd, a start below the first revision means the current one.
+  const after = options.after! < 0 ? undefined : options.after;
   if (options.ready && !snapshot) {
     throw new TypeError('"ready" reports the end of a snapshot, so it requires "snapshot: true"');
   }
   if (snapshot && after !== undefined) {
-    throw new TypeError('a watch starts either with a "snapshot" or "after" a revision, not both');
+    warnOnce('a watch that starts with a "snapshot" ignores the option "after"');
   }
   const { clock, observed } = scope.etcd;
   const calledAtMs = clock.monotonicMs();

@@ -9,6 +9,7 @@ import { Cluster, writeCertificates } from "../../bench/compare/cluster.ts";
 import { describeLong, hasLongTests } from "../../support/long-test.ts";
 import { referenceDirectory } from "../../support/reference.ts";
 import type { MemberKind } from "../../support/reference-etcd.ts";
+import { serveFaults } from "./serve-faults.ts";
 
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   bun: [process.execPath],
@@ -45,21 +46,6 @@ beforeAll(async () => {
   });
 });
 afterAll(() => rmSync(directory, { recursive: true }));
-
-/** Lets the scenarios inject faults: POST /restart/MEMBER, or POST /SIGNAL/MEMBER. */
-function serveFaults(cluster: Cluster) {
-  return Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    idleTimeout: 0,
-    async fetch(request) {
-      const [, fault, member] = new URL(request.url).pathname.split("/");
-      if (fault === "restart") await cluster.restart(Number(member));
-      else process.kill(cluster.pids[Number(member)]!, fault);
-      return new Response();
-    },
-  });
-}
 
 describeLong("cairn-kv/client", () => {
   for (const run of chosen) {

@@ -1,0 +1,98 @@
+// Runs the client tests and the examples of earlier releases against today's packages. They are taken from the git
+// history, with their own helpers, and only the entry points of the packages are replaced.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Cluster } from "../../bench/compare/cluster.ts";
+import { describeLong } from "../../support/long-test.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
+import { extractRelease, hasCommit } from "../../support/released-program.ts";
+import { serveFaults } from "./serve-faults.ts";
+
+const RELEASES = [
+  {
+    commit: "3a1f89b",
+    entryPoints: ["index.ts", "connect.ts"],
+    scenarios: "test/client/scenarios.ts",
+    // This test compares the wording of a message.
+    outdated: "a call without an answer says why",
+  },
+  {
+    commit: "1a4241d",
+    entryPoints: ["index.ts"],
+    scenarios: "test/e2e/client/scenarios.ts",
+    // These calls worked in 0.2.0, and work again.
+    outdated: "invalid call (?:2|12|13|24|27|29|35|38|43|44|49|61|63|64) is rejected",
+  },
+];
+
+const root = mkdtempSync(join(tmpdir(), "cairn-released-tests-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+function writeRelease(commit: string, entryPoints: readonly string[], directory: string): void {
+  extractRelease(commit, ["src", "test", "examples"], directory);
+  const today = (path: string) => join(repositoryDirectory, "src", "client", path);
+  for (const name of entryPoints) {
+    const text = `export * from ${JSON.stringify(today("public/index.ts"))};`;
+    writeFileSync(join(directory, "src", "client", "public", name), text);
+  }
+  const paths = {
+    "cairn-kv/client": [today("public/index.ts")],
+    "cairn-kv/member": [today("embed/index.ts")],
+    "cairn-kv/testing": [today("embed/testing/index.ts")],
+  };
+  writeFileSync(join(directory, "tsconfig.json"), JSON.stringify({ compilerOptions: { paths } }));
+}
+
+/** Runs Bun, expects it to succeed, and returns its output. */
+async function runBun(cwd: string, args: readonly string[]): Promise<string> {
+  const child = Bun.spawn([process.execPath, ...args], { cwd, stderr: "pipe" });
+  const output = (await Promise.all([child.stdout.text(), child.stderr.text()])).join("");
+  expect(await child.exited, output).toBe(0);
+  return output;
+}
+
+for (const { commit, entryPoints, scenarios, outdated } of RELEASES) {
+  describeLong(`today's packages pass what ${commit} had`, () => {
+    const testIfCloned = test.skipIf(!hasCommit(commit));
+    const directory = join(root, commit);
+    beforeAll(() => {
+      if (hasCommit(commit)) writeRelease(commit, entryPoints, directory);
+    });
+
+    testIfCloned("unit tests", async () => {
+      const options = ["--timeout=600000", `--test-name-pattern=^(?!.*(?:${outdated}))`];
+      const output = await runBun(directory, ["test", ...options, "./src/client/public"]);
+      expect(output).toMatch(/^ *[1-9]\d+ pass$/m);
+    });
+
+    testIfCloned("examples", async () => {
+      const names = readdirSync(join(directory, "examples")).filter((name) =>
+        name.endsWith(".mjs"),
+      );
+      expect(names.length).toBeGreaterThan(0);
+      for (const name of names) {
+        const command = name.includes(".test.") ? ["test", "--timeout=600000"] : [];
+        await runBun(directory, [...command, `./examples/${name}`]);
+      }
+    });
+
+    // runtimes.test.ts runs today's scenarios, which take minutes.
+    const isSame = Bun.spawnSync(["git", "diff", "--quiet", commit, "--", scenarios], {
+      cwd: repositoryDirectory,
+    }).success;
+    if (isSame) return;
+
+    testIfCloned("scenarios", async () => {
+      const cluster = await Cluster.start("cairn", 3, join(directory, "cluster"), null);
+      try {
+        await using faults = serveFaults(cluster);
+        const settings = { urls: cluster.urls, pids: cluster.pids, faultsUrl: faults.url };
+        expect(await runBun(directory, [scenarios, JSON.stringify(settings)])).toContain("ok: ");
+      } finally {
+        await cluster.stop();
+      }
+    });
+  });
+}
