@@ -13,6 +13,7 @@ export {
 } from "./directories.ts";
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
 export { DiskError } from "./disk.ts";
+export { GraceClock } from "./grace-clock.ts";
 export type { LogFields, Logger, MakeFields } from "./logger.ts";
 export { silentLogger } from "./logger.ts";
 export { MemoryDisk } from "./memory-disk.ts";

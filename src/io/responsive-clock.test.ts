@@ -3,9 +3,9 @@ import fc from "fast-check";
 import { ResponsiveClock } from "./responsive-clock.ts";
 import { SimClock } from "./testing/sim-clock.ts";
 
-function open(delayMs: number, isStalled?: () => boolean) {
+function open(delayMs: number) {
   const base = new SimClock();
-  const clock = new ResponsiveClock(base, isStalled);
+  const clock = new ResponsiveClock(base);
   const state = { firedCount: 0 };
   const timer = clock.setTimer(delayMs, () => state.firedCount++);
   return { base, clock, state, timer };
@@ -41,17 +41,6 @@ test("a timer fires in a process whose every turn is long", () => {
     base.stand(500);
     base.advance(0);
   }
-  expect(state.firedCount).toBe(1);
-});
-
-test("the clock stands still while its owner reports a stall", () => {
-  let isStalled = true;
-  const { base, state } = open(1000, () => isStalled);
-  base.advance(10_000);
-  isStalled = false;
-  base.advance(900);
-  expect(state.firedCount).toBe(0);
-  base.advance(200);
   expect(state.firedCount).toBe(1);
 });
 

@@ -30,13 +30,12 @@ const sharedClocks = new WeakMap<Clock, ResponsiveClock>();
 
 export class ResponsiveClock implements Clock {
   readonly #base: Clock;
-  readonly #isStalled: () => boolean;
   /** Total time that was left out. */
   #pausedMs = 0;
   /** Latest reading of this clock. */
   #nowMs: number;
-  /** "stalled" lasts for one probe interval, and "resuming" until the waiting input is read. */
-  #state: "running" | "stalled" | "resuming" = "running";
+  /** "resuming" lasts until the waiting input is read. */
+  #state: "running" | "resuming" = "running";
   /** Reading at which the clock continues after "resuming". */
   #resumeMs = 0;
   /** Number of pending timers by the level of their probe interval. */
@@ -46,10 +45,8 @@ export class ResponsiveClock implements Clock {
   /** Time on the base clock at which the probe is due. */
   #probeDueMs = Number.POSITIVE_INFINITY;
 
-  /** If `isStalled` returns true at a probe, the clock also stands still until the next one. */
-  constructor(base: Clock, isStalled: () => boolean = () => false) {
+  constructor(base: Clock) {
     this.#base = base;
-    this.#isStalled = isStalled;
     this.#nowMs = base.monotonicMs();
   }
 
@@ -165,7 +162,7 @@ export class ResponsiveClock implements Clock {
     if (this.#state !== "running") this.#pausedMs = this.#base.monotonicMs() - nowMs;
     this.#nowMs = nowMs;
     this.#startProbe();
-    this.#state = this.#probe !== null && this.#isStalled() ? "stalled" : "running";
+    this.#state = "running";
   }
 }
 

@@ -1,6 +1,6 @@
 /** Chooses the provider for each kind of `--auth-token`. */
 import { errAuthFailed } from "../../api/index.ts";
-import { ResponsiveClock, type TokenSigner } from "../../io/index.ts";
+import type { TokenSigner } from "../../io/index.ts";
 import { type PasswordHashOf, SignedTokens } from "./signed-tokens.ts";
 import { SimpleTokens, type SimpleTokensParts } from "./simple-tokens.ts";
 import type { TokenProvider } from "./token-provider.ts";
@@ -26,11 +26,7 @@ export function openTokens(
     case "none":
       return NO_TOKENS;
     case "simple":
-      return new SimpleTokens({
-        ...parts,
-        clock: ResponsiveClock.of(parts.clock),
-        ttlMs: settings.ttlMs,
-      });
+      return new SimpleTokens({ ...parts, ttlMs: settings.ttlMs });
     case "signed":
       return new SignedTokens(settings.signer, parts.clock, settings.ttlMs, passwordHashOf);
   }

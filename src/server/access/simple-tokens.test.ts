@@ -30,14 +30,17 @@ describe("SimpleTokens", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("a pause of the member does not expire a token", () => {
+  test("after a pause of the member, a token lasts only for a grace period", () => {
     const clock = new SimClock();
     const parts = { clock, random: new BunRandom(), appliedIndex: () => 10 };
     const tokens = openTokens({ kind: "simple", ttlMs: 2000 }, parts);
     tokens.shared!.assign("ann", "letters.10");
+    tokens.shared!.assign("bob", "unused.10");
     clock.stand(60_000);
     clock.advance(1500);
     expect(tokens.identityOf("letters.10", 7)).not.toBeNull();
+    clock.advance(1000);
+    expect(tokens.identityOf("unused.10", 7)).toBeNull();
     clock.advance(2000);
     expect(tokens.identityOf("letters.10", 7)).toBeNull();
   });
@@ -50,7 +53,7 @@ describe("SimpleTokens", () => {
     for (let before = budget.total; clock.runNext(400_000); before = budget.total, stepCount++) {
       expect(budget.total - before).toBeLessThan(STEP_UNITS + 1);
     }
-    expect(stepCount).toBeWithin(5, 10);
+    expect(stepCount).toBeWithin(10, 30);
   });
 
   test("who logs in for each request loses the oldest tokens, and nobody else does", () => {

@@ -8,7 +8,7 @@
  */
 
 import { budget } from "../../base/budget.ts";
-import type { Clock, Random, Timer } from "../../io/index.ts";
+import { type Clock, GraceClock, type Random, type Timer } from "../../io/index.ts";
 import type { Identity } from "../../state/auth/index.ts";
 import type { SharedTokens, TokenProvider } from "./token-provider.ts";
 
@@ -60,6 +60,7 @@ const INDEX = /\.(\d{1,15})$/;
 export class SimpleTokens implements TokenProvider, SharedTokens {
   readonly shared = this;
   readonly #parts: SimpleTokensParts;
+  readonly #grace: GraceClock;
   readonly #tokens = new Map<string, Token>();
   /** Tokens of each user, oldest first. */
   readonly #tokensOf = new Map<string, Set<string>>();
@@ -72,6 +73,7 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
 
   constructor(parts: SimpleTokensParts) {
     this.#parts = parts;
+    this.#grace = new GraceClock(parts.clock);
   }
 
   /**
@@ -105,9 +107,8 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
   identityOf(text: string, authRevision: number): Identity | null {
     const { clock, ttlMs } = this.#parts;
     const token = this.#tokens.get(text);
-    const nowMs = clock.monotonicMs();
-    if (token === undefined || token.expiresMs <= nowMs) return null;
-    token.expiresMs = nowMs + ttlMs;
+    if (token === undefined || token.expiresMs <= this.#grace.expiredUpToMs()) return null;
+    token.expiresMs = clock.monotonicMs() + ttlMs;
     return { userName: token.userName, authRevision };
   }
 
@@ -167,12 +168,12 @@ export class SimpleTokens implements TokenProvider, SharedTokens {
   }
 
   #sweepLater(): void {
-    this.#timer ??= this.#parts.clock.setTimer(SWEEP_MS, () => this.#sweep());
+    this.#timer ??= this.#grace.scheduleCheck(SWEEP_MS, () => this.#sweep());
   }
 
   #sweep(): void {
     this.#timer = null;
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#grace.expiredUpToMs();
     this.#unswept ??= this.#tokens.entries();
     budget.renew();
     for (let next = this.#unswept.next(); !next.done; next = this.#unswept.next()) {

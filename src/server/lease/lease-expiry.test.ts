@@ -193,3 +193,25 @@ test("LeaseExpiry puts at most 250 checkpoints into one entry", () => {
   const sizes = proposer.proposed.map(({ request }) => (request.checkpoints as unknown[]).length);
   expect(sizes).toEqual([250, 250, 100]);
 });
+
+test("a renewal that waited during a pause of the leader keeps its lease, and the others expire soon", () => {
+  const { clock, lessor, grant, revoked } = setup();
+  grant(1n, 30);
+  grant(2n, 30);
+  clock.stand(60_000);
+  clock.advance(1500);
+  expect(lessor.renew(1n)).toBeDefined();
+  expect(revoked()).toEqual([]);
+  clock.advance(1000);
+  expect(revoked()).toEqual([2n]);
+});
+
+test("a leader that is short of CPU time does not stretch a lease", () => {
+  const { clock, grant, revoked } = setup();
+  grant(1n, 5);
+  while (revoked().length === 0) {
+    clock.stand(600);
+    clock.advance(100);
+  }
+  expect(clock.monotonicMs()).toBeWithin(5000, 8000);
+});

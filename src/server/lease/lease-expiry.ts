@@ -4,17 +4,16 @@
  * remaining time of long leases (a checkpoint), so that a new leader does not start them from their
  * full time.
  *
- * Leases run on a responsive clock, so the time in which the leader could not read renewals does not
- * count. While authentication is on, neither does the time in which applying stands still, because a
- * client may have to log in before it can renew, and a login waits for the state machine.
+ * After a pause of the leader, leases get a grace period (io/grace-clock.ts). While authentication is on, a long entry
+ * counts as a pause, because a client may have to log in before it can renew, and a login waits for the state machine.
  *
  * The proposals reach the log only in the leader's own term: they are never forwarded to another
  * leader, whose clock may disagree (etcd#15247).
  */
 import { encodeLeaseCheckpointRequest, encodeLeaseRevokeRequest } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
-import { type Background, type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
-import type { Lease, Lessor } from "../../state/lease/index.ts";
+import { type Background, type Clock, GraceClock, type Timer } from "../../io/index.ts";
+import type { Lease, LeaseClock, Lessor } from "../../state/lease/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { Leadership, NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -62,8 +61,9 @@ export class LeaseExpiry {
   /** The term for which the lessor's expiry times are valid. */
   #term = NOT_LEADING;
   #timer: Timer | null = null;
-  readonly #leaseClock: ResponsiveClock;
-  /** Applied index at the last probe of the clock if entries were waiting then, or -1. */
+  readonly #grace: GraceClock;
+  readonly #leaseClock: LeaseClock;
+  /** Applied index at the last check of the clock if entries were waiting then, or -1. */
   #behindIndex = -1;
   #isScanning = false;
   #checkpointedMs = 0;
@@ -78,7 +78,11 @@ export class LeaseExpiry {
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts;
     this.pending = new PendingLeases(parts.node, parts.appliedIndex, parts.grantLimit);
-    this.#leaseClock = new ResponsiveClock(parts.clock, () => this.#blocksLogins());
+    this.#grace = new GraceClock(parts.clock, () => this.#blocksLogins());
+    this.#leaseClock = {
+      monotonicMs: () => parts.clock.monotonicMs(),
+      expiredUpToMs: () => this.#grace.expiredUpToMs(),
+    };
     parts.node.onLeadership((news) => this.#onLeadership(news));
   }
 
@@ -101,6 +105,7 @@ export class LeaseExpiry {
     const { lessor, clock, background, electionTimeoutMs } = this.#parts;
     if (isLeading && term === this.#term) return;
     if (isLeading) {
+      this.#grace.reset();
       lessor.promote(this.#leaseClock, electionTimeoutMs - this.elapsedMs);
       this.elapsedMs = 0;
       background.run(lessor.schedule(), () => {});
@@ -122,7 +127,7 @@ export class LeaseExpiry {
     if (this.#timer !== null || this.#stopped) return;
     const { lessor } = this.#parts;
     if (this.#term === NOT_LEADING || lessor.count() === 0) return;
-    this.#timer = this.#leaseClock.setTimer(SCAN_INTERVAL_MS, () => {
+    this.#timer = this.#grace.scheduleCheck(SCAN_INTERVAL_MS, () => {
       this.#timer = null;
       if (this.leadingTerm() !== NOT_LEADING) this.#scan();
       this.wake();

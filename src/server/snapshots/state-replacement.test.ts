@@ -215,7 +215,7 @@ function scenario(seed: number): void {
   // The old state's lease times, which run while a member leads, must not continue in the new
   // state.
   if (random.chance(0.3))
-    follower.state.lessor.promote({ monotonicMs: () => 0, startMs: () => 0 }, 0);
+    follower.state.lessor.promote({ monotonicMs: () => 0, expiredUpToMs: () => 0 }, 0);
   follower.commit();
   const work = new LongWork(follower, random);
   const sent = leader.send();

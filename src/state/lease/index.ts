@@ -1,3 +1,3 @@
 export type { Lease } from "./lease.ts";
 export type { LeaseLoader } from "./lease-loader.ts";
-export { LEASE_TTL_SECONDS_MAX, Lessor, type LessorOptions } from "./lessor.ts";
+export { LEASE_TTL_SECONDS_MAX, type LeaseClock, Lessor, type LessorOptions } from "./lessor.ts";

@@ -12,7 +12,7 @@ import { Lessor } from "./lessor.ts";
 
 function open(database: Database = openTestDatabase()) {
   const lessor = new Lessor(database, { ttlSecondsMin: 2 });
-  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs, startMs: () => clock.nowMs };
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs, expiredUpToMs: () => clock.nowMs };
   const expiredAt = (nowMs: number): bigint[] => {
     clock.nowMs = nowMs;
     const ids: bigint[] = [];

@@ -30,8 +30,8 @@ export interface LessorOptions {
 
 export interface LeaseClock {
   monotonicMs(): number;
-  /** Returns the time from which a new deadline counts, which is not before `monotonicMs`. */
-  startMs(): number;
+  /** Returns the time up to which leases have expired. It lags behind `monotonicMs`, most of all after a pause. */
+  expiredUpToMs(): number;
 }
 
 /** State that exists only while this member leads. */
@@ -183,7 +183,7 @@ export class Lessor {
    * plus `extendMs` for the time without a leader. They expire only once `schedule` has seen them.
    */
   promote(clock: LeaseClock, extendMs: number): void {
-    const startMs = clock.startMs() + extendMs;
+    const startMs = clock.monotonicMs() + extendMs;
     this.#primary = { promotion: ++this.#promotionCount, clock, startMs, queue: new ExpiryQueue() };
   }
 
@@ -204,7 +204,7 @@ export class Lessor {
 
   /** Returns whether the time of a lease is over. On members that do not lead it never is. */
   isExpired(lease: Readonly<Lease>): boolean {
-    return this.#primary !== null && lease.expiryMs <= this.#primary.clock.monotonicMs();
+    return this.#primary !== null && lease.expiryMs <= this.#primary.clock.expiredUpToMs();
   }
 
   /**
@@ -250,7 +250,7 @@ export class Lessor {
   takeExpired(retryMs: number): Readonly<Lease> | "renewed" | "none-due" {
     const primary = this.#primary;
     if (primary === null) return "none-due";
-    const nowMs = primary.clock.monotonicMs();
+    const nowMs = primary.clock.expiredUpToMs();
     const id = primary.queue.takeDue(nowMs);
     if (id === null) return "none-due";
     const lease = this.#leases.get(id)!;
@@ -263,7 +263,7 @@ export class Lessor {
   /** Makes an expired lease come up after `delayMs`, because its revocation could not be proposed. */
   expireAgain(id: bigint, delayMs: number): void {
     const primary = this.#primary!;
-    this.#enqueue(this.#leases.get(id)!, primary.clock.monotonicMs() + delayMs, primary);
+    this.#enqueue(this.#leases.get(id)!, primary.clock.expiredUpToMs() + delayMs, primary);
   }
 
   /** Records the log index of the revocation that this leader awaits for an expired lease. */
@@ -302,7 +302,7 @@ export class Lessor {
 
   #restart(lease: Lease, primary: Primary): void {
     lease.promotion = primary.promotion;
-    lease.expiryMs = primary.clock.startMs() + lease.ttlSeconds * 1000;
+    lease.expiryMs = primary.clock.monotonicMs() + lease.ttlSeconds * 1000;
     if (lease.queuedMs > lease.expiryMs) this.#enqueue(lease, lease.expiryMs, primary);
     else this.#leases.set(lease);
   }

@@ -194,7 +194,10 @@ export function threeMembers() {
   const members = new Members();
   const [one, two, three] = [members.add(1n), members.add(2n), members.add(3n)];
   const grant = (id: bigint, seconds: number) => {
-    for (const { lessor } of members.byId.values()) lessor.grant(id, seconds);
+    for (const { lessor, expiry } of members.byId.values()) {
+      lessor.grant(id, seconds);
+      expiry.wake();
+    }
   };
   const revoke = (id: bigint) => {
     for (const { lessor, server } of members.byId.values()) {
