@@ -2,8 +2,8 @@
  * Decides up to which time a member may expire what clients renew, such as leases and login tokens.
  *
  * Expiry times are in real time. But a client cannot reach a process that is paused, so after a pause the member waits
- * for a short grace period, in which it reads the renewals that were waiting. It does not credit the lost time: whatever
- * ran out during one pause expires after one grace period, even if further pauses follow.
+ * for a short grace period, in which it reads the renewals that were waiting. It does not credit the lost time:
+ * whatever ran out during one pause expires after one grace period, even if further pauses follow.
  */
 import type { Clock, Timer } from "./clock.ts";
 
@@ -38,7 +38,7 @@ export class GraceClock {
     this.#resumedMs = null;
   }
 
-  /** Advances the time after `delayMs`, and then calls `onChecked`. The owner repeats this while anything can expire. */
+  /** Advances the time after `delayMs`, and then calls `onChecked`. The owner repeats this while it has items. */
   scheduleCheck(delayMs: number, onChecked: () => void): Timer {
     const clock = this.#clock;
     const dueMs = clock.monotonicMs() + delayMs;

@@ -40,6 +40,7 @@ export class SimTransport implements PeerTransport {
   /** By what each member said when it was last met. */
   readonly #leaseObstacles = new Map<bigint, string | null>();
   readonly #reportedMs = new Map<bigint, number>();
+  readonly #connections = new Map<bigint, { worldMs: number; localMs: number }>();
   /** Timers of the dials that decide whether a member is down. */
   readonly #outages = new Map<bigint, Timer>();
 
@@ -190,7 +191,14 @@ export class SimTransport implements PeerTransport {
     const peer = this.network.endpoint(member);
     if (peer === undefined || !this.#knows(member)) return Number.NaN;
     const sinceMs = this.network.connectedSinceMs(this, peer);
-    return this.process.monotonicMs() - (this.process.world.nowMs - sinceMs);
+    // Members compare these times to recognize a connection, so a drifting clock must not change them.
+    let known = this.#connections.get(member);
+    if (known?.worldMs !== sinceMs) {
+      const localMs = this.process.monotonicMs() - (this.process.world.nowMs - sinceMs);
+      known = { worldMs: sinceMs, localMs };
+      this.#connections.set(member, known);
+    }
+    return known.localMs;
   }
 
   roundTripMs(member: bigint): number {

@@ -1326,21 +1326,29 @@ export function encodeWatchResponse(writer: ProtoWriter, message: WatchResponseI
 export interface LeaseGrantRequest {
   TTL: number;
   ID: bigint;
+  has_deadline: boolean;
+  start_ms: number;
 }
 export interface LeaseGrantRequestInit {
   TTL?: number | undefined;
   ID?: bigint | undefined;
+  has_deadline?: boolean | undefined;
+  start_ms?: number | undefined;
 }
 function readLeaseGrantRequest(end: number): LeaseGrantRequest {
   const message: LeaseGrantRequest = {
     TTL: 0,
     ID: 0n,
+    has_deadline: false,
+    start_ms: 0,
   };
   while (reader.position < end) {
     const tag = reader.tag(end);
     switch (tag) {
       case 8: message.TTL = reader.int64(end); break;
       case 16: message.ID = reader.bigInt64(end); break;
+      case 8000: message.has_deadline = reader.bool(end); break;
+      case 8008: message.start_ms = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1353,6 +1361,8 @@ export function decodeLeaseGrantRequest(bytes: Uint8Array, start = 0, end = byte
 export function encodeLeaseGrantRequest(writer: ProtoWriter, message: LeaseGrantRequestInit): void {
   if (message.TTL !== undefined && message.TTL !== 0) { writer.varint32(8); writer.int64(message.TTL); }
   if (message.ID !== undefined && message.ID !== 0n) { writer.varint32(16); writer.bigInt64(message.ID); }
+  if (message.has_deadline !== undefined && message.has_deadline) { writer.varint32(8000); writer.varint32(1); }
+  if (message.start_ms !== undefined && message.start_ms !== 0) { writer.varint32(8008); writer.int64(message.start_ms); }
 }
 
 export interface LeaseGrantResponse {
@@ -1454,21 +1464,25 @@ export function encodeLeaseRevokeResponse(writer: ProtoWriter, message: LeaseRev
 export interface LeaseCheckpoint {
   ID: bigint;
   remaining_TTL: number;
+  start_ms: number;
 }
 export interface LeaseCheckpointInit {
   ID?: bigint | undefined;
   remaining_TTL?: number | undefined;
+  start_ms?: number | undefined;
 }
 function readLeaseCheckpoint(end: number): LeaseCheckpoint {
   const message: LeaseCheckpoint = {
     ID: 0n,
     remaining_TTL: 0,
+    start_ms: 0,
   };
   while (reader.position < end) {
     const tag = reader.tag(end);
     switch (tag) {
       case 8: message.ID = reader.bigInt64(end); break;
       case 16: message.remaining_TTL = reader.int64(end); break;
+      case 8000: message.start_ms = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1481,26 +1495,31 @@ export function decodeLeaseCheckpoint(bytes: Uint8Array, start = 0, end = bytes.
 export function encodeLeaseCheckpoint(writer: ProtoWriter, message: LeaseCheckpointInit): void {
   if (message.ID !== undefined && message.ID !== 0n) { writer.varint32(8); writer.bigInt64(message.ID); }
   if (message.remaining_TTL !== undefined && message.remaining_TTL !== 0) { writer.varint32(16); writer.int64(message.remaining_TTL); }
+  if (message.start_ms !== undefined && message.start_ms !== 0) { writer.varint32(8000); writer.int64(message.start_ms); }
 }
 
 export interface LeaseCheckpointRequest {
   checkpoints: LeaseCheckpoint[];
   second: number;
+  now_ms: number;
 }
 export interface LeaseCheckpointRequestInit {
   checkpoints?: readonly (LeaseCheckpointInit)[] | undefined;
   second?: number | undefined;
+  now_ms?: number | undefined;
 }
 function readLeaseCheckpointRequest(end: number): LeaseCheckpointRequest {
   const message: LeaseCheckpointRequest = {
     checkpoints: [],
     second: 0,
+    now_ms: 0,
   };
   while (reader.position < end) {
     const tag = reader.tag(end);
     switch (tag) {
       case 10: message.checkpoints.push(readNested(readLeaseCheckpoint, end)); break;
       case 8000: message.second = reader.int64(end); break;
+      case 8008: message.now_ms = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1513,6 +1532,7 @@ export function decodeLeaseCheckpointRequest(bytes: Uint8Array, start = 0, end =
 export function encodeLeaseCheckpointRequest(writer: ProtoWriter, message: LeaseCheckpointRequestInit): void {
   if (message.checkpoints !== undefined) for (const item of message.checkpoints) { { writer.varint32(10); const at = writer.beginNested(); encodeLeaseCheckpoint(writer, item); writer.endNested(at); } }
   if (message.second !== undefined && message.second !== 0) { writer.varint32(8000); writer.int64(message.second); }
+  if (message.now_ms !== undefined && message.now_ms !== 0) { writer.varint32(8008); writer.int64(message.now_ms); }
 }
 
 export interface LeaseCheckpointResponse {
@@ -4232,12 +4252,14 @@ export interface Lease {
   TTL: number;
   RemainingTTL: number;
   CheckpointedTTL: number;
+  DeadlineMs: number;
 }
 export interface LeaseInit {
   ID?: bigint | undefined;
   TTL?: number | undefined;
   RemainingTTL?: number | undefined;
   CheckpointedTTL?: number | undefined;
+  DeadlineMs?: number | undefined;
 }
 function readLease(end: number): Lease {
   const message: Lease = {
@@ -4245,6 +4267,7 @@ function readLease(end: number): Lease {
     TTL: 0,
     RemainingTTL: 0,
     CheckpointedTTL: 0,
+    DeadlineMs: 0,
   };
   while (reader.position < end) {
     const tag = reader.tag(end);
@@ -4253,6 +4276,7 @@ function readLease(end: number): Lease {
       case 16: message.TTL = reader.int64(end); break;
       case 24: message.RemainingTTL = reader.int64(end); break;
       case 8000: message.CheckpointedTTL = reader.int64(end); break;
+      case 8008: message.DeadlineMs = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -4267,6 +4291,7 @@ export function encodeLease(writer: ProtoWriter, message: LeaseInit): void {
   if (message.TTL !== undefined && message.TTL !== 0) { writer.varint32(16); writer.int64(message.TTL); }
   if (message.RemainingTTL !== undefined && message.RemainingTTL !== 0) { writer.varint32(24); writer.int64(message.RemainingTTL); }
   if (message.CheckpointedTTL !== undefined && message.CheckpointedTTL !== 0) { writer.varint32(8000); writer.int64(message.CheckpointedTTL); }
+  if (message.DeadlineMs !== undefined && message.DeadlineMs !== 0) { writer.varint32(8008); writer.int64(message.DeadlineMs); }
 }
 
 export interface LeaseInternalRequest {

@@ -181,6 +181,8 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
   LeaseGrantRequest: [
     { name: "TTL", number: 1, type: "int64", repeated: false },
     { name: "ID", number: 2, type: "big:int64", repeated: false },
+    { name: "has_deadline", number: 1000, type: "bool", repeated: false },
+    { name: "start_ms", number: 1001, type: "int64", repeated: false },
   ],
   LeaseGrantResponse: [
     { name: "header", number: 1, type: "message:ResponseHeader", repeated: false },
@@ -197,10 +199,12 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
   LeaseCheckpoint: [
     { name: "ID", number: 1, type: "big:int64", repeated: false },
     { name: "remaining_TTL", number: 2, type: "int64", repeated: false },
+    { name: "start_ms", number: 1000, type: "int64", repeated: false },
   ],
   LeaseCheckpointRequest: [
     { name: "checkpoints", number: 1, type: "message:LeaseCheckpoint", repeated: true },
     { name: "second", number: 1000, type: "int64", repeated: false },
+    { name: "now_ms", number: 1001, type: "int64", repeated: false },
   ],
   LeaseCheckpointResponse: [
     { name: "header", number: 1, type: "message:ResponseHeader", repeated: false },
@@ -547,6 +551,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "TTL", number: 2, type: "int64", repeated: false },
     { name: "RemainingTTL", number: 3, type: "int64", repeated: false },
     { name: "CheckpointedTTL", number: 1000, type: "int64", repeated: false },
+    { name: "DeadlineMs", number: 1001, type: "int64", repeated: false },
   ],
   LeaseInternalRequest: [
     { name: "LeaseTimeToLiveRequest", number: 1, type: "message:LeaseTimeToLiveRequest", repeated: false },

@@ -79,6 +79,17 @@ test("users and leases are restored on request", async () => {
   expect([...lessor.keysOf(7n)].map((key) => Buffer.from(key).toString())).toEqual(["lock"]);
 });
 
+test("a key with a deadline is restored with it, although other leases are dropped", async () => {
+  const [cluster, backup] = [live(), source()];
+  backup.grantWithDeadline(8n, 5000);
+  backup.put("session", "1", 8n);
+  await cluster.prepare(backup);
+  cluster.restore();
+  const { lessor } = cluster.machine;
+  expect([lessor.count(), lessor.nextDeadlineMs]).toEqual([1, 65_000]);
+  expect([...lessor.keysOf(8n)].map((key) => Buffer.from(key).toString())).toEqual(["session"]);
+});
+
 test("a corrupt source is rejected, and leaves no image", async () => {
   const cluster = new RestoreFixture(new FaultDisk());
   const flip = (bytes) => {

@@ -8,6 +8,7 @@ import { type Disk, type DiskError, type Pacing, paced } from "../../io/index.ts
 import { isBareRevision, REVISION_LIMIT, RecordReader, StoreLoader } from "../../mvcc/index.ts";
 import { AuthStore } from "../../state/auth/index.ts";
 import { neededRelease } from "../../state/cluster/index.ts";
+import { leaseKey } from "../../state/lease/index.ts";
 import { AUTH_BUCKETS, type ImageSummary, sealImage } from "../../state/machine/index.ts";
 
 const PAGE_CACHE_BYTES = 4 << 20;
@@ -29,7 +30,7 @@ export interface ImageOptions {
   /** Database file, which is only read. */
   readonly sourcePath: string;
   readonly path: string;
-  /** Keeps the source's leases and their keys, which are otherwise dropped. */
+  /** Keeps all of the source's leases and their keys. Otherwise only those with a deadline are kept. */
   readonly keepLeases: boolean;
   readonly hashSeed?: number;
   /** Called before each slice of work. It may throw to abandon the image. */
@@ -143,7 +144,8 @@ class ImageBuilder {
       if (!rows.tombstone && !isBareRevision(row) && reader.read(row)) {
         const key = row.subarray(reader.keyStart, reader.keyEnd);
         const isLatest = index.isLatestRow(key, rows.main, rows.sub);
-        if (isLatest && reader.lease !== 0n && !this.#options.keepLeases) this.#droppedKeys++;
+        if (isLatest && reader.lease !== 0n && !this.#isKept(source, reader.lease))
+          this.#droppedKeys++;
         else if (isLatest) {
           image.appendRevision(rows.main, rows.sub, false, row.slice());
           this.#keys++;
@@ -154,17 +156,21 @@ class ImageBuilder {
     }
   }
 
+  #isKept(source: Database, lease: bigint): boolean {
+    if (this.#options.keepLeases) return true;
+    const row = source.get("lease", leaseKey(lease));
+    return row !== undefined && decodeLease(row).DeadlineMs > 0;
+  }
+
   *#copyLeasesAndUsers(source: Database, image: Database): Steps<void> {
     for (const bucket of ["lease", ...AUTH_BUCKETS] as const) {
       const cursor = source.cursor(bucket);
       for (let more = cursor.first(); more; more = cursor.next()) {
         const value = cursor.value();
-        if (bucket === "lease") {
-          // A lease that cannot be decoded would stop every member.
-          decodeLease(value);
-          this.#leases++;
-        }
-        if (bucket !== "lease" || this.#options.keepLeases) {
+        // Every lease is decoded, because one that cannot be would stop every member.
+        const isOrdinaryLease = bucket === "lease" && decodeLease(value).DeadlineMs === 0;
+        if (isOrdinaryLease) this.#leases++;
+        if (!isOrdinaryLease || this.#options.keepLeases) {
           image.put(bucket, cursor.key().slice(), value.slice());
         }
         budget.spendItem(value.length);

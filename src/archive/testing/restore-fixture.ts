@@ -51,6 +51,11 @@ export class RestoreFixture {
     this.#apply(commandOf(CommandKind.leaseGrant, 1, encodeLeaseGrantRequest, { ID, TTL: 60 }));
   }
 
+  grantWithDeadline(ID: bigint, start_ms: number): void {
+    const request = { ID, TTL: 60, start_ms };
+    this.#apply(commandOf(CommandKind.deadlineGrant, 1, encodeLeaseGrantRequest, request));
+  }
+
   addUser(name: string): void {
     const request = { name, options: { no_password: true } };
     this.#apply(commandOf(CommandKind.authUserAdd, 1, encodeAuthUserAddRequest, request));

@@ -19,6 +19,7 @@ const PAGE_BYTES = 64 * 1024;
 const HOUSEKEEPING: readonly number[] = [
   CommandKind.compaction,
   CommandKind.leaseCheckpoint,
+  CommandKind.deadlineUpdate,
   CommandKind.alarm,
   CommandKind.clusterVersionSet,
   CommandKind.memberAttributesSet,

@@ -4,6 +4,7 @@ import {
   badArguments,
   boolFlag,
   type Command,
+  durationFlag,
   type FlagSet,
   parseInt64,
   stringFlag,
@@ -29,6 +30,7 @@ export const putCommand: Command<ControlContext> = {
   ].join("\n"),
   flags: [
     stringFlag("lease", "attach the key to this lease (hexadecimal ID)", "0"),
+    durationFlag("ttl", "delete the key after this time, such as 30s or 24h", "0s"),
     boolFlag("prev-kv", "also print the previous key and value"),
     boolFlag("ignore-value", "keep the current value of the key"),
     boolFlag("ignore-lease", "keep the current lease of the key"),
@@ -37,12 +39,25 @@ export const putCommand: Command<ControlContext> = {
     const input = flags.words.length === 1 && !flags.flag("ignore-value");
     const value = input ? await readerOf(context.io.stdin).all() : new Uint8Array(0);
     const request = putRequest(flags, value);
+    const TTL = ttlSecondsOf(flags, request);
     await withSession(context, flags, async ({ client, printer, bounded }) => {
+      // If the put fails, the lease has no key, and expires by itself.
+      if (TTL > 0)
+        request.lease = (await client.lease.leaseGrant({ TTL, has_deadline: true }, bounded)).ID;
       const response = await client.kv.put(request, bounded);
       context.io.stdout.write(printer.put(response));
     });
   },
 };
+
+/** Returns 0 without --ttl. */
+function ttlSecondsOf(flags: FlagSet, { lease, ignore_lease }: PutRequestInit): number {
+  if (!flags.changed("ttl")) return 0;
+  if (flags.number("ttl") <= 0) badArguments("--ttl must be positive");
+  if (lease !== 0n || ignore_lease)
+    badArguments("--ttl cannot be combined with --lease or --ignore-lease");
+  return Math.ceil(flags.number("ttl") / 1000);
+}
 
 /** Builds the request from arguments and flags. `input` is the content of standard input. */
 export function putRequest(flags: FlagSet, input: Uint8Array): PutRequestInit {

@@ -39,6 +39,8 @@ export async function parseOperation(
   }
   switch (command) {
     case putCommand:
+      if (flags.changed("ttl"))
+        return { failure: "--ttl is not supported in a transaction; use --lease" };
       return { operation: { request_put: putRequest(flags, NO_INPUT) } };
     case getCommand:
       if (PAST_FLAGS.some((name) => flags.changed(name))) {

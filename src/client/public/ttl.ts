@@ -17,7 +17,7 @@ export async function writeWithTtl<Result>(
   write: (lease: bigint, options: CallOptions) => Promise<Result>,
 ): Promise<Result> {
   // Because the client chooses the ID, it can retry or revoke a grant whose response was lost.
-  const request = { ID: randomLeaseId(), TTL: secondsOf(ttl) };
+  const request = { ID: randomLeaseId(), TTL: secondsOf(ttl), has_deadline: true };
   const remaining = scope.startDeadline(options);
   let mayExist = false;
   try {

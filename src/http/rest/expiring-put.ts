@@ -34,9 +34,10 @@ export async function putExpiring(
     }
   }
   const ID = current === null ? 0n : (mark << 32n) | BigInt(current.revision >>> 0);
-  const lease = await client.lease.leaseGrant({ ID, TTL: ttlSeconds }).catch((error: unknown) => {
+  const grant = { TTL: ttlSeconds, has_deadline: true };
+  const lease = await client.lease.leaseGrant({ ...grant, ID }).catch((error: unknown) => {
     if (error !== errLeaseExist) throw error;
-    return client.lease.leaseGrant({ TTL: ttlSeconds });
+    return client.lease.leaseGrant(grant);
   });
   try {
     return { revision: await write(lease.ID), lease };

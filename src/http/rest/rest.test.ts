@@ -119,8 +119,10 @@ test("a time to live neither renews nor revokes a lease that others use", async 
   const own = await leaseOf("PUT /kv/a?ttl=1h");
   expect(own).not.toBe(shared);
   // The lease now has only the key b, but was not granted for it.
+  expect(await text(`PUT /kv/b?lease=${shared}`, {}, "")).toStartWith("200 ");
   expect(await leaseOf("PUT /kv/b?ttl=1h")).not.toBe(shared);
-  expect(await text(`PUT /kv/c?lease=${shared}`, {}, "")).toStartWith("200 ");
+  // It has ended with its last key.
+  expect(await text(`PUT /kv/c?lease=${shared}`, {}, "")).toStartWith("404 ");
   expect(await leaseOf("PUT /kv/a?ttl=2h")).not.toBe(own);
 });
 

@@ -3,9 +3,9 @@
  * waits for the state machine: it is judged by the applied leases and the commands that wait in the
  * log. So renewals continue during a long entry, also on a leader that was just elected.
  *
- * A renewal needs no log entry, with one exception: if a checkpoint has shortened the lease's
- * remaining time, another one must restore it before a longer time is promised. If that takes long,
- * the response promises only the time in the checkpoint.
+ * A renewal needs no log entry, with two exceptions. A deadline moves only through the log. And if a checkpoint has
+ * shortened the lease's remaining time, another one must restore it before a longer time is promised. If that takes
+ * long, the response promises only the time in the checkpoint.
  */
 import { type EtcdError, encodeLeaseCheckpointRequest, errNotPrimary } from "../../api/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
@@ -14,6 +14,7 @@ import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../state/lease/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import type { Deadlines } from "./deadlines.ts";
 import type { LeadershipCheck } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { PendingLeases } from "./pending-leases.ts";
@@ -37,6 +38,7 @@ export interface LeaseRenewerParts {
   readonly expiry: Pick<LeaseExpiry, "leadingTerm" | "pending">;
   readonly check: LeadershipCheck;
   readonly proposer: Pick<Proposer, "proposeAs">;
+  readonly deadlines: Pick<Deadlines, "renew">;
 }
 
 /** Renewals that are answered together. */
@@ -47,6 +49,7 @@ interface Batch {
   /** True once a quorum has confirmed the leadership after these renewals arrived. */
   isFresh: boolean;
   hasUndone: boolean;
+  hasMovedDeadlines: boolean;
 }
 
 interface Verdict {
@@ -54,6 +57,7 @@ interface Verdict {
   readonly seconds: number;
   /** True if a checkpoint stands in the way of the full time. */
   readonly isCheckpointed: boolean;
+  readonly hasDeadline?: boolean;
 }
 
 export class LeaseRenewer {
@@ -72,14 +76,21 @@ export class LeaseRenewer {
    */
   renewNow(id: bigint): number {
     if (!this.#parts.check.isConfirmed() || !this.#pending.catchUp()) return -1;
-    const { seconds, isCheckpointed } = this.#renewOne(id);
-    if (seconds <= 0 || isCheckpointed) return -1;
+    const { seconds, isCheckpointed, hasDeadline } = this.#renewOne(id);
+    if (seconds <= 0 || isCheckpointed || hasDeadline) return -1;
     this.renewedCount++;
     return seconds;
   }
 
   renew(ids: readonly bigint[], done: (result: RenewalResult) => void): void {
-    this.#attempt({ term: this.#parts.node.term(), ids, done, isFresh: false, hasUndone: false });
+    this.#attempt({
+      term: this.#parts.node.term(),
+      ids,
+      done,
+      isFresh: false,
+      hasUndone: false,
+      hasMovedDeadlines: false,
+    });
   }
 
   /** Answers the batch, or gets what is missing for that and is called again. */
@@ -104,6 +115,13 @@ export class LeaseRenewer {
     const checkpointed = batch.ids.filter((_, i) => verdicts[i]!.isCheckpointed);
     if (checkpointed.length > 0 && !batch.hasUndone) {
       this.#undoCheckpoints(checkpointed, batch);
+      return;
+    }
+    const withDeadline = batch.ids.filter((_, i) => verdicts[i]!.hasDeadline);
+    if (withDeadline.length > 0 && !batch.hasMovedDeadlines) {
+      batch.hasMovedDeadlines = true;
+      const succeed = (): void => this.#attempt(batch);
+      this.#parts.deadlines.renew(withDeadline, { succeed, fail: batch.done });
       return;
     }
     for (const { seconds } of verdicts) if (seconds > 0) this.renewedCount++;
@@ -143,7 +161,7 @@ export class LeaseRenewer {
    */
   #renewOne(id: bigint): Verdict {
     const { lessor, expiry } = this.#parts;
-    const { isRevoked, grantSeconds, checkpointSeconds } = this.#pending.changesOf(id);
+    const { isRevoked, grantSeconds, checkpointSeconds, hasDeadline } = this.#pending.changesOf(id);
     // The lease is extended in any case, because a client's revocation may still be rejected.
     const lease = expiry.leadingTerm() === 0 ? lessor.get(id) : lessor.renew(id);
     if (isRevoked || (lease === undefined && lessor.has(id))) {
@@ -157,6 +175,7 @@ export class LeaseRenewer {
     return {
       seconds: Math.min(ttlSeconds, limitSeconds),
       isCheckpointed: limitSeconds !== Infinity,
+      hasDeadline: hasDeadline || (lease?.deadlineMs ?? 0) > 0,
     };
   }
 }

@@ -11,6 +11,7 @@ import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { PeerRequestHandler } from "../requests/peer-requests.ts";
+import type { Deadlines } from "./deadlines.ts";
 import { type LeaderQuestion, LeaderQuestions } from "./leader-questions.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { LeaseLists } from "./lease-lists.ts";
@@ -35,6 +36,7 @@ export interface LeaseTimesParts {
   readonly node: NodeView;
   readonly transport: Pick<PeerTransport, "request">;
   readonly expiry: Pick<LeaseExpiry, "leadingTerm">;
+  readonly deadlines: Pick<Deadlines, "secondsUntil">;
   readonly reads: Pick<Reads, "wait">;
   readonly headers: HeaderFactory;
   readonly store: { revision(): number };
@@ -167,12 +169,13 @@ export class LeaseTimesTeller {
   }
 
   #timesOf({ id }: LeaseTimesQuery): LeaseTimes {
-    const { lessor } = this.#parts;
+    const { lessor, deadlines } = this.#parts;
     const lease = lessor.get(id);
     if (lease === undefined) return NO_TIMES;
+    const limitSeconds = lease.deadlineMs > 0 ? deadlines.secondsUntil(lease.deadlineMs) : Infinity;
     return {
       // An expired lease has 0 seconds left until it is revoked.
-      secondsLeft: Math.max(0, Math.floor(lessor.remainingSeconds(lease))),
+      secondsLeft: Math.max(0, Math.floor(Math.min(limitSeconds, lessor.remainingSeconds(lease)))),
       secondsGranted: lease.ttlSeconds,
       keys: [],
     };

@@ -36,6 +36,7 @@ import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { Proposer } from "../requests/proposer.ts";
+import type { Deadlines } from "./deadlines.ts";
 import { LeadershipCheck } from "./leadership-check.ts";
 import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { LeaseIdSource } from "./lease-id-source.ts";
@@ -61,6 +62,7 @@ export interface LeaseServiceParts {
   readonly node: NodeView;
   readonly transport: Pick<PeerTransport, "request">;
   readonly expiry: LeaseExpiry;
+  readonly deadlines: Deadlines;
   readonly electionTimeoutMs: number;
   /** Longest wait for the leader. */
   readonly timeoutMs: number;
@@ -96,7 +98,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
   }
 
   leaseGrant(request: LeaseGrantRequest, call: UnaryCall<LeaseGrantResponseInit>): void {
-    const { quota, memory, proposer, lessor, leaseIds } = this.#parts;
+    const { quota, memory, proposer, lessor, leaseIds, deadlines } = this.#parts;
     const refused = quota.refuse(leaseGrantCost()) ?? memory.refuse(call, leaseGrantCost());
     if (refused !== null) {
       call.fail(refused);
@@ -107,7 +109,10 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
       return;
     }
     if (request.ID === 0n) request.ID = leaseIds.next((id) => lessor.has(id));
-    proposer.propose(CommandKind.leaseGrant, encodeLeaseGrantRequest, request, call);
+    const propose = (kind: number): void =>
+      proposer.propose(kind, encodeLeaseGrantRequest, request, call);
+    if (request.has_deadline) deadlines.prepareGrant(request, call, propose);
+    else propose(CommandKind.leaseGrant);
   }
 
   leaseRevoke(request: LeaseRevokeRequest, call: UnaryCall<LeaseRevokeResponseInit>): void {

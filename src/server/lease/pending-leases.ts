@@ -26,6 +26,8 @@ export interface PendingChanges {
   readonly grantSeconds: number | null;
   /** Shortest remaining time in a checkpoint, or Infinity. */
   readonly checkpointSeconds: number;
+  /** Whether a grant has a deadline. */
+  readonly hasDeadline: boolean;
 }
 
 /** Commands for one lease. A single index is that of the latest one, or 0 if there is none. */
@@ -35,6 +37,7 @@ interface Commands {
   expiryIndex: number;
   readonly grantIndexes: number[];
   grantSeconds: number;
+  hasDeadline: boolean;
   checkpointIndex: number;
   checkpointSeconds: number;
 }
@@ -43,6 +46,7 @@ const NO_CHANGES: PendingChanges = {
   isRevoked: false,
   grantSeconds: null,
   checkpointSeconds: Infinity,
+  hasDeadline: false,
 };
 
 export class PendingLeases {
@@ -101,6 +105,7 @@ export class PendingLeases {
       isRevoked: expiryIndex > appliedIndex || this.#firstUnapplied(revokeIndexes) <= commit,
       grantSeconds: isGranted ? commands.grantSeconds : null,
       checkpointSeconds: checkpointIndex > appliedIndex ? commands.checkpointSeconds : Infinity,
+      hasDeadline: commands.hasDeadline,
     };
   }
 
@@ -125,11 +130,15 @@ export class PendingLeases {
       this.#firstUnapplied(commands.revokeIndexes);
       commands.revokeIndexes.push(index);
       if (command.requestId === 0 || command.isFromEtcd) commands.expiryIndex = index;
-    } else if (command?.kind === CommandKind.leaseGrant) {
+    } else if (
+      command?.kind === CommandKind.leaseGrant ||
+      command?.kind === CommandKind.deadlineGrant
+    ) {
       const { ID, TTL } = decodeLeaseGrantRequest(command.request);
       const commands = this.#commandsOf(ID, index);
       const isFirst = this.#firstUnapplied(commands.grantIndexes) === Infinity;
       commands.grantIndexes.push(index);
+      commands.hasDeadline ||= command.kind === CommandKind.deadlineGrant;
       commands.grantSeconds = isFirst ? TTL : Math.min(commands.grantSeconds, TTL);
     } else if (command?.kind === CommandKind.leaseCheckpoint) {
       for (const { ID, remaining_TTL } of decodeLeaseCheckpointRequest(command.request)
@@ -153,6 +162,7 @@ export class PendingLeases {
       expiryIndex: 0,
       grantIndexes: [],
       grantSeconds: 0,
+      hasDeadline: false,
       checkpointIndex: 0,
       checkpointSeconds: 0,
     };

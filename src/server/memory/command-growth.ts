@@ -60,6 +60,8 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   clusterSizeSet: NONE,
   restore: ASKED_BY_SERVICE,
   raiseRevision: NONE,
+  deadlineGrant: ASKED_BY_SERVICE,
+  deadlineUpdate: NONE,
 };
 
 const BY_KIND: Growth[] = [];

@@ -49,6 +49,8 @@ export interface ReadsOptions {
   readonly catchUp: (() => void) | null;
   /** Returns the error for a read that began at `sinceMs` and has timed out. */
   readonly timeoutError: (sinceMs: number) => EtcdError;
+  /** Returns whether the state has keys that had expired when a read began, `ageMs` ago. */
+  readonly isDelayed?: (ageMs: number) => boolean;
   /** Returns the response for a read that has thrown an error, or rethrows it. */
   readonly errorOf?: (error: unknown) => EtcdError;
   /** Once it has a rejection, no entry is applied any more, so it decides about each read at once. */
@@ -80,9 +82,9 @@ export class Reads {
 
   /** Returns whether a linearizable read may be served right now, as most reads on a leader. */
   isReady(): boolean {
-    const { node, catchUp } = this.#options;
+    const { node, catchUp, isDelayed } = this.#options;
     if (catchUp !== null) catchUp();
-    return node.canReadNow() && !this.isFenced();
+    return node.canReadNow() && !this.isFenced() && isDelayed?.(0) !== true;
   }
 
   /** Returns whether another instance may have replaced this member. */
@@ -199,7 +201,9 @@ export class Reads {
     const rest: Batch[] = [];
     const ready: Batch[] = [];
     for (const batch of this.#batches) {
-      const isFresh = batch.index !== UNANSWERED && (isFrozen || batch.index <= appliedIndex);
+      const isFresh =
+        batch.index !== UNANSWERED &&
+        (isFrozen || (batch.index <= appliedIndex && !this.#isDelayed(batch)));
       (isFresh ? ready : rest).push(batch);
     }
     if (ready.length === 0) return;
@@ -207,6 +211,11 @@ export class Reads {
     for (const batch of ready) {
       this.#finish(batch, isFrozen ? corruption.rejectionAt(batch.index) : null);
     }
+  }
+
+  #isDelayed({ waiters, untilMs }: Batch): boolean {
+    const { isDelayed, clock, timeoutMs } = this.#options;
+    return waiters.length > 0 && isDelayed?.(clock.monotonicMs() - untilMs + timeoutMs) === true;
   }
 
   stop(): void {
@@ -266,6 +275,8 @@ export class Reads {
   #review(): void {
     this.#timer = null;
     const { clock, timeoutMs, timeoutError } = this.#options;
+    // The work for which a delayed read waits may have failed, and is then started again.
+    this.onApplied(this.#options.node.appliedIndex());
     const nowMs = clock.monotonicMs();
     this.#noteSlowRequest(nowMs);
     const overdue = this.#batches.filter((batch) => batch.untilMs <= nowMs);
@@ -273,7 +284,7 @@ export class Reads {
     if (this.#open !== null && this.#open.untilMs <= nowMs) this.#open = null;
     if (this.#batches.length > 0) {
       this.#askAgain(() => true);
-      this.#timer = clock.setTimer(RETRY_MS, () => this.#review());
+      this.#timer ??= clock.setTimer(RETRY_MS, () => this.#review());
     }
     for (const batch of overdue) this.#finish(batch, timeoutError(batch.untilMs - timeoutMs));
   }

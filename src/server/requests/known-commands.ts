@@ -54,8 +54,12 @@ export class KnownCommands {
   }
 
   /** Asks the members that may not know the command. `done` gets null if all of them do. */
-  ask(kind: number, done: (problem: EtcdError | null) => void): void {
-    const { transport, timeoutMs } = this.#parts;
+  ask(
+    kind: number,
+    done: (problem: EtcdError | null) => void,
+    timeoutMs: number = this.#parts.timeoutMs,
+  ): void {
+    const { transport } = this.#parts;
     const asked = this.#unsure(kind);
     const silent = new Set<bigint>();
     let left = asked.length;

@@ -58,6 +58,7 @@ const OWN_COMMANDS: readonly number[] = [
   CommandKind.memberAttributesSet,
   CommandKind.clusterVersionSet,
   CommandKind.leaseCheckpoint,
+  CommandKind.deadlineUpdate,
 ];
 
 export class Proposer {

@@ -3,7 +3,7 @@
  * made after the parts that it needs, and calls later parts through functions.
  */
 
-import { errStopped } from "../../api/index.ts";
+import { AlarmType, errStopped } from "../../api/index.ts";
 import { Background, type Pacing } from "../../io/index.ts";
 import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
 import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
@@ -13,6 +13,8 @@ import { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import { DivergenceRecords } from "../corruption/divergence-records.ts";
 import { DivergenceWatch } from "../corruption/divergence-watch.ts";
 import { repairPeers } from "../corruption/repair-peers.ts";
+import { ClusterClock } from "../lease/cluster-clock.ts";
+import { Deadlines } from "../lease/deadlines.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";
@@ -74,7 +76,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const { clock, logger, random, disk, transport, electionTimeoutMs } = options;
 
   // First the state on disk, which every other part builds on.
-  const state = openState(options);
+  const state = openState(options, (): number => deadlines.markMs());
   const { storage, store, hub, lessor, membership, alarms, auth, tokens } = state;
   const { stateMachine, node, instruments } = state;
   const { database, wal, memberId, clusterId } = storage;
@@ -193,6 +195,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     fence,
     errorOf: (error) => corruption.errorOf(error),
     corruption,
+    isDelayed: (ageMs): boolean => deadlines.delaysRead(ageMs),
     node,
     clock,
     timeoutMs,
@@ -385,6 +388,24 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     times,
   });
   parts.add(proposer);
+  const deadlines: Deadlines = new Deadlines({
+    lessor,
+    clock,
+    clusterClock: new ClusterClock({
+      clock,
+      transport,
+      peerRequests,
+      memberId,
+      voters: () => raft.configuration.voters,
+      timeoutMs: electionTimeoutMs,
+      onSample: () => reads.onApplied(node.appliedIndex()),
+    }),
+    node,
+    proposer,
+    knownCommands,
+    isSuspended: () => alarms.isActive(AlarmType.CORRUPT),
+  });
+  parts.add(deadlines);
 
   return {
     state,
@@ -418,6 +439,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     applier,
     loop,
     proposer,
+    deadlines,
     node,
   };
 }

@@ -187,6 +187,7 @@ export function buildServices(
     leaseIds: new LeaseIdSource(memberId, clock),
     node,
     expiry: leaseExpiry,
+    deadlines: core.deadlines,
     timeoutMs,
   });
   parts.add(lease);

@@ -71,6 +71,6 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     leasesGrantedTotal: counters.leasesGranted,
     leasesRenewedTotal: parts.services.lease.renewedCount,
     leasesRevokedTotal: counters.leasesRevoked,
-    leasesExpiredTotal: parts.leaseExpiry.expiredCount,
+    leasesExpiredTotal: parts.leaseExpiry.expiredCount + counters.deadlinesPassed,
   };
 }

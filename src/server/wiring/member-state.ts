@@ -37,7 +37,8 @@ export interface MemberState extends ReplicatedState {
   readonly node: RaftNode;
 }
 
-export function openState(options: MemberOptions): MemberState {
+/** `deadlineTimeMs` is that of the marks in the log (requests/second-marks.ts). */
+export function openState(options: MemberOptions, deadlineTimeMs?: () => number): MemberState {
   const instruments = new MemberInstruments();
   const storage = bootstrap({
     ...options,
@@ -55,7 +56,8 @@ export function openState(options: MemberOptions): MemberState {
     },
   });
   try {
-    return loadState(options, storage, instruments);
+    const state = loadState(options, storage, instruments);
+    return { ...state, node: openNode(options, storage, deadlineTimeMs) };
   } catch (error) {
     // The process may continue with a repair, which needs the files.
     if (isCorruption(error)) {
@@ -70,7 +72,7 @@ function loadState(
   options: MemberOptions,
   storage: Bootstrapped,
   instruments: MemberInstruments,
-): MemberState {
+): Omit<MemberState, "node"> {
   const { database } = storage;
   const { clock, random, logger, disk, walDirectory } = options;
   // The index in one of etcd's tokens is that of the entry before the one that brings it.
@@ -116,10 +118,14 @@ function loadState(
     });
   };
   neededRelease.onRaise();
-  return { ...state, instruments, storage, hub, tokens, node: openNode(options, storage) };
+  return { ...state, instruments, storage, hub, tokens };
 }
 
-function openNode(options: MemberOptions, storage: Bootstrapped): RaftNode {
+function openNode(
+  options: MemberOptions,
+  storage: Bootstrapped,
+  deadlineTimeMs: (() => number) | undefined,
+): RaftNode {
   const { random, preVote, readMode, clockDriftMax, clock, logger, disk, walDirectory } = options;
   const { windowBytes } = logLimits(options.memoryLimitBytes);
   return new RaftNode({
@@ -137,7 +143,7 @@ function openNode(options: MemberOptions, storage: Bootstrapped): RaftNode {
       inflightBytesMax: windowBytes,
       applyingBytesMax: windowBytes,
       electionTimeoutTicks: electionTimeoutTicks(options),
-      commandBefore: newSecondMarks(clock, storage.memberId),
+      commandBefore: newSecondMarks(clock, storage.memberId, deadlineTimeMs),
       random: (below) => Math.floor((random.uint32() / 2 ** 32) * below),
     },
   });

@@ -39,18 +39,20 @@ export class AttachedKeys {
     this.#hashSeed = hashSeed;
   }
 
-  /** Attaches a key to a lease and detaches it from any other; 0n only detaches it. */
-  attach(key: Uint8Array, id: bigint): void {
-    if (id === 0n && this.#byLease.count === 0) return;
+  /** Attaches a key to a lease and detaches it from any other; 0n only detaches it. Returns that other lease, or 0n. */
+  attach(key: Uint8Array, id: bigint): bigint {
+    if (id === 0n && this.#byLease.count === 0) return 0n;
+    let previous = 0n;
     const hash = hashOf(key, this.#hashSeed);
     hashView.setUint32(0, hash);
     let hashes = this.#byHash[hash % HASH_SETS];
     if (hashes !== undefined && this.#findByHash(key, hashes)) {
-      if (itemView.getBigInt64(0) === id) return;
+      previous = itemView.getBigInt64(0);
+      if (previous === id) return 0n;
       this.#byLease.remove();
       hashes.remove();
     }
-    if (id === 0n) return;
+    if (id === 0n) return previous;
     const length = setItemKey(key);
     itemView.setBigInt64(0, id);
     hashView.setBigInt64(HASH_BYTES, id);
@@ -59,8 +61,9 @@ export class AttachedKeys {
     this.#byHash[hash % HASH_SETS] = hashes;
     hashes.add(hashEntry, HASH_ENTRY_BYTES);
     const covers = this.#covering.size === 0 ? undefined : this.#covering.get(id);
-    if (covers === undefined) return;
+    if (covers === undefined) return previous;
     for (const cover of covers) if (cover.rangeOf(key) === undefined) covers.delete(cover);
+    return previous;
   }
 
   /** Returns the lease of a key, or 0n. */

@@ -12,6 +12,10 @@ const view = new DataView(entry.buffer);
 export class ExpiryQueue {
   readonly #entries = new PackedSet(ENTRY_BYTES);
 
+  get count(): number {
+    return this.#entries.count;
+  }
+
   add(timeMs: number, id: bigint): void {
     this.#entries.add(encode(timeMs, id), ENTRY_BYTES);
   }
@@ -20,13 +24,18 @@ export class ExpiryQueue {
     if (this.#entries.find(encode(timeMs, id), ENTRY_BYTES)) this.#entries.remove();
   }
 
+  /** Returns the earliest time, or Infinity if the queue is empty. */
+  firstMs(): number {
+    const entries = this.#entries;
+    if (!entries.seek(entry, 0)) return Infinity;
+    copyRange(entries.bytes, entries.start, entries.end, entry, 0);
+    return view.getFloat64(0);
+  }
+
   /** Removes the earliest entry and returns its id. Returns null if none is due at `nowMs`. */
   takeDue(nowMs: number): bigint | null {
-    const entries = this.#entries;
-    if (!entries.seek(entry, 0)) return null;
-    copyRange(entries.bytes, entries.start, entries.end, entry, 0);
-    if (view.getFloat64(0) > nowMs) return null;
-    entries.remove();
+    if (this.#entries.count === 0 || this.firstMs() > nowMs) return null;
+    this.#entries.remove();
     return view.getBigInt64(ID_AT);
   }
 }

@@ -1,3 +1,9 @@
 export type { Lease } from "./lease.ts";
 export type { LeaseLoader } from "./lease-loader.ts";
-export { LEASE_TTL_SECONDS_MAX, type LeaseClock, Lessor, type LessorOptions } from "./lessor.ts";
+export {
+  LEASE_TTL_SECONDS_MAX,
+  type LeaseClock,
+  Lessor,
+  type LessorOptions,
+  leaseKey,
+} from "./lessor.ts";

@@ -6,11 +6,13 @@ import { decodeLease } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
 import type { Cursor, Database } from "../../database/index.ts";
 import { AttachedKeys } from "./attached-keys.ts";
+import { ExpiryQueue } from "./expiry-queue.ts";
 import { newLease } from "./lease.ts";
 import { LeaseTable } from "./lease-table.ts";
 
 export class LeaseLoader {
   readonly leases = new LeaseTable();
+  readonly deadlines = new ExpiryQueue();
   readonly keys: AttachedKeys;
   readonly #cursor: Cursor;
   readonly #ttlSecondsMin: number;
@@ -28,9 +30,12 @@ export class LeaseLoader {
       const found = this.#isStarted ? this.#cursor.next() : this.#cursor.first();
       this.#isStarted = true;
       if (!found) return true;
-      const { ID, TTL, CheckpointedTTL, RemainingTTL } = decodeLease(this.#cursor.value());
+      const { ID, TTL, CheckpointedTTL, RemainingTTL, DeadlineMs } = decodeLease(
+        this.#cursor.value(),
+      );
       const ttlSeconds = Math.max(TTL, this.#ttlSecondsMin);
-      this.leases.set(newLease(ID, ttlSeconds, CheckpointedTTL || RemainingTTL));
+      this.leases.set(newLease(ID, ttlSeconds, CheckpointedTTL || RemainingTTL, DeadlineMs));
+      if (DeadlineMs > 0) this.deadlines.add(DeadlineMs, ID);
     } while (!budget.isSpent());
     return false;
   }

@@ -10,7 +10,8 @@ const EXPIRY_AT = 24;
 const QUEUED_AT = 32;
 const REVOKE_INDEX_AT = 40;
 const PROMOTION_AT = 48;
-const RECORD_BYTES = 52;
+const DEADLINE_AT = 52;
+const RECORD_BYTES = 60;
 
 const record = new Uint8Array(RECORD_BYTES);
 const view = new DataView(record.buffer);
@@ -50,6 +51,7 @@ export class LeaseTable {
     view.setFloat64(QUEUED_AT, lease.queuedMs);
     view.setFloat64(REVOKE_INDEX_AT, lease.revokeIndex);
     view.setUint32(PROMOTION_AT, lease.promotion);
+    view.setFloat64(DEADLINE_AT, lease.deadlineMs);
     if (exists) records.bytes.set(record, records.start);
     else records.add(record, RECORD_BYTES);
   }
@@ -65,6 +67,7 @@ export class LeaseTable {
       id: view.getBigInt64(0),
       ttlSeconds: view.getFloat64(TTL_AT),
       remainingTtlSeconds: view.getFloat64(REMAINING_AT),
+      deadlineMs: view.getFloat64(DEADLINE_AT),
       expiryMs: view.getFloat64(EXPIRY_AT),
       queuedMs: view.getFloat64(QUEUED_AT),
       revokeIndex: view.getFloat64(REVOKE_INDEX_AT),

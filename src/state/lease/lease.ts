@@ -5,6 +5,8 @@ export interface Lease {
   readonly ttlSeconds: number;
   /** Seconds that were left at the last checkpoint, or 0. A new leader begins with these. */
   remainingTtlSeconds: number;
+  /** Wall-clock time at which it expires whoever leads, in milliseconds since 1970; 0 if it has no deadline. */
+  deadlineMs: number;
   /** Time when it expires; Infinity on members that do not lead. */
   expiryMs: number;
   /** Time of its entry in the expiry queue, or Infinity if it has none. */
@@ -15,11 +17,17 @@ export interface Lease {
   promotion: number;
 }
 
-export function newLease(id: bigint, ttlSeconds: number, remainingTtlSeconds: number): Lease {
+export function newLease(
+  id: bigint,
+  ttlSeconds: number,
+  remainingTtlSeconds: number,
+  deadlineMs: number,
+): Lease {
   return {
     id,
     ttlSeconds,
     remainingTtlSeconds,
+    deadlineMs,
     expiryMs: Infinity,
     queuedMs: Infinity,
     revokeIndex: 0,

@@ -94,7 +94,7 @@ describe("Lessor", () => {
     const rows: Uint8Array[] = [];
     database.forEach("lease", (_key, value) => rows.push(value.slice()));
     expect(rows.map((row) => decodeLease(row))).toEqual([
-      { ID: 7n, TTL: 600, RemainingTTL: 0, CheckpointedTTL: 30 },
+      { ID: 7n, TTL: 600, RemainingTTL: 0, CheckpointedTTL: 30, DeadlineMs: 0 },
     ]);
     expect(open(database).lessor.get(7n)).toMatchObject({ remainingTtlSeconds: 30 });
   });

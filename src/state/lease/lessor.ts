@@ -51,8 +51,14 @@ export class Lessor {
   readonly ttlSecondsMin: number;
   /** Called when the revocation of a lease begins. */
   onRevoke: (id: bigint) => void = () => {};
+  /** Earliest deadline in the state that readers see, or Infinity. It changes only at the end of an entry. */
+  nextDeadlineMs = Infinity;
   readonly #database: Database;
   #leases = new LeaseTable();
+  #deadlines = new ExpiryQueue();
+  #haveDeadlinesChanged = false;
+  /** Leases that do not end with their last key until the end of the entry. */
+  readonly #retained = new Set<bigint>();
   #keys: AttachedKeys;
   readonly #hashSeed: number;
   readonly #granted: (ttlSeconds: number) => void;
@@ -79,8 +85,11 @@ export class Lessor {
   }
 
   /** Continues with loaded leases. No lease expires until this member leads again. */
-  replaceBy({ leases, keys }: LeaseLoader): void {
+  replaceBy({ leases, deadlines, keys }: LeaseLoader): void {
     this.#leases = leases;
+    this.#deadlines = deadlines;
+    this.nextDeadlineMs = deadlines.firstMs();
+    this.#retained.clear();
     this.#keys = keys;
     this.#primary = null;
   }
@@ -88,6 +97,7 @@ export class Lessor {
   /** Frees the leases and their keys in a lessor that is never used again. */
   discard(): void {
     this.#leases = new LeaseTable();
+    this.#deadlines = new ExpiryQueue();
     this.#keys = new AttachedKeys(this.#hashSeed);
     this.#primary = null;
   }
@@ -105,6 +115,11 @@ export class Lessor {
     return this.#leases.count;
   }
 
+  /** Returns the number of leases that have a deadline. */
+  deadlineCount(): number {
+    return this.#deadlines.count;
+  }
+
   get(id: bigint): Readonly<Lease> | undefined {
     return this.#withTimes(this.#leases.get(id));
   }
@@ -119,10 +134,12 @@ export class Lessor {
     for (; lease !== undefined; lease = this.#leases.after(lease.id)) yield this.#withTimes(lease)!;
   }
 
-  grant(id: bigint, ttlSeconds: number): Readonly<Lease> | GrantProblem {
+  /** If `startMs` is not 0, the lease has a deadline, which counts from that wall-clock time. */
+  grant(id: bigint, ttlSeconds: number, startMs: number = 0): Readonly<Lease> | GrantProblem {
     if (ttlSeconds > LEASE_TTL_SECONDS_MAX) return "ttl-too-large";
     if (this.#leases.has(id)) return "exists";
-    const lease = newLease(id, Math.max(ttlSeconds, this.ttlSecondsMin), 0);
+    const lease = newLease(id, Math.max(ttlSeconds, this.ttlSecondsMin), 0, 0);
+    if (startMs > 0) this.#setDeadline(lease, startMs + lease.ttlSeconds * 1000);
     if (this.#primary === null) this.#leases.set(lease);
     else this.#restart(lease, this.#primary);
     this.#persist(lease);
@@ -135,9 +152,10 @@ export class Lessor {
    * deletes each key and calls `detach` for it, and may take many turns to do so.
    */
   beginRevoke(id: bigint): Iterable<Uint8Array> {
-    const lease = this.get(id);
+    const lease = this.#withTimes(this.#leases.get(id));
     assert(lease !== undefined, `revoking an unknown lease ${id}`);
     this.#primary?.queue.delete(lease.queuedMs, id);
+    if (lease.deadlineMs > 0) this.#setDeadline(lease, 0);
     this.#leases.delete(id);
     this.#database.delete("lease", leaseKey(id));
     this.onRevoke(id);
@@ -169,13 +187,50 @@ export class Lessor {
     return this.#keys.areWithin(id, cover);
   }
 
-  /** Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. */
+  /**
+   * Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. A lease with a
+   * deadline ends when it loses its last key.
+   */
   attach(key: Uint8Array, id: bigint): void {
-    this.#keys.attach(key, id);
+    const previous = this.#keys.attach(key, id);
+    if (previous === 0n || this.nextDeadlineMs === Infinity || this.#retained.has(previous)) return;
+    const hasDeadline = (this.#leases.get(previous)?.deadlineMs ?? 0) > 0;
+    if (hasDeadline && this.#keys.keyAfter(previous, null) === null) this.beginRevoke(previous);
   }
 
   detach(key: Uint8Array): void {
-    this.#keys.attach(key, 0n);
+    this.attach(key, 0n);
+  }
+
+  /** Attaches a key that was read from the database, if its lease still exists. */
+  attachLoaded(key: Uint8Array, id: bigint): void {
+    if (this.#leases.has(id)) this.#keys.attach(key, id);
+  }
+
+  /** Keeps a lease until the end of the entry, because a later operation of the entry attaches a key to it. */
+  retain(id: bigint): void {
+    if (this.nextDeadlineMs !== Infinity) this.#retained.add(id);
+  }
+
+  /** Called when the changes of an entry become visible. */
+  endEntry(): void {
+    if (this.#retained.size > 0) this.#retained.clear();
+    if (this.#haveDeadlinesChanged) this.nextDeadlineMs = this.#deadlines.firstMs();
+    this.#haveDeadlinesChanged = false;
+  }
+
+  /** Returns a lease whose deadline is not later than `nowMs`, or null. The caller must revoke it. */
+  takePastDeadline(nowMs: number): bigint | null {
+    return this.#deadlines.takeDue(nowMs);
+  }
+
+  /** Gives a lease with a deadline its full TTL from `startMs` on. A deadline never moves back. */
+  moveDeadline(id: bigint, startMs: number): void {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || lease.deadlineMs === 0) return;
+    this.#setDeadline(lease, Math.max(lease.deadlineMs, startMs + lease.ttlSeconds * 1000));
+    this.#leases.set(lease);
+    this.#persist(lease);
   }
 
   /**
@@ -273,11 +328,11 @@ export class Lessor {
 
   /**
    * Returns the seconds for a checkpoint of a lease, or 0 if it has expired or lost no second since
-   * the last one. They are rounded up, so that a new leader is never early.
+   * the last one. They are rounded up, so that a new leader is never early. A deadline needs no checkpoint.
    */
   checkpointSeconds(lease: Readonly<Lease>): number {
     const left = Math.ceil(this.remainingSeconds(lease));
-    return left > 0 && left < fullSeconds(lease) ? left : 0;
+    return left > 0 && left < fullSeconds(lease) && lease.deadlineMs === 0 ? left : 0;
   }
 
   checkpoint(id: bigint, remainingTtlSeconds: number): void {
@@ -315,6 +370,14 @@ export class Lessor {
     this.#leases.set(lease);
   }
 
+  /** Changes the copy and the queue of deadlines. 0 removes the deadline. */
+  #setDeadline(lease: Lease, deadlineMs: number): void {
+    if (lease.deadlineMs > 0) this.#deadlines.delete(lease.deadlineMs, lease.id);
+    if (deadlineMs > 0) this.#deadlines.add(deadlineMs, lease.id);
+    lease.deadlineMs = deadlineMs;
+    this.#haveDeadlinesChanged = true;
+  }
+
   #persist(lease: Lease): void {
     const writer = new ProtoWriter(32);
     encodeLease(writer, {
@@ -322,6 +385,7 @@ export class Lessor {
       TTL: lease.ttlSeconds,
       RemainingTTL: 0,
       CheckpointedTTL: lease.remainingTtlSeconds,
+      DeadlineMs: lease.deadlineMs,
     });
     this.#database.put("lease", leaseKey(lease.id), writer.finish());
   }
@@ -332,7 +396,7 @@ function fullSeconds({ remainingTtlSeconds, ttlSeconds }: Readonly<Lease>): numb
   return remainingTtlSeconds > 0 ? remainingTtlSeconds : ttlSeconds;
 }
 
-function leaseKey(id: bigint): Uint8Array {
+export function leaseKey(id: bigint): Uint8Array {
   const key = new Uint8Array(8);
   new DataView(key.buffer).setBigUint64(0, BigInt.asUintN(64, id));
   return key;

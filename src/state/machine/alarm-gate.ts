@@ -20,6 +20,7 @@ const NOT_ON_CORRUPT_DATA: ReadonlySet<number> = new Set([
   CommandKind.compaction,
   CommandKind.leaseGrant,
   CommandKind.leaseRevoke,
+  CommandKind.deadlineGrant,
 ]);
 
 /** `txn` is the request of a transaction, if the caller has decoded it already. */
@@ -43,9 +44,9 @@ export function refuseOnFullDisk(
   takesSpace: (request: TxnRequest) => boolean,
   decoded?: TxnRequest,
 ): EtcdError | null {
-  const { put, txn, leaseGrant } = CommandKind;
+  const { put, txn, leaseGrant, deadlineGrant } = CommandKind;
   if (kind === txn) return takesSpace(decoded ?? decodeTxnRequest(request)) ? errNoSpace : null;
-  return kind === put || kind === leaseGrant ? errNoSpace : null;
+  return kind === put || kind === leaseGrant || kind === deadlineGrant ? errNoSpace : null;
 }
 
 export function takesSpace(request: TxnRequest): boolean {

@@ -34,6 +34,10 @@ export const CommandKind = {
   restore: 27,
   /** Raises the revision by the `revision` of a compaction request, and compacts. Only a recovery writes it. */
   raiseRevision: 28,
+  /** Like `leaseGrant`, for a lease with a deadline. */
+  deadlineGrant: 29,
+  /** Expires the leases whose deadlines have passed, and renews others. Its request is that of `leaseCheckpoint`. */
+  deadlineUpdate: 30,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -118,4 +122,6 @@ export const COMMAND_NAMES: readonly string[] = [
   "ClusterSizeSet",
   "Restore",
   "RaiseRevision",
+  "LeaseGrant",
+  "LeaseCheckpoint",
 ];

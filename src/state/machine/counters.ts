@@ -8,6 +8,8 @@ export class ApplyCounters {
   ranges = 0;
   leasesGranted = 0;
   leasesRevoked = 0;
+  /** Leases whose deadline passed while this member led. */
+  deadlinesPassed = 0;
 
   notePut(bytes: number): void {
     this.puts++;

@@ -41,9 +41,7 @@ export function openReplicatedState(
     ...(earlier === undefined ? {} : { earlier: earlier.store }),
     // Keys are attached to their leases whenever they are loaded, because attachments are not
     // stored (etcd#14571).
-    onLease: (key, leaseId) => {
-      if (lessor.has(leaseId)) lessor.attach(key, leaseId);
-    },
+    onLease: (key, leaseId) => lessor.attachLoaded(key, leaseId),
   });
   if (earlier !== undefined) lessor.attachAs(earlier.lessor);
   const membership = new Membership(database);

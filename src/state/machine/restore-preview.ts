@@ -80,7 +80,7 @@ export function* previewRestore(
       removed,
       unchanged,
       examples,
-      liveLeases: lessor.count(),
+      liveLeases: lessor.count() - lessor.deadlineCount(),
       liveUsers: auth.userNames().length,
       liveHasAuth: auth.isEnabled(),
     };

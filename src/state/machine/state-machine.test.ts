@@ -4,8 +4,12 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import {
+  AlarmRequestAlarmAction,
+  AlarmType,
   decodePutRequest,
   decodeTxnRequest,
+  encodeAlarmRequest,
+  encodeLeaseCheckpointRequest,
   encodeLeaseGrantRequest,
   encodeLeaseRevokeRequest,
   encodePutRequest,
@@ -202,6 +206,29 @@ test("StateMachine deletes a lease's keys in one revision, and only those that s
   expect(tested.store.revision()).toBe(6);
   expect(tested.records(6).length).toBe(1);
   expect(tested.lessor.count()).toBe(0);
+});
+
+test("deadlines pass in one revision, not under a CORRUPT alarm, and before a late renewal", () => {
+  const { fixture: tested, apply } = fixture();
+  const update = (request) =>
+    apply(commandOf(CommandKind.deadlineUpdate, 1, encodeLeaseCheckpointRequest, request));
+  const alarm = (action) => {
+    const request = { action, memberID: 1n, alarm: AlarmType.CORRUPT };
+    apply(commandOf(CommandKind.alarm, 1, encodeAlarmRequest, request));
+  };
+  for (const ID of [1n, 2n, 3n]) {
+    const request = { ID, TTL: 10, start_ms: 1000 };
+    apply(commandOf(CommandKind.deadlineGrant, 1, encodeLeaseGrantRequest, request));
+    apply(put(`key${ID}`, ID));
+  }
+  update({ now_ms: 10_999, checkpoints: [{ ID: 3n, start_ms: 10_999 }] });
+  alarm(AlarmRequestAlarmAction.ACTIVATE);
+  update({ now_ms: 11_000 });
+  expect(tested.lessor.count()).toBe(3);
+  alarm(AlarmRequestAlarmAction.DEACTIVATE);
+  update({ now_ms: 11_000, checkpoints: [{ ID: 2n, start_ms: 11_000 }] });
+  expect([tested.store.revision(), tested.records(5).length]).toEqual([5, 1]);
+  expect(tested.lessor.nextDeadlineMs).toBe(20_999);
 });
 
 test("root ends a lease also with an old token, and nobody else does", () => {

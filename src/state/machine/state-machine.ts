@@ -11,6 +11,7 @@
  */
 import {
   AlarmRequestAlarmAction,
+  AlarmType,
   type CompactionResponseInit,
   type DeleteRangeRequest,
   decodeAlarmRequest,
@@ -256,12 +257,15 @@ export class StateMachine {
   }
 
   #finish(entry: LogEntry, command: Command, reply: Reply, sink: ReplySink): void {
-    const { database, store } = this.#parts;
+    const { database, store, lessor } = this.#parts;
+    lessor.endEntry();
     // This comes before the reply, whose receiver may commit the database at once.
     this.#applied(entry, command.origin);
     if (database.areCommitsHeld()) database.releaseCommits();
     if (command.requestId === 0) return;
-    if (store.revision() !== this.#revisionBefore) this.lastWriteIndex = entry.index;
+    if (store.revision() !== this.#revisionBefore && command.kind !== CommandKind.deadlineUpdate) {
+      this.lastWriteIndex = entry.index;
+    }
     sink(command.requestId, command.kind, reply, command.origin);
   }
 
@@ -302,7 +306,10 @@ export class StateMachine {
       case CommandKind.compaction:
         return this.#compact(command);
       case CommandKind.leaseGrant:
+      case CommandKind.deadlineGrant:
         return this.#leaseGrant(command);
+      case CommandKind.deadlineUpdate:
+        return this.#beginSteps(entry, command, this.#deadlineSteps(command.request));
       case CommandKind.leaseRevoke:
         return this.#leaseRevoke(entry, command);
       case CommandKind.leaseCheckpoint:
@@ -488,7 +495,8 @@ export class StateMachine {
     const refused = this.#refuse(command, () => "login");
     if (refused !== null) return refused;
     const request = decodeLeaseGrantRequest(command.request);
-    const lease = lessor.grant(request.ID, request.TTL);
+    const startMs = command.kind === CommandKind.deadlineGrant ? request.start_ms : 0;
+    const lease = lessor.grant(request.ID, request.TTL, startMs);
     if (lease === "exists") return errLeaseExist;
     if (lease === "ttl-too-large") return errLeaseTTLTooLarge;
     this.counters.leasesGranted++;
@@ -519,6 +527,28 @@ export class StateMachine {
     for (const { ID, remaining_TTL } of checkpoints) lessor.checkpoint(ID, remaining_TTL);
     if (second > 0) times.note(second, store.revision(), store.compactRevision());
     return this.#emptyResponse();
+  }
+
+  /** Deletes the keys of all leases that are due in one revision. A renewal cannot bring such a lease back. */
+  *#deadlineSteps(bytes: Uint8Array): Steps<Reply> {
+    const { store, lessor, times, alarms } = this.#parts;
+    const { checkpoints, second, now_ms } = decodeLeaseCheckpointRequest(bytes);
+    if (second > 0) times.note(second, store.revision(), store.compactRevision());
+    const nowMs = alarms.isActive(AlarmType.CORRUPT) ? 0 : now_ms;
+    const writer = this.#beginWriting();
+    for (
+      let id = lessor.takePastDeadline(nowMs);
+      id !== null;
+      id = lessor.takePastDeadline(nowMs)
+    ) {
+      yield* writer.revokeLease(id);
+      this.counters.leasesRevoked++;
+      if (lessor.isPrimary()) this.counters.deadlinesPassed++;
+      budget.spend(1);
+      if (budget.isSpent()) yield;
+    }
+    for (const { ID, start_ms } of checkpoints) lessor.moveDeadline(ID, start_ms);
+    return writer.end({});
   }
 
   /** Lists or changes alarms. Every user may list them. */

@@ -96,7 +96,9 @@ function checkPut(
   if (put.ignore_value || put.ignore_lease) {
     if (!view.find(put.key) || earlier.deleted(put.key)) return errKeyNotFound;
   }
-  return put.lease !== 0n && !lessor.has(put.lease) ? errLeaseNotFound : null;
+  if (put.lease === 0n) return null;
+  lessor.retain(put.lease);
+  return lessor.has(put.lease) ? null : errLeaseNotFound;
 }
 
 function checkRange(

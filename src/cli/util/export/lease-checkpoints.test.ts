@@ -15,3 +15,13 @@ test("leases go to etcd with their whole time", () => {
   database.forEach("lease", (_key, value) => found.push(decodeLease(value).RemainingTTL));
   expect(found).toEqual([0, 0]);
 });
+
+test("a lease with a deadline goes to etcd as an ordinary lease", () => {
+  const database = openTestDatabase();
+  const writer = new ProtoWriter();
+  encodeLease(writer, { ID: 5n, TTL: 600, DeadlineMs: 1000 });
+  database.put("lease", Uint8Array.of(1), writer.finish());
+  removeCheckpoints(database);
+  const lease = decodeLease(database.get("lease", Uint8Array.of(1)));
+  expect(lease).toMatchObject({ ID: 5n, TTL: 600, DeadlineMs: 0 });
+});

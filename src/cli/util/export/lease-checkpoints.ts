@@ -1,7 +1,7 @@
 /**
  * Removes the checkpoints that earlier versions stored in leases. An etcd member that makes no
  * checkpoints itself would renew such a lease only for the time left at the checkpoint, and its
- * keys would expire early.
+ * keys would expire early. Deadlines are removed too, because etcd's renewals would not move them.
  */
 import { decodeLease, encodeLease, ProtoWriter } from "../../../api/index.ts";
 import type { Database } from "../../../database/index.ts";
@@ -10,7 +10,7 @@ export function removeCheckpoints(database: Database): void {
   const changed: (readonly [key: Uint8Array, row: Uint8Array])[] = [];
   database.forEach("lease", (key, value) => {
     const lease = decodeLease(value);
-    if (lease.RemainingTTL === 0) return;
+    if (lease.RemainingTTL === 0 && lease.DeadlineMs === 0) return;
     const writer = new ProtoWriter(32);
     encodeLease(writer, { ID: lease.ID, TTL: lease.TTL });
     changed.push([key.slice(), writer.finish()]);

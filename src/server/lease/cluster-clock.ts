@@ -1,0 +1,148 @@
+/**
+ * Estimates the time of day from the clocks of the voters, so that one wrong clock cannot expire a key early.
+ *
+ * The time is the median of the member's own clock and of those that have responded. If their number is even, a
+ * deadline is set by the later of the two in the middle, and expired by the earlier one. A sole voter trusts
+ * its own clock.
+ */
+import type { Clock } from "../../io/index.ts";
+import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
+import type { PeerRequests } from "../requests/peer-requests.ts";
+
+const WALL_CLOCK = "wall-clock";
+const TIME_BYTES = 8;
+/** Number of rounds for which a sample counts if its member does not respond again. */
+const SAMPLE_ROUNDS = 3;
+/** Change of the wall clock against the monotonic one that shows a step, or a suspension of the machine. */
+const STEP_MS = 250;
+
+export interface ClusterClockParts {
+  readonly clock: Clock;
+  readonly transport: Pick<PeerTransport, "request">;
+  readonly peerRequests: PeerRequests;
+  readonly memberId: bigint;
+  readonly voters: () => readonly bigint[];
+  readonly timeoutMs: number;
+  /** Called after each response, because the time may be known now. */
+  readonly onSample: () => void;
+}
+
+/** Bounds of the difference between another member's wall clock and this member's monotonic clock. */
+interface Sample {
+  readonly lowMs: number;
+  readonly highMs: number;
+  readonly round: number;
+}
+
+export class ClusterClock {
+  readonly #parts: ClusterClockParts;
+  readonly #samples = new Map<bigint, Sample>();
+  /** The bounds of all samples, each in ascending order. */
+  #lows: number[] = [];
+  #highs: number[] = [];
+  /** Difference between this member's own clocks at the start of the latest round. */
+  #ownOffsetMs = 0;
+  #round = 0;
+  /** Callbacks that wait for the end of the round; null between rounds. */
+  #waiting: (() => void)[] | null = null;
+
+  constructor(parts: ClusterClockParts) {
+    this.#parts = parts;
+    parts.peerRequests.register(WALL_CLOCK, (_from, _body, respond) => {
+      const body = new Uint8Array(TIME_BYTES);
+      new DataView(body.buffer).setFloat64(0, parts.clock.wallMs());
+      respond({ status: 0, body });
+    });
+  }
+
+  /** Returns a time that has certainly been reached, or NaN if no other voter's clock is known. */
+  earliestMs(): number {
+    return Math.floor(this.#rank(this.#lows, Math.floor(this.#lows.length / 2)));
+  }
+
+  /** Returns a time that has certainly not been passed, or NaN if no other voter's clock is known. */
+  latestMs(): number {
+    return Math.ceil(this.#rank(this.#highs, Math.ceil(this.#highs.length / 2)));
+  }
+
+  /** Calls `done` with `latestMs`, after reading the other clocks if that is necessary. */
+  readLatest(done: (timeMs: number) => void): void {
+    const timeMs = this.latestMs();
+    if (Number.isNaN(timeMs)) this.refresh(() => done(this.latestMs()));
+    else done(timeMs);
+  }
+
+  /** Reads the other voters' clocks, unless that is in progress. */
+  refresh(done?: () => void): void {
+    const isRunning = this.#waiting !== null;
+    this.#waiting ??= [];
+    if (done !== undefined) this.#waiting.push(done);
+    if (isRunning) return;
+    const { clock, transport, memberId, voters, timeoutMs } = this.#parts;
+    const sentMs = clock.monotonicMs();
+    if (this.#hasStepped(sentMs)) this.forget();
+    this.#ownOffsetMs = clock.wallMs() - sentMs;
+    this.#round++;
+    const peers = voters().filter((id) => id !== memberId);
+    let pendingCount = peers.length;
+    if (pendingCount === 0) this.#endRound();
+    for (const id of peers) {
+      transport.request(id, WALL_CLOCK, new Uint8Array(0), timeoutMs, (response) => {
+        this.#addSample(id, sentMs, response);
+        if (--pendingCount === 0) this.#endRound();
+      });
+    }
+  }
+
+  /** Drops all samples. The owner calls this when it stops refreshing them. */
+  forget(): void {
+    this.#samples.clear();
+    this.#sort();
+  }
+
+  #addSample(id: bigint, sentMs: number, response: PeerAnswer | null): void {
+    const { clock, timeoutMs, onSample } = this.#parts;
+    const receivedMs = clock.monotonicMs();
+    const isValid = response?.status === 0 && response.body.length === TIME_BYTES;
+    // A response that has waited during a pause of this member says little about the time.
+    if (!isValid || receivedMs - sentMs > timeoutMs) return;
+    const wallMs = new DataView(response.body.buffer, response.body.byteOffset).getFloat64(0);
+    const round = this.#round;
+    this.#samples.set(id, { lowMs: wallMs - receivedMs, highMs: wallMs - sentMs, round });
+    this.#sort();
+    onSample();
+  }
+
+  #endRound(): void {
+    for (const [id, { round }] of this.#samples) {
+      if (round <= this.#round - SAMPLE_ROUNDS) this.#samples.delete(id);
+    }
+    this.#sort();
+    const waiting = this.#waiting!;
+    this.#waiting = null;
+    for (const done of waiting) done();
+  }
+
+  #sort(): void {
+    const samples = [...this.#samples.values()];
+    this.#lows = samples.map(({ lowMs }) => lowMs).sort((one, other) => one - other);
+    this.#highs = samples.map(({ highMs }) => highMs).sort((one, other) => one - other);
+  }
+
+  /** Returns the time at a zero-based position among the other clocks and this member's own. */
+  #rank(offsets: readonly number[], position: number): number {
+    const { clock, memberId, voters } = this.#parts;
+    const all = voters();
+    if (all.length === 1 && all[0] === memberId) return clock.wallMs();
+    const nowMs = clock.monotonicMs();
+    if (offsets.length === 0 || this.#hasStepped(nowMs)) return Number.NaN;
+    const lowMs = nowMs + (offsets[position - 1] ?? Number.NEGATIVE_INFINITY);
+    const highMs = nowMs + (offsets[position] ?? Number.POSITIVE_INFINITY);
+    return Math.min(highMs, Math.max(lowMs, clock.wallMs()));
+  }
+
+  /** The monotonic clock stands still while the machine is suspended, which makes every sample too early. */
+  #hasStepped(nowMs: number): boolean {
+    return Math.abs(this.#parts.clock.wallMs() - nowMs - this.#ownOffsetMs) > STEP_MS;
+  }
+}
