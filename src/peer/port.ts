@@ -130,6 +130,12 @@ export interface PeerTransport {
   activeSinceMs(member: bigint): number;
   /** Returns whether an attempt to connect to the member is still waiting for a response. */
   isDialing?(member: bigint): boolean;
+  /**
+   * Returns whether the process that receives the next `send` to the member appends proposals only
+   * in the term that their message names. The transport never resends a message, and never moves
+   * one to another connection.
+   */
+  checksProposalTerms?(member: bigint): boolean;
   /** The last measured round trip. NaN if it is not known. */
   roundTripMs(member: bigint): number;
   /**

@@ -9,6 +9,7 @@ const BYTES_MAX = 8 * 1024 * 1024;
 export class ForwardedProposals {
   readonly #core: RaftCore;
   #leader = 0n;
+  #term = 0;
   #proposals: Proposal[] = [];
   #bytes = 0;
 
@@ -17,13 +18,14 @@ export class ForwardedProposals {
   }
 
   add(kind: number, data: Uint8Array): ProposeResult {
-    const { leader, options } = this.#core;
+    const { leader, term, options } = this.#core;
     if (leader === 0n) return "no-leader";
     if (!options.forwardProposals) return "forwarding-disabled";
-    if (this.#leader !== leader) this.send();
+    if (this.#leader !== leader || this.#term !== term) this.send();
     const bytes = data.length + ENTRY_OVERHEAD_BYTES;
     if (this.#bytes > 0 && this.#bytes + bytes > BYTES_MAX) return "too-many-uncommitted";
     this.#leader = leader;
+    this.#term = term;
     this.#proposals.push({ kind, data });
     this.#bytes += bytes;
     return "forwarded";
@@ -34,6 +36,7 @@ export class ForwardedProposals {
     const proposals = this.#proposals;
     this.#proposals = [];
     this.#bytes = 0;
-    this.#core.send({ kind: "propose", from: this.#core.id, to: this.#leader, term: 0, proposals });
+    const { id: from } = this.#core;
+    this.#core.send({ kind: "propose", from, to: this.#leader, term: this.#term, proposals });
   }
 }

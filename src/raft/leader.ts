@@ -53,7 +53,7 @@ export function stepLeader(core: RaftCore, leader: Leader, message: Message): vo
       for (const proposal of message.proposals) {
         const result = proposeToLeader(core, leader, proposal.kind, proposal.data);
         if (typeof result === "number") awaitCommit(core, message.from, result);
-        else if (result === "transferring" || core.isFull) core.strand(proposal);
+        else if (result === "transferring" || core.isFull) core.strand(proposal, message.term);
       }
       return;
     case "read-index":

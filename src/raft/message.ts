@@ -3,8 +3,8 @@
  * order, several times, or never.
  *
  * `term` is the sender's term, with two exceptions. A pre-vote and its grant carry the term of the
- * possible election. Messages that forward a client's request (propose, read-index,
- * transfer-leadership) carry 0.
+ * possible election. Messages that forward a client's request carry 0 (read-index,
+ * transfer-leadership), or the term in which the request is valid (propose).
  */
 import type { Configuration } from "./conf-change.ts";
 import type { Entry } from "./entry.ts";
@@ -127,6 +127,15 @@ export interface Proposal {
   readonly data: Uint8Array;
 }
 
+/** A forwarded proposal that could not be appended when it arrived, with the term of its message. */
+export interface StrandedProposal extends Proposal {
+  readonly term: number;
+}
+
+/**
+ * Only the leader of `term` may append the proposals, and no member passes them on. Members of
+ * release 0.3.0 and earlier send 0, which allows any term. This message must not arrive twice.
+ */
 export interface Propose extends Header {
   readonly kind: "propose";
   readonly proposals: readonly Proposal[];

@@ -9,7 +9,7 @@ import { assert } from "../base/assert.ts";
 import type { Configuration } from "./conf-change.ts";
 import { canonical, isMember, isVoter } from "./conf-change.ts";
 import { ENTRY_COMMAND } from "./entry.ts";
-import type { Message, PreVote, Proposal, Vote } from "./message.ts";
+import type { Message, PreVote, Proposal, StrandedProposal, Vote } from "./message.ts";
 import { PersistQueue } from "./persist-queue.ts";
 import { RaftLog } from "./raft-log.ts";
 import { ForwardedReads } from "./read-index.ts";
@@ -60,7 +60,7 @@ export class RaftCore {
   reads: ReadState[] = [];
   abortedReads: ReadContext[] = [];
   /** Commands of other members that arrived while there was no leader, it handed over or was full. */
-  stranded: Proposal[] = [];
+  stranded: StrandedProposal[] = [];
 
   constructor(options: RaftOptions) {
     assertOptions(options);
@@ -92,6 +92,7 @@ export class RaftCore {
     if (message.to !== this.id || message.from === this.id) return false;
     switch (message.kind) {
       case "propose":
+        return message.term === 0 || (message.term === this.term && this.role.kind === "leader");
       case "read-index":
       case "transfer-leadership":
         return true;
@@ -223,9 +224,9 @@ export class RaftCore {
   /**
    * Keeps a forwarded command, which the caller may propose again. Changes of members are dropped.
    */
-  strand(proposal: Proposal): void {
-    if (proposal.kind !== ENTRY_COMMAND || this.stranded.length >= STRANDED_MAX) return;
-    this.stranded.push(proposal);
+  strand({ kind, data }: Proposal, term: number = 0): void {
+    if (kind !== ENTRY_COMMAND || this.stranded.length >= STRANDED_MAX) return;
+    this.stranded.push({ kind, data, term });
   }
 
   forgetLeader(): void {

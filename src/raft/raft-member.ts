@@ -26,7 +26,7 @@ import {
   transferLeadership,
 } from "./leader.ts";
 import { statusOf } from "./member-status.ts";
-import type { Message, Proposal } from "./message.ts";
+import type { Message, StrandedProposal } from "./message.ts";
 import { RaftCore } from "./raft-core.ts";
 import type {
   ProposeResult,
@@ -167,8 +167,11 @@ export class RaftMember {
     return this.#core.log.unstable.snapshot?.index ?? 0;
   }
 
-  /** Returns commands of other members that arrived while there was no leader. The caller proposes them once more. */
-  takeStranded(): readonly Proposal[] {
+  /**
+   * Returns commands of other members that could not be appended when they arrived. The caller proposes them once
+   * more, but one that names a term only while this member is the leader of that term.
+   */
+  takeStranded(): readonly StrandedProposal[] {
     const { stranded } = this.#core;
     if (stranded.length > 0) this.#core.stranded = [];
     return stranded;

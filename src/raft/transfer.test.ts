@@ -187,11 +187,27 @@ test("others' commands that come during a transfer, or while nobody leads, are h
   } as const;
   leader.raft.transferLeadership(3n);
   leader.raft.step(message);
-  expect(leader.raft.takeStranded()).toEqual([message.proposals[0]]);
+  expect(leader.raft.takeStranded()).toEqual([{ ...message.proposals[0], term: 0 }]);
   expect(leader.raft.takeStranded()).toEqual([]);
   // Nobody answers: it gives up leading, and asks for votes.
   leader.tick(2 * leader.raft.status().term + 40);
   expect(leader.status.leader).toBe(0n);
   leader.raft.step(message);
-  expect(leader.raft.takeStranded()).toEqual([message.proposals[0]]);
+  expect(leader.raft.takeStranded()).toEqual([{ ...message.proposals[0], term: 0 }]);
+});
+
+test("a proposal that names a term is taken only by the leader of that term", () => {
+  const { cluster, leader } = led();
+  const { term, lastIndex } = leader.raft;
+  const proposals = [{ kind: ENTRY_COMMAND, data: new Uint8Array(1) }];
+  const message = { kind: "propose", from: 3n, to: 1n, term, proposals } as const;
+  leader.raft.step({ ...message, term: term + 1 });
+  expect([leader.raft.term, leader.raft.lastIndex]).toEqual([term, lastIndex]);
+  cluster.at(2).raft.step({ ...message, to: 2n });
+  expect(cluster.at(2).settle()).toEqual([]);
+  leader.raft.step(message);
+  expect(leader.raft.lastIndex).toBeGreaterThan(lastIndex);
+  leader.raft.transferLeadership(2n);
+  leader.raft.step(message);
+  expect(leader.raft.takeStranded()).toEqual([{ ...proposals[0], term }]);
 });

@@ -3,9 +3,10 @@ import { expect, test } from "bun:test";
 import { errTimeoutDueToLeaderFail } from "../../src/api/index.ts";
 import { latin1Bytes } from "../../src/base/bytes.ts";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
+import { pendingRange, wholeRange } from "../../src/state/machine/pending-response.ts";
 import { ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
-import { callMember } from "./wire.ts";
+import { callMember, keyValueOf } from "./wire.ts";
 
 const SETTINGS = { electionTimeoutMs: 1000, heartbeatIntervalMs: 100, preVote: true };
 
@@ -25,12 +26,12 @@ function begin(member, send) {
     outcome.error = error;
   });
   member.process.input(0, () => send(member.services, call));
-  return outcome;
+  return Object.assign(outcome, { call });
 }
 
 const request = (member, fields) =>
   begin(member, (services, call) => callMember(services, fields, 60, call));
-const put = (member) => request(member, { kind: "put", key: "k", value: "v", lease: 0n });
+const put = (member, value = "v") => request(member, { kind: "put", key: "k", value, lease: 0n });
 const haveEnded = (outcomes) => outcomes.every(({ error }) => error !== undefined);
 
 test("requests that were never sent to a killed leader succeed after one quick election", () => {
@@ -43,7 +44,7 @@ test("requests that were never sent to a killed leader succeed after one quick e
     const range = { kind: "range", key: "k", rangeEnd: "", revision: 0, limit: 0 };
     const update = { ID: follower.memberId, peerURLs: [`http://${follower.name}.test:2380`] };
     const outcomes = [
-      ...followers.map(put),
+      ...followers.map((member) => put(member)),
       request(follower, { ...range, countOnly: false, serializable: false }),
       begin(follower, ({ lease }, call) => lease.leaseTimeToLive({ ID: 7n, keys: false }, call)),
       begin(follower, ({ cluster }, call) => cluster.memberUpdate(update, call)),
@@ -54,23 +55,78 @@ test("requests that were never sent to a killed leader succeed after one quick e
   });
 });
 
-test("a write that the killed leader replicated succeeds, and a lost one fails as unknown", () => {
-  const { quiet, leader, followers } = started(3);
-  const [first, second] = followers;
+/** Returns the values that were written to the key, in the order of their revisions. */
+function history(member): string[] {
+  const values: string[] = [];
+  const { store } = member.member.state;
+  for (let revision = 2; revision <= store.revision(); revision++) {
+    const request = { ...wholeRange(latin1Bytes("k"), new Uint8Array(0)), revision };
+    values.push(keyValueOf(pendingRange(request, revision).readNow(store).kvs[0]).value);
+  }
+  return values;
+}
+
+/** Kills the leader after it has replicated one write of a follower and received two more. */
+function killWithWrites({ quiet, leader, followers: [first, second] }) {
   const lastIndex = second.member.node.lastIndex();
-  const replicated = put(first);
+  const outcomes = [put(first, "replicated")];
   quiet.until("the entry", () => second.member.node.lastIndex() > lastIndex);
   leader.pause();
-  const lost = put(first);
+  outcomes.push(put(first, "lost 1"), put(first, "lost 2"));
   quiet.rest(5);
-  expect(haveEnded([replicated])).toBe(false);
+  expect(outcomes.some(({ error }) => error !== undefined)).toBe(false);
   leader.kill();
-  quiet.until("the responses", () => haveEnded([replicated, lost]), 200);
-  expect([replicated.error, lost.error]).toEqual([null, errTimeoutDueToLeaderFail]);
+  return outcomes;
+}
+
+test("writes that a killed leader has lost are applied once, in order and before later ones", () => {
+  forEachSeed(runs(8), (seed) => {
+    const setup = started(3, seed);
+    const { quiet, followers, term } = setup;
+    const outcomes = killWithWrites(setup);
+    outcomes.push(put(followers[0], "held"));
+    const { node } = followers[0].member;
+    quiet.until("the next leader", () => node.term() > term && node.leader() !== 0n);
+    outcomes.push(put(followers[0], "new"));
+    quiet.until("the responses", () => haveEnded(outcomes), 400);
+    expect(outcomes.map(({ error }) => error)).toEqual(outcomes.map(() => null));
+    expect(history(followers[0])).toEqual(["replicated", "lost 1", "lost 2", "held", "new"]);
+  });
 });
 
-test("a write that was sent to a killed leader fails early even if no election is possible", () => {
+test("a lost write is not proposed again if its client has left", () => {
+  const setup = started(3);
+  const outcomes = killWithWrites(setup);
+  outcomes[1].call.abort();
+  setup.quiet.until("the response", () => haveEnded([outcomes[2]]), 400);
+  expect(history(setup.followers[0])).toEqual(["replicated", "lost 2"]);
+});
+
+test("writes that a killed leader of an older release has lost fail as unknown", () => {
+  const setup = started(3);
+  setup.quiet.network.endpoint(setup.leader.memberId).isOldRelease = true;
+  const outcomes = killWithWrites(setup);
+  setup.quiet.until("the responses", () => haveEnded(outcomes), 200);
+  const unknown = errTimeoutDueToLeaderFail;
+  expect(outcomes.map(({ error }) => error)).toEqual([null, unknown, unknown]);
+});
+
+test("a write that was sent to a killed leader waits until an election is possible", () => {
   const { quiet, leader, followers } = started(3);
+  followers[1].kill();
+  leader.pause();
+  const lost = put(followers[0]);
+  quiet.rest(5);
+  leader.kill();
+  quiet.rest(1000);
+  followers[1].start();
+  quiet.until("the response", () => haveEnded([lost]));
+  expect([lost.error, history(followers[0])]).toEqual([null, ["v"]]);
+});
+
+test("a write that was sent to a killed leader of an older release fails without an election", () => {
+  const { quiet, leader, followers } = started(3);
+  quiet.network.endpoint(leader.memberId).isOldRelease = true;
   followers[1].kill();
   leader.pause();
   const lost = put(followers[0]);
@@ -78,6 +134,56 @@ test("a write that was sent to a killed leader fails early even if no election i
   leader.kill();
   quiet.until("the response", () => haveEnded([lost]), 300);
   expect(lost.error).toBe(errTimeoutDueToLeaderFail);
+});
+
+test("a write that a frozen leader receives after its term is applied once", () => {
+  const { quiet, leader, followers } = started(3);
+  leader.pause();
+  const outcome = put(followers[0]);
+  quiet.until("the response", () => haveEnded([outcome]), 5000);
+  leader.resume();
+  quiet.rest(1000);
+  expect([outcome.error, history(leader)]).toEqual([null, ["v"]]);
+});
+
+test("a write that reaches the leader during a transfer is applied once", () => {
+  const { quiet, leader, followers } = started(3);
+  const [successor, follower] = followers;
+  successor.pause();
+  leader.process.input(0, () => leader.member.node.raft.transferLeadership(successor.memberId));
+  const outcome = put(follower);
+  quiet.rest(50);
+  expect(haveEnded([outcome])).toBe(false);
+  successor.resume();
+  quiet.rest(1000);
+  expect([outcome.error, history(leader)]).toEqual([null, ["v"]]);
+});
+
+test("a write that a received snapshot contains is not proposed again", () => {
+  const quiet = new QuietCluster(3, { ...SETTINGS, catchupEntries: 0, entriesPerSnapshot: 10 });
+  quiet.start();
+  quiet.rest(1000);
+  const leader = quiet.cluster.leader();
+  const [follower, successor] = quiet.cluster.members.filter((member) => member !== leader);
+  const lastIndex = leader.member.node.lastIndex();
+  const outcome = put(follower, "first");
+  quiet.until("the entry", () => leader.member.node.lastIndex() > lastIndex);
+  for (const { name } of [leader, successor]) quiet.network.cut(name, follower.name);
+  // The append that is on its way must be lost, too.
+  const endpoint = quiet.network.endpoint(follower.memberId);
+  const { arrive } = endpoint;
+  endpoint.arrive = () => {};
+  leader.process.input(0, () => leader.member.node.raft.transferLeadership(successor.memberId));
+  for (let round = 0; round < 30; round++) {
+    put(successor);
+    quiet.rest(50);
+  }
+  endpoint.arrive = arrive;
+  quiet.network.heal();
+  quiet.until("the response", () => haveEnded([outcome]));
+  expect(quiet.network.counts.snapshots).toBeGreaterThan(0);
+  expect(outcome.error.code).toBe(errTimeoutDueToLeaderFail.code);
+  expect(history(successor).filter((value) => value === "first")).toEqual(["first"]);
 });
 
 test("a write is held if the connection to the leader closes before it is sent", () => {

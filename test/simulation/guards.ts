@@ -11,6 +11,8 @@ const RAFT_SIMULATOR = {
   name: "random clusters keep every promise",
 };
 
+const FAILOVER_TESTS = "test/simulation/failover.test.ts";
+
 export const guards: readonly Incident[] = [
   {
     number: 101,
@@ -318,6 +320,65 @@ export const guards: readonly Incident[] = [
       name: "loses no acknowledged write when the power goes",
     },
     edits: [REJECT_PUTS],
+  },
+  {
+    number: 126,
+    name: "a forwarded proposal is appended in any term",
+    focus: "failover",
+    rule: "applied-twice",
+    edits: [
+      {
+        file: "raft/raft-core.ts",
+        from: `message.term === 0 || (message.term === this.term && this.role.kind === "leader")`,
+        to: "true",
+      },
+    ],
+  },
+  {
+    number: 127,
+    name: "a stranded proposal loses its term",
+    test: { file: FAILOVER_TESTS, name: "reaches the leader during a transfer" },
+    edits: [
+      { file: "raft/leader.ts", from: "strand(proposal, message.term)", to: "strand(proposal)" },
+    ],
+  },
+  {
+    number: 128,
+    name: "a proposal that a snapshot may contain is proposed again",
+    test: { file: FAILOVER_TESTS, name: "that a received snapshot contains" },
+    edits: [
+      {
+        file: "server/replication/raft-loop.ts",
+        from: "this.#options.forwarded.forget();",
+        to: "",
+      },
+    ],
+  },
+  {
+    number: 129,
+    name: "a leader of an older release is trusted to check the term",
+    focus: "failover",
+    rule: "applied-twice",
+    edits: [
+      {
+        file: "server/replication/raft-loop.ts",
+        from: "transport.checksProposalTerms?.(message.to) !== true",
+        to: "false",
+      },
+    ],
+  },
+  {
+    number: 130,
+    name: "a proposal is made again before an entry of a later term is applied",
+    focus: "failover",
+    rule: "applied-twice",
+    edits: [
+      {
+        file: "server/requests/forwarded-commands.ts",
+        from: "if (!this.hasEarlierThan(database.appliedTerm())) return [];",
+        to: "",
+      },
+    ],
   },
   ...rejections,
   ...regressions,

@@ -4,6 +4,7 @@
  */
 import type { Message } from "../../src/raft/index.ts";
 import type { Member } from "../../src/server/index.ts";
+import { CommandKind, decodeCommand } from "../../src/state/machine/index.ts";
 import type { AuthOracle } from "./auth-oracle.ts";
 import { LeadersByTerm } from "./checkers/one-leader-per-term.ts";
 import { SameState } from "./checkers/same-state.ts";
@@ -28,6 +29,8 @@ export class MemberOracles {
   /** Which rows there are follows from the two revisions once a compaction is swept. */
   readonly #rows = new SameState("rows");
   readonly #compactions = new SameState("compaction");
+  /** Log index of each write, by the request that proposed it. */
+  readonly #writes = new Map<string, number>();
   appliedCount = 0;
 
   constructor(
@@ -97,6 +100,19 @@ export class MemberOracles {
     this.#recorder.report(this.#rows.observe(at, name, rowsFingerprint(member)));
   }
 
+  #checkAppliedOnce(name: string, index: number, data: Uint8Array, hash: string): void {
+    const command = decodeCommand(data);
+    if (command === null || command.requestId === 0 || command.kind > CommandKind.leaseRevoke) {
+      return;
+    }
+    const request = `${command.origin}/${command.requestId}/${hash}`;
+    const first = this.#writes.get(request) ?? index;
+    this.#writes.set(request, first);
+    if (first === index) return;
+    const message = `${name} applies the request of entry ${first} again as entry ${index}`;
+    this.#recorder.report({ rule: "applied-twice", message });
+  }
+
   #applied(
     name: string,
     member: Member,
@@ -108,6 +124,7 @@ export class MemberOracles {
     const { index, term, kind } = entry;
     const text = `term ${term} kind ${kind} ${hash.text()}`;
     this.#recorder.report(this.#entries.observe(index, name, text));
+    this.#checkAppliedOnce(name, index, entry.data, hash.text());
     if (index % FINGERPRINT_INTERVAL !== 0) return;
     for (const {
       hash: sum,

@@ -65,6 +65,8 @@ export interface RunResult {
 
 /** Everything must be in agreement so soon after the last fault. */
 const AGREEMENT_MS_MAX = 90_000;
+/** Share of the runs in which some processes treat forwarded proposals as release 0.3.0 does. */
+const MIXED_RELEASES_SHARE = 0.25;
 const LOOK_MS = 170;
 const WATCHED_MS_MAX = 20_000;
 /** The longest time to live, once again for a new leader, and the leader's scans. */
@@ -115,6 +117,10 @@ class SimRun {
     world.note(`profile ${JSON.stringify(profile)}`);
     this.#network = new SimNetwork(world);
     this.#network.quality = profile.quality;
+    const releases = world.random("releases");
+    if (releases.chance(MIXED_RELEASES_SHARE)) {
+      this.#network.runsOldRelease = () => releases.chance(0.5);
+    }
     this.#maker = new RequestMaker(profile.mix, profile.keys);
     this.#leases = new LeaseOracle(world, recorder, {
       // Where no clock drifts, a second is a second.

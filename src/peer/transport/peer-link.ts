@@ -21,6 +21,7 @@ import type { PeerServices } from "../connection/peer-services.ts";
 import { backoffMsMaxAfter } from "../connection/peer-services.ts";
 import type { PeerAnswer } from "../port.ts";
 import { FRAME_ANSWER } from "../wire/frame.ts";
+import { hasProposalTerms } from "../wire/hello.ts";
 import { type LeaseSettings, leaseObstacle, NEVER_MET } from "../wire/lease-settings.ts";
 import { Outage } from "./outage.ts";
 
@@ -45,6 +46,8 @@ export class PeerLink implements ConnectionOwner {
   #urls: readonly string[];
   #urlIndex = 0;
   #connection: PeerConnection | null = null;
+  /** Protocol of the latest connection. */
+  #protocol = 0;
   #dialing: ChannelRace | null = null;
   #timer: Timer | null = null;
   /** Begins when a connection to or from the member is lost, and ends when this link reconnects. */
@@ -81,6 +84,10 @@ export class PeerLink implements ConnectionOwner {
 
   get isActive(): boolean {
     return this.#connection !== null;
+  }
+
+  get checksProposalTerms(): boolean {
+    return this.isActive && hasProposalTerms(this.#protocol);
   }
 
   get isDialing(): boolean {
@@ -274,6 +281,7 @@ export class PeerLink implements ConnectionOwner {
     this.#activeSinceMs = this.#services.options.clock.monotonicMs();
     const connection = new PeerConnection(this.#services.connections, channel, this);
     this.#connection = connection;
+    this.#protocol = channel.protocol;
     this.#logger.info("peer became active", {
       "peer-id": this.member.toString(16),
       "peer-url": url,

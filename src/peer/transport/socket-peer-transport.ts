@@ -221,6 +221,10 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return this.#table.get(member)?.isDialing ?? false;
   }
 
+  checksProposalTerms(member: bigint): boolean {
+    return this.#table.get(member)?.checksProposalTerms ?? false;
+  }
+
   roundTripMs(member: bigint): number {
     return this.#table.get(member)?.roundTripMs ?? Number.NaN;
   }

@@ -21,7 +21,7 @@ import { type LeaseSettings, leaseFields, parseLeaseSettings } from "./lease-set
 export const PEER_PATH = "/cairn/peer";
 export const UPGRADE_NAME = "cairn-peer";
 /** The newest protocol of this code. */
-export const PROTOCOL = 2;
+export const PROTOCOL = 3;
 /**
  * The oldest protocol that this code still speaks. A cluster is upgraded one member after the other,
  * so this number and `MIN_CLUSTER_VERSION` stay below every release that users may come from.
@@ -29,6 +29,8 @@ export const PROTOCOL = 2;
 const PROTOCOL_MIN = 1;
 /** Introductions carry `Cairn-Check`, and headers of frames a check, from this protocol on. */
 const CHECKED_PROTOCOL = 2;
+/** From this protocol on, a member appends forwarded proposals only in the term that they name. */
+const PROPOSAL_TERM_PROTOCOL = 3;
 /** The oldest server version that may be in one cluster with this one. */
 const MIN_CLUSTER_VERSION = "3.7.0";
 
@@ -98,6 +100,10 @@ export function commonProtocol(theirs: number): number {
 
 export function hasHeaderChecks(protocol: number): boolean {
   return protocol >= CHECKED_PROTOCOL;
+}
+
+export function hasProposalTerms(protocol: number): boolean {
+  return protocol >= PROPOSAL_TERM_PROTOCOL;
 }
 
 /** Whether the number in an answer is a protocol that this member offered. */

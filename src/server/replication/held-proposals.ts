@@ -8,9 +8,11 @@ import type { Clock } from "../../io/index.ts";
 
 const COUNT_MAX = 5000;
 
-interface HeldProposal {
+export interface HeldProposal {
   readonly kind: number;
   readonly data: Uint8Array;
+  /** The only term in which this member may append another member's proposal; 0 for any term. */
+  readonly term: number;
   readonly untilMs: number;
 }
 
@@ -36,10 +38,10 @@ export class HeldProposals {
   }
 
   /** Holds a proposal. Returns false if there is no room. */
-  add(kind: number, data: Uint8Array): boolean {
+  add(kind: number, data: Uint8Array, term: number = 0): boolean {
     if (this.#isFull() && this.#held[0]!.untilMs <= this.#clock.monotonicMs()) this.#dropOverdue();
     if (this.#isFull()) return false;
-    this.#held.push({ kind, data, untilMs: this.#clock.monotonicMs() + this.#timeoutMs });
+    this.#held.push({ kind, data, term, untilMs: this.#clock.monotonicMs() + this.#timeoutMs });
     this.#bytes += data.length;
     return true;
   }
@@ -52,9 +54,7 @@ export class HeldProposals {
     return held;
   }
 
-  /**
-   * Puts back the last part of the proposals that `take` returned. None may have been added since.
-   */
+  /** Puts proposals that were accepted earlier in front of all others, regardless of the limits. */
   putBack(rest: readonly HeldProposal[]): void {
     this.#held = [...rest, ...this.#held];
     for (const { data } of rest) this.#bytes += data.length;

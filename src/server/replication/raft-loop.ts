@@ -20,7 +20,7 @@ import {
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { GatheredProposals } from "./gathered-proposals.ts";
-import { HeldProposals } from "./held-proposals.ts";
+import { type HeldProposal, HeldProposals } from "./held-proposals.ts";
 import type { LeaseTrust } from "./lease-trust.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 import type { RaftNode } from "./raft-node.ts";
@@ -28,6 +28,18 @@ import type { Reads } from "./reads.ts";
 import { Ticker } from "./ticker.ts";
 
 const COMMIT_NOTICE_MS = 1;
+
+/** Tracks the proposals that this member has sent to a leader (requests/forwarded-commands.ts). */
+export interface SentProposals {
+  /** Records proposals that were sent to a leader that appends them only in `term`. */
+  noteSent(proposals: readonly Proposal[], term: number): void;
+  /** Returns whether proposals that were sent before `term` are still waiting. */
+  hasEarlierThan(term: number): boolean;
+  /** Returns the proposals that can never commit, in their original order. */
+  takeLost(): HeldProposal[];
+  /** Leaves the outcome of all recorded proposals unknown, so that none is made again. */
+  forget(): void;
+}
 
 export interface RaftLoopOptions {
   readonly clock: Clock;
@@ -37,6 +49,7 @@ export interface RaftLoopOptions {
   readonly transport: PeerTransport;
   readonly reads: Reads;
   readonly backlog: LogBacklog;
+  readonly forwarded: SentProposals;
   readonly tickIntervalMs: number;
   /** Null unless reads use the leader's lease. */
   readonly leaseTrust: LeaseTrust | null;
@@ -155,12 +168,13 @@ export class RaftLoop {
    */
   propose(kind: number, data: Uint8Array): EtcdError | null {
     const { node } = this.#options;
-    if (node.isLeader() && this.#gathered.isWorthIt()) {
+    const mustWait = this.#awaitsEarlierTerm();
+    if (!mustWait && node.isLeader() && this.#gathered.isWorthIt()) {
       this.#gathered.add(kind, data);
       return null;
     }
     this.wake();
-    if (this.#isLeaderOutOfReach()) {
+    if (mustWait || this.#isLeaderOutOfReach()) {
       return this.#held.add(kind, data) ? null : errRequestTooManyRequests;
     }
     const result = node.raft.propose(kind, data);
@@ -182,6 +196,15 @@ export class RaftLoop {
       if (typeof result !== "number" && result !== "forwarded") this.#held.add(kind, data);
     }
     this.#turn();
+  }
+
+  /**
+   * Returns whether commands that were forwarded in an earlier term may have to be proposed again.
+   * Later proposals are held meanwhile, so that they do not overtake those.
+   */
+  #awaitsEarlierTerm(): boolean {
+    const { node, forwarded } = this.#options;
+    return forwarded.hasEarlierThan(node.raft.term);
   }
 
   /**
@@ -276,9 +299,12 @@ export class RaftLoop {
     this.#ticker.wake();
     this.#options.backlog.update();
     // These are commands forwarded by other members that raft could not take. Their clients are
-    // still waiting, so the next leader gets them. They are copied, because they are views of a
+    // still waiting, so they are proposed later. They are copied, because they are views of a
     // socket's buffer.
-    for (const { kind, data } of node.raft.takeStranded()) this.#held.add(kind, data.slice());
+    for (const { kind, data, term } of node.raft.takeStranded()) {
+      this.#held.add(kind, data.slice(), term);
+    }
+    if (this.#awaitsEarlierTerm()) this.#held.putBack(this.#options.forwarded.takeLost());
     if (this.#held.count > 0 && !(this.#options.backlog.isFull && node.isLeader())) {
       // Leadership listeners run first, because their proposals must precede the held ones.
       node.noteChanges();
@@ -327,9 +353,13 @@ export class RaftLoop {
     const { node } = this.#options;
     const { raft } = node;
     if (raft.leader === 0n || raft.transferTarget !== 0n || this.#isLeaderOutOfReach()) return;
+    if (this.#awaitsEarlierTerm()) return;
     const held = this.#held.take();
     for (let i = 0; i < held.length; i++) {
-      const result = raft.propose(held[i]!.kind, held[i]!.data);
+      const { kind, data, term } = held[i]!;
+      // Its sender proposes it again in the next term.
+      if (term !== 0 && (term !== raft.term || !node.isLeader())) continue;
+      const result = raft.propose(kind, data);
       if (typeof result === "number" || result === "forwarded") continue;
       // The limit for proposals in flight is reached. The others are held longer and keep their
       // deadlines.
@@ -345,6 +375,8 @@ export class RaftLoop {
     if (ready.snapshot !== null) {
       this.#installing++;
       this.#queue.clear();
+      // The snapshot may contain forwarded commands, which this member will never see applied.
+      this.#options.forwarded.forget();
       wal.replaceBySnapshot(ready.snapshot.index, ready.snapshot.term);
       node.storage.installSnapshot(ready.snapshot);
     }
@@ -362,12 +394,12 @@ export class RaftLoop {
   #send(messages: readonly Message[]): void {
     const { transport, sendSnapshot } = this.#options;
     chargeAppends(messages);
-    if (messages.every(this.#isSendable)) {
+    if (messages.every(isPlain)) {
       transport.send(messages);
       return;
     }
     const others = messages.filter((message) => !this.#isSendable(message));
-    transport.send(messages.filter(this.#isSendable));
+    transport.send(messages.filter(this.#isSendable).map(this.#noteForwarded));
     for (const message of others) {
       if (message.kind === "snapshot") sendSnapshot(message);
       if (message.kind !== "propose") continue;
@@ -383,6 +415,18 @@ export class RaftLoop {
     if (message.kind !== "propose") return message.kind !== "snapshot";
     const { node, transport } = this.#options;
     return message.from !== node.memberId || !Number.isNaN(transport.activeSinceMs(message.to));
+  };
+
+  /**
+   * Records the proposals of a message that is being sent, and returns the message to send. An older
+   * release may pass proposals on to any later leader, so those that it gets name no term.
+   */
+  readonly #noteForwarded = (message: Message): Message => {
+    if (message.kind !== "propose" || message.term === 0) return message;
+    const { transport, forwarded } = this.#options;
+    if (transport.checksProposalTerms?.(message.to) !== true) return { ...message, term: 0 };
+    forwarded.noteSent(message.proposals, message.term);
+    return message;
   };
 
   #sync({ sequence, snapshot }: RaftReady): void {
@@ -427,7 +471,8 @@ export class RaftLoop {
     node.applied(index);
     reads.onApplied(index);
     onApplied();
-    if (!this.#inTurn) this.wake();
+    // The next turn decides on the proposals that were waiting for these entries.
+    if (!this.#inTurn || this.#held.count > 0 || this.#awaitsEarlierTerm()) this.wake();
   }
 
   applyMembership(index: number, change: MembershipChange | null): void {
@@ -441,6 +486,10 @@ export class RaftLoop {
     // The ticker of a lone member rests. It must run again once another member has joined.
     this.#ticker.wake();
   }
+}
+
+function isPlain({ kind }: Message): boolean {
+  return kind !== "propose" && kind !== "snapshot";
 }
 
 /** Charges the budget for copying entries, which also tells the memory guard of the garbage. */

@@ -4,7 +4,9 @@
  *
  * They fail once an entry of the next leader is applied, because all that survived have had their
  * response by then. If that takes too long, they fail once the committed entries are applied.
- * Proposals that were never sent are not affected: they are held for the next leader.
+ * Proposals that were never sent are not affected: they are held for the next leader. Neither are
+ * those whose outcome this member can determine (forwarded-commands.ts). That leaves membership
+ * changes, and commands that were sent to a leader of release 0.3.0 or earlier.
  */
 import { errTimeoutDueToLeaderFail } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
@@ -93,7 +95,7 @@ export class OrphanedProposals {
   #collect(): Orphans {
     const { node, queue, unsent } = this.#parts;
     const origin = originOf(node.memberId);
-    const ids = new Set(queue.waitingIds().filter((id) => !queue.retrying.has(id)));
+    const ids = new Set(queue.unmarkedIds().filter((id) => !queue.retrying.has(id)));
     for (const { data } of unsent()) {
       const command = decodeCommand(data);
       if (command?.origin === origin) ids.delete(command.requestId);

@@ -16,6 +16,19 @@ export interface Waiter {
   keepRequest?(request: object): void;
 }
 
+/** The call on whose behalf a command is proposed. */
+export interface Caller {
+  readonly aborted?: boolean;
+}
+
+export interface ForwardedCommand {
+  readonly id: number;
+  readonly data: Uint8Array;
+  /** Time at which the request times out. */
+  readonly untilMs: number;
+  readonly isAborted: boolean;
+}
+
 const SCAN_INTERVAL_MS = 500;
 /**
  * Number of possible runs. A request id is a sequence number of 32 bits below a random number of 21
@@ -50,6 +63,10 @@ export class ProposalQueue {
   readonly #timeoutError: (sinceMs: number) => EtcdError;
   #firstId: number;
   #waiters: (Waiter | null)[] = new Array(FIRST_SLOTS).fill(null);
+  #callers: (Caller | null)[] = new Array(FIRST_SLOTS).fill(null);
+  /** The commands that are marked as forwarded (forwarded-commands.ts). */
+  #forwarded: (Uint8Array | null)[] = new Array(FIRST_SLOTS).fill(null);
+  #forwardedCount = 0;
   #sinceMs = new Float64Array(FIRST_SLOTS);
   /**
    * The ring holds the distances [oldest, next). Unless it is empty, the slot at `oldest` has a
@@ -83,11 +100,16 @@ export class ProposalQueue {
     return this.#size;
   }
 
-  register(waiter: Waiter): number {
+  get forwardedCount(): number {
+    return this.#forwardedCount;
+  }
+
+  register(waiter: Waiter, caller: Caller | null = null): number {
     if (this.#size === 0 && this.#next >= DISTANCE_MAX) this.#beginAnew();
     if (this.#next - this.#oldest === this.#waiters.length) this.#resize(this.#waiters.length * 2);
     const slot = this.#slotOf(this.#next);
     this.#waiters[slot] = waiter;
+    this.#callers[slot] = caller;
     this.#sinceMs[slot] = waiter.arrivedMs ?? this.#clock.monotonicMs();
     this.#size++;
     if (this.#timer === null) this.#startTimer();
@@ -105,17 +127,53 @@ export class ProposalQueue {
     const waiter = this.#waiters[slot]!;
     if (waiter === null) return undefined;
     this.#waiters[slot] = null;
+    this.#callers[slot] = null;
+    if (this.#forwarded[slot] !== null) {
+      this.#forwarded[slot] = null;
+      this.#forwardedCount--;
+    }
     this.takenSinceMs = this.#sinceMs[slot]!;
     this.#size--;
     if (distance === this.#oldest) this.#skipTaken();
     return waiter;
   }
 
-  /** Returns the ids of all waiting requests, oldest first. */
-  waitingIds(): number[] {
+  /** Keeps the command of a request for as long as the request waits. Other IDs are ignored. */
+  markForwarded(id: number, data: Uint8Array): void {
+    const distance = id - this.#firstId;
+    if (distance < this.#oldest || distance >= this.#next) return;
+    const slot = this.#slotOf(distance);
+    if (this.#waiters[slot] === null || this.#forwarded[slot] !== null) return;
+    this.#forwarded[slot] = data;
+    this.#forwardedCount++;
+  }
+
+  /** Removes all marks and returns their commands, oldest first. The requests keep waiting. */
+  takeForwarded(): ForwardedCommand[] {
+    const commands: ForwardedCommand[] = [];
+    for (let distance = this.#oldest; this.#forwardedCount > 0; distance++) {
+      const slot = this.#slotOf(distance);
+      const data = this.#forwarded[slot]!;
+      if (data === null) continue;
+      this.#forwarded[slot] = null;
+      this.#forwardedCount--;
+      commands.push({
+        id: this.#firstId + distance,
+        data,
+        untilMs: this.#sinceMs[slot]! + this.#timeoutMs,
+        isAborted: this.#callers[slot]?.aborted === true,
+      });
+    }
+    return commands;
+  }
+
+  /** Returns the IDs of the waiting requests that are not marked as forwarded, oldest first. */
+  unmarkedIds(): number[] {
     const ids: number[] = [];
     for (let distance = this.#oldest; distance < this.#next; distance++) {
-      if (this.#waiters[this.#slotOf(distance)] !== null) ids.push(this.#firstId + distance);
+      const slot = this.#slotOf(distance);
+      if (this.#waiters[slot] === null || this.#forwarded[slot] !== null) continue;
+      ids.push(this.#firstId + distance);
     }
     return ids;
   }
@@ -135,6 +193,9 @@ export class ProposalQueue {
       if (waiter !== null) waiters.push(waiter);
     }
     this.#waiters.fill(null);
+    this.#callers.fill(null);
+    this.#forwarded.fill(null);
+    this.#forwardedCount = 0;
     this.#oldest = this.#next;
     this.#size = 0;
     this.#timer?.cancel();
@@ -162,14 +223,20 @@ export class ProposalQueue {
 
   #resize(slots: number): void {
     const waiters: (Waiter | null)[] = new Array(slots).fill(null);
+    const callers: (Caller | null)[] = new Array(slots).fill(null);
+    const forwarded: (Uint8Array | null)[] = new Array(slots).fill(null);
     const sinceMs = new Float64Array(slots);
     for (let distance = this.#oldest; distance < this.#next; distance++) {
       const from = this.#slotOf(distance);
       const to = distance & (slots - 1);
       waiters[to] = this.#waiters[from]!;
+      callers[to] = this.#callers[from]!;
+      forwarded[to] = this.#forwarded[from]!;
       sinceMs[to] = this.#sinceMs[from]!;
     }
     this.#waiters = waiters;
+    this.#callers = callers;
+    this.#forwarded = forwarded;
     this.#sinceMs = sinceMs;
   }
 

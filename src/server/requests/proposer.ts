@@ -26,7 +26,7 @@ import type { RaftLoop } from "../replication/raft-loop.ts";
 import type { HeaderFactory } from "./header-factory.ts";
 import { keptMessage } from "./kept-message.ts";
 import type { KnownCommands } from "./known-commands.ts";
-import type { ProposalQueue, Waiter } from "./proposal-queue.ts";
+import type { Caller, ProposalQueue, Waiter } from "./proposal-queue.ts";
 import type { RequestTimes } from "./request-times.ts";
 import { type ApplyingSinceMs, TracedWaiter } from "./traced-waiter.ts";
 
@@ -81,7 +81,7 @@ export class Proposer {
     kind: number,
     encode: (writer: ProtoWriter, request: Request) => void,
     request: Request,
-    call: Waiter & { readonly context: CallContext },
+    call: Waiter & Caller & { readonly context: CallContext },
     waiter: Waiter = call,
   ): void {
     const { identify, memory, applyingSinceMs } = this.#parts;
@@ -90,10 +90,10 @@ export class Proposer {
     const asker =
       (growthBytes > 0 ? memory.refuse(call, growthBytes) : null) ?? identify(call.context);
     if (asker instanceof EtcdError) waiter.fail(asker);
-    else if (span === null) this.proposeAs(asker, kind, encode, request, waiter);
+    else if (span === null) this.proposeAs(asker, kind, encode, request, waiter, call);
     else {
       const traced = new TracedWaiter(waiter, span, applyingSinceMs);
-      this.proposeAs(asker, kind, encode, request, traced);
+      this.proposeAs(asker, kind, encode, request, traced, call);
     }
   }
 
@@ -104,13 +104,14 @@ export class Proposer {
     encode: (writer: ProtoWriter, request: Request) => void,
     request: Request,
     waiter: Waiter,
+    caller: Caller | null = null,
   ): void {
     const { queue, loop, knownCommands } = this.#parts;
     if (!knownCommands.isKnownToAll(kind)) {
       const kept = keptMessage(request);
       knownCommands.ask(kind, (problem) => {
         if (problem !== null) waiter.fail(problem);
-        else this.proposeAs(asker, kind, encode, kept, waiter);
+        else this.proposeAs(asker, kind, encode, kept, waiter, caller);
       });
       return;
     }
@@ -122,7 +123,7 @@ export class Proposer {
       waiter.fail(problem);
       return;
     }
-    const id = queue.register(waiter);
+    const id = queue.register(waiter, caller);
     const { bytes, position } = writer;
     const { userName, authRevision } = asker;
     const data = encodeCommand(kind, this.#origin, id, userName, authRevision, bytes, position);

@@ -5,10 +5,13 @@
 import { errTimeout } from "../../api/index.ts";
 import { Background } from "../../io/index.ts";
 import { RecordingLogger } from "../../io/testing/recording-logger.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { LogBacklog } from "../replication/log-backlog.ts";
 import { RaftLoop, type RaftLoopOptions } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
+import { ForwardedCommands } from "../requests/forwarded-commands.ts";
+import { ProposalQueue } from "../requests/proposal-queue.ts";
 
 type Parts = Pick<RaftLoopOptions, "clock" | "node" | "transport"> & Partial<RaftLoopOptions>;
 
@@ -32,6 +35,11 @@ export function newTestLoop(parts: Parts): { readonly loop: RaftLoop; readonly r
       commit() {},
     }),
     wal: { append: () => {}, flush: (done: () => void) => done() } as unknown as WriteAheadLog,
+    forwarded: new ForwardedCommands({
+      queue: new ProposalQueue(clock, new SeededRandom(1), 7000),
+      origin: 1,
+      database: { appliedTerm: () => 0 },
+    }),
     tickIntervalMs: 100,
     leaseTrust,
     proposalTimeoutMs: 7000,

@@ -29,12 +29,13 @@ import { LogBacklog } from "../replication/log-backlog.ts";
 import type { LogReader } from "../replication/log-readers.ts";
 import { RaftLoop } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
+import { ForwardedCommands } from "../requests/forwarded-commands.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import { KnownCommands } from "../requests/known-commands.ts";
 import { OrphanedProposals } from "../requests/orphaned-proposals.ts";
 import { PeerRequests } from "../requests/peer-requests.ts";
 import { ProposalQueue } from "../requests/proposal-queue.ts";
-import { Proposer } from "../requests/proposer.ts";
+import { originOf, Proposer } from "../requests/proposer.ts";
 import { RequestTimes } from "../requests/request-times.ts";
 import { SlowCalls } from "../requests/slow-calls.ts";
 import { neverProposed, timeoutError } from "../requests/timeout-error.ts";
@@ -327,6 +328,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
       memoryLimitBytes: () => memory.limitBytes,
       commit: (done) => committer.commit(done),
     }),
+    forwarded: new ForwardedCommands({ queue, origin: originOf(memberId), database }),
     tickIntervalMs: options.heartbeatIntervalMs,
     leaseTrust,
     proposalTimeoutMs: timeoutMs,

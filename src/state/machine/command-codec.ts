@@ -143,6 +143,14 @@ export function hasKind(bytes: Uint8Array, kind: number): boolean {
   return readHead(bytes, MAJOR_UNSIGNED) === kind;
 }
 
+/** Returns the request ID of an encoded command if it comes from `origin`, and otherwise 0. */
+export function requestIdOf(bytes: Uint8Array, origin: number): number {
+  if (bytes[0] !== ARRAY_OF_SIX) return 0;
+  readPosition = 1;
+  readHead(bytes, MAJOR_UNSIGNED);
+  return readHead(bytes, MAJOR_UNSIGNED) === origin ? readHead(bytes, MAJOR_UNSIGNED) : 0;
+}
+
 /** Returns null for damaged bytes, or for those of a newer version. */
 export function decodeCommand(bytes: Uint8Array): Command | null {
   readPosition = 0;
