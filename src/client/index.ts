@@ -48,6 +48,7 @@ export {
   reject,
   string,
   tagOf,
+  warnOnce,
 } from "./public/arguments.ts";
 export { resumeRevision } from "./resume-revision.ts";
 export { etcdErrorOf, rpcErrorText, statusOf } from "./status.ts";

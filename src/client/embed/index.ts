@@ -1,4 +1,5 @@
 /** The npm package `cairn-kv/member`. */
 export type { ConnectOptions, Kv } from "../public/index.ts";
 export { MemberError } from "./member-run.ts";
-export { type LocalMember, type MemberSettings, startMember } from "./start-member.ts";
+export type { MemberSettings } from "./member-settings.ts";
+export { type LocalMember, startMember } from "./start-member.ts";

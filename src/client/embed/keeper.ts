@@ -16,11 +16,13 @@ const SHELL = "/bin/sh";
 const END_MS_MAX = 3_600_000;
 /**
  * Each line of the input names the members that run now. The end of the input is the end of their
- * owner. A member that is killed may still finish a write, so its folder can need a second attempt.
+ * owner. Members whose data is kept shut down cleanly, which they limit to --shutdown-grace-period.
+ * The others are killed, and may still finish a write, so their folder can need a second attempt.
  */
 const SCRIPT = `trap '' INT TERM HUP
 while read -r line; do running=$line; done
-[ -z "$running" ] || kill -9 $running 2>/dev/null
+[ -z "$1" ] && signal=TERM || signal=KILL
+[ -z "$running" ] || kill -s $signal $running 2>/dev/null
 [ -z "$1" ] || for try in 1 2 3 4 5; do rm -rf -- "$1" && break; sleep 0.2; done`;
 
 export class Keeper {
@@ -43,7 +45,7 @@ export class Keeper {
     input.on("error", () => {}); // somebody ended the shell
   }
 
-  /** Whether members are killed when this process exits. */
+  /** Whether members are stopped when this process exits. */
   get isActive(): boolean {
     return this.#shell !== null;
   }

@@ -4,6 +4,8 @@ import { shareAcrossCopies } from "../../base/shared-class.ts";
 const LAST_LINES = 20;
 /** Line of the log that follows when clients can connect. */
 const READY = '"msg":"ready to serve client requests"';
+/** Line of the log after another instance has taken over the archive. */
+const REPLACED = '"msg":"this member was replaced';
 
 /** The member failed to start or exited unexpectedly. The message contains the member's own error. */
 export class MemberError extends Error {
@@ -12,6 +14,8 @@ export class MemberError extends Error {
   }
 
   override name = "MemberError";
+  /** "REPLACED" if another instance has taken over the member's archive. */
+  code: "EXITED" | "REPLACED" = "EXITED";
 }
 
 export interface RunOptions {
@@ -31,6 +35,8 @@ export abstract class MemberRun {
   #isReady = (): void => {};
   #isAsked = false;
   #isStopped = false;
+  /** Why the member was replaced, or null. */
+  #replacement: string | null = null;
 
   constructor({ onLog }: RunOptions) {
     this.#onLog = onLog;
@@ -42,7 +48,7 @@ export abstract class MemberRun {
     this.ready.catch(() => {}); // nobody waits for a member that is stopped while it starts
   }
 
-  /** The member has ended because it was asked to. */
+  /** The member has shut down cleanly, on request or with --idle-exit. */
   get isStopped(): boolean {
     return this.#isStopped;
   }
@@ -63,12 +69,22 @@ export abstract class MemberRun {
     for (const line of lines) this.#onLog?.(line);
     this.#lines.push(...lines);
     this.#lines.splice(0, this.#lines.length - LAST_LINES);
+    const replaced = lines.find((line) => line.includes(REPLACED));
+    if (replaced === undefined || this.#replacement !== null) return;
+    this.#replacement = `the member was replaced by another instance: ${parsed(replaced).error}`;
+    // A member without a disk stays up only so that a supervisor does not restart it.
+    void this.end();
   }
 
   /** Notes the end of the member: by itself with an exit code, or by a signal. */
   protected hasEnded(code: number | null, signal: string | null): void {
-    this.#isStopped = this.#isAsked && (signal !== null || code === 0);
-    if (this.#isStopped) this.failed("the member was stopped");
+    if (this.#replacement !== null) {
+      this.#ended.abort(Object.assign(new MemberError(this.#replacement), { code: "REPLACED" }));
+      return;
+    }
+    this.#isStopped = code === 0 || (this.#isAsked && signal !== null);
+    if (this.#isStopped)
+      this.failed(this.#isAsked ? "the member was stopped" : "the member has shut down");
     else if (signal !== null) this.failed(`the member was terminated by ${signal}`);
     else this.failed(this.#lastWords() ?? `the member exited with code ${code}`);
   }

@@ -11,6 +11,7 @@ export { libc } from "./libc.ts";
 export { platformFiles } from "./platform/own-platform.ts";
 export { openFilesMax, processSample, RUNTIME } from "./process-sample.ts";
 export { SIGNING_METHODS } from "./signing-keys.ts";
+export { directoryOfUrl } from "./stores/directory-url.ts";
 export { mountPointOf } from "./stores/mount-watch.ts";
 export { openObjectStore } from "./stores/open-object-store.ts";
 export { zstd } from "./zstd.ts";

@@ -3,12 +3,11 @@
  * sees an outage of the store, instead of an empty archive that it would fill on the local disk.
  */
 import * as z from "zod/mini";
-import { mountPointOf } from "../../io/bun/index.ts";
+import { directoryOfUrl, mountPointOf } from "../../io/bun/index.ts";
 import type { Disk } from "../../io/index.ts";
 import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
 
 const FILE = "archive-mount.json";
-const FILE_SCHEME = "file://";
 const FORM = z.object({ archive: z.string(), mountPoint: z.string() });
 
 export interface ArchiveMount {
@@ -23,10 +22,11 @@ export async function readArchiveMount(
   memberDirectory: string,
   archive: string,
 ): Promise<ArchiveMount> {
-  if (!archive.startsWith(FILE_SCHEME)) return { expected: undefined, remember: () => {} };
+  const directory = directoryOfUrl(archive);
+  if (directory === null) return { expected: undefined, remember: () => {} };
   const stored = readJsonFile(disk, memberDirectory, FILE, FORM);
   const expected = stored?.archive === archive ? stored.mountPoint : undefined;
-  const mountPoint = await mountPointOf(archive.slice(FILE_SCHEME.length));
+  const mountPoint = await mountPointOf(directory);
   // A mount point further out means that the file system is missing, and one further in that it was added.
   const isNew = expected === undefined || mountPoint.length > expected.length;
   return {

@@ -1,5 +1,6 @@
 /** Finds settings of the archive that are valid, but have no effect or defeat their own purpose. */
 import { resolve, sep } from "node:path";
+import { directoryOfUrl } from "../../io/bun/index.ts";
 import { parseInitialCluster } from "../../state/cluster/index.ts";
 import { type Config, FLAGS } from "./flag-table.ts";
 import { readValue } from "./flag-values.ts";
@@ -18,8 +19,15 @@ function unusedFlagWarnings(config: Config): string[] {
 
 function placeWarnings(config: Config): string[] {
   const warnings: string[] = [];
-  const directory = /^file:\/\/(.*)$/.exec(config.archive)?.[1];
-  if (directory !== undefined && config["archive-endpoint"] !== "") {
+  const directory = directoryOfUrl(config.archive);
+  if (
+    /%[\da-f]{2}/i.test(config.archive) &&
+    directory !== null &&
+    config.archive.includes(directory)
+  ) {
+    warnings.push(`--archive is not percent-decoded, because the directory ${directory} exists`);
+  }
+  if (directory !== null && config["archive-endpoint"] !== "") {
     warnings.push("--archive-endpoint has no effect with a file:// archive");
   }
   if (config["in-memory"]) {
@@ -33,7 +41,7 @@ function placeWarnings(config: Config): string[] {
     }
     return warnings;
   }
-  if (directory !== undefined && isInside(directory, config["data-dir"])) {
+  if (directory !== null && isInside(directory, config["data-dir"])) {
     warnings.push(
       "--archive is inside --data-dir, so losing the data directory also loses the archive",
     );

@@ -1,6 +1,6 @@
 /**
  * `npm run packages`: what a user gets who has only Node. Installs the packages into an empty folder, and runs a member, the
- * README's program, the examples and the program of the first version with them.
+ * README's programs, the examples and the program of the first version with them.
  *
  *   packed    from the files of `npm pack`; this is the default
  *   git       from this repository as a git address, as of its last commit
@@ -41,15 +41,17 @@ const SOURCES: Readonly<Record<string, () => string[]>> = {
 /** Writes the programs that a user would have; returns how each one is started. */
 function writePrograms(folder: string): string[][] {
   const readme = readFileSync(join(root, "README.md"), "utf8");
-  const [, program] = /^```js\n(.*?)^```$/ms.exec(readme)!;
-  writeFileSync(join(folder, "readme.mjs"), program!);
+  const inReadme = Array.from(readme.matchAll(/^```js\n(.*?)^```$/gms), ([, program], at) => {
+    writeFileSync(join(folder, `readme-${at}.mjs`), program!);
+    return [`readme-${at}.mjs`];
+  });
   const first = readFileSync(join(import.meta.dir, "first-version.ts"), "utf8");
   writeFileSync(join(folder, "first-version.mts"), first);
   const script = new Bun.Transpiler({ loader: "ts" }).transformSync(first);
   writeFileSync(join(folder, "first-version.mjs"), script);
   const examples = filesOf(join(root, "examples"), ".mjs");
   for (const path of examples) copyFileSync(path, join(folder, path.split("/").at(-1)!));
-  return [["readme.mjs"], ["first-version.mjs"], ...examples.map(startOf)];
+  return [...inReadme, ["first-version.mjs"], ...examples.map(startOf)];
 }
 
 function startOf(path: string): string[] {

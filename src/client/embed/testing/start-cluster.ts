@@ -10,7 +10,7 @@ import { onFreePorts } from "../free-ports.ts";
 import { Keeper } from "../keeper.ts";
 import { MemberProcess } from "../member-process.ts";
 import { MemberError } from "../member-run.ts";
-import { checkFlags, type MemberSettings, textsOf } from "../start-member.ts";
+import { checkFlags, type MemberSettings, textsOf } from "../member-settings.ts";
 import { PeerLinks } from "./peer-links.ts";
 
 export interface ClusterSettings extends Pick<MemberSettings, "flags"> {

@@ -4,6 +4,7 @@ import { azureSettings } from "./azure/azure-settings.ts";
 import { AzureStore } from "./azure/azure-store.ts";
 import { type Environment, parseBucketAddress } from "./bucket-address.ts";
 import { DirectoryStore } from "./directory-store.ts";
+import { directoryOfUrl } from "./directory-url.ts";
 import { openGcsStore } from "./gcs/gcs-store.ts";
 import { s3Settings } from "./s3/s3-settings.ts";
 import { S3Store } from "./s3/s3-store.ts";
@@ -18,9 +19,11 @@ export function openObjectStore(
   environment: Environment = process.env,
   expectedMountPoint?: string,
 ): StoreBackend | string {
-  const directory = /^file:\/\/(\/.*)$/.exec(url)?.[1];
-  if (directory !== undefined)
-    return new DirectoryStore(directory.replace(/(?<=.)\/+$/, ""), expectedMountPoint);
+  const directory = directoryOfUrl(url);
+  if (directory !== null) return new DirectoryStore(directory, expectedMountPoint);
+  if (/^file:.*[?#]/i.test(url)) {
+    return `${url} has a query or a fragment; in the name of a directory, write ? as %3F and # as %23`;
+  }
   const address = parseBucketAddress(url);
   if (address === null) {
     return `${url} is neither file:///directory nor a bucket (s3://, gs:// or azblob://bucket/prefix)`;

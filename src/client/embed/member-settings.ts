@@ -1,0 +1,112 @@
+/** The settings of `startMember`, and the flags that they stand for. */
+import { fileURLToPath, pathToFileURL } from "node:url";
+import {
+  callback,
+  checkOptions,
+  nonNegative,
+  type Rules,
+  reject,
+  string,
+  tagOf,
+  warnOnce,
+} from "../index.ts";
+
+export interface MemberSettings {
+  /**
+   * Bucket or directory that keeps the data, such as "s3://bucket/prefix" or "./store". A write is acknowledged only
+   * after it has been archived, and the next member with this archive continues from it, on any machine.
+   */
+  readonly archive?: string | URL | undefined;
+  /** Data directory. Without it and without `archive`, all data is lost when the member exits. */
+  readonly dataDir?: string | URL | undefined;
+  /** Client port on 127.0.0.1. Default: a free port. */
+  readonly port?: number | undefined;
+  /**
+   * Other settings, named like the flags of `cairn server`. The log always goes to `onLog`.
+   *
+   * @example { "auto-compaction-retention": "1h", "quota-backend-bytes": 1e9 }
+   */
+  readonly flags?: Readonly<Record<string, string | number | boolean>> | undefined;
+  /** Called with each line of the log, which is JSON. */
+  readonly onLog?: ((line: string) => void) | undefined;
+}
+
+/** Checks the setting `flags` and returns a copy without the undefined ones. */
+export function checkFlags(flags: unknown, name: string): unknown {
+  if (tagOf(flags) !== "Object") reject(name, "an object", flags);
+  const entries = Object.entries(flags as object).filter(([, value]) => value !== undefined);
+  for (const [flag, value] of entries) {
+    if (value === null || typeof value === "function" || tagOf(value) === "Object") {
+      reject(`the flag ${flag}`, "a string, a number or a boolean", value);
+    }
+  }
+  return Object.fromEntries(entries);
+}
+
+export function textsOf(flags: MemberSettings["flags"] = {}): Record<string, string> {
+  return Object.fromEntries(Object.entries(flags).map(([name, value]) => [name, String(value)]));
+}
+
+/** Returns a URL as text, and converts a path to a URL. A single letter before a colon is a drive of Windows. */
+function archiveUrl(value: unknown, name: string): string {
+  const text = tagOf(value) === "URL" ? String(value) : string(value, name);
+  if (text.trim() === "") throw new TypeError("archive must be a URL or a path, but it is empty");
+  return /^\s*[a-z][a-z\d+.-]+:/i.test(text) ? text.trim() : pathToFileURL(text).href;
+}
+
+const RULES: Rules<MemberSettings> = {
+  archive: archiveUrl,
+  dataDir: (value, name) =>
+    tagOf(value) === "URL" ? fileURLToPath(String(value)) : string(value, name),
+  port: nonNegative,
+  flags: checkFlags,
+  onLog: callback,
+};
+
+/** Unknown settings that would leave the data less durable than the caller expects. */
+const UNSAFE = /^(?:archive.*|backup.*|bucket|datadir|waldir|flags)$/;
+const UNSAFE_IN_MEMORY = new RegExp(
+  `${UNSAFE.source}|^(?:data|dir|directory|path|storage|durable|persist.*)$`,
+);
+
+export function checkSettings(given: MemberSettings | undefined): MemberSettings {
+  if (typeof given === "string" || tagOf(given) === "URL") {
+    reject("the settings of startMember", "an object such as { dataDir } or { archive }", given);
+  }
+  const unsafe = given?.archive || given?.dataDir ? UNSAFE : UNSAFE_IN_MEMORY;
+  const settings = checkOptions("startMember", given, RULES, unsafe);
+  const { archive, dataDir, flags = {} } = settings;
+  if (archive !== undefined && flags.archive !== undefined) {
+    throw new TypeError('startMember takes "archive" either as a setting or as a flag, not both');
+  }
+  if ((archive ?? dataDir) !== undefined && flags["config-file"]) {
+    throw new TypeError('the flag config-file would replace the settings "archive" and "dataDir"');
+  }
+  if ("archive" in Object(given) && (archive ?? flags.archive ?? dataDir) === undefined) {
+    warnOnce('"archive" is not set, so all data is lost when the member exits');
+  }
+  return settings;
+}
+
+/** Returns the flags of a member that serves clients at this URL. */
+export function flagsOf(
+  { archive, dataDir, flags }: MemberSettings,
+  url: string,
+): Record<string, string> {
+  const all = {
+    ...(dataDir === undefined ? { "in-memory": "true" } : { "data-dir": String(dataDir) }),
+    ...(archive !== undefined && { archive: String(archive), "archive-sync": "true" }),
+    name: "embedded",
+    "listen-client-urls": url,
+    "advertise-client-urls": url,
+    "listen-peer-urls": "",
+    ...textsOf(flags),
+  };
+  // These variables may belong to another member, whose archive this one would take over.
+  for (const [name, value] of Object.entries(process.env)) {
+    const flag = /^ETCD_(ARCHIVE.*|DATA_DIR)$/.exec(name)?.[1]?.toLowerCase().replaceAll("_", "-");
+    if (!value || flag === undefined || flag in all) continue;
+    warnOnce(`an embedded member does not read ${name}; pass its value to startMember`);
+  }
+  return all;
+}

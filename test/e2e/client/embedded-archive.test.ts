@@ -1,0 +1,109 @@
+// An embedded member that keeps its data in an archive.
+import { afterAll, expect, spyOn, test } from "bun:test";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { startMember } from "../../../src/client/embed/index.ts";
+import { longTest } from "../../support/long-test.ts";
+import { repositoryDirectory } from "../../support/reference.ts";
+import { until } from "../../support/until.ts";
+
+const root = mkdtempSync(join(tmpdir(), "cairn-embedded-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** Returns the ID of the member's process that uses an archive, or null if it has exited. */
+function memberOf(archive: string): number | null {
+  const flag = `--archive=${pathToFileURL(archive)}\0`;
+  for (const pid of readdirSync("/proc").filter(Number)) {
+    try {
+      if (readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(flag)) return Number(pid);
+    } catch {
+      // The process has just exited.
+    }
+  }
+  return null;
+}
+
+/** Starts a program with an embedded member, and resolves when it has written a key. */
+async function startWriter(settings: object): Promise<Bun.Subprocess> {
+  const entry = join(repositoryDirectory, "src", "client", "embed", "index.ts");
+  const program = `
+    import { startMember } from ${JSON.stringify(entry)};
+    const member = await startMember(${JSON.stringify(settings)});
+    await member.connect().put("a", "acknowledged");
+    console.log("written");`;
+  const child = Bun.spawn([process.execPath, "-e", program]);
+  expect((await child.stdout.getReader().read()).done).toBe(false);
+  return child;
+}
+
+async function readBack(archive: string | URL): Promise<string> {
+  await using member = await startMember({ archive });
+  return String(await member.connect().get("a"));
+}
+
+longTest("a write survives a program that is killed together with its member", async () => {
+  const archive = join(root, "my store");
+  const flags = { "archive-interval": "1h" };
+  const program = await startWriter({ archive, flags });
+  process.kill(memberOf(archive)!, "SIGKILL");
+  program.kill("SIGKILL");
+  expect(existsSync(join(archive, "timelines"))).toBe(true);
+  expect(await readBack(pathToFileURL(archive))).toBe("acknowledged");
+});
+
+test("a member archives its last writes when its program is killed", async () => {
+  const archive = join(root, "backup");
+  const flags = { "archive-interval": "1h", "archive-sync": false };
+  const program = await startWriter({ archive, flags });
+  expect(memberOf(archive)).not.toBeNull();
+  program.kill("SIGKILL");
+  await until(() => memberOf(archive) === null);
+  expect(await readBack(archive)).toBe("acknowledged");
+});
+
+for (const dataDir of [undefined, join(root, "data")]) {
+  const kind = dataDir === undefined ? "in memory" : "with a disk";
+  longTest(`a replaced member ${kind} tells its program and ends its watches`, async () => {
+    const archive = join(root, kind);
+    const first = await startMember({ archive, dataDir });
+    const changes = first.connect().watch("a", { snapshot: true, ready: true });
+    await changes.next();
+    const next = changes.next().catch((error) => error);
+    await using _second = await startMember({ archive });
+    await expect(first.connect().get("a")).rejects.toThrow();
+    await until(() => first.signal.aborted);
+    expect(first.signal.reason.code).toBe("REPLACED");
+    expect(await next).toMatchObject({ code: "CANCELED" });
+    await expect(first.stop()).rejects.toThrow("replaced by another instance");
+  });
+}
+
+test("a member that exits because it is idle has not failed", async () => {
+  const member = await startMember({ flags: { "idle-exit": "100ms" } });
+  await until(() => member.signal.aborted);
+  await expect(member.stop()).resolves.toBeUndefined();
+});
+
+test.each([
+  "data",
+  { archive: "" },
+  { archiv: "s3://bucket" },
+  { archive: "store", archiveSync: true },
+  { archive: "store", flags: { archive: "file:///other" } },
+  { dataDir: "data", flags: { "config-file": "member.yaml" } },
+  { path: "data" },
+])("the settings %j are rejected", async (settings) => {
+  await expect(startMember(settings)).rejects.toBeInstanceOf(TypeError);
+});
+
+test("an archive that is unset or only in the environment causes a warning", async () => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  process.env.ETCD_ARCHIVE = pathToFileURL(join(root, "other")).href;
+  await using _member = await startMember({ archive: undefined }).finally(() => {
+    delete process.env.ETCD_ARCHIVE;
+  });
+  expect(warn.mock.calls.join()).toMatch(/all data is lost.*does not read ETCD_ARCHIVE/);
+  expect(existsSync(join(root, "other"))).toBe(false);
+});
