@@ -42,7 +42,9 @@ function filledTree(entries: number): { tree: TreeFile; file: MemoryFile; model:
 
 function checkAll(tree: TreeFile): string[] {
   const read = tree.beginRead();
-  const problems = new TreeCheck(read).run();
+  const check = new TreeCheck(read);
+  const problems = check.run();
+  expect(check.hasAllChecksums).toBe(true);
   read.close();
   return problems;
 }

@@ -46,7 +46,8 @@ test("TailMove empties the end of a file in slices while other changes go on", (
     done = move.step(write);
     write.commitNow();
     const read = tree.beginRead();
-    expect(new TreeCheck(read).run()).toEqual([]);
+    const check = new TreeCheck(read);
+    expect([check.run(), check.hasAllChecksums]).toEqual([[], true]);
     read.close();
   }
   expect(slices).toBeGreaterThan(3);

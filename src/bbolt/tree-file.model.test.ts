@@ -234,7 +234,9 @@ class Twin {
 
   #check(): void {
     const read = this.tree.beginRead();
-    const problems = new TreeCheck(read).run();
+    const check = new TreeCheck(read);
+    const problems = check.run();
+    if (!check.hasAllChecksums) problems.push("a parent has lost the checksum of a child");
     read.close();
     if (problems.length > 0) throw new Error(`check: ${problems.join("; ")}`);
   }

@@ -11,7 +11,8 @@ import { removeRevision } from "./testing/remove-revision.ts";
 
 function check(database: Database): void {
   const snapshot = database.openSnapshot();
-  expect(new TreeCheck(snapshot.transaction).run()).toEqual([]);
+  const check = new TreeCheck(snapshot.transaction);
+  expect([check.run(), check.hasAllChecksums]).toEqual([[], true]);
   snapshot.close();
 }
 
