@@ -16,6 +16,8 @@ export class DivergenceRecords {
   constructor(disk: Disk, dataDirectory: string) {
     this.#disk = disk;
     this.#directory = `${dataDirectory}/member`;
+    // A repair may begin with nothing but a log in a directory of its own.
+    if (!disk.exists(this.#directory)) return;
     for (const name of disk.list(this.#directory)) {
       const match = FILE_NAME.exec(name);
       if (match !== null) this.#indexes.set(BigInt(`0x${match[1]}`), Number(match[2]));

@@ -73,6 +73,10 @@ test("the record survives a power failure, and blocks a repair from the other si
   ]);
 });
 
+test("a data directory that is gone has no records", () => {
+  expect(new DivergenceRecords(new FaultDisk(), "/data").peers()).toEqual([]);
+});
+
 test("the record ends when the other side has left the cluster", () => {
   const { clock, ids, members, reports } = divergedCluster();
   ids.delete(3n);
