@@ -21,8 +21,10 @@ export interface TimelineView {
   readonly relation: LogRelation;
   /** False if the member may be a restored copy, which can have the cluster ID of its original. */
   readonly isOwn: boolean;
-  /** Whether the archive has received entries that the member lacks since the request. */
-  readonly isAdvancing: boolean;
+  /** Whether the timeline has received an object since the request. */
+  readonly hasMoved: boolean;
+  /** Whether it ends after the last entry that the member knows to be committed. */
+  readonly isAhead: boolean;
   /** Whether another member has woken or recovered the cluster since this one last saw the timeline. */
   readonly isTakenOver: boolean;
   /** The timeline that has replaced this one, or "". */
@@ -56,7 +58,8 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
     return detach(`The archive is unreachable, and may have writes that the member lacks.`);
   }
   const { timeline, relation, successor } = archive;
-  if (archive.isAdvancing) {
+  // The survivor itself may still be archiving what it has committed, but not after another member's takeover.
+  if (archive.hasMoved && (archive.isAhead || archive.isTakenOver)) {
     return reject(
       `the archive is still receiving writes (timeline ${timeline}), so a majority of the members is running`,
     );

@@ -105,7 +105,6 @@ async function inspect(
   const begun = await timelineOf(archive, timeline);
   const { moments, missing } = await surveyTimeline(archive, timeline);
   const isKnown = own?.timeline === timeline && isSameTimeline(own, begun);
-  const hasMoved = first?.timeline !== timeline || first.number !== end.number;
   // After a divergence, both sides apply the same entries again, so the last one does not identify a history.
   const isDiverged = new DivergenceRecords(disk, dataDirectory).peers().length > 0;
   const view: ArchiveView = {
@@ -113,8 +112,8 @@ async function inspect(
     timeline,
     relation: isDiverged ? "diverged" : compareLog(archive, options, end.last, committedIndex),
     isOwn: own === null ? hasJoined : isKnown || lineage.slice(1).includes(own.timeline),
-    // The survivor itself may still be archiving what it has committed.
-    isAdvancing: hasMoved && end.last.index > committedIndex,
+    hasMoved: first?.timeline !== timeline || first.number !== end.number,
+    isAhead: end.last.index > committedIndex,
     isTakenOver: isKnown
       ? isTakenOver(own, end)
       : (end.takeover?.revisionBump ?? 0) > 0 || (await isLeftBehind(archive, end, survivor)),

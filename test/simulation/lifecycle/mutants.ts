@@ -68,7 +68,7 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
   [
     "a recovery is accepted while the archive advances",
     "recovery",
-    edit(PLAN, "if (archive.isAdvancing)", "if (false)"),
+    edit(PLAN, "archive.hasMoved &&", "false &&"),
   ],
   [
     "a recovery is accepted while the archive is unreachable",
