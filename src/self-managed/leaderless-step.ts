@@ -1,5 +1,6 @@
 /** Decides what a member with data does after it has had no leader for a while. */
 import { type LogEnd, runningPeers, type Surveyed } from "./peer-state.ts";
+import { isSuperseded } from "./superseded.ts";
 
 export type LeaderlessStep =
   /** Sets the data aside and joins as a new member. */
@@ -9,9 +10,16 @@ export type LeaderlessStep =
   /** Waits for an election. `obstacle` says why an operator cannot recover the quorum from this member. */
   | { readonly kind: "wait"; readonly obstacle: string | null };
 
-export function leaderlessStep(clusterId: bigint, own: LogEnd, peers: Surveyed): LeaderlessStep {
+export function leaderlessStep(
+  clusterId: bigint,
+  own: LogEnd,
+  removedIds: readonly bigint[],
+  peers: Surveyed,
+): LeaderlessStep {
   const running = runningPeers(peers).filter((peer) => peer.clusterId === clusterId);
-  if (running.some(({ caller }) => caller === "removed")) return { kind: "leave" };
+  // The survivors of two recoveries have removed each other. If neither has a leader, both must keep their data.
+  const isReplaced = running.some(({ caller, hasLeader }) => caller === "removed" && hasLeader);
+  if (isReplaced || isSuperseded(clusterId, removedIds, peers)) return { kind: "leave" };
   if (running.some(({ hasLeader }) => hasLeader)) return { kind: "follow" };
   // A recovery would make that peer discard writes that may have been acknowledged.
   const [latest] = running.toSorted((one, other) => compareLogs(other, one));

@@ -153,7 +153,7 @@ export class ManagedMember {
     const startMs = options.clock.monotonicMs();
     const peers = await survey(finder, known, request, slowPeers);
     const obstacle = this.#otherRecoveries.obstacleAfter(peers, startMs);
-    const step = leaderlessStep(clusterId, node.raft, peers);
+    const step = leaderlessStep(clusterId, node.raft, state.membership.removedIds(), peers);
     return step.kind === "wait" && obstacle !== null ? { ...step, obstacle } : step;
   }
 
