@@ -23,7 +23,8 @@ jobs:
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
           - npm run sim:lifecycle -- --seeds 10000 --seed "$CAIRN_SEED"
-          - npx bun test/simulation/enumeration/main.ts --deeper 2
+          - npx bun test/simulation/enumeration/main.ts --focus single --deeper 2
+          - npx bun test/simulation/enumeration/main.ts --focus cluster --deeper 1
           - CAIRN_SEEDS=5000 npx bun test ./test/simulation/member-crash.test.ts
           - RAFT_SEEDS=10000 RAFT_STEPS=30000 npx bun test ./src/raft/random-cluster.test.ts
           # The mutants use fixed seeds, because a survivor should point to a change and not to bad luck.

@@ -28,7 +28,7 @@ const { values } = parseArgs({
     managed: { type: "boolean", default: false },
     /** The guards of the live restore and of the quorum recovery, which the combined simulation must check. */
     lifecycle: { type: "boolean", default: false },
-    /** The guards of the start plan, which the enumeration must check. */
+    /** The guards of the pure decisions, which the enumeration must check. */
     plan: { type: "boolean", default: false },
     /** One kind of run only. */
     focus: { type: "string" },
@@ -107,6 +107,15 @@ function hunt(incident: Incident): boolean {
   return found !== null;
 }
 
+/** Prints a row of the table. Returns whether the models that the mutant names have a counterexample. */
+function enumerate({ number, name, focus, edits }: Incident): boolean {
+  const command = [process.execPath, "test/simulation/enumeration/main.ts", "--focus", focus!];
+  const run = source.with(edits, () => Bun.spawnSync(command, { cwd: source.directory }));
+  const found = /^counterexample: (?!crash:)(.*)$/m.exec(run.stdout.toString())?.[1];
+  console.log(`| ${number} | ${name} | ${found ?? "**not found**"} |`);
+  return found !== undefined;
+}
+
 function main(): void {
   const clean = simulate("3", values.seed);
   if (!clean.includes(" 0 violations")) {
@@ -120,7 +129,8 @@ function main(): void {
   for (const incident of FOLDER === undefined ? ofCluster : BY_FOLDER[FOLDER]) {
     if (values.only !== undefined && !values.only.split(",").includes(`${incident.number}`))
       continue;
-    const isKilled = incident.test ? checkTest(incident, incident.test) : hunt(incident);
+    const search = values.plan ? enumerate : hunt;
+    const isKilled = incident.test ? checkTest(incident, incident.test) : search(incident);
     if (!isKilled) survivors++;
     count++;
   }

@@ -7,8 +7,11 @@ export interface Model<State> {
   /** States from which the search begins, by name. */
   readonly origins: Record<string, () => State>;
   events(state: State): Event<State>[];
-  /** Ends all faults, follows the manual, and demands that the cluster serves. May change the state. */
-  finish(state: State): void;
+  /**
+   * Ends all faults, follows the manual, and demands that the cluster serves. May change the state. It may yield the
+   * name of a step whose outcome depends only on the state, so that the rest is checked only once.
+   */
+  finish(state: State): Iterable<string> | undefined;
 }
 
 export interface Exploration {
@@ -41,25 +44,32 @@ export function isPrefix(prefix: readonly string[], log: readonly string[]): boo
   return prefix.every((entry, at) => log[at] === entry);
 }
 
+/** Adds a text to a set of hashes. With 53 bits, a collision among a million states has a probability below 0.01%. */
+function isNew(hashes: Set<number>, text: string): boolean {
+  const { size } = hashes;
+  return hashes.add(Number(BigInt(Bun.hash(text)) >> 11n)).size > size;
+}
+
 export function explore<State>(model: Model<State>, depth: number): Exploration {
   counts = new Map();
-  const visited = new Set<number | bigint>();
+  const [visited, finished] = [new Set<number>(), new Set<number>()];
   let level: Node[] = [];
+  let left = depth;
   let path: Omit<Node, "state"> = { event: "", parent: null };
   const visit = (parent: Node | null, event: string, create: () => State): void => {
     path = { event, parent };
     const state = create();
     const node = { state: JSON.stringify(state), event, parent };
-    const hash = Bun.hash(node.state);
-    if (visited.has(hash)) return;
-    visited.add(hash);
-    level.push(node);
+    if (!isNew(visited, node.state)) return;
+    if (left > 0) level.push(node);
     path = { event: "(the faults end)", parent: node };
-    model.finish(state);
+    for (const step of model.finish(state) ?? []) {
+      if (!isNew(finished, step + JSON.stringify(state))) break;
+    }
   };
   try {
     for (const [name, create] of Object.entries(model.origins)) visit(null, `[${name}]`, create);
-    for (let left = depth; left > 0; left--) {
+    while (left-- > 0) {
       const parents = level;
       level = [];
       for (const parent of parents) {

@@ -25,5 +25,5 @@ for (const { name, model, fullDepth } of chosen) {
   );
   if (counterexample === null) continue;
   console.log(`counterexample: ${counterexample}`);
-  process.exitCode = 1;
+  process.exit(1);
 }

@@ -296,7 +296,7 @@ function events(state: State): Event<State>[] {
 }
 
 /** A new machine must continue with every write of the current timeline, unless the cluster has several members. */
-function finish(state: State): void {
+function finish(state: State): undefined {
   const { log = [], memberIds = [1] } = current(state) ?? {};
   Object.assign(state, {
     isUnreachable: false,
