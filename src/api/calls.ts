@@ -23,6 +23,8 @@ export interface CallContext {
   readonly deadlineMs: number;
   /** null unless the call is traced. */
   readonly span: CallSpan | null;
+  /** Metadata `idempotency-key` of a method that takes one (idempotency.ts). */
+  readonly idempotencyKey?: string | undefined;
   /** Functions that the caller's listener calls at shutdown. A call that may wait forever adds one. */
   readonly shutdownHooks?: Set<() => void> | undefined;
   /**

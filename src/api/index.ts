@@ -13,6 +13,7 @@ export type * from "./generated/services.ts";
 export type { FieldRow } from "./generated/tables.ts";
 export { ENUM_VALUES, MESSAGE_FIELDS } from "./generated/tables.ts";
 export { forwardTxn, GuardedPut, ReceivedGuardedPut, receiveTxn } from "./guarded-put.ts";
+export * from "./idempotency.ts";
 export { ROUTES } from "./json/routes.ts";
 export { GRPC_OVERHEAD_BYTES } from "./limits.ts";
 export { type AnyMessage, emptyMessage, type ShapeField, shapeOf } from "./message-shape.ts";

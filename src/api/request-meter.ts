@@ -11,6 +11,8 @@ export interface RequestPolicy {
   txnOperationsMax(): number;
   /** Returns the error for a caller who is not authenticated although that is required, or null. */
   refuseAnonymous(context: CallContext): EtcdError | null;
+  /** Returns whether writes with the same idempotency key are applied once, so that keys are echoed. */
+  supportsIdempotencyKeys?(): boolean;
 }
 
 /** Policy of an edge that forwards requests, and leaves all checks to their receiver. */

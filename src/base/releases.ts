@@ -17,7 +17,7 @@ const RELEASES: readonly Release[] = [
   FIRST_RELEASE,
   { newestCommand: 25, version: "0.2.0" },
   { newestCommand: 26, version: "0.3.0" },
-  { newestCommand: 30, version: "0.4.0" },
+  { newestCommand: 31, version: "0.4.0" },
 ];
 /** First release that applies every command that this program applies. */
 export const OWN_RELEASE = RELEASES.at(-1)!;

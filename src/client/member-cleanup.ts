@@ -6,7 +6,13 @@ import type { EtcdClient } from "./etcd-client.ts";
 /** Returns the context for a request's cleanup, which outlasts its credentials and its deadline. */
 export function cleanupContext(context: CallContext): CallContext {
   const deadlineMs = Number.POSITIVE_INFINITY;
-  return { ...context, isCleanup: true, requireLeader: false, deadlineMs };
+  return {
+    ...context,
+    isCleanup: true,
+    requireLeader: false,
+    idempotencyKey: undefined,
+    deadlineMs,
+  };
 }
 
 /**

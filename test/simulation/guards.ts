@@ -380,6 +380,18 @@ export const guards: readonly Incident[] = [
       },
     ],
   },
+  {
+    number: 131,
+    name: "a repeated write finds no record",
+    rule: "repeat-differs",
+    edits: [
+      {
+        file: "state/machine/state-machine.ts",
+        from: "idempotency.find(command.idempotency);",
+        to: "null;",
+      },
+    ],
+  },
   ...rejections,
   ...regressions,
 ];

@@ -1,8 +1,14 @@
 /**
  * Clients: each asks one thing after the other of members of its choice and tells the recorder what it
- * learned. Nothing is ever asked a second time: after an unknown outcome the client goes on as a new one.
+ * learned. After an unknown outcome the client goes on as a new one. Only writes with an idempotency key are sent more than once.
  */
-import { errInvalidAuthToken, errUserEmpty } from "../../src/api/index.ts";
+import {
+  AppliedWriteError,
+  type CallContext,
+  errCompacted,
+  errInvalidAuthToken,
+  errUserEmpty,
+} from "../../src/api/index.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { KvRequest, KvResponse } from "./checkers/kv-operations.ts";
 import { saysChanged } from "./checkers/kv-operations.ts";
@@ -24,10 +30,15 @@ export interface ClientOptions {
   readonly loyalty: number;
   /** Null for one that may do everything. */
   readonly user: SimUser | null;
+  /** Whether writes have idempotency keys. */
+  readonly sendsKeys?: boolean;
 }
 
 /** The way between a client and a member, up to so long. */
 const WAY_MS_MAX = 2;
+/** Longest delays of the copies of a write with an idempotency key. */
+const COPY_DELAYS_MS = [5, 3000];
+const KEYED_KINDS = ["put", "delete-range", "txn"];
 
 export class SimClient {
   readonly #world: SimWorld;
@@ -40,6 +51,7 @@ export class SimClient {
   #client: number;
   #member: SimMember | null = null;
   #isStopped = false;
+  #keyCount = 0;
 
   constructor(
     parts: {
@@ -100,7 +112,11 @@ export class SimClient {
   #send(member: SimMember, request: KvRequest): void {
     const client = this.#client;
     const { user } = this.#options;
-    const context = user?.context ?? CLIENT_CONTEXT;
+    const isKeyed = this.#options.sendsKeys === true && this.#isWrite(request);
+    const context = isKeyed
+      ? { ...CLIENT_CONTEXT, idempotencyKey: `${client}/${this.#keyCount++}` }
+      : (user?.context ?? CLIENT_CONTEXT);
+    const compare = isKeyed ? this.#sendCopies(request, context) : null;
     const caller = { user, fromIndex: 0, authState: "" };
     const calledMs = this.#world.nowMs;
     let isOver = false;
@@ -112,14 +128,18 @@ export class SimClient {
     const call = new ClientCall((response, error) => {
       if (response !== null) {
         user?.told(member, context, responseOf(request, response), caller.fromIndex);
-      } else {
+        compare?.(response);
+      } else if (!(isKeyed && error instanceof AppliedWriteError)) {
         this.#recorder.report(checkError(member, request, error!, caller));
       }
       this.#world.after(this.#random.next() * WAY_MS_MAX, () => {
         if (isOver) return;
         const { nowMs } = this.#world;
         if (error !== null) {
-          const outcome = outcomeOfError(error, nowMs);
+          const told = outcomeOfError(error, nowMs);
+          // A copy may have been applied, and the history that its response needs may be gone.
+          const isOpen = isKeyed && (told.kind === "failed" || error === errCompacted);
+          const outcome = isOpen ? ({ kind: "unknown" } as const) : told;
           if (error === errInvalidAuthToken || error === errUserEmpty) user?.logOut();
           this.#note(request, error.message);
           this.#recorder.record(client, request, calledMs, outcome);
@@ -155,6 +175,40 @@ export class SimClient {
       this.#member = null;
       give(null);
     });
+  }
+
+  #isWrite(request: KvRequest): boolean {
+    if (request.kind !== "txn") return KEYED_KINDS.includes(request.kind);
+    return [...request.success, ...request.failure].some(({ kind }) => kind !== "range");
+  }
+
+  /**
+   * Sends a write again through random members. The history has it once, so the checkers notice if it is applied twice.
+   * Returns a function that checks that a response equals the first one.
+   */
+  #sendCopies(request: KvRequest, context: CallContext): (response: object) => void {
+    let first: string | null = null;
+    const compare = (response: object): void => {
+      const text = Bun.inspect(responseOf(request, response), { depth: 20, compact: true });
+      first ??= text;
+      if (text === first) return;
+      const message = `a repeated ${request.kind} gets ${text} instead of ${first}`;
+      this.#recorder.report({ rule: "repeat-differs", message });
+    };
+    for (const delayMs of COPY_DELAYS_MS) {
+      this.#world.after(this.#random.next() * delayMs, () => {
+        const members = this.#cluster.serving();
+        const member = members[this.#random.below(members.length)];
+        if (this.#isStopped || member === undefined) return;
+        const call = new ClientCall((response) => {
+          if (response !== null) compare(response);
+        }, context);
+        member.process.input(0, () => {
+          if (member.services !== null) callMember(member.services, request, 0, call as never);
+        });
+      });
+    }
+    return compare;
   }
 
   #note(request: KvRequest, what: string): void {

@@ -67,6 +67,8 @@ export interface RunResult {
 const AGREEMENT_MS_MAX = 90_000;
 /** Share of the runs in which some processes treat forwarded proposals as release 0.3.0 does. */
 const MIXED_RELEASES_SHARE = 0.25;
+/** Share of the runs in which the first client repeats its writes with idempotency keys. */
+const IDEMPOTENCY_SHARE = 0.3;
 const LOOK_MS = 170;
 const WATCHED_MS_MAX = 20_000;
 /** The longest time to live, once again for a new leader, and the leader's scans. */
@@ -184,6 +186,11 @@ class SimRun {
         loyalty: 0.8,
         // The first one may do everything.
         user: i === 0 ? null : this.#user(i),
+        // Enabling authentication changes a client's user, and keys belong to a user.
+        sendsKeys:
+          i === 0 &&
+          this.#auth === null &&
+          world.random("idempotency keys").chance(IDEMPOTENCY_SHARE),
       };
       const client = new SimClient({ world, cluster, recorder, leases, maker }, options, `c${i}`);
       this.#clients.push(client);

@@ -10,6 +10,7 @@ import {
   errContextCanceled,
   errContextDeadlineExceeded,
   GrpcCode,
+  IDEMPOTENCY_KEY,
   ProtoError,
   type SlowCallObserver,
 } from "../../api/index.ts";
@@ -392,6 +393,11 @@ export class CallCore implements DeadlineEntry {
     const { stream } = this;
     if (stream.headersSent) return;
     const { contentType } = this.plan;
+    const key = this.context.idempotencyKey;
+    if (key !== undefined && this.#server.policy.supportsIdempotencyKeys?.() === true) {
+      stream.sendHeaders([":status", "200", "content-type", contentType, IDEMPOTENCY_KEY, key]);
+      return;
+    }
     stream.sendHeaders(
       contentType === GRPC_CONTENT_TYPE
         ? this.#peer.headers

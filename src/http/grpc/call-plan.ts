@@ -2,7 +2,14 @@
  * Method, token and deadline of a call, from the headers of its request. They are read once for
  * each different header block of a connection (RequestHead.memo).
  */
-import { type CallContext, errInvalidClientAPIVersion } from "../../api/index.ts";
+import {
+  type CallContext,
+  errInvalidClientAPIVersion,
+  errInvalidIdempotencyKey,
+  IDEMPOTENCY_KEY,
+  isValidIdempotencyKey,
+  takesIdempotencyKey,
+} from "../../api/index.ts";
 import { bareToken } from "../bare-token.ts";
 import type { RequestHead } from "../http2/index.ts";
 import { versionLabel } from "../version-label.ts";
@@ -105,6 +112,12 @@ export function planCall(head: RequestHead, table: MethodTable, peer: Peer): Cal
     return refuse(200, 12, text);
   }
   if (!isUtf8(clientApiVersion)) return refuse(200, 3, errInvalidClientAPIVersion.message);
+  const idempotencyKey = takesIdempotencyKey(entry.method)
+    ? (head.field(IDEMPOTENCY_KEY) ?? undefined)
+    : undefined;
+  if (idempotencyKey !== undefined && !isValidIdempotencyKey(idempotencyKey)) {
+    return refuse(200, 3, errInvalidIdempotencyKey.message);
+  }
   const context: CallContext = {
     token: token ?? authorization,
     requireLeader,
@@ -114,6 +127,7 @@ export function planCall(head: RequestHead, table: MethodTable, peer: Peer): Cal
     peerAddress: peer.address,
     deadlineMs: Number.POSITIVE_INFINITY,
     span: null,
+    idempotencyKey,
     shutdownHooks: peer.shutdownHooks,
   };
   const trace = { parent: head.field("traceparent") ?? "", state: head.field("tracestate") ?? "" };

@@ -2,7 +2,14 @@
  * Context of a call from the headers of its request: `Grpc-Metadata-X` is metadata x, `Authorization` is the token,
  * `Grpc-Timeout` is the deadline. Browsers cannot send metadata to another origin, so the query can require a leader.
  */
-import { type CallContext, EtcdError, GrpcCode } from "../../api/index.ts";
+import {
+  type CallContext,
+  EtcdError,
+  errInvalidIdempotencyKey,
+  GrpcCode,
+  IDEMPOTENCY_KEY,
+  isValidIdempotencyKey,
+} from "../../api/index.ts";
 import { bareToken } from "../bare-token.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import { UNIT_MS } from "../grpc/index.ts";
@@ -51,6 +58,19 @@ export function heartbeatMsOf(info: RequestInfo): number | EtcdError {
     GrpcCode.InvalidArgument,
     "heartbeat must be a number of seconds from 1 to 9999",
   );
+}
+
+/** Returns the idempotency key of a request. A browser may have to send it in the query. */
+export function idempotencyKeyOf(
+  headers: Headers,
+  info: RequestInfo,
+): string | undefined | EtcdError {
+  const key =
+    headers.get(IDEMPOTENCY_KEY) ??
+    headers.get(`grpc-metadata-${IDEMPOTENCY_KEY}`) ??
+    parameterOf(info, "idempotency_key");
+  if (key === null) return undefined;
+  return isValidIdempotencyKey(key) ? key : errInvalidIdempotencyKey;
 }
 
 function parameterOf({ target }: RequestInfo, name: string): string | null {

@@ -11,6 +11,7 @@ import {
   errContextDeadlineExceeded,
   errMemoryLimit,
   GrpcCode,
+  IDEMPOTENCY_KEY,
   METHODS,
   type MethodHandler,
   type MethodRow,
@@ -20,6 +21,7 @@ import {
   type Services,
   type SlowCallObserver,
   type StreamCall,
+  takesIdempotencyKey,
   type UnaryCall,
 } from "../../api/index.ts";
 import { decodeJson, ROUTES } from "../../api/json/index.ts";
@@ -29,7 +31,7 @@ import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { ResponseMemory } from "../fetch/response-memory.ts";
 import { stepRunner } from "../fetch/streamed-response.ts";
-import { callContext, heartbeatMsOf } from "./call-context.ts";
+import { callContext, heartbeatMsOf, idempotencyKeyOf } from "./call-context.ts";
 import { type CallCounters, MethodCounter } from "./call-counters.ts";
 import { HeldBytes } from "./held-bytes.ts";
 import { errorResponse, gatewayError } from "./http-status.ts";
@@ -103,9 +105,20 @@ class GatewayMethod {
   }
 
   async handle(request: Request, info: RequestInfo): Promise<Response> {
-    const { clock } = this.#options;
+    const { clock, policy } = this.#options;
     const context = callContext(request.headers, info, () => clock.monotonicMs());
     if (context instanceof EtcdError) return errorResponse(context);
+    const idempotencyKey = takesIdempotencyKey(this.#row)
+      ? idempotencyKeyOf(request.headers, info)
+      : undefined;
+    if (idempotencyKey === undefined) return this.#serve(request, info, context);
+    if (idempotencyKey instanceof EtcdError) return errorResponse(idempotencyKey);
+    const response = await this.#serve(request, info, { ...context, idempotencyKey });
+    if (policy.supportsIdempotencyKeys?.()) response.headers.set(IDEMPOTENCY_KEY, idempotencyKey);
+    return response;
+  }
+
+  async #serve(request: Request, info: RequestInfo, context: CallContext): Promise<Response> {
     const heartbeatMs = this.#row.serverStream ? heartbeatMsOf(info) : 0;
     if (heartbeatMs instanceof EtcdError) return errorResponse(heartbeatMs);
     const held = new HeldBytes(info.requests);

@@ -5,6 +5,7 @@
  * of other sites use the client certificate of a browser, and it applies --cors to WebSockets.
  */
 import { Hono } from "hono";
+import { IDEMPOTENCY_KEY } from "../../api/index.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
@@ -75,7 +76,14 @@ class AccessControl {
     }
     headers.set("Access-Control-Allow-Methods", METHODS);
     headers.set("Access-Control-Allow-Origin", origin);
-    headers.set("Access-Control-Allow-Headers", HEADERS);
+    // Requests without an idempotency key get exactly the headers that etcd sends.
+    const requested = request.headers.get("access-control-request-headers") ?? "";
+    const wantsKey = requested.toLowerCase().includes(IDEMPOTENCY_KEY);
+    headers.set(
+      "Access-Control-Allow-Headers",
+      wantsKey ? `${HEADERS}, ${IDEMPOTENCY_KEY}` : HEADERS,
+    );
+    if (headers.has(IDEMPOTENCY_KEY)) headers.set("Access-Control-Expose-Headers", IDEMPOTENCY_KEY);
   }
 
   /**

@@ -4,12 +4,13 @@ import {
   type CallContext,
   EtcdError,
   errRequestTooLarge,
+  IDEMPOTENCY_KEY,
   type RequestPolicy,
   type Services,
 } from "../../api/index.ts";
 import type { Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { cleanupContext, discardLease } from "../../client/index.ts";
+import { cleanupContext, discardLease, type EtcdClient } from "../../client/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
@@ -30,7 +31,13 @@ import { EncodedCalls, pacedClient } from "./member-calls.ts";
 import { openApiOf } from "./open-api.ts";
 import type { MemberView, Operation } from "./operation.ts";
 import { PAGE_SCRIPT, PAGE_STYLE, pageOf } from "./page.ts";
-import { checked, checkHeaders, checkUnusedBody, namedIn } from "./request-parts.ts";
+import {
+  checked,
+  checkHeaders,
+  checkUnusedBody,
+  idempotencyKeyOf,
+  namedIn,
+} from "./request-parts.ts";
 import { ResentWrites } from "./resent-writes.ts";
 import { restoreOperations } from "./restore.ts";
 import { transferOperations } from "./transfers.ts";
@@ -76,12 +83,19 @@ export function restPart(options: RestOptions): Part {
   const part: Part = new Hono();
   const rest = new Rest(options);
   const guard = guardOf(options.ownNames);
-  const serve = (
-    path: string,
-    answer: (request: Request, info: RequestInfo) => Promise<Response>,
-  ) => part.all(path, ({ req, env }) => guard(req.raw, env, () => answer(req.raw, env)));
   for (const [path, operations] of Map.groupBy(OPERATIONS, (operation) => operation.path)) {
-    serve(path.replace("{name}", "*"), (request, info) => rest.run(operations, request, info));
+    part.all(path.replace("{name}", "*"), async ({ req: { raw: request }, env }) => {
+      let key: string | undefined;
+      const response = await guard(request, env, () => {
+        const operation = operations.find(({ method }) => method === request.method);
+        key = idempotencyKeyOf(operation, request.headers);
+        return rest.run(operations, request, env, key);
+      });
+      if (key !== undefined && options.policy.supportsIdempotencyKeys?.()) {
+        response.headers.set(IDEMPOTENCY_KEY, key);
+      }
+      return response;
+    });
   }
   const { cairn } = options.services.health.versions();
   const pages: [path: string, type: string, text: () => string | Promise<string>][] = [
@@ -92,10 +106,11 @@ export function restPart(options: RestOptions): Part {
   ];
   for (const [path, type, text] of pages) {
     let page: string | Promise<string> | null = null;
-    serve(path, async () => {
+    const answer = async (): Promise<Response> => {
       page ??= text();
       return sizedResponse(await page, 200, { "Content-Type": type });
-    });
+    };
+    part.all(path, ({ req, env }) => guard(req.raw, env, answer));
   }
   return part;
 }
@@ -117,6 +132,7 @@ class Rest {
     operations: readonly Operation[],
     request: Request,
     info: RequestInfo,
+    idempotencyKey: string | undefined,
   ): Promise<Response> {
     const method = request.method === "HEAD" ? "GET" : request.method;
     const operation = operations.find((each) => each.method === method);
@@ -143,13 +159,24 @@ class Rest {
     const runAlone: StepRunner = (steps) => this.#runAlone(run, steps);
     const memory = new ResponseMemory(info.answers, signal);
     const held = new HeldBytes(info.requests);
-    const call = { request, signal, name, query, member, policy, memory, run, runAlone };
+    const call = {
+      request,
+      idempotencyKey,
+      signal,
+      name,
+      query,
+      member,
+      policy,
+      memory,
+      run,
+      runAlone,
+    };
     const hasBody =
       operation.body !== undefined ||
       (method !== "GET" && Number(request.headers.get("content-length")) > 0);
     let body: Uint8Array | null = hasBody ? null : EMPTY_BYTES;
     try {
-      const response = await this.#users.serve(request, info, async (client, context) => {
+      const act = async (client: EtcdClient, context: CallContext): Promise<Response> => {
         body ??= await this.#bodyOf(request, context, held, run);
         if (hasBody && operation.body === undefined) checkUnusedBody(operation, body);
         const encoded = new EncodedCalls(this.#options, context, memory, signal);
@@ -162,7 +189,8 @@ class Rest {
         if (!isFromConsole || method === "GET") return operation.run(parts);
         const write = { request, target: info.target, body, context };
         return this.#resentWrites.run(write, () => operation.run(parts));
-      });
+      };
+      const response = await this.#users.serve(request, info, act, idempotencyKey);
       // Nobody reads the body.
       if (request.method === "HEAD") isOver.abort();
       return response;

@@ -17,6 +17,7 @@ import { exactText } from "./names.ts";
 import {
   duration,
   flag,
+  IDEMPOTENCY_HEADER,
   leaseId,
   type Operation,
   operation,
@@ -116,7 +117,7 @@ const writeKey = operation({
     ttl: optional(duration, "Time to live. The key is deleted when this time has passed."),
     lease: optional(leaseId, "Attach the key to this lease."),
   }),
-  headers: CONDITIONS,
+  headers: { ...CONDITIONS, ...IDEMPOTENCY_HEADER },
   body: "bytes",
   hasEntityTag: true,
   answers: {
@@ -158,7 +159,7 @@ const deleteKey = operation({
       "With prefix: delete only if none of the keys was created after this revision.",
     ),
   }),
-  headers: CONDITIONS,
+  headers: { ...CONDITIONS, ...IDEMPOTENCY_HEADER },
   answers: { 200: "The response contains the number of deleted keys.", 412: REFUSED },
   result: z.strictObject({ deleted: z.int(), revision: z.int() }),
   async run({ name: key, query, request, client }) {

@@ -27,6 +27,8 @@ export interface Call<Query = object> {
   readonly query: Query;
   /** Empty for an operation without a body. */
   readonly body: Uint8Array;
+  /** Set if the operation takes an idempotency key. It must then make one write, the same for each repeat. */
+  readonly idempotencyKey: string | undefined;
   /** Makes calls as the user who sent the request. */
   readonly client: EtcdClient;
   /** Revokes a lease that this request granted, even if the user's credentials are no longer valid. */
@@ -98,6 +100,12 @@ export interface MemberView {
   /** Throws EtcdError. */
   restore(caller: TopCaller, request: RestoreAction): Promise<RestoreStatus>;
 }
+
+/** Entry for the `headers` of an operation that takes an idempotency key. */
+export const IDEMPOTENCY_HEADER = {
+  "Idempotency-Key":
+    "A unique string. A repeat of the request with the same key is applied once, and gets the first result.",
+};
 
 /** Description of an operation. */
 export interface OperationText {

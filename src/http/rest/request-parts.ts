@@ -1,5 +1,10 @@
 /** Reads the parts of a request. What is wrong with them is told in words. */
 import type * as z from "zod/mini";
+import {
+  errInvalidIdempotencyKey,
+  IDEMPOTENCY_KEY,
+  isValidIdempotencyKey,
+} from "../../api/index.ts";
 import { JsonTextError, parseJson } from "../../api/json/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Bytes, latin1Text } from "../../base/bytes.ts";
@@ -83,6 +88,21 @@ export function checkHeaders(operation: Operation, headers: Headers): void {
   if (/^multipart\/form-data\b/i.test(headers.get("content-type") ?? "")) {
     throw new Refusal(415, "forms are not supported: send the content as the body (curl -T FILE)");
   }
+}
+
+/** Returns the idempotency key of a request, if its operation takes one. */
+export function idempotencyKeyOf(
+  operation: Operation | undefined,
+  headers: Headers,
+): string | undefined {
+  const key = operation?.headers?.["Idempotency-Key"] ? headers.get(IDEMPOTENCY_KEY) : null;
+  if (key === null) return undefined;
+  if (!isValidIdempotencyKey(key)) throw errInvalidIdempotencyKey;
+  // The write for such a list depends on the current revision, so a repeat would differ.
+  if (headers.get("if-match")?.includes(",")) {
+    throw new Refusal(400, "with Idempotency-Key, If-Match must be * or one revision");
+  }
+  return key;
 }
 
 /** An operation that takes no body ignores one, unless it names a parameter, which would have no effect there. */

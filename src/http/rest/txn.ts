@@ -18,7 +18,14 @@ import { textResponse } from "../fetch/streamed-response.ts";
 import { JSON_TYPE, Refusal } from "./answers.ts";
 import { entryTexts } from "./json-texts.ts";
 import { HEADER_TAG, RANGE_TAGS, readKeyValue, readRevision } from "./member-calls.ts";
-import { bytes, leaseId, type Operation, operation, optional } from "./operation.ts";
+import {
+  bytes,
+  IDEMPOTENCY_HEADER,
+  leaseId,
+  type Operation,
+  operation,
+  optional,
+} from "./operation.ts";
 import { checked, jsonOf } from "./request-parts.ts";
 
 /** Maximum number of items in a condition or step, with those of the objects in it. */
@@ -98,6 +105,7 @@ export const txnOperation: Operation = operation({
   path: "/txn",
   summary: "Run a transaction: change several keys atomically if conditions are met",
   query: z.strictObject({}),
+  headers: IDEMPOTENCY_HEADER,
   body: bodyOf(condition, step),
   answers: {
     200: "`succeeded` is true if `then` ran and false if `else` ran. `results` has one item per operation.",

@@ -44,9 +44,10 @@ export class Users {
     request: Request,
     info: ConnectionInfo,
     act: (client: EtcdClient, context: CallContext) => Promise<Result>,
+    idempotencyKey?: string,
   ): Promise<Result> {
     const actWith = (token: string | null) => {
-      const context = contextOf(info, token);
+      const context = { ...contextOf(info, token), idempotencyKey };
       return act(this.#client(context), context);
     };
     const given = request.headers.get("authorization") ?? "";

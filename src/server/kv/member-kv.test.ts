@@ -51,6 +51,7 @@ function open() {
     counters: stateMachine.counters,
     reads: { isReady: () => false, wait: (done: (typeof waiting)[number]) => waiting.push(done) },
     headers,
+    proposer: { isRepeat: () => false },
     quota: { refuse: () => null },
     prefixQuotas: { isOn: () => false },
     rewrites: { admitPut: passCall, admitTxn: passCall },

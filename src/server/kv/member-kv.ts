@@ -180,9 +180,15 @@ export class MemberKv implements KvService {
 
   put(request: PutRequest, call: UnaryCall<PutResponseInit>): void {
     const { proposer, prefixQuotas, rewrites } = this.#parts;
-    const problem = this.#refusesGrowth(call, putCost(request)) ?? checkPut(request);
+    const isRepeat = proposer.isRepeat(call.context);
+    const noRoom = isRepeat ? null : this.#refusesGrowth(call, putCost(request));
+    const problem = noRoom ?? checkPut(request);
     const hasRecords = !(request instanceof ReceivedWrite) && request.prev_kv;
     const caller = hasRecords ? new WriteWaiter(this.#parts.reader, call) : call;
+    if (isRepeat && problem === null) {
+      proposer.propose(CommandKind.put, forwardPut, request, call, caller);
+      return;
+    }
     const admitted = problem ?? rewrites.admitPut(request, caller);
     if (admitted instanceof EtcdError) {
       call.fail(admitted);
@@ -214,8 +220,9 @@ export class MemberKv implements KvService {
   }
 
   txn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { background, txnOperationsMax } = this.#parts;
-    const noRoom = this.#refusesGrowth(call, txnCost(request));
+    const { background, txnOperationsMax, proposer, reader } = this.#parts;
+    const isRepeat = proposer.isRepeat(call.context);
+    const noRoom = isRepeat ? null : this.#refusesGrowth(call, txnCost(request));
     if (noRoom === null && !(request instanceof ReceivedWrite) && isLargeTxn(request)) {
       // The edges decode so large a request from memory of its own, so it need not be copied.
       background.run(this.#largeTxnSteps(request, call), () => {});
@@ -224,7 +231,9 @@ export class MemberKv implements KvService {
     const problem = noRoom ?? checkTxn(request, txnOperationsMax);
     if (problem !== null) call.fail(problem);
     else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
-    else this.#proposeTxn(request, call);
+    else if (isRepeat) {
+      proposer.propose(CommandKind.txn, forwardTxn, request, call, new WriteWaiter(reader, call));
+    } else this.#proposeTxn(request, call);
   }
 
   *#largeTxnSteps(request: TxnRequest, call: UnaryCall<TxnResponseInit>): Steps<void> {
@@ -244,8 +253,8 @@ export class MemberKv implements KvService {
     const measured = yield* prefixQuotas.measure(request);
     const needsRoom = rewrittenBytes > 0 || measured.demands.size > 0;
     const caller = new WriteWaiter(reader, call);
-    if (needsRoom && (yield* this.#isDenied(request, call))) {
-      // It takes no room, because it fails when it is applied.
+    if (needsRoom && (proposer.isRepeat(call.context) || (yield* this.#isDenied(request, call)))) {
+      // It takes no room, because it changes nothing when it is applied.
       proposer.propose(CommandKind.txn, encode, request, call, caller);
       return;
     }

@@ -62,6 +62,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   raiseRevision: NONE,
   deadlineGrant: ASKED_BY_SERVICE,
   deadlineUpdate: NONE,
+  idempotentWrite: NONE,
 };
 
 const BY_KIND: Growth[] = [];

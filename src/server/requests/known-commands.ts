@@ -53,6 +53,14 @@ export class KnownCommands {
     return this.#unsure(kind).length === 0;
   }
 
+  /** Returns whether a member is known to lack the command, and not merely yet to answer. */
+  hasOlderMember(kind: number): boolean {
+    return this.#unsure(kind).some(({ id }) => {
+      const sinceMs = this.#parts.transport.activeSinceMs(id);
+      return Number.isNaN(sinceMs) || this.#answers.get(id)?.sinceMs === sinceMs;
+    });
+  }
+
   /** Asks the members that may not know the command. `done` gets null if all of them do. */
   ask(
     kind: number,

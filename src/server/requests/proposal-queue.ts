@@ -3,7 +3,7 @@
  * applied or refused, or the request times out. After a timeout the outcome is unknown, and the
  * error says so.
  */
-import { type EtcdError, errTimeout } from "../../api/index.ts";
+import { type CallContext, type EtcdError, errTimeout } from "../../api/index.ts";
 import type { Clock, Random, Timer } from "../../io/index.ts";
 
 /** Receives the reply of one command. Every UnaryCall is a waiter. */
@@ -18,6 +18,7 @@ export interface Waiter {
 
 /** The call on whose behalf a command is proposed. */
 export interface Caller {
+  readonly context: CallContext;
   readonly aborted?: boolean;
 }
 

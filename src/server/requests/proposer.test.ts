@@ -11,6 +11,7 @@ import {
   type PutResponseInit,
 } from "../../api/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import { newBunDigest } from "../../io/bun/index.ts";
 import { SimClock } from "../../io/testing/sim-clock.ts";
 import { NOBODY } from "../../state/auth/index.ts";
 import {
@@ -24,6 +25,7 @@ import type { RaftLoop } from "../replication/raft-loop.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { newTestRandom } from "../testing/test-random.ts";
 import { HeaderFactory } from "./header-factory.ts";
+import { IdempotencyKeys } from "./idempotency-keys.ts";
 import { ProposalQueue } from "./proposal-queue.ts";
 import { Proposer } from "./proposer.ts";
 
@@ -37,6 +39,7 @@ function setup() {
     isOverloaded: false,
     refusal: null as EtcdError | null,
     isKnown: true,
+    hasOlderMember: false,
     asked: [] as ((problem: EtcdError | null) => void)[],
   };
   const entries: Uint8Array[] = [];
@@ -60,15 +63,17 @@ function setup() {
     prefersRevocations: true,
     knownCommands: {
       isKnownToAll: () => state.isKnown,
+      hasOlderMember: () => state.hasOlderMember,
       ask: (_kind, done) => state.asked.push(done),
     },
+    idempotencyKeys: new IdempotencyKeys({ newDigest: newBunDigest } as never),
     identify: () => NOBODY,
     memory: { refuse: () => null },
     applyingSinceMs: () => null,
     times: { command: (kind, isGood, seconds) => times.push([kind, isGood, seconds]) },
   });
-  const put = (value: string) => {
-    const call = newTestCall<PutResponseInit>();
+  const put = (value: string, idempotencyKey?: string) => {
+    const call = newTestCall<PutResponseInit>({ idempotencyKey });
     const request = { key: utf8("k"), value: utf8(value) };
     proposer.propose(CommandKind.put, encodePutRequest, request, call);
     return call;
@@ -191,4 +196,21 @@ test("Proposer keeps the request while it asks whether all members know the comm
   state.isKnown = true;
   state.asked[0]!(null);
   expect(utf8Text(decodePutRequest(decodeCommand(entries[0]!)!.request).value)).toBe("mine");
+});
+
+test("an idempotency key is dropped only if a member is known to run an older release", () => {
+  const { state, entries, put } = setup();
+  put("all are new", "key");
+  state.isKnown = false;
+  const unsure = put("one is silent", "key");
+  state.asked.pop()!(errStopped);
+  expect(unsure.error?.message).toContain("cannot check whether all members support");
+  state.hasOlderMember = true;
+  put("one is old", "key");
+  state.asked.pop()!(errStopped);
+  const commands = entries.map((data) => decodeCommand(data)!);
+  expect(commands.map(({ kind, idempotency }) => [kind, idempotency?.length])).toEqual([
+    [CommandKind.put, 40],
+    [CommandKind.put, undefined],
+  ]);
 });

@@ -8,7 +8,9 @@ import {
   errRequestTooLarge,
   errRequestTooManyRequests,
   errStopped,
+  GrpcCode,
   ProtoWriter,
+  ReceivedWrite,
   type ResponseHeaderInit,
 } from "../../api/index.ts";
 import { ENTRY_COMMAND } from "../../raft/index.ts";
@@ -16,6 +18,7 @@ import { type Identity, MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
   CommandKind,
   encodeCommand,
+  isKvWrite,
   type Reply,
   type StateMachine,
 } from "../../state/machine/index.ts";
@@ -24,6 +27,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { RaftLoop } from "../replication/raft-loop.ts";
 import type { HeaderFactory } from "./header-factory.ts";
+import type { IdempotencyKeys } from "./idempotency-keys.ts";
 import { keptMessage } from "./kept-message.ts";
 import type { KnownCommands } from "./known-commands.ts";
 import type { Caller, ProposalQueue, Waiter } from "./proposal-queue.ts";
@@ -46,13 +50,19 @@ export interface ProposerParts {
   readonly requestBytesMax: number;
   /** Accepts revocations of leases up to REVOCATION_GAP_MAX. */
   readonly prefersRevocations: boolean;
-  readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "ask">;
+  readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "hasOlderMember" | "ask">;
+  readonly idempotencyKeys: Pick<IdempotencyKeys, "wrap" | "isRecorded">;
   /** Returns the caller's identity, or an error for an invalid token. */
   readonly identify: (context: CallContext) => Identity | EtcdError;
   readonly memory: Pick<MemoryGuard, "refuse">;
   readonly applyingSinceMs: ApplyingSinceMs;
   readonly times: Pick<RequestTimes, "command">;
 }
+
+const errUnknownSupport = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: cannot check whether all members support idempotency keys",
+);
 
 const OWN_COMMANDS: readonly number[] = [
   CommandKind.memberAttributesSet,
@@ -81,7 +91,7 @@ export class Proposer {
     kind: number,
     encode: (writer: ProtoWriter, request: Request) => void,
     request: Request,
-    call: Waiter & Caller & { readonly context: CallContext },
+    call: Waiter & Caller,
     waiter: Waiter = call,
   ): void {
     const { identify, memory, applyingSinceMs } = this.#parts;
@@ -106,18 +116,48 @@ export class Proposer {
     waiter: Waiter,
     caller: Caller | null = null,
   ): void {
-    const { queue, loop, knownCommands } = this.#parts;
-    if (!knownCommands.isKnownToAll(kind)) {
-      const kept = keptMessage(request);
-      knownCommands.ask(kind, (problem) => {
-        if (problem !== null) waiter.fail(problem);
-        else this.proposeAs(asker, kind, encode, kept, waiter, caller);
-      });
+    const key = caller?.context.idempotencyKey;
+    const isKeyed = key !== undefined && isKvWrite(kind);
+    const neededKind = isKeyed ? CommandKind.idempotentWrite : kind;
+    const { knownCommands } = this.#parts;
+    if (knownCommands.isKnownToAll(neededKind)) {
+      this.#propose(asker, kind, encode, request, waiter, caller, isKeyed ? key : null);
       return;
     }
+    const kept = keptMessage(request);
+    knownCommands.ask(neededKind, (problem) => {
+      if (problem === null) this.proposeAs(asker, kind, encode, kept, waiter, caller);
+      else if (!isKeyed) waiter.fail(problem);
+      else if (knownCommands.hasOlderMember(neededKind)) {
+        // Until the upgrade is complete, the key is neither used nor echoed, as in older releases.
+        this.#propose(asker, kind, encode, kept, waiter, caller, null);
+      } else waiter.fail(errUnknownSupport);
+    });
+  }
+
+  /** Returns whether a write repeats an applied one. It then needs no room under any quota. */
+  isRepeat(context: CallContext): boolean {
+    if (context.idempotencyKey === undefined) return false;
+    const { identify, idempotencyKeys } = this.#parts;
+    const asker = identify(context);
+    if (asker instanceof EtcdError) return false;
+    return idempotencyKeys.isRecorded(asker.userName, context.idempotencyKey);
+  }
+
+  #propose<Request>(
+    asker: Identity,
+    kind: number,
+    encode: (writer: ProtoWriter, request: Request) => void,
+    request: Request,
+    waiter: Waiter,
+    caller: Caller | null,
+    key: string | null,
+  ): void {
+    const { queue, loop, idempotencyKeys } = this.#parts;
     const writer = this.#writer;
     writer.reset();
-    encode(writer, request);
+    // A request with a key is hashed, so its encoding must not depend on how it arrived.
+    encode(writer, key !== null && request instanceof ReceivedWrite ? request.decoded() : request);
     const problem = this.#refusal(kind, writer.position);
     if (problem !== null) {
       waiter.fail(problem);
@@ -126,7 +166,13 @@ export class Proposer {
     const id = queue.register(waiter, caller);
     const { bytes, position } = writer;
     const { userName, authRevision } = asker;
-    const data = encodeCommand(kind, this.#origin, id, userName, authRevision, bytes, position);
+    const origin = this.#origin;
+    const keyed =
+      key === null ? null : idempotencyKeys.wrap(userName, key, kind, bytes.subarray(0, position));
+    const data =
+      keyed === null
+        ? encodeCommand(kind, origin, id, userName, authRevision, bytes, position)
+        : encodeCommand(CommandKind.idempotentWrite, origin, id, userName, authRevision, keyed);
     waiter.keepRequest?.(data);
     const refused = loop.propose(ENTRY_COMMAND, data);
     if (refused !== null) {

@@ -31,6 +31,7 @@ import { RaftLoop } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
 import { ForwardedCommands } from "../requests/forwarded-commands.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
+import { IdempotencyKeys } from "../requests/idempotency-keys.ts";
 import { KnownCommands } from "../requests/known-commands.ts";
 import { OrphanedProposals } from "../requests/orphaned-proposals.ts";
 import { PeerRequests } from "../requests/peer-requests.ts";
@@ -373,6 +374,11 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     memberId,
     timeoutMs,
   });
+  const idempotencyKeys = new IdempotencyKeys({
+    records: state.idempotency,
+    knownCommands,
+    newDigest: options.newDigest,
+  });
   const proposer: Proposer = new Proposer({
     node,
     loop,
@@ -384,6 +390,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     },
     prefersRevocations: options.prefersRevocations === true,
     knownCommands,
+    idempotencyKeys,
     identify: (context) => access.identify(context),
     memory,
     applyingSinceMs: applier.replyingSinceMs,
@@ -435,6 +442,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     restoreImages,
     restoreApplier,
     knownCommands,
+    idempotencyKeys,
     diskWatch,
     applyObserver,
     slowCalls,

@@ -96,6 +96,7 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts)
       // A token that may still be on its way through the log is left to the gate, which waits.
       refuseAnonymous: (context) =>
         parts.access.isDecided(context) ? parts.access.refuse(context, "login") : null,
+      supportsIdempotencyKeys: () => parts.idempotencyKeys.areSupported(),
     },
     access: parts.access,
     readTop: (caller, done) => usage.read(caller, done),

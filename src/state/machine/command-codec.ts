@@ -13,10 +13,14 @@
  * | byte string | the protobuf request |
  *
  * Logs of earlier versions have arrays of five, without the origin, because nobody waits for them.
+ *
+ * The request of an `idempotentWrite` is the kind of the write in one byte, the hashes of the user,
+ * the key and the request (idempotency-records.ts), and then the protobuf request of the write.
  */
 import { assert } from "../../base/assert.ts";
 import { copyRange, EMPTY_BYTES, TWO_32, utf8, utf8Text } from "../../base/bytes.ts";
-import { Command } from "./command.ts";
+import { Command, CommandKind } from "./command.ts";
+import { KEY_HASH_BYTES, REQUEST_HASH_BYTES, USER_HASH_BYTES } from "./idempotency-records.ts";
 
 const ARRAY_OF_FIVE = 0x85;
 const ARRAY_OF_SIX = 0x86;
@@ -175,5 +179,16 @@ export function decodeCommand(bytes: Uint8Array): Command | null {
     return null;
   }
   const name = nameStart === nameEnd ? "" : utf8Text(bytes.subarray(nameStart, nameEnd));
-  return new Command(kind, origin, requestId, name, authRevision, bytes, requestStart);
+  if (kind !== CommandKind.idempotentWrite) {
+    return new Command(kind, origin, requestId, name, authRevision, bytes, requestStart);
+  }
+  const writeKind = bytes[requestStart]!;
+  const writeStart = requestStart + 1 + USER_HASH_BYTES + KEY_HASH_BYTES + REQUEST_HASH_BYTES;
+  if (writeStart > bytes.length || !isKvWrite(writeKind)) return null;
+  const hashes = bytes.subarray(requestStart + 1, writeStart);
+  return new Command(writeKind, origin, requestId, name, authRevision, bytes, writeStart, hashes);
+}
+
+export function isKvWrite(kind: number): boolean {
+  return kind === CommandKind.put || kind === CommandKind.deleteRange || kind === CommandKind.txn;
 }

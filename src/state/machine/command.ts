@@ -38,6 +38,8 @@ export const CommandKind = {
   deadlineGrant: 29,
   /** Expires the leases whose deadlines have passed, and renews others. Its request is that of `leaseCheckpoint`. */
   deadlineUpdate: 30,
+  /** A put, delete or transaction with an idempotency key. It is decoded as that write (command-codec.ts). */
+  idempotentWrite: 31,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -62,6 +64,8 @@ export class Command {
   /** Encoded command, which ends with the request. */
   readonly bytes: Uint8Array;
   readonly requestStart: number;
+  /** Hashes of the user, the idempotency key and the request; null for a command without a key. */
+  readonly idempotency: Uint8Array | null;
 
   constructor(
     kind: number,
@@ -71,6 +75,7 @@ export class Command {
     authRevision: number,
     bytes: Uint8Array,
     requestStart: number,
+    idempotency: Uint8Array | null = null,
   ) {
     this.kind = kind;
     this.origin = origin;
@@ -79,6 +84,7 @@ export class Command {
     this.authRevision = authRevision;
     this.bytes = bytes;
     this.requestStart = requestStart;
+    this.idempotency = idempotency;
   }
 
   get isFromEtcd(): boolean {
@@ -124,4 +130,5 @@ export const COMMAND_NAMES: readonly string[] = [
   "RaiseRevision",
   "LeaseGrant",
   "LeaseCheckpoint",
+  "IdempotentWrite",
 ];

@@ -5,11 +5,17 @@ export {
   NEWEST_COMMAND,
   NEWEST_OLD_COMMAND,
 } from "./command.ts";
-export { decodeCommand, encodeCommand, requestIdOf } from "./command-codec.ts";
+export { decodeCommand, encodeCommand, isKvWrite, requestIdOf } from "./command-codec.ts";
 export { commandText, methodOfCommand } from "./command-text.ts";
 export { ApplyCounters } from "./counters.ts";
 export { EntryChain } from "./entry-chain.ts";
 export { etcdVersionNumber, UnknownEtcdVersion } from "./etcd-judge.ts";
+export {
+  IdempotencyRecords,
+  KEY_HASH_BYTES,
+  REQUEST_HASH_BYTES,
+  USER_HASH_BYTES,
+} from "./idempotency-records.ts";
 export { type KeyInterval, KeyIntervals } from "./key-intervals.ts";
 export { encodeLargeTxn, isLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 export {

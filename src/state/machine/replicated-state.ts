@@ -8,6 +8,7 @@ import { Store, type StoreOptions, WriteTimes } from "../../mvcc/index.ts";
 import { AuthStore, type RevocationListener } from "../auth/index.ts";
 import { type AlarmListener, Alarms, Membership } from "../cluster/index.ts";
 import { Lessor, type LessorOptions } from "../lease/index.ts";
+import { IdempotencyRecords } from "./idempotency-records.ts";
 import { StateMachine, type StateMachineParts } from "./state-machine.ts";
 
 export interface ReplicatedState
@@ -48,7 +49,8 @@ export function openReplicatedState(
   const alarms = new Alarms(database, options.onAlarm);
   const auth = new AuthStore(database, options.onRevocation);
   const times = new WriteTimes(database);
-  const parts = { database, store, times, lessor, membership, alarms, auth };
+  const idempotency = new IdempotencyRecords(database);
+  const parts = { database, store, times, idempotency, lessor, membership, alarms, auth };
   const stateMachine = new StateMachine({ ...parts, previousEtcdVersion, onToken });
   return { ...parts, stateMachine };
 }

@@ -23,6 +23,7 @@ import {
 import { raiseAuthRevision } from "../auth/index.ts";
 import { NeededRelease } from "../cluster/index.ts";
 import { CommandKind } from "./command.ts";
+import { IdempotencyRecords } from "./idempotency-records.ts";
 import { type RestoreRequest, revisionAfterRestore } from "./restore-request.ts";
 
 export const AUTH_BUCKETS: readonly BucketName[] = ["auth", "authUsers", "authRoles"];
@@ -80,6 +81,7 @@ export function adoptImage(
     const value = live.get("meta", key);
     if (value !== undefined) image.put("meta", key, value.slice());
   }
+  new IdempotencyRecords(live).copyTo(image);
   new NeededRelease(image).note(CommandKind.restore);
   const previousRevision = Math.max(1, latestRevision(live));
   const revision = revisionAfterRestore(previousRevision, request);

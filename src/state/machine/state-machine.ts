@@ -34,6 +34,7 @@ import {
   errLeaseExist,
   errLeaseNotFound,
   errLeaseTTLTooLarge,
+  errTooManyIdempotencyKeys,
   GrpcCode,
   type LeaseGrantResponseInit,
   type TxnRequest,
@@ -57,6 +58,7 @@ import { decodeCommand, hasKind } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
 import { EntryChain } from "./entry-chain.ts";
 import { EtcdJudge } from "./etcd-judge.ts";
+import type { IdempotencyRecords } from "./idempotency-records.ts";
 import { KvWriter } from "./kv-writer.ts";
 import { decodeLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 import {
@@ -69,6 +71,8 @@ import { decodeMembershipEntry } from "./membership-entry.ts";
 import { deleteRangeNeed, leaseNeed, putNeed, txnNeed } from "./needs.ts";
 import { PendingResponse } from "./pending-response.ts";
 import { errorOfRevision } from "./range.ts";
+import { outcomeOf } from "./recorded-outcome.ts";
+import { repeatWrite } from "./repeated-write.ts";
 import {
   decodeRestoreCancellation,
   decodeRestoreRequest,
@@ -80,6 +84,7 @@ export interface StateMachineParts {
   readonly database: Database;
   readonly store: Store;
   readonly times: WriteTimes;
+  readonly idempotency: IdempotencyRecords;
   readonly lessor: Lessor;
   readonly membership: Membership;
   readonly alarms: Alarms;
@@ -137,6 +142,8 @@ export class StateMachine {
   #unfinished: UnfinishedEntry | null = null;
   /** Revision before the command that is being applied. */
   #revisionBefore = 0;
+  /** True if the latest command with an idempotency key has found a record. */
+  #isRepeat = false;
   /** Last entry by which a client changed a key since this object was created; 0 if there is none. */
   lastWriteIndex = 0;
 
@@ -259,6 +266,10 @@ export class StateMachine {
   #finish(entry: LogEntry, command: Command, reply: Reply, sink: ReplySink): void {
     const { database, store, lessor } = this.#parts;
     lessor.endEntry();
+    if (command.idempotency !== null && !this.#isRepeat) {
+      const outcome = outcomeOf(command.kind, reply, this.#revisionBefore);
+      if (outcome !== null) this.#parts.idempotency.add(command.idempotency, outcome);
+    }
     // This comes before the reply, whose receiver may commit the database at once.
     this.#applied(entry, command.origin);
     if (database.areCommitsHeld()) database.releaseCommits();
@@ -289,6 +300,16 @@ export class StateMachine {
 
   /** Returns null if the command runs in steps, none of which has run yet. */
   #applyCommand(entry: LogEntry, command: Command): Reply | null {
+    if (command.idempotency !== null) {
+      const { idempotency, membership } = this.#parts;
+      membership.neededRelease.note(CommandKind.idempotentWrite);
+      const record = idempotency.find(command.idempotency);
+      this.#isRepeat = record !== null;
+      if (record !== null) {
+        return this.#beginSteps(entry, command, repeatWrite(this.#parts, command, record));
+      }
+      if (!idempotency.hasRoom(command.idempotency)) return errTooManyIdempotencyKeys;
+    }
     if (!command.isFromEtcd && isLargeTxnCommand(command)) {
       return this.#beginSteps(entry, command, this.#largeTxnSteps(command));
     }
@@ -522,18 +543,24 @@ export class StateMachine {
   }
 
   #leaseCheckpoint(bytes: Uint8Array): Reply {
-    const { store, lessor, times } = this.#parts;
+    const { lessor } = this.#parts;
     const { checkpoints, second } = decodeLeaseCheckpointRequest(bytes);
     for (const { ID, remaining_TTL } of checkpoints) lessor.checkpoint(ID, remaining_TTL);
-    if (second > 0) times.note(second, store.revision(), store.compactRevision());
+    if (second > 0) this.#noteSecond(second);
     return this.#emptyResponse();
+  }
+
+  #noteSecond(second: number): void {
+    const { store, times, idempotency } = this.#parts;
+    times.note(second, store.revision(), store.compactRevision());
+    idempotency.noteSecond(second, this.appliedTerm());
   }
 
   /** Deletes the keys of all leases that are due in one revision. A renewal cannot bring such a lease back. */
   *#deadlineSteps(bytes: Uint8Array): Steps<Reply> {
-    const { store, lessor, times, alarms } = this.#parts;
+    const { lessor, alarms } = this.#parts;
     const { checkpoints, second, now_ms } = decodeLeaseCheckpointRequest(bytes);
-    if (second > 0) times.note(second, store.revision(), store.compactRevision());
+    if (second > 0) this.#noteSecond(second);
     const nowMs = alarms.isActive(AlarmType.CORRUPT) ? 0 : now_ms;
     const writer = this.#beginWriting();
     for (

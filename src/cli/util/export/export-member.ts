@@ -4,6 +4,8 @@
  * database lacks are included, committed or not, so exporting all members of a cluster loses
  * nothing.
  */
+import { bytesToHex } from "../../../base/bytes.ts";
+import { ENTRY_COMMAND } from "../../../base/entry-kind.ts";
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { Database, META_CONF_STATE, META_STORAGE_VERSION } from "../../../database/index.ts";
 import {
@@ -24,6 +26,12 @@ import {
 } from "../../../migrate/index.ts";
 import { configurationOf, correctByLog } from "../../../server/index.ts";
 import { Membership } from "../../../state/cluster/index.ts";
+import {
+  decodeCommand,
+  IdempotencyRecords,
+  type LogEntry,
+  REQUEST_HASH_BYTES,
+} from "../../../state/machine/index.ts";
 import { WriteAheadLog } from "../../../wal/index.ts";
 import type { LogLine } from "../../output/index.ts";
 import { copyBytes } from "../copy-bytes.ts";
@@ -104,6 +112,7 @@ function prepareForEtcd(database: Database): void {
   // Delete the stored member configuration and storage version, which are out of date.
   for (const key of [META_CONF_STATE, META_STORAGE_VERSION]) database.delete("meta", key);
   removeCheckpoints(database);
+  new IdempotencyRecords(database).deleteAll();
   database.commitToBothMetasNow();
 }
 
@@ -126,6 +135,7 @@ function writeFiles({ disk, source, target, log }: ExportParts, database: Databa
     entries.filter((entry) => entry.index > index),
     { members, removedIds },
   );
+  checkNoRepeats(unapplied, new IdempotencyRecords(database));
   const content = { metadata, snapshot, entries: unapplied, hardState: { ...hardState, commit } };
   write(disk, `${target.walDirectory}/${FIRST_LOG_FILE}`, logToEtcd(content));
   const file = newSnapshotFile(snapshot, members, removedIds, VERSION);
@@ -135,6 +145,23 @@ function writeFiles({ disk, source, target, log }: ExportParts, database: Databa
     ["applied-index", index],
     ["entries-after-it", unapplied.length],
   ]);
+}
+
+/** etcd knows no idempotency keys, so it would apply a repeated write again. */
+function checkNoRepeats(entries: readonly LogEntry[], records: IdempotencyRecords): void {
+  const seen = new Set<string>();
+  for (const { index, kind, data } of entries) {
+    const hashes = kind === ENTRY_COMMAND ? decodeCommand(data)?.idempotency : null;
+    if (!hashes) continue;
+    const id = bytesToHex(hashes.subarray(0, -REQUEST_HASH_BYTES));
+    if (seen.has(id) || records.find(hashes) !== null) {
+      throw new EtcdProblem(
+        `entry ${index} repeats a write with an idempotency key, which etcd would apply twice; ` +
+          "start the member, let it apply its log, and stop it before you export it",
+      );
+    }
+    seen.add(id);
+  }
 }
 
 function loggerOf(log: ExportParts["log"]): Logger {

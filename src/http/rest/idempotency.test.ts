@@ -1,0 +1,65 @@
+import { expect, test } from "bun:test";
+import { utf8 } from "../../base/bytes.ts";
+import { secured } from "../../server/testing/auth-world.ts";
+import { MemberWorld } from "../../server/testing/member-world.ts";
+import { setup } from "./testing/rest-setup.ts";
+
+const once = (key: string, others = {}) => ({ "Idempotency-Key": key, ...others });
+
+test("each kind of write is applied once, and a repeat gets the first response", async () => {
+  const { ask, text, world } = setup();
+  const requests = [
+    ["PUT /kv/a", once("1", { "If-None-Match": "*" }), "v"],
+    ["PUT /kv/a", once("2", { "If-Match": '"9"' }), "v"],
+    ["PUT /kv/b?ttl=1h", once("3", { "If-None-Match": "*" }), "v"],
+    ["POST /txn", once("4"), '{"then":[{"put":"a","value":"w"},{"get":"a"}]}'],
+    ["DELETE /kv/a", once("5")],
+  ] as const;
+  const responses: string[] = [];
+  for (const request of requests) responses.push(await text(...request));
+  expect(responses.map((each) => each.slice(0, 3))).toEqual(["200", "412", "200", "200", "200"]);
+  await text("PUT /kv/a", {}, "later");
+  for (const [at, request] of requests.entries()) {
+    expect(await text(...request)).toBe(responses[at]!);
+  }
+  const { store, lessor } = world.member.state;
+  expect([store.revision(), [...lessor.leases()].length]).toEqual([6, 1]);
+  expect((await ask(...requests[0])).headers.get("idempotency-key")).toBe("1");
+  expect((await ask("GET /kv/a", once("1"))).headers.get("idempotency-key")).toBeNull();
+});
+
+test("a reused or malformed key changes nothing", async () => {
+  const { text } = setup();
+  await text("PUT /kv/a", once("1"), "v");
+  expect(await text("PUT /kv/a", once("1"), "w")).toMatch(/^400 .*different request/);
+  expect(await text("PUT /kv/a", once("k".repeat(256)), "w")).toMatch(/^400 .*1 to 255/);
+  expect(await text("PUT /kv/a", once("2", { "If-Match": "1, 2" }), "w")).toMatch(/^400 .*one rev/);
+  expect(await text("GET /kv/a")).toBe("200 v");
+});
+
+test("a repeat is answered although the quota is now exceeded", async () => {
+  const { text, world } = setup(new MemberWorld({ quotaBytes: 200_000 }).start(), 100_000);
+  const requests = [
+    ["PUT /kv/a", once("1"), "v"],
+    ["POST /txn", once("2"), '{"then":[{"put":"a","value":"w"}]}'],
+  ] as const;
+  const responses = [await text(...requests[0]), await text(...requests[1])];
+  while ((await text("PUT /kv/big", {}, "v".repeat(50_000))).startsWith("200")) world.run(200);
+  expect(await text("PUT /kv/a", once("3"), "v")).toContain("space exceeded");
+  expect([await text(...requests[0]), await text(...requests[1])]).toEqual(responses);
+});
+
+test("users do not share keys, and a repeat reads only what its user may still read", async () => {
+  const world = secured();
+  const { text } = setup(world);
+  const as = (login: string) => once("1", { authorization: `Basic ${btoa(login)}` });
+  const body = '{"then":[{"put":"a/1","value":"v"},{"get":"a/1"}]}';
+  expect(await text("POST /txn", as("ann:word"), body)).toContain('"revision":2,"results"');
+  expect(await text("POST /txn", as("root:secret"), body)).toContain('"revision":3,"results"');
+  const permission = { role: "writer", key: utf8("a/"), range_end: utf8("a0") };
+  const token = world.login("root", "secret");
+  world.call((call) => world.auth.roleRevokePermission(permission, call), { token });
+  const repeat = await text("POST /txn", as("ann:word"), body);
+  expect(repeat).toMatch(/^500 .*permission denied.*"applied":true,"revision":2,"succeeded":true/);
+  expect(await text("POST /txn", once("1"), body)).toStartWith("401 ");
+});

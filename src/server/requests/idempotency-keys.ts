@@ -1,0 +1,61 @@
+/** Turns the idempotency key of a write into the hashes that its command carries. */
+import { concatBytes, utf8 } from "../../base/bytes.ts";
+import type { NewDigest } from "../../io/index.ts";
+import {
+  CommandKind,
+  type IdempotencyRecords,
+  KEY_HASH_BYTES,
+  REQUEST_HASH_BYTES,
+  USER_HASH_BYTES,
+} from "../../state/machine/index.ts";
+import type { KnownCommands } from "./known-commands.ts";
+
+export interface IdempotencyKeysParts {
+  readonly records: IdempotencyRecords;
+  readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "ask">;
+  readonly newDigest: NewDigest;
+}
+
+export class IdempotencyKeys {
+  readonly #parts: IdempotencyKeysParts;
+  #isAsking = false;
+
+  constructor(parts: IdempotencyKeysParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns whether all members are known to support keys. If not, it asks them for the next call. */
+  areSupported(): boolean {
+    const { knownCommands } = this.#parts;
+    if (knownCommands.isKnownToAll(CommandKind.idempotentWrite)) return true;
+    if (this.#isAsking) return false;
+    this.#isAsking = true;
+    knownCommands.ask(CommandKind.idempotentWrite, () => {
+      this.#isAsking = false;
+    });
+    return false;
+  }
+
+  /** Returns the request of an `idempotentWrite` command (command-codec.ts). */
+  wrap(userName: string, key: string, kind: number, request: Uint8Array): Uint8Array {
+    const kindByte = Uint8Array.of(kind);
+    const requestHash = this.#hash(REQUEST_HASH_BYTES, kindByte, request);
+    return concatBytes([kindByte, this.#idOf(userName, key), requestHash, request]);
+  }
+
+  /** Returns whether a write with this key would be answered from a record. */
+  isRecorded(userName: string, key: string): boolean {
+    return this.#parts.records.willFind(this.#idOf(userName, key));
+  }
+
+  #idOf(userName: string, key: string): Uint8Array {
+    const userHash = this.#hash(USER_HASH_BYTES, utf8(userName));
+    return concatBytes([userHash, this.#hash(KEY_HASH_BYTES, utf8(key))]);
+  }
+
+  #hash(length: number, ...parts: Uint8Array[]): Uint8Array {
+    const digest = this.#parts.newDigest("sha256");
+    for (const part of parts) digest.update(part);
+    return digest.finish().subarray(0, length);
+  }
+}

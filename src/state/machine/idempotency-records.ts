@@ -1,0 +1,165 @@
+/**
+ * Stores the outcomes of writes that have an idempotency key, in rows of the bucket `meta`
+ * (docs/internals/formats/README.md). Nothing is kept in memory, so a snapshot brings its records.
+ *
+ * Time is counted in ticks. A tick is a time mark in the log that is later than the previous mark of
+ * the same leader, however much later, so a jump of a clock counts as one second at most. A record
+ * belongs to the generation of its tick, and is valid until the end of the next generation.
+ */
+import { concatBytes, EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts";
+import { decodeCbor, encodeCbor } from "../../base/cbor.ts";
+import { type Cursor, type Database, numberOf, uint64Bytes } from "../../database/index.ts";
+
+/** Lengths of the three hashes of `Command.idempotency`, in their order. */
+export const USER_HASH_BYTES = 8;
+export const KEY_HASH_BYTES = 16;
+export const REQUEST_HASH_BYTES = 16;
+const ID_BYTES = USER_HASH_BYTES + KEY_HASH_BYTES;
+
+const PREFIX = utf8("cairnIdempotency");
+const GENERATION_TICKS = 80;
+/** A record that has so many ticks left outlasts a proposal that is made now. */
+const PROPOSAL_TICKS = 16;
+/** Maximum size of the records of one user in one generation, about 700,000 small writes. */
+const USER_BYTES_MAX = 64 << 20;
+/** Size of a row in the file, apart from its key and value. */
+const ROW_BYTES = 16;
+/** Maximum numbers of expired rows that are deleted. A write deletes more than it adds. */
+const DELETED_PER_WRITE = 4;
+const DELETED_PER_MARK = 256;
+
+export interface IdempotencyRecord {
+  readonly isSameRequest: boolean;
+  /** See recorded-outcome.ts. */
+  readonly outcome: readonly number[];
+}
+
+type Clock = [ticks: number, term: number, second: number];
+
+export class IdempotencyRecords {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  find(hashes: Uint8Array): IdempotencyRecord | null {
+    const value = this.#valueAt(hashes, this.#ticks());
+    if (value === undefined) return null;
+    return {
+      isSameRequest: equalBytes(value.subarray(0, REQUEST_HASH_BYTES), hashes.subarray(ID_BYTES)),
+      outcome: decodeCbor(value.subarray(REQUEST_HASH_BYTES)) as number[],
+    };
+  }
+
+  /** Returns whether a command that is proposed now will find a record of this user and key. */
+  willFind(hashes: Uint8Array): boolean {
+    return this.#valueAt(hashes, this.#ticks() + PROPOSAL_TICKS) !== undefined;
+  }
+
+  /** Returns whether the user may add another record. */
+  hasRoom(hashes: Uint8Array): boolean {
+    return this.#usedBytes(usageKey(this.#ticks(), hashes)) < USER_BYTES_MAX;
+  }
+
+  add(hashes: Uint8Array, outcome: readonly number[]): void {
+    const database = this.#database;
+    if (this.#clock() === null) database.put("meta", PREFIX, encodeCbor([0, 0, 0]));
+    const ticks = this.#ticks();
+    const key = rowKey(generationOf(ticks), hashes.subarray(0, ID_BYTES));
+    const value = concatBytes([hashes.subarray(ID_BYTES), encodeCbor([...outcome])]);
+    database.put("meta", key, value);
+    const usage = usageKey(ticks, hashes);
+    const bytes = this.#usedBytes(usage) + ROW_BYTES + key.length + value.length;
+    database.put("meta", usage, encodeCbor(bytes));
+    this.#deleteExpired(ticks, DELETED_PER_WRITE);
+  }
+
+  /** Notes a time mark of the leader of `term`. It changes nothing unless there are records. */
+  noteSecond(second: number, term: number): void {
+    const clock = this.#clock();
+    if (clock === null) return;
+    const [before, lastTerm, lastSecond] = clock;
+    const ticks = term === lastTerm && second > lastSecond ? before + 1 : before;
+    this.#deleteExpired(ticks, DELETED_PER_MARK);
+    if (this.#firstRow() === null) this.#database.delete("meta", PREFIX);
+    else this.#database.put("meta", PREFIX, encodeCbor([ticks, term, second]));
+  }
+
+  /** Copies all rows to a database that has none. */
+  copyTo(target: Database): void {
+    this.#forEach((key, value) => target.put("meta", key.slice(), value.slice()));
+  }
+
+  deleteAll(): void {
+    const keys: Uint8Array[] = [];
+    this.#forEach((key) => keys.push(key.slice()));
+    for (const key of keys) this.#database.delete("meta", key);
+  }
+
+  #clock(): Clock | null {
+    const value = this.#database.get("meta", PREFIX);
+    return value === undefined ? null : (decodeCbor(value) as Clock);
+  }
+
+  #ticks(): number {
+    return this.#clock()?.[0] ?? 0;
+  }
+
+  #valueAt(hashes: Uint8Array, ticks: number): Uint8Array | undefined {
+    const id = hashes.subarray(0, ID_BYTES);
+    const generation = generationOf(ticks);
+    return (
+      this.#database.get("meta", rowKey(generation, id)) ??
+      this.#database.get("meta", rowKey(generation - 1, id))
+    );
+  }
+
+  #usedBytes(key: Uint8Array): number {
+    const value = this.#database.get("meta", key);
+    return value === undefined ? 0 : (decodeCbor(value) as number);
+  }
+
+  #deleteExpired(ticks: number, rowsMax: number): void {
+    const oldestValid = generationOf(ticks) - 1;
+    for (let count = 0; count < rowsMax; count++) {
+      const key = this.#firstRow();
+      if (key === null || generationIn(key) >= oldestValid) return;
+      this.#database.delete("meta", key);
+    }
+  }
+
+  /** Returns the key of the first row of the oldest generation. */
+  #firstRow(): Uint8Array | null {
+    const cursor = this.#database.cursor("meta");
+    return cursor.seek(rowKey(0)) && isAtRow(cursor) ? cursor.key().slice() : null;
+  }
+
+  #forEach(visit: (key: Uint8Array, value: Uint8Array) => void): void {
+    const cursor = this.#database.cursor("meta");
+    for (let more = cursor.seek(PREFIX); more && isAtRow(cursor); more = cursor.next()) {
+      visit(cursor.key(), cursor.value());
+    }
+  }
+}
+
+/** Generations begin with 1, so that each has a predecessor. */
+function generationOf(ticks: number): number {
+  return 1 + Math.floor(ticks / GENERATION_TICKS);
+}
+
+function generationIn(key: Uint8Array): number {
+  return numberOf(key.subarray(PREFIX.length, PREFIX.length + 8));
+}
+
+function rowKey(generation: number, id: Uint8Array = EMPTY_BYTES): Uint8Array {
+  return concatBytes([PREFIX, uint64Bytes(generation), id]);
+}
+
+function usageKey(ticks: number, hashes: Uint8Array): Uint8Array {
+  return rowKey(generationOf(ticks), hashes.subarray(0, USER_HASH_BYTES));
+}
+
+function isAtRow(cursor: Cursor): boolean {
+  return equalBytes(cursor.key().subarray(0, PREFIX.length), PREFIX);
+}

@@ -1,0 +1,201 @@
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import {
+  AppliedWriteError,
+  decodeTxnRequest,
+  encodeCompactionRequest,
+  encodeDeleteRangeRequest,
+  encoded,
+  encodeLeaseCheckpointRequest,
+  encodeLeaseGrantRequest,
+  encodePutRequest,
+  encodeTxnRequest,
+  errIdempotencyKeyReused,
+  errLeaseNotFound,
+  errTooManyIdempotencyKeys,
+} from "../../api/index.ts";
+import { budget } from "../../base/budget.ts";
+import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
+import { OWN_RELEASE } from "../../base/releases.ts";
+import { openTestDatabase } from "../../database/testing/open-test-database.ts";
+import { FaultDisk } from "../../io/testing/fault-disk.ts";
+import { runs } from "../../io/testing/test-seed.ts";
+import { CommandKind } from "./command.ts";
+import { encodeCommand } from "./command-codec.ts";
+import { IdempotencyRecords } from "./idempotency-records.ts";
+import { PendingResponse } from "./pending-response.ts";
+import { checkTxn } from "./request-checks.ts";
+import { adoptImage, sealImage } from "./restore-image.ts";
+import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
+import { aPut, aTxn } from "./testing/random-commands.ts";
+
+const { put, deleteRange, txn, compaction, leaseGrant, leaseCheckpoint } = CommandKind;
+const KEY = utf8("k");
+
+function hashesOf(key: number, user = 0, request = 0): Uint8Array {
+  return new Uint8Array(40).fill(user, 0, 8).fill(key, 8, 24).fill(request, 24);
+}
+
+function keyed(hashes: Uint8Array, kind: number, encode, request: object): Uint8Array {
+  const wrapped = concatBytes([Uint8Array.of(kind), hashes, encoded(encode, request)]);
+  return encodeCommand(CommandKind.idempotentWrite, 1, 1, "", 0, wrapped);
+}
+
+function setup() {
+  const fixture = new MachineFixture(new FaultDisk());
+  const apply = (data: Uint8Array, term = 1) => {
+    const entry = { index: fixture.machine.appliedIndex() + 1, term, kind: 0, data };
+    let result: object = {};
+    const sink = (_id, _kind, reply) => {
+      result = reply instanceof PendingResponse ? reply.readNow(fixture.store) : reply;
+    };
+    do budget.renew(0);
+    while (
+      !fixture.machine.apply(entry, sink, () => {}) ||
+      fixture.machine.appliedIndex() < entry.index
+    );
+    return result;
+  };
+  const mark = (second: number, term = 1) => {
+    const kind = second % 2 === 0 ? leaseCheckpoint : CommandKind.deadlineUpdate;
+    apply(commandOf(kind, 0, encodeLeaseCheckpointRequest, { second }), term);
+  };
+  const putOnce = (hashes: Uint8Array) => apply(keyed(hashes, put, encodePutRequest, { key: KEY }));
+  const rowCount = () => {
+    let count = 0;
+    fixture.database.forEach("meta", (key) => {
+      if (utf8Text(key).startsWith("cairnIdempotency")) count++;
+    });
+    return count;
+  };
+  return { fixture, apply, mark, putOnce, rowCount };
+}
+
+test("a repeat changes nothing and gets the first reply, also after later writes and a restart", () => {
+  const isValid = (request) =>
+    checkTxn(decodeTxnRequest(encoded(encodeTxnRequest, request)), 128) === null;
+  const aDelete = fc.record({ key: fc.constantFrom(utf8("a"), utf8("b")), prev_kv: fc.boolean() });
+  const aWrite = fc.oneof(
+    aTxn.filter(isValid).map((request) => [txn, encodeTxnRequest, request]),
+    aPut.map((request) => [put, encodePutRequest, request]),
+    aDelete.map((request) => [
+      deleteRange,
+      encodeDeleteRangeRequest,
+      { ...request, range_end: utf8("c") },
+    ]),
+  );
+  const property = fc.property(fc.array(aWrite, { minLength: 8, maxLength: 20 }), (writes) => {
+    const { fixture, apply } = setup();
+    apply(commandOf(leaseGrant, 1, encodeLeaseGrantRequest, { ID: 1n, TTL: 60 }));
+    const commands = writes.map(([kind, encode, request], at) =>
+      keyed(hashesOf(at), kind, encode, request),
+    );
+    const replies = commands.map((data) => apply(data));
+    fixture.settle();
+    fixture.database.close();
+    fixture.open();
+    const before = fixture.hash();
+    expect(commands.map((data) => apply(data))).toEqual(replies);
+    fixture.settle();
+    expect(fixture.hash()).toEqual(before);
+  });
+  fc.assert(property, { numRuns: runs(150), seed: 1 });
+});
+
+test("a transaction with thousands of operations is repeated", () => {
+  const { apply } = setup();
+  const nested = (at: number) => ({
+    request_txn: {
+      success: [
+        { request_put: { key: utf8(`k${at}`), prev_kv: true } },
+        { request_delete_range: { key: utf8(`d${at}`) } },
+      ],
+    },
+  });
+  const success = Array.from({ length: 1100 }, (_, at) => nested(at));
+  const command = keyed(hashesOf(1), txn, encodeTxnRequest, { success });
+  expect(apply(command)).toEqual(apply(command));
+});
+
+test("a key belongs to one user and one request, and its error is an outcome too", () => {
+  const { fixture, apply, putOnce } = setup();
+  expect(putOnce(hashesOf(1))).toEqual({ header: { revision: 2 } });
+  expect(fixture.membership.neededRelease.get()).toEqual(OWN_RELEASE);
+  expect(putOnce(hashesOf(1, 0, 1))).toBe(errIdempotencyKeyReused);
+  expect(putOnce(hashesOf(1, 1))).toEqual({ header: { revision: 3 } });
+  const leased = keyed(hashesOf(2), put, encodePutRequest, { key: KEY, lease: 1n });
+  expect(apply(leased)).toBe(errLeaseNotFound);
+  apply(commandOf(leaseGrant, 1, encodeLeaseGrantRequest, { ID: 1n, TTL: 60 }));
+  expect(apply(leased)).toBe(errLeaseNotFound);
+});
+
+test("after a compaction, a repeat that reads states its revision and its branch", () => {
+  const { apply, putOnce } = setup();
+  const success = [{ request_put: { key: KEY } }, { request_range: { key: KEY } }];
+  const command = keyed(hashesOf(1), txn, encodeTxnRequest, { success });
+  apply(command);
+  putOnce(hashesOf(2));
+  putOnce(hashesOf(3));
+  apply(commandOf(compaction, 1, encodeCompactionRequest, { revision: 4 }));
+  const error = apply(command);
+  expect(error).toBeInstanceOf(AppliedWriteError);
+  expect(error).toMatchObject({ revision: 2, succeeded: true });
+  expect(putOnce(hashesOf(2))).toEqual({ header: { revision: 3 } });
+});
+
+test("every record lasts for 60 seconds, and all rows are gone in the end", () => {
+  const { mark, putOnce, rowCount } = setup();
+  const replies: object[] = [];
+  for (let second = 0; second < 250; second++) {
+    mark(1000 + second);
+    replies.push(putOnce(hashesOf(second)));
+    if (second >= 61) expect(putOnce(hashesOf(second - 61))).toEqual(replies[second - 61]!);
+  }
+  expect(putOnce(hashesOf(0))).toEqual({ header: { revision: 252 } });
+  for (let second = 250; second < 420; second++) mark(1000 + second);
+  expect(rowCount()).toBe(0);
+});
+
+test("jumps of a clock and leaders with different clocks do not age a record", () => {
+  const { apply, mark, fixture } = setup();
+  const command = keyed(hashesOf(1), put, encodePutRequest, { key: KEY });
+  apply(command);
+  for (const second of [1000, 1001, 1e9, 1002, 1003]) mark(second);
+  for (let term = 2; term < 400; term++) {
+    apply(new Uint8Array(0), term);
+    mark(1000 + 3600 * (term % 2), term);
+  }
+  apply(command, 400);
+  expect(fixture.store.revision()).toBe(2);
+});
+
+test("a user over budget is rejected before the write, and no record is evicted", () => {
+  const { fixture, mark, putOnce } = setup();
+  const first = putOnce(hashesOf(1));
+  const records = new IdempotencyRecords(fixture.database);
+  const outcome = new Array(1 << 16).fill(0.1);
+  for (let key = 100; records.hasRoom(hashesOf(key)); key++) records.add(hashesOf(key), outcome);
+  expect(putOnce(hashesOf(2))).toBe(errTooManyIdempotencyKeys);
+  expect(putOnce(hashesOf(1))).toEqual(first);
+  expect(putOnce(hashesOf(2, 1))).toEqual({ header: { revision: 3 } });
+  for (let second = 0; second <= 80; second++) mark(1000 + second);
+  expect(putOnce(hashesOf(2))).toEqual({ header: { revision: 4 } });
+});
+
+test("records survive a restore of the running cluster, and do not change the hash of the keys", () => {
+  const { fixture, putOnce } = setup();
+  putOnce(hashesOf(1));
+  fixture.settle();
+  const plain = setup();
+  plain.apply(commandOf(put, 1, encodePutRequest, { key: KEY }));
+  plain.mark(1000);
+  plain.fixture.settle();
+  expect([fixture.hash(), plain.rowCount()]).toEqual([plain.fixture.hash(), 0]);
+
+  const image = openTestDatabase(new FaultDisk());
+  sealImage(image, { sourceRevision: 1 } as never);
+  const request = { id: "id", sourceRevision: 1, withUsers: false };
+  adoptImage(image, fixture.database, { index: 2, term: 1 }, request);
+  const record = new IdempotencyRecords(image).find(hashesOf(1));
+  expect(record).toEqual({ isSameRequest: true, outcome: [0, 1] });
+});
