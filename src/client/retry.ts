@@ -27,7 +27,7 @@ const TRANSIENT_MESSAGES: readonly string[] = [
 ];
 
 /** Whether a step that is safe to repeat may succeed later or on another member. */
-function isRetriable(error: EtcdError): boolean {
+export function isRetriable(error: EtcdError): boolean {
   const { code, message } = error;
   if (code === GrpcCode.Unknown && message === errContextCanceled.message) return true;
   if (code === GrpcCode.DeadlineExceeded) return true;

@@ -1,6 +1,7 @@
 /**
  * One request to one member, from its start to the end of its response. `fetch` has no pings, so an exchange notices
- * a silent member by the heartbeats of a watch, or else by probing the member.
+ * a silent member by the heartbeats of a watch, or else by probing the member. A single URL may lead to a load
+ * balancer, where a probe says nothing about the member that has the request, so a silent request is sent again there.
  */
 import { type AnyMessage, type EtcdError, errNoLeader } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
@@ -28,6 +29,10 @@ const CHECK_INTERVAL_MS = 1000;
 const HASTY = { quietMs: 1000, timeoutMs: 2000 };
 const PATIENT = { quietMs: KEEPALIVE_TIME_MIN_MS, timeoutMs: KEEPALIVE_TIMEOUT_DEFAULT_MS };
 const SILENCE_MS_MAX = PATIENT.quietMs + PATIENT.timeoutMs;
+/** Seconds without a response after which a copy of a request is sent. The original stays open, as it may be slow. */
+const COPY_SECONDS = [1, 2, 4, 8];
+/** Calls that may be copied if they are safe to repeat. Others wait on purpose, or are too expensive. */
+const COPIED = /^(?:range|txn|authenticate|status|lease(?:Grant|Revoke|KeepAlive|TimeToLive))$/;
 
 export class Exchange implements Receiver {
   /** Resolves with null if the response has ended without an error. */
@@ -36,10 +41,13 @@ export class Exchange implements Receiver {
   readonly #member: Member;
   readonly #request: GatewayRequest;
   readonly #call: OpenCall;
+  readonly #onMessage: OnMessage;
   readonly #end = new AbortController();
   #resolve!: (outcome: EtcdError | null) => void;
   #timer: Timer;
   #heardAtMs: number;
+  #silentChecks = 0;
+  #hasData = false;
   #hasMessage = false;
   #hasHeartbeats = false;
   #isPaused = false;
@@ -56,6 +64,7 @@ export class Exchange implements Receiver {
     this.#transport = transport;
     this.#member = member;
     this.#request = request;
+    this.#onMessage = onMessage;
     this.#heardAtMs = clock.monotonicMs();
     const timeoutMs = Number.isFinite(atMs) ? Math.max(0, atMs - this.#heardAtMs) : undefined;
     this.#call = calls.begin({ timeoutMs, signal }, (error) => this.#finish(error));
@@ -63,13 +72,7 @@ export class Exchange implements Receiver {
       this.#resolve = resolve;
     });
     this.#timer = clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
-    this.#receive(onMessage).then(
-      () => this.#call.end() && this.#finish(null),
-      (error: EtcdError) => {
-        if (this.#call.isOpen && !(error instanceof TransportError)) this.#onResponse();
-        this.#call.endEarly(error);
-      },
-    );
+    void this.#send(false);
   }
 
   get signal(): AbortSignal {
@@ -82,6 +85,7 @@ export class Exchange implements Receiver {
   }
 
   onData(): void {
+    this.#hasData = true;
     this.#heardAtMs = this.#member.heardAtMs = this.#transport.clock.monotonicMs();
   }
 
@@ -89,20 +93,36 @@ export class Exchange implements Receiver {
     this.#hasHeartbeats = true;
   }
 
-  async #receive(onMessage: OnMessage): Promise<void> {
+  /** Sends the request or a copy of it. The first of them that gets a message decides the outcome. */
+  async #send(isCopy: boolean): Promise<void> {
     const { url } = this.#member;
-    for await (const message of this.#transport.gateway.send(url, this.#request, this)) {
-      if (!this.#call.isOpen) return;
-      this.#onResponse();
-      this.#hasMessage = true;
-      this.#isPaused = true;
-      await onMessage(message);
-      this.#isPaused = false;
-    }
-    const { path, clientStream } = this.#request.rpc;
-    // A watch has no regular end, and a renewal always has a response.
-    if (path === WATCH_PATH || (clientStream && !this.#hasMessage)) {
-      throw new TransportError(`${url} has closed the stream`);
+    const { path, clientStream, isRead } = this.#request.rpc;
+    let isFirst = false;
+    try {
+      for await (const message of this.#transport.gateway.send(url, this.#request, this)) {
+        isFirst ||= !this.#hasMessage;
+        if (!this.#call.isOpen || !isFirst) return;
+        this.#onResponse();
+        this.#hasMessage = true;
+        this.#isPaused = true;
+        await this.#onMessage(message);
+        this.#isPaused = false;
+      }
+      // A watch has no regular end, and a renewal always has a response.
+      if (path === WATCH_PATH || (clientStream && !isFirst)) {
+        throw new TransportError(`${url} has closed the stream`);
+      }
+      if (this.#call.end()) this.#finish(null);
+    } catch (error) {
+      const isOfMember = !(error instanceof TransportError);
+      if (!isFirst && this.#hasMessage) return;
+      // The failure of a copy does not prove that the original has failed, unless a member has rejected a read.
+      if (!isFirst && isCopy && !(isOfMember && isRead)) {
+        this.#hasData = false;
+        return;
+      }
+      if (this.#call.isOpen && isOfMember) this.#onResponse();
+      this.#call.endEarly(error as EtcdError);
     }
   }
 
@@ -124,6 +144,9 @@ export class Exchange implements Receiver {
     const nowMs = clock.monotonicMs();
     this.#timer = clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
     if (this.#isPaused) this.#heardAtMs = nowMs;
+    const mayCopy = isRepeatable && members.hasOneUrl && COPIED.test(rpc.handlerKey);
+    if (mayCopy && !this.#hasData && COPY_SECONDS.includes(++this.#silentChecks))
+      void this.#send(true);
     const isHasty = isRepeatable && !this.#hasMessage && members.count > 1;
     const { quietMs, timeoutMs } = isHasty ? HASTY : PATIENT;
     const silentMs = nowMs - this.#heardAtMs;

@@ -468,6 +468,79 @@ test("a lease is renewed by another member if its own goes silent", async () => 
   expect(clock.pendingCount).toBe(0);
 });
 
+test("behind one URL, reads and renewals move past a frozen member", async () => {
+  let turn = 0;
+  let isFrozen = false;
+  const { kv, settle, clock } = clientOf(["balancer"], (request) => {
+    if (isFrozen && turn++ % 3 !== 2) return silence(request);
+    if (request.route === "lease/keepalive") return new Response(line({ ID: "1", TTL: "10" }));
+  });
+  const lease = await settle(kv.lease("10s"));
+  isFrozen = true;
+  await settle(new Promise((resolve) => clock.setTimer(60_000, resolve)));
+  expect(lease.signal.aborted).toBe(false);
+  await settle(lease.release());
+  for (let i = 0; i < 5; i++) expect(await settle(kv.get("k"))).toBeNull();
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("a slow read survives the failure of its copies, and a write is never copied", async () => {
+  const { kv, settle, clock, hostsOf } = clientOf(["a"], async ({ route }) => {
+    if (route === STATUS) return;
+    if (hostsOf(route).length > 1) return html(502);
+    await new Promise((resolve) => clock.setTimer(9000, resolve));
+  });
+  expect(await settle(kv.get("k"))).toBeNull();
+  expect(await settle(kv.put("k", "v"))).toMatchObject({ revision: 5 });
+  expect([hostsOf("kv/range").length, hostsOf("kv/put").length]).toEqual([5, 1]);
+});
+
+test.each(["released", "lost"])(
+  "a lease that is %s in an outage is revoked afterwards",
+  async (how) => {
+    let isDown = false;
+    const revoked = [];
+    const { kv, settle, clock } = clientOf(["a"], ({ route, body }) => {
+      if (isDown) return refusal();
+      if (route === "lease/grant") return Response.json({ header, ID: "7" });
+      if (route === "lease/keepalive") return new Response(line({ ID: "7", TTL: "10" }));
+      if (route.endsWith("lease/revoke")) revoked.push(JSON.parse(body).ID);
+    });
+    const minute = () => settle(new Promise((resolve) => clock.setTimer(60_000, resolve)));
+    const lease = await settle(kv.lease("10s"));
+    isDown = true;
+    if (how === "released") await settle(lease.release());
+    await minute();
+    isDown = false;
+    await minute();
+    expect([revoked, clock.pendingCount]).toEqual([["7"], 0]);
+  },
+);
+
+test("closing the client ends its revocations", async () => {
+  const { kv, settle, clock } = clientOf(["a"], ({ route }) => {
+    if (route.endsWith("lease/revoke")) return refusal();
+    if (route === "lease/keepalive") return new Response(line({ ID: "1", TTL: "10" }));
+  });
+  await settle(kv.lease("10s"));
+  await settle(kv.close());
+  await settle(new Promise((resolve) => clock.setTimer(5000, resolve)));
+  expect(clock.pendingCount).toBe(0);
+});
+
+test.each([
+  ["/store/", "https://app.example/store"],
+  ["/", "https://app.example"],
+  ["./store", "https://app.example/shop/store"],
+  ["//kv.example:8443", "https://kv.example:8443"],
+])("in a page, %s is resolved as fetch does it", async (name, base) => {
+  const fetch = jest.fn(async () => Response.json({ header }));
+  expect(() => connect(name, { fetch })).toThrow("works only in a page");
+  globalThis.location = new URL("https://app.example/shop/index.html");
+  await connect(name, { fetch }).get("k");
+  expect(fetch.mock.calls[0][0]).toStartWith(`${base}/v3/kv/range`);
+});
+
 test("what needs a duplex stream or has no route is rejected", async () => {
   const { kv, settle, clock } = clientOf(["a"], silence);
   async function* requests() {

@@ -224,8 +224,9 @@ function invitesRetry(error: EtcdError): boolean {
 
 /** A URL means what it means to `fetch`, and may have the path of a proxy. A bare address has etcd's default port. */
 function urlOf(name: string, isTlsByDefault: boolean): string {
-  if (/^https?:\/\//i.test(name)) {
-    const { origin, pathname } = new URL(name);
+  const isRelative = /^[^:]*\//.test(name);
+  if (isRelative || /^https?:\/\//i.test(name)) {
+    const { origin, pathname } = new URL(name, isRelative ? baseUrlFor(name) : undefined);
     return origin + pathname.replace(/\/+$/, "");
   }
   const result = parseEndpoint(name, isTlsByDefault);
@@ -234,4 +235,12 @@ function urlOf(name: string, isTlsByDefault: boolean): string {
   }
   const { tls, authority } = result.endpoint;
   return `${tls ? "https" : "http"}://${authority}`;
+}
+
+/** Returns the URL against which `fetch` resolves a relative one in a page or in its worker. */
+function baseUrlFor(name: string): string {
+  const base =
+    Reflect.get(globalThis, "document")?.baseURI ?? Reflect.get(globalThis, "location")?.href;
+  if (base !== undefined) return base;
+  throw new TypeError(`the relative URL "${name}" works only in a page; use an http or https URL`);
 }

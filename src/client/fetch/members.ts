@@ -91,6 +91,10 @@ export class Members {
     return this.#members.length;
   }
 
+  get hasOneUrl(): boolean {
+    return this.#members.every(({ url }) => url === this.#members[0]!.url);
+  }
+
   /** Returns a member that meets the needs, and waits for one until the deadline. */
   async pick(needs: Needs, { atMs, signal }: Deadline): Promise<Member> {
     let done: AbortController | undefined;

@@ -169,5 +169,5 @@ function parseUrls(urls: unknown): { endpoints: string[]; credentials: Credentia
 }
 
 function isUsable(url: string): boolean {
-  return url !== "" && !("failure" in parseEndpoint(url, false));
+  return url.startsWith("/") || (url !== "" && !("failure" in parseEndpoint(url, false)));
 }

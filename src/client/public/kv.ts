@@ -80,6 +80,7 @@ import {
 } from "./watch.ts";
 
 const TIMEOUT_DEFAULT_MS = 10_000;
+const SLASH = 0x2f;
 
 /**
  * A client for a cairn or etcd cluster. Create one with `connect`.
@@ -423,10 +424,13 @@ export class Kv {
    */
   async leader(name: Key, options?: CallOptions): Promise<Entry | null> {
     options = checkOptions("leader", options, CALL_RULES);
-    const request = firstOf(linePrefix(this.#scope.keyOf(name)));
-    const { kvs } = await this.#scope.calls.range(request, this.#scope.optionsOf(options));
-    // A key without a lease is ordinary data, and nobody can be elected behind it.
-    return kvs.length === 0 || kvs[0]!.lease === 0n ? null : this.#scope.entryOf(kvs[0]!);
+    const prefix = linePrefix(this.#scope.keyOf(name));
+    const [first] = (await this.#scope.calls.range(firstOf(prefix), this.#scope.optionsOf(options)))
+      .kvs;
+    // Nobody can be elected behind ordinary data, which has no lease, or behind a key of a nested election.
+    if (first === undefined || first.lease === 0n || first.key.includes(SLASH, prefix.length))
+      return null;
+    return this.#scope.entryOf(first);
   }
 
   /**

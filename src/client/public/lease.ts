@@ -1,13 +1,12 @@
-import { EtcdError, errLeaseNotFound, errTimeout } from "../../api/index.ts";
+import { type EtcdError, errLeaseNotFound, errTimeout } from "../../api/index.ts";
 import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../lease-keeper.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { warnOnce } from "./arguments.ts";
 import { leaseId, leaseText } from "./entry.ts";
 import { LeaseLostError, publicError } from "./errors.ts";
+import { tryToRevoke } from "./revocations.ts";
 import type { CallOptions, Held, Scope } from "./scope.ts";
 import { type Duration, millisecondsOf } from "./values.ts";
-
-const RELEASE_TIMEOUT_MS = 5000;
 
 /**
  * A lease that is kept alive automatically. Keys attached to it are deleted when it expires or is
@@ -34,7 +33,9 @@ export class Lease implements Held {
     const listener = {
       onRenewed: () => {},
       onEnd: (error: EtcdError | null) => {
+        if (this.signal.aborted) return;
         this.#end(new LeaseLostError(error?.message));
+        scope.revocations.add(id);
       },
     };
     scope.hold(this);
@@ -75,8 +76,8 @@ export class Lease implements Held {
   }
 
   /**
-   * Revokes the lease and deletes its keys. If no member is reachable, the lease expires after its
-   * TTL.
+   * Revokes the lease and deletes its keys. If no member responds within 5 seconds, the call
+   * returns, and the client keeps trying in the background until it is closed.
    *
    * @example
    * await lease.release();
@@ -85,7 +86,8 @@ export class Lease implements Held {
     if (this.signal.aborted) return;
     this.#end(new LeaseLostError("the lease was released"));
     this.#keeper.stop();
-    await revokeLease(this.#scope, leaseId(this.id));
+    const id = leaseId(this.id);
+    if (!(await tryToRevoke(this.#scope.etcd, id))) this.#scope.revocations.add(id);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -95,16 +97,6 @@ export class Lease implements Held {
   #end(reason: LeaseLostError): void {
     this.#scope.drop(this);
     this.#over.abort(reason);
-  }
-}
-
-/** Revokes a lease. A failure is ignored, because the lease then expires by itself. */
-export async function revokeLease(scope: Scope, ID: bigint): Promise<void> {
-  const options = { timeoutMs: RELEASE_TIMEOUT_MS, mayRepeat: true, awaitsLeader: true };
-  try {
-    await scope.etcd.lease.leaseRevoke({ ID }, options);
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
   }
 }
 

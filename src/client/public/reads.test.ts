@@ -70,6 +70,13 @@ test.each([
   expect(sent).toEqual([expected, expected, expected]);
 });
 
+test("the leader of a nested election does not lead the outer one", async () => {
+  const kvs = [{ key: utf8("cron/eu/1"), lease: 1n }];
+  const kv = client(await member((_name, _request, call) => call.answer({ kvs })));
+  expect(await kv.leader("cron")).toBeNull();
+  expect((await kv.leader("cron/eu"))?.key).toBe("cron/eu/1");
+});
+
 /** Returns a client in the namespace "secret/" of a member that has these keys. */
 async function listed(names) {
   const endpoint = await member((_name, { key, range_end, limit, sort_order }, call) => {

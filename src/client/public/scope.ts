@@ -8,6 +8,7 @@ import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { retry } from "../retry.ts";
 import { Entry } from "./entry.ts";
 import { CanceledError, publicError, TimeoutError, UnavailableError } from "./errors.ts";
+import { Revocations } from "./revocations.ts";
 import { type Duration, type Key, keyBytesOf, millisecondsOf } from "./values.ts";
 
 /**
@@ -32,6 +33,7 @@ export class Scope {
   readonly etcd: EtcdClient;
   /** Calls that throw the errors of this client. */
   readonly calls: Calls;
+  readonly revocations: Revocations;
   readonly prefix: Uint8Array;
   readonly timeoutMs: number;
   /** Scope of the client that this one was made from. It has the connections. */
@@ -42,6 +44,7 @@ export class Scope {
   constructor(etcd: EtcdClient, prefix: Uint8Array, timeoutMs: number, outer: Scope | null = null) {
     this.etcd = etcd;
     this.calls = outer?.calls ?? callsOf(etcd, publicError);
+    this.revocations = outer?.revocations ?? new Revocations(etcd);
     this.prefix = prefix;
     this.timeoutMs = timeoutMs;
     this.#outer = outer;
@@ -68,7 +71,8 @@ export class Scope {
    * Waits for the cleanup after a failed call. If the call got no response, the cleanup may not get one either, so it
    * continues in the background and only `close` waits for it.
    */
-  async cleanUpAfter(error: unknown, cleanup: Promise<void>): Promise<void> {
+  async cleanUpAfter(error: unknown, work: Promise<unknown>): Promise<void> {
+    const cleanup = work.then(() => {});
     const kinds = [CanceledError, TimeoutError, UnavailableError];
     if (!kinds.some((kind) => error instanceof kind)) return cleanup;
     const resource = { release: () => cleanup };

@@ -2,7 +2,8 @@
 import { type EtcdError, errLeaseExist } from "../../api/index.ts";
 import { UnsentError } from "../caller.ts";
 import { KvError, LeaseLostError, publicError } from "./errors.ts";
-import { revokeLease, secondsOf } from "./lease.ts";
+import { secondsOf } from "./lease.ts";
+import { tryToRevoke } from "./revocations.ts";
 import type { CallOptions, Scope } from "./scope.ts";
 import type { Duration } from "./values.ts";
 
@@ -41,7 +42,7 @@ export async function writeWithTtl<Result>(
   } catch (failure) {
     const error = publicError(failure, false, options.signal);
     if (mayExist && error instanceof KvError && !error.mayHaveHappened) {
-      await scope.cleanUpAfter(error, revokeLease(scope, request.ID));
+      await scope.cleanUpAfter(error, tryToRevoke(scope.etcd, request.ID));
     }
     throw error;
   }
