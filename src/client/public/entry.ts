@@ -61,6 +61,11 @@ export class Entry {
     return textOf(this.keyBytes, "key");
   }
 
+  /** The value as text. Throws if it is not UTF-8. */
+  get value(): string {
+    return this.text();
+  }
+
   /**
    * Returns the value as text. Throws if it is not UTF-8.
    *

@@ -30,6 +30,7 @@ export { Kv } from "./kv.ts";
 export type {
   DeleteOptions,
   GetOptions,
+  IncrementOptions,
   KvOptions,
   LockOptions,
   PutOptions,

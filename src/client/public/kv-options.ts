@@ -62,6 +62,17 @@ export interface PutResult {
 }
 
 /**
+ * Options of `kv.increment`.
+ *
+ * @example
+ * await kv.increment("calls/ann", 1, { ttl: "1m" });
+ */
+export interface IncrementOptions extends CallOptions {
+  /** If this call creates the key, delete it after this time. An existing key keeps its own expiry. */
+  readonly ttl?: Duration | undefined;
+}
+
+/**
  * Options of `kv.delete`.
  *
  * @example

@@ -9,7 +9,7 @@ import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { EtcdClient } from "../etcd-client.ts";
 import { firstOf, linePrefix } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
-import { checkOptions } from "./arguments.ts";
+import { checkOptions, reject } from "./arguments.ts";
 import { checkedCalls } from "./checked-calls.ts";
 import {
   type Branch,
@@ -30,16 +30,18 @@ import {
 import type { Entry } from "./entry.ts";
 import { ConflictError, TimeoutError } from "./errors.ts";
 import { getMany } from "./get-many.ts";
+import { increment } from "./increment.ts";
 import type {
   DeleteOptions,
   GetOptions,
+  IncrementOptions,
   KvOptions,
   LockOptions,
   PutOptions,
   PutResult,
   TryLockOptions,
 } from "./kv-options.ts";
-import { Lease } from "./lease.ts";
+import { Lease, secondsOf } from "./lease.ts";
 import { type Listing, type ListOptions, listingOf } from "./list.ts";
 import { Lock } from "./lock.ts";
 import {
@@ -47,6 +49,7 @@ import {
   checkPutOptions,
   DELETE_RULES,
   GET_RULES,
+  INCREMENT_RULES,
   LIST_RULES,
   LOCK_RULES,
   PUT_RULES,
@@ -165,6 +168,22 @@ export class Kv {
         ));
     const old = answer.prev_kv === undefined ? null : this.#scope.entryOf(answer.prev_kv);
     return { revision: answer.header!.revision, old };
+  }
+
+  /**
+   * Adds an integer to a counter atomically, and returns the new value. A missing key counts as 0.
+   *
+   * @example
+   * const views = await kv.increment("views/home");
+   * const calls = await kv.increment("calls/ann", 1, { ttl: "1m" });
+   */
+  async increment(key: Key, amount: number = 1, options?: IncrementOptions): Promise<number> {
+    checkOutsideBranch("increment");
+    options = checkPutOptions("increment", options, INCREMENT_RULES);
+    if (!Number.isSafeInteger(amount)) reject("the amount of increment", "an integer", amount);
+    // An invalid TTL is rejected even if the key exists.
+    if (options.ttl !== undefined) secondsOf(options.ttl);
+    return increment(this.#scope, this.#scope.ownKeyOf(key), amount, options);
   }
 
   /**

@@ -5,11 +5,12 @@ import {
   RangeRequestSortOrder,
   type RangeResponse,
 } from "../../api/index.ts";
-import { type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
+import { isOpenEnd, type KeyRange, latin1Text, rangeOfPrefix } from "../../base/bytes.ts";
 import { decodeCursor, encodeCursor, rangeAfter } from "./cursor.ts";
 import type { Entry } from "./entry.ts";
 import { KvError } from "./errors.ts";
 import type { CallOptions, Scope } from "./scope.ts";
+import type { Key } from "./values.ts";
 
 /**
  * Options of `kv.list`.
@@ -26,6 +27,10 @@ export interface ListOptions extends CallOptions {
   readonly reverse?: boolean | undefined;
   /** Maximum number of entries to read. */
   readonly limit?: number | undefined;
+  /** Omit the keys below this one. It is a whole key, including the prefix. */
+  readonly start?: Key | undefined;
+  /** Omit this key and those above it. It is a whole key, including the prefix. */
+  readonly end?: Key | undefined;
   /** Continue where a list with the same prefix and order stopped. Null and "" mean the start. */
   readonly cursor?: string | null | undefined;
 }
@@ -66,11 +71,22 @@ export function listingOf(scope: Scope, prefix: Uint8Array, options: ListOptions
   const { cursor, reverse = false } = options;
   const list = { prefix, reverse };
   let lastKey = cursor ? decodeCursor(list, cursor) : null;
+  const [start, end] = [options.start, options.end].map((key) =>
+    key === undefined ? null : scope.prefixOf(key),
+  );
   let revision: number | null = null;
   let isComplete = false;
   async function* entries(): AsyncGenerator<Entry, void, void> {
     const whole = rangeOfPrefix(prefix);
-    const range = lastKey === null ? whole : rangeAfter(whole, lastKey, reverse);
+    const range = narrowed(
+      lastKey === null ? whole : rangeAfter(whole, lastKey, reverse),
+      start,
+      end,
+    );
+    if (range === null) {
+      isComplete = true;
+      return;
+    }
     for await (const page of pagesOf(scope, range, options)) {
       const finalKv = page.more ? null : page.kvs.at(-1);
       revision = page.revision;
@@ -86,6 +102,19 @@ export function listingOf(scope: Scope, prefix: Uint8Array, options: ListOptions
     cursor: { get: () => (isComplete ? null : encodeCursor(list, lastKey)) },
     revision: { get: () => revision },
   }) as Listing;
+}
+
+/** Returns the part of a range from `start` up to `end`, or null if the end is not above the start. */
+function narrowed(
+  range: KeyRange,
+  start: Uint8Array | null,
+  end: Uint8Array | null,
+): KeyRange | null {
+  const isBelow = (a: Uint8Array, b: Uint8Array) => latin1Text(a) < latin1Text(b);
+  const key = start !== null && isBelow(range.key, start) ? start : range.key;
+  if (end === null || !(isOpenEnd(range.range_end) || isBelow(end, range.range_end)))
+    return { ...range, key };
+  return isBelow(key, end) ? { key, range_end: end } : null;
 }
 
 export async function* pagesOf(

@@ -13,13 +13,14 @@ import {
 import type {
   DeleteOptions,
   GetOptions,
+  IncrementOptions,
   LockOptions,
   PutOptions,
   TryLockOptions,
 } from "./kv-options.ts";
 import type { ListOptions } from "./list.ts";
 import type { CallOptions } from "./scope.ts";
-import { type Duration, millisecondsOf } from "./values.ts";
+import { type Duration, type Key, keyBytesOf, millisecondsOf } from "./values.ts";
 import type { AnyWatchOptions } from "./watch.ts";
 
 export function duration(value: unknown): unknown {
@@ -31,6 +32,10 @@ export function duration(value: unknown): unknown {
 function ttl(value: unknown, name: string): unknown {
   if (millisecondsOf(value as Duration) >= 1000 || typeof value === "string") return value;
   return reject(name, `at least 1000 milliseconds, or a duration such as "60s"`, value);
+}
+
+function bound(value: unknown): Uint8Array {
+  return keyBytesOf(value as Key);
 }
 
 function lease(value: unknown, name: string): string {
@@ -78,6 +83,7 @@ export const GET_RULES: Rules<GetOptions> = {
 };
 export const DELETE_RULES: Rules<DeleteOptions> = { ...CALL_RULES, ifRevision: revisionOrNull };
 export const PUT_RULES: Rules<PutOptions> = { ...DELETE_RULES, lease, ttl, returnOld: boolean };
+export const INCREMENT_RULES: Rules<IncrementOptions> = { ...CALL_RULES, ttl };
 export const PUT_OPERATION_RULES: Rules<Pick<PutOptions, "lease">> = { lease };
 export const LOCK_RULES: Rules<LockOptions> = { ttl: duration, signal: abortSignal };
 export const TRY_LOCK_RULES: Rules<TryLockOptions> = { ...LOCK_RULES, ...CALL_RULES };
@@ -88,6 +94,8 @@ export const LIST_RULES: Rules<ListOptions> = {
   at: clamped,
   reverse: boolean,
   limit: clamped,
+  start: bound,
+  end: bound,
   cursor: (value, name) => string(value, name) || undefined,
 };
 

@@ -106,6 +106,30 @@ test.each([
   expect(pages.join(" ")).toBe(expected);
 });
 
+test.each([
+  [{ start: "a/2" }, "a/2 a/3"],
+  [{ end: "a/3" }, "a/1 a/2"],
+  [{ start: "a/1", end: "a/3", reverse: true }, "a/2 a/1"],
+  [{ start: "", end: "z" }, "a/1 a/2 a/3"],
+  [{ start: "b" }, ""],
+  [{ end: "" }, ""],
+])("a list with %j stays within its bounds on every page", async (bounds, expected) => {
+  const kv = await listed(["a", "a/1", "a/2", "a/3", "b"].map((name) => `secret/${name}`));
+  const keys = [];
+  let cursor = "";
+  do {
+    const page = kv.list("a/", { ...bounds, cursor, limit: 1 });
+    for await (const { key } of page) keys.push(key);
+    cursor = page.cursor;
+  } while (cursor !== null);
+  expect(keys.join(" ")).toBe(expected);
+});
+
+test("an entry has the value that it shows", () => {
+  const entry = new Entry({ key: utf8("a"), value: utf8("on"), lease: 0n }, 0);
+  expect([entry.value, entry.toJSON().value]).toEqual(["on", "on"]);
+});
+
 test("a cursor continues where the loop stopped", async () => {
   const kv = await listed(["secret/1", "secret/2"]);
   const first = kv.list("");

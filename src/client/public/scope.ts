@@ -50,6 +50,11 @@ export class Scope {
     this.#outer = outer;
   }
 
+  /** Scope of the client that has the connections. */
+  get root(): Scope {
+    return this.#outer?.root ?? this;
+  }
+
   /** Returns a scope with more before all keys. */
   within(prefix: Key): Scope {
     return new Scope(this.etcd, this.prefixOf(prefix), this.timeoutMs, this);

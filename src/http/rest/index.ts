@@ -24,6 +24,7 @@ import { Refusal } from "./answers.ts";
 import { archiveOperation } from "./archive.ts";
 import { clusterOperation, statusOperation } from "./cluster.ts";
 import { guardOf } from "./guard.ts";
+import { incrementOperation } from "./increment.ts";
 import { keyOperations } from "./keys.ts";
 import { leasesOperation } from "./leases.ts";
 import { lockOperations } from "./locks.ts";
@@ -70,6 +71,7 @@ export const OPERATIONS: readonly Operation[] = [
   watchOperation,
   txnOperation,
   ...lockOperations,
+  incrementOperation,
   clusterOperation,
   statusOperation,
   archiveOperation,

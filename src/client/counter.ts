@@ -1,0 +1,35 @@
+/** Counters are keys that hold a decimal integer. etcd's API cannot add, so they are changed by compare-and-swap. */
+import { CompareCompareTarget, type KeyValue, type TxnRequestInit } from "../api/index.ts";
+import { latin1Text, utf8 } from "../base/bytes.ts";
+
+const COUNTER_BYTES_MAX = 32;
+
+/** Returns the value of a counter, which is 0 if the key does not exist, and NaN if it holds anything else. */
+export function counterValue(current: KeyValue | undefined): number {
+  if (current === undefined) return 0;
+  const text = current.value.length > COUNTER_BYTES_MAX ? "" : latin1Text(current.value);
+  return /^\s*-?\d+\s*$/.test(text) ? Number(text) : Number.NaN;
+}
+
+/** Returns why an amount cannot be added to a counter's value, or null if it can. */
+export function additionProblem(value: number, amount: number): string | null {
+  if (Number.isSafeInteger(value) && Number.isSafeInteger(value + amount)) return null;
+  return Number.isNaN(value)
+    ? "the key's value is not an integer"
+    : "the counter would be outside the range from -(2^53 - 1) to 2^53 - 1";
+}
+
+/** Returns a transaction that sets a counter unless it has changed. `lease` is used only if the key is created. */
+export function counterWrite(
+  key: Uint8Array,
+  current: KeyValue | undefined,
+  value: number,
+  lease: bigint = 0n,
+): TxnRequestInit {
+  const mod_revision = current?.mod_revision ?? 0;
+  const expiry = current === undefined ? { lease } : { ignore_lease: true };
+  return {
+    compare: [{ key, target: CompareCompareTarget.MOD, mod_revision }],
+    success: [{ request_put: { key, value: utf8(String(value)), ...expiry } }],
+  };
+}

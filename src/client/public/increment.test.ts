@@ -1,0 +1,81 @@
+import { expect, test } from "bun:test";
+import { until } from "../../../test/support/until.ts";
+import { utf8, utf8Text } from "../../base/bytes.ts";
+import { useFakeCluster } from "../testing/fake-cluster.ts";
+
+const { member, client } = useFakeCluster();
+
+/** Starts a member with one key. `intercept` returns true if it takes care of a write itself. */
+async function counterMember(value?: string, intercept = (_call) => false) {
+  const state = { kv: value === undefined ? null : { value: utf8(value), mod_revision: 1 } };
+  const calls = [];
+  const endpoint = await member((name, request, call) => {
+    calls.push(name);
+    if (name === "Range") return call.answer({ kvs: state.kv === null ? [] : [state.kv] });
+    if (name !== "Txn") return call.answer({});
+    if (intercept(call)) return;
+    const revision = state.kv?.mod_revision ?? 0;
+    const succeeded = request.compare[0].mod_revision === revision;
+    if (succeeded) state.kv = { ...request.success[0].request_put, mod_revision: revision + 1 };
+    call.answer({ succeeded });
+  });
+  const count = (name) => calls.filter((each) => each === name).length;
+  return { endpoint, state, count, stored: () => utf8Text(state.kv.value) };
+}
+
+test("concurrent increments of several clients are exact, and share their writes", async () => {
+  const { endpoint, state, stored } = await counterMember();
+  const clients = [1, 2, 3].map(() => client(endpoint, { timeout: "5m" }));
+  const values = await Promise.all(
+    Array.from({ length: 600 }, (_, i) => clients[i % 3].increment("n")),
+  );
+  expect(values.sort((a, b) => a - b)).toEqual(Array.from({ length: 600 }, (_, i) => i + 1));
+  expect(stored()).toBe("600");
+  expect(state.kv.mod_revision).toBeLessThanOrEqual(6);
+});
+
+test("only the increment that creates the key sets its TTL", async () => {
+  const { endpoint, state, count } = await counterMember();
+  const kv = client(endpoint);
+  await kv.increment("n", 5, { ttl: "1m" });
+  const { lease } = state.kv;
+  expect(await kv.increment("n", -7, { ttl: "1m" })).toBe(-2);
+  expect([lease !== 0n, state.kv.ignore_lease, count("LeaseGrant")]).toEqual([true, true, 1]);
+});
+
+test.each(["text", "1.5", "", "9007199254740991"])(
+  "the value %p is not incremented",
+  async (value) => {
+    const { endpoint, count } = await counterMember(value);
+    await expect(client(endpoint).increment("n")).rejects.toMatchObject({ code: "INVALID" });
+    await expect(client(endpoint).increment("n", 0.5)).rejects.toBeInstanceOf(TypeError);
+    expect(count("Txn")).toBe(0);
+  },
+);
+
+test("an increment with an unknown outcome is not retried", async () => {
+  const lose = (call) => call.finish(14, "etcdserver: request timed out") ?? true;
+  const { endpoint, count } = await counterMember("1", lose);
+  await expect(client(endpoint).increment("n")).rejects.toMatchObject({ mayHaveHappened: true });
+  expect(count("Txn")).toBe(1);
+});
+
+test("a canceled increment reports whether it was sent, and does not affect the others", async () => {
+  const held = [];
+  const { endpoint, stored } = await counterMember(
+    "0",
+    (call) => held.length === 0 && held.push(call) > 0,
+  );
+  const kv = client(endpoint, { timeout: "5m" });
+  const controller = new AbortController();
+  const cancelable = () =>
+    kv.increment("n", 100, { signal: controller.signal }).catch((error) => error);
+  const sent = cancelable();
+  await until(() => held.length > 0);
+  const [unsent, other] = [cancelable(), kv.increment("n")];
+  controller.abort();
+  expect(await sent).toMatchObject({ code: "CANCELED", mayHaveHappened: true });
+  expect(await unsent).toMatchObject({ code: "CANCELED", mayHaveHappened: false });
+  held[0].answer({ succeeded: false });
+  expect([await other, stored()]).toEqual([1, "1"]);
+});

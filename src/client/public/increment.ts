@@ -1,0 +1,142 @@
+/**
+ * `kv.increment`. A client's concurrent increments of one key are combined into one compare-and-swap, so they do not
+ * conflict with each other.
+ *
+ * Invariant: calls share only plain data, and poll for a batch that another call sends. In a Cloudflare Worker, that
+ * call may stop running at any time.
+ */
+import type { KeyValue } from "../../api/index.ts";
+import { backoffDelayMs } from "../../base/backoff-delay.ts";
+import { latin1Text } from "../../base/bytes.ts";
+import { pause } from "../../io/index.ts";
+import { additionProblem, counterValue, counterWrite } from "../counter.ts";
+import type { EtcdClient } from "../etcd-client.ts";
+import { abortWith } from "./abort-with.ts";
+import { CanceledError, ConflictError, KvError, TimeoutError } from "./errors.ts";
+import type { IncrementOptions } from "./kv-options.ts";
+import type { CallOptions, Scope } from "./scope.ts";
+import { writeWithTtl } from "./ttl.ts";
+import type { Duration } from "./values.ts";
+
+const POLL_MS_MAX = 20;
+const BACKOFF_MS_MAX = 100;
+
+interface Increment {
+  readonly amount: number;
+  readonly ttl: Duration | undefined;
+  readonly endMs: number;
+  /** True while a write that includes this increment may be applied. */
+  isSent: boolean;
+  outcome: number | Error | null;
+}
+
+interface Counter {
+  /** Increments whose callers are still waiting. */
+  readonly pending: Set<Increment>;
+  /** No batch begins before this time, because one is under way or has just met a conflict. */
+  busyUntilMs: number;
+  conflicts: number;
+}
+
+const countersOfClients = new WeakMap<EtcdClient, Map<string, Counter>>();
+
+export async function increment(
+  scope: Scope,
+  key: Uint8Array,
+  amount: number,
+  options: IncrementOptions,
+): Promise<number> {
+  const { clock } = scope.etcd;
+  const { signal, ttl } = options;
+  const endMs = clock.monotonicMs() + scope.optionsOf(options).timeoutMs!;
+  const own: Increment = { amount, ttl, endMs, isSent: false, outcome: null };
+  const counters = countersOfClients.get(scope.etcd) ?? new Map<string, Counter>();
+  const name = latin1Text(key);
+  const counter = counters.get(name) ?? { pending: new Set(), busyUntilMs: 0, conflicts: 0 };
+  countersOfClients.set(scope.etcd, counters.set(name, counter));
+  counter.pending.add(own);
+  const wake = new AbortController();
+  const forget = signal && abortWith(wake, signal);
+  const over = pause(clock, endMs - clock.monotonicMs(), wake.signal).then(() => wake.abort());
+  try {
+    for (let polls = 0; own.outcome === null; polls++) {
+      if (signal?.aborted)
+        throw new CanceledError("the call was canceled", own.isSent, signal.reason);
+      const nowMs = clock.monotonicMs();
+      if (wake.signal.aborted || nowMs >= endMs)
+        throw new TimeoutError("the request timed out", own.isSent);
+      if (nowMs < counter.busyUntilMs || own.isSent) {
+        await pause(clock, backoffDelayMs(polls, 1, POLL_MS_MAX), wake.signal);
+      } else {
+        // The batch outlives this call's signal and timeout, because it also serves other calls.
+        await Promise.race([sendBatch(scope.root, key, counter), over]);
+      }
+    }
+  } finally {
+    wake.abort();
+    forget?.();
+    counter.pending.delete(own);
+    if (counter.pending.size === 0 && counters.get(name) === counter) counters.delete(name);
+  }
+  if (typeof own.outcome === "number") return own.outcome;
+  throw own.outcome;
+}
+
+/** Makes one attempt for the pending increments. After a conflict, they stay pending. */
+async function sendBatch(scope: Scope, key: Uint8Array, counter: Counter): Promise<void> {
+  const { clock } = scope.etcd;
+  const startMs = clock.monotonicMs();
+  for (const each of counter.pending) if (each.endMs < startMs) counter.pending.delete(each);
+  const batch = [...counter.pending];
+  const unsent = () =>
+    batch.filter((each) => counter.pending.has(each) && !each.isSent && each.outcome === null);
+  const endMs = batch.reduce((latest, each) => Math.max(latest, each.endMs), 0);
+  const limits = (): CallOptions => ({ timeout: Math.max(0, endMs - clock.monotonicMs()) });
+  counter.busyUntilMs = endMs;
+  let backoffMs = 0;
+  try {
+    const [current] = (await scope.calls.range({ key }, scope.optionsOf(limits()))).kvs;
+    const write = (lease: bigint, options: CallOptions) =>
+      writeSum(scope, { key, current, lease }, unsent(), options);
+    const ttl = current === undefined ? unsent()[0]?.ttl : undefined;
+    await (ttl === undefined ? write(0n, limits()) : writeWithTtl(scope, ttl, limits(), write));
+    counter.conflicts = 0;
+  } catch (error) {
+    if (error instanceof ConflictError) {
+      backoffMs = Math.random() * backoffDelayMs(counter.conflicts++, 1, BACKOFF_MS_MAX);
+    } else for (const each of unsent()) each.outcome = error as Error;
+  }
+  counter.busyUntilMs = clock.monotonicMs() + backoffMs;
+}
+
+/** Applies the increments in one write. If that certainly had no effect, it throws and leaves them unsent. */
+async function writeSum(
+  scope: Scope,
+  { key, current, lease }: { key: Uint8Array; current: KeyValue | undefined; lease: bigint },
+  increments: readonly Increment[],
+  options: CallOptions,
+): Promise<void> {
+  let value = counterValue(current);
+  const results = new Map<Increment, number>();
+  for (const each of increments) {
+    const problem = additionProblem(value, each.amount);
+    if (problem === null) {
+      value += each.amount;
+      results.set(each, value);
+      each.isSent = true;
+    } else each.outcome = new KvError("INVALID", problem);
+  }
+  if (results.size === 0) throw new ConflictError("no increment is left to write");
+  try {
+    const request = counterWrite(key, current, value, lease);
+    const { succeeded } = await scope.calls.txn(request, scope.optionsOf(options));
+    if (!succeeded) throw new ConflictError("the counter has changed");
+  } catch (error) {
+    for (const each of results.keys()) {
+      if (error instanceof KvError && !error.mayHaveHappened) each.isSent = false;
+      else each.outcome = error as Error;
+    }
+    throw error;
+  }
+  for (const [each, result] of results) each.outcome = result;
+}

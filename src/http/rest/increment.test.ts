@@ -1,0 +1,31 @@
+import { expect, test } from "bun:test";
+import { setup } from "./testing/rest-setup.ts";
+
+test("concurrent increments each get a value of their own", async () => {
+  const { send, done, text } = setup();
+  const add = async () => (await (await send("POST /increment/hits?by=2")).json()).value;
+  const values = await done(Promise.all(Array.from({ length: 20 }, add)));
+  expect(values.sort((a, b) => a - b)).toEqual(Array.from({ length: 20 }, (_, i) => 2 * i + 2));
+  expect(await text("POST /increment/hits?by=-41")).toStartWith('200 {"value":-1,');
+  expect(await text("GET /kv/hits")).toBe("200 -1");
+});
+
+test("an increment keeps the key's lease", async () => {
+  const { ask, done } = setup();
+  const { lease } = await done((await ask("PUT /kv/hits?ttl=1h", {}, "5\n")).json());
+  await ask("POST /increment/hits");
+  const entry = await done((await ask("GET /kv/hits", { accept: "application/json" })).json());
+  expect(entry).toMatchObject({ value: "6", lease });
+});
+
+test.each([
+  ["text", "?by=1", 409],
+  ["", "?by=1", 409],
+  ["9007199254740991", "?by=1", 409],
+  ["1", "?by=1.5", 400],
+])("the value %p is unchanged after POST %s", async (value, query, status) => {
+  const { ask, text } = setup();
+  await ask("PUT /kv/a", {}, value);
+  expect((await ask(`POST /increment/a${query}`)).status).toBe(status);
+  expect(await text("GET /kv/a")).toBe(`200 ${value}`);
+});
