@@ -96,8 +96,8 @@ export function explore<State>(model: Model<State>, depth: number): Exploration 
 export function play<State>(model: Model<State>, state: State, ...names: string[]): State {
   for (const name of names) {
     const event = model.events(state).find(([each]) => each === name);
-    if (event === undefined) throw new Error(`"${name}" is not possible here`);
-    event[1](state);
+    demand(event !== undefined, "no-progress", `"${name}" is not possible here`);
+    event![1](state);
   }
   return state;
 }

@@ -20,6 +20,7 @@ const DETACHED = {
   detached:
     "running, crash m2, stop m1, crash m0, start m2, outage, recover without the archive on m2, write on m2",
 };
+const DIVERGED = { ...DETACHED, diverged: "split, write on m0, upload from m2" };
 const ASLEEP = {
   ...DETACHED,
   asleep: "running, stop all",
@@ -34,9 +35,18 @@ const unchecked = (founding: string) => ({
 const SURVEYS = "survey from m0, survey from m1, survey from m2";
 const RIVALS = {
   ...RECOVERED,
+  "with a former founder": "split, end of the partition, check the peers of m0, isolate m0",
   "founded twice": "running, isolate m0, wipe m0, time passes, write on m0",
 };
-const SPLIT_TWICE = { "split twice": "split, crash m1, recover m0" };
+const UNSETTLED = {
+  ...RECOVERED,
+  "split twice": "split, crash m1, recover m0",
+  "split twice without a quorum":
+    "split twice, wipe m1, time passes, wipe m1, crash m0, end of the partition, time passes, wipe m1",
+  "with a learner":
+    "running, wipe m2, change members on m0, change members on m0, survey from m2, write on m0",
+  "with a learner behind": "with a learner, crash m2, write on m0, crash m1",
+};
 
 const PLANS = ["found", "join", "restart", "restore", "reject"].map((kind) => `plan: ${kind}`);
 /** Situations that a model of a cluster must reach even at its lower depth, by the setting that they need. */
@@ -92,8 +102,8 @@ export const MODELS = [
   single("backup", singleMemberModel(false), 3),
   single("no takeovers", singleMemberModel(false, false), 2),
   cluster(MANUAL, RECOVERED),
-  cluster({ ...MANUAL, hasArchive: true }, { ...DETACHED, ...unchecked("write on m0") }),
-  cluster(MANAGED, { ...RECOVERED, ...SPLIT_TWICE }, "watch: gives way to an earlier recovery"),
+  cluster({ ...MANUAL, hasArchive: true }, { ...DIVERGED, ...unchecked("write on m0") }),
+  cluster(MANAGED, UNSETTLED, "watch: gives way to an earlier recovery"),
   cluster({ ...MANAGED, hasArchive: true }, { ...ASLEEP, ...unchecked(`${SURVEYS}, ${SURVEYS}`) }),
   cluster({ ...MANAGED, founderCount: 1 }, RIVALS, "rival: yields"),
   cluster({ ...MANAGED, founderCount: 1, hasArchive: true }, ASLEEP),

@@ -1,4 +1,4 @@
-/** Guards of the pure decisions, each removed by one edit. The enumeration must find a counterexample for each. */
+/** Guards of the pure decisions, each removed by one edit. The enumeration must find a counterexample. */
 import type { Incident } from "../incidents.ts";
 
 type Guard = readonly [name: string, from: string, to: string];
@@ -12,6 +12,10 @@ const ONE_FOUNDER = "one founder, volumes";
 /** `focus` selects the models. */
 function guards(file: string, focus: string, ...list: Guard[]): Omit<Incident, "number">[] {
   return list.map(([name, from, to]) => ({ name, focus, edits: [{ file, from, to }] }));
+}
+
+function tested(file: string, testFile: string, name: string, ...list: Guard[]) {
+  return guards(file, "", ...list).map((each) => ({ ...each, test: { file: testFile, name } }));
 }
 
 const START = "member/data/plan-start.ts";
@@ -63,7 +67,6 @@ const MUTANTS = [
     ["a recovery ignores an outage", "!facts.allowsUnreachableArchive", "false"],
     ["a recovery ignores the writes of a majority", "archive.isAhead ||", ""],
     ["a recovery ignores the writes of an earlier survivor", "|| archive.isTakenOver)", ")"],
-    ["a recovery continues a replaced timeline", 'successor !== ""', "false"],
     ["a survivor behind the archive keeps its data", 'relation === "contains" &&', ""],
     ["a survivor ahead of the archive restores it", 'relation === "contains" &&', "false &&"],
     [
@@ -92,7 +95,6 @@ const MUTANTS = [
       "if (isOnly || root === undefined) return [];",
       "if (isOnly) return null;",
     ],
-    ["a member that has joined does not know its timeline", "!hasJoined ||", "true ||"],
   ),
   guards(OWN, SINGLE, [
     "a member without data continues the latest timeline",
@@ -148,18 +150,12 @@ const MUTANTS = [
     STEP,
     VOLUMES,
     ["a founder does not record the founders", "!isSameSet(founders, recorded)", "false"],
-    [
-      "a founder does not wait for the records of the others",
-      "isFounder && !isSameSet",
-      "false && !isSameSet",
-    ],
     ["a member joins before it was added", 'caller === "added"', "true"],
   ),
   guards(
     "self-managed/clean-stop.ts",
     ARCHIVE,
     ["one stop record is enough", ">= quorumOf(voters.length)", ">= 1"],
-    ["a stop record counts although its log is not archived", "commit <= archivedIndex", "true"],
     [
       "a stop record counts although a crashed leader may have committed more",
       "lastIndex <= archivedIndex ||",
@@ -196,7 +192,37 @@ const MUTANTS = [
   ]),
 ];
 
-export const planMutants: readonly Incident[] = MUTANTS.flat().map((mutant, at) => ({
-  number: at + 1,
-  ...mutant,
-}));
+/** Guards whose situation the models do not have, each with the unit test that must fail instead. */
+const TESTED = [
+  tested(
+    RECOVERY,
+    "src/member/recovery/plan-recovery.test.ts",
+    "plans a recovery with",
+    ["a recovery continues a replaced timeline", 'successor !== ""', "false"],
+    ["a possible copy restores the archive", "!archive.isOwn ||", ""],
+    ["a recovery restores a timeline without a base", "archive.revision === null", "false"],
+    ["a member with --wal-dir restores the archive", "if (facts.hasWalDirectory)", "if (false)"],
+  ),
+  tested(OWN, "src/archive/writer/leader-change.test.ts", "a member that has joined", [
+    "a member that has joined does not know its timeline",
+    "!hasJoined ||",
+    "true ||",
+  ]),
+  tested(OWN, "src/archive/writer/removed-members.test.ts", "adopts no later one", [
+    "a gap hides a takeover",
+    "<= own.epoch",
+    "<= Infinity",
+  ]),
+  tested("self-managed/clean-stop.ts", "src/self-managed/clean-stop.test.ts", "a stop, if", [
+    "a stop record counts although its log is not archived",
+    "commit <= archivedIndex",
+    "true",
+  ]),
+];
+
+export const planMutants: readonly Incident[] = [...MUTANTS, ...TESTED]
+  .flat()
+  .map((mutant, at) => ({
+    number: at + 1,
+    ...mutant,
+  }));

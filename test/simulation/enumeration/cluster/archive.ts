@@ -11,7 +11,7 @@ import { nextTimeline, ofCluster } from "../../../../src/archive/format/names.ts
 import { ArchiveProblem } from "../../../../src/archive/index.ts";
 import { removedBy } from "../../../../src/archive/writer/sleep.ts";
 import { RESTORE_MARGIN_REVISIONS } from "../../../../src/state/machine/index.ts";
-import { count } from "../explore.ts";
+import { count, demand } from "../explore.ts";
 import { checkAppend } from "./checks.ts";
 import { append, contains, EMPTY, hasWritesOf, type Log, last, lists, upTo } from "./log.ts";
 import { type Disk, isAlone, type Machine, type State, type Timeline } from "./state.ts";
@@ -60,12 +60,14 @@ export function chooseTimeline(state: State): Timeline | null {
   });
   try {
     judgeContest(contest, states);
-    return chosen;
   } catch (error) {
     if (!(error instanceof ArchiveProblem)) throw error;
     count("archive: ambiguous");
     return null;
   }
+  const isLatest = state.timelines.every(({ changedAtMs }) => changedAtMs <= chosen.changedAtMs);
+  demand(isLatest, "lost-archived-write", `clients have written elsewhere after ${chosen.name}`);
+  return chosen;
 }
 
 /** Returns the timeline with which a survivor compares its log. */
@@ -85,6 +87,12 @@ export function takeOver(state: State, timeline: Timeline, token = "", keepsRevi
   timeline.log = append(timeline.log, last(timeline.log).term, {
     revisions,
   });
+}
+
+/** Returns the archived log without the raises of the takeovers at its end, which repeat the previous term. */
+export function withoutRaises(log: Log): Log {
+  const { parent, term } = last(log);
+  return log !== EMPTY && term === last(parent).term ? withoutRaises(parent) : log;
 }
 
 export function adopt(disk: Disk, { name, tokens }: Timeline): void {
@@ -172,7 +180,10 @@ function beginTimeline(state: State, machine: Machine): Timeline {
     begun: { origin },
     wasCurrent: false,
   });
-  if (rivals?.length === 0) state.switches.unshift(name);
+  if (rivals?.length === 0) {
+    demand(current(state) === undefined, "wrong-timeline", `nobody has promoted ${name}`);
+    state.switches.unshift(name);
+  }
   delete disk.isForkPending;
   machine.process!.isOwner = isAlone(disk);
   adopt(disk, timeline);

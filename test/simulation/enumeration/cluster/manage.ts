@@ -42,6 +42,8 @@ export function changeMembers(state: State, leader: Machine): void {
   if (!("member" in change)) return;
   count(`change: ${change.kind}`);
   const changed = Number(change.member.id);
+  const hasData = state.machines.some(({ disk }) => disk?.id === changed);
+  demand(change.kind !== "remove" || !hasData, "needless-removal", `${changed} has its data`);
   const others = members.filter(({ id }) => id !== changed);
   const member = { id: changed, at: changed % 10, isLearner: change.kind === "add-learner" };
   const next = change.kind === "remove" ? others : [...others, member];

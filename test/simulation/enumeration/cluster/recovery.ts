@@ -13,6 +13,7 @@ import {
   takeOver,
   timelineOfCluster,
   unseenRevisions,
+  withoutRaises,
 } from "./archive.ts";
 import { beginEra, isOutdated } from "./checks.ts";
 import { contains, EMPTY, hasWritesOf, last } from "./log.ts";
@@ -41,18 +42,19 @@ function viewOf(
   { own, log, commit, hasJoined }: Disk,
   hasMoved: boolean,
 ) {
-  const isAhead = last(timeline.log).index > last(commit).index;
+  const archived = withoutRaises(timeline.log);
+  const isAhead = last(archived).index > last(commit).index;
   const isKnown = own?.timeline === timeline.name;
   return {
     kind: "timeline",
     timeline: timeline.name,
-    relation: contains(log, timeline.log) ? "contains" : isAhead ? "behind" : "diverged",
+    relation: contains(log, archived) ? "contains" : isAhead ? "behind" : "diverged",
     isOwn: own === null ? hasJoined : isKnown,
     hasMoved,
     isAhead,
     isTakenOver: isKnown
       ? isTakenOver(own, endOf(timeline))
-      : isLeftBehind(state, timeline, commit),
+      : archived !== timeline.log || isLeftBehind(state, timeline, commit),
     successor: timeline.successor,
     revision: last(timeline.log).revision,
   };
@@ -90,7 +92,13 @@ export function recover(state: State, machine: Machine, request: Request = {}): 
     ? { kind: "refused by peers" }
     : planRecovery({ archive, allowsUnreachableArchive, hasWalDirectory: false });
   count(`recovery: ${plan.kind}`);
+  if (plan.kind === "reject") {
+    const isLive = find(state, disk.own?.timeline)?.successor === "";
+    demand(hasMoved || state.isUnreachable || !isLive, "needless-rejection", plan.reason);
+  }
   if (isRefused || plan.kind === "reject") return false;
+  const isSpliced = plan.kind === "continue" && !contains(disk.log, timeline!.log);
+  demand(!isSpliced, "stale-archive", "a replay would not arrive at the survivor's state");
 
   const peers = runningPeers(state, machine).filter(
     (peer) => placesOf(state, machine).includes(peer) && peer.disk!.clusterId === disk.clusterId,

@@ -116,20 +116,34 @@ export function start(state: State, machine: Machine, isForced = false): void {
   if (disk !== null) state.history.isAsleep = false;
   const plan = decide(state, machine, isForced);
   count(`start: ${plan.kind === "inspect" ? "survey" : plan.kind}`);
+  const actsAlone = plan.kind === "restore" || plan.kind === "fork";
+  demand(!actsAlone || !state.isSelfManaged, "two-clusters", "a member goes on without a survey");
   if (plan.kind === "inspect") enter(state, machine, { hasListened: false });
   else if (plan.kind === "set-aside") leave(state, machine);
   else if (plan.kind === "join") foundManually(state, machine);
   else if (plan.kind === "restore") takeOverAlone(state, machine, find(state, plan.timeline)!);
   else if (plan.kind === "fork") disk!.isForkPending = true;
   else if (plan.kind !== "restart") {
-    const isJustified =
-      disk === null ? machine.idCount > 0 || current(state) !== undefined : isOutdated(state, disk);
-    demand(plan.kind === "outage" || isJustified, "needless-rejection", plan.reason);
+    demand(
+      plan.kind === "outage" || mayBeRejected(state, machine),
+      "needless-rejection",
+      plan.reason,
+    );
     machine.process = null;
   } else if (state.isSelfManaged && !isForced && hasAccess(state) && isReplaced(state, disk!)) {
     count("start: without campaigns");
     machine.process.isSuspended = true;
   }
+}
+
+/** A founder may be late, and a self-managed member rejoins unless it was fenced or another timeline was promoted. */
+function mayBeRejected(state: State, machine: Machine): boolean {
+  const { disk, idCount } = machine;
+  if (disk === null) {
+    return idCount > 0 || (state.timelines.length > 0 && runningPeers(state, machine).length === 0);
+  }
+  const isFinal = disk.own?.takenOver !== undefined || find(state, disk.own?.timeline)?.successor;
+  return isOutdated(state, disk) && (!state.isSelfManaged || Boolean(isFinal));
 }
 
 /** Returns whether a recovery or a promotion has replaced a member's timeline, as `findArchiveConflict` does. */
@@ -299,6 +313,10 @@ function wake(
   count(`wake: after a ${isClean ? "clean stop" : "crash"}`);
   demand(isClean || isAccepted, "crash-passes-for-clean-stop", "nobody has accepted a loss");
   if (!isClean) demandNoData(state, machine);
+  const mayVote = (peer: Machine) =>
+    !canReach(state, machine, peer) ||
+    (peer.disk && votersOf(peer.disk.log).includes(peer.disk.id));
+  demand(!foundersOf(state).some(mayVote), "two-clusters", "a voter may run during a wake");
   demand(hasWritesOf(timeline.log, current(state)!.log), "lost-archived-write", "a copy is woken");
   // The manual warns that the archive knows nothing of a recovery until the survivor has reached it.
   const isKnown = state.timelines.some(({ era }) => era === latestEra(state));
