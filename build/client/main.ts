@@ -30,7 +30,7 @@ function sharedClient(format: Format): BunPlugin {
   return {
     name: "shared client",
     setup({ onResolve }) {
-      onResolve({ filter: /\/client\/public\/index\.ts$/ }, ({ kind }) =>
+      onResolve({ filter: /\/public\/index\.ts$/ }, ({ kind }) =>
         kind === "import-statement" ? { path, external: true } : undefined,
       );
     },

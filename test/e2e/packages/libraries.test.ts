@@ -54,5 +54,7 @@ test("both builds have the same exports and recognize each other's errors", asyn
 
   const member = join(directory, "member.cjs");
   expect(new (require(member).MemberError)("") instanceof MemberError).toBe(true);
+  // A member's clients and entries must be instances of the classes that cairn-kv/client exports.
+  expect(readFileSync(member, "utf8").includes('require("./client.cjs")')).toBe(true);
   expect(readFileSync(member, "utf8").includes(repositoryDirectory)).toBe(false);
 });
