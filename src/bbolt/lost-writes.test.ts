@@ -247,3 +247,12 @@ test("a last commit is kept if the state before it is not proven to be intact", 
   expect(lose((bytes) => bytes.fill(0, 188, 196))).toBeNull();
   expect(lose((bytes) => bytes.fill(0, 152, 172))).toBeNull();
 });
+
+test("a snapshot succeeds although a free page cannot be read", () => {
+  const content = versions(2)[1]!;
+  const used = new Set(storedRuns(content).map(({ page }) => page.pageId));
+  const freeId = storedRuns(versions(1)[0]!).find(({ page }) => !used.has(page.pageId))!.page
+    .pageId;
+  const tree = TreeFile.open(failReads(new MemoryFile(content.slice()), freeId), options);
+  expect(snapshotOf(tree)).toEqual(snapshotOf(open(content)));
+});

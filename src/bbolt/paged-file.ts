@@ -158,21 +158,25 @@ export class PagedFile implements PageSource {
     if (count < length) target.fill(0, offset + count, offset + length);
   }
 
+  /** Fills `target` and returns true, unless the file is too short or has a sector that the disk cannot read. */
+  tryRead(target: Uint8Array, position: number): boolean {
+    this.refuseAfterFailure();
+    budget.spendItem(target.length);
+    try {
+      return this.#file.readAt(target, 0, target.length, position) === target.length;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      return false;
+    }
+  }
+
   /**
    * Reads part of a freelist or a usage map. Returns zeros if the disk cannot read it, so that it is
    * rebuilt like a corrupt one.
    */
   readonly readOrZeros: RawReader = (length, position) => {
-    this.refuseAfterFailure();
-    budget.spendItem(length);
     const bytes = new Uint8Array(length);
-    try {
-      this.#file.readAt(bytes, 0, length, position);
-    } catch (error) {
-      if (!isUnreadable(error)) throw error;
-      bytes.fill(0);
-    }
-    return bytes;
+    return this.tryRead(bytes, position) ? bytes : bytes.fill(0);
   };
 
   damage(pageId: number, reason: string, unverified: Page | null = null): TreeDamage {

@@ -147,7 +147,7 @@ export class SnapshotReader {
     this.#buffer ??= new Uint8Array(WINDOW_BYTES);
     const bytes = this.#buffer.subarray(0, (end - first) * pageBytes);
     if (this.#unused.free.runLength(first, end - first) === end - first) return bytes.fill(0);
-    file.readRaw(bytes, 0, bytes.length, first * pageBytes);
+    this.#readWindow(bytes, first, end);
     for (let pageId = first; pageId < end; ) {
       const at = (pageId - first) * pageBytes;
       if (this.#unused.free.has(pageId)) {
@@ -170,6 +170,17 @@ export class SnapshotReader {
       pageId += runPages;
     }
     return bytes;
+  }
+
+  /** A sector that the disk cannot read is harmless if it belongs to a free page. */
+  #readWindow(bytes: Uint8Array, first: number, end: number): void {
+    const { file } = this.#read;
+    const { pageBytes } = file;
+    if (file.tryRead(bytes, first * pageBytes)) return;
+    for (let pageId = first; pageId < end; pageId++) {
+      if (this.#unused.free.has(pageId)) continue;
+      file.readRaw(bytes, (pageId - first) * pageBytes, pageBytes, pageId * pageBytes);
+    }
   }
 
   #addToSum(run: Uint8Array): Uint8Array {
