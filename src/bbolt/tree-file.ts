@@ -10,7 +10,7 @@ import { runSteps, type Steps } from "../base/budget.ts";
 import type { DiskError, DiskFile } from "../io/index.ts";
 import { loadFreelist } from "./free-pages.ts";
 import { Freelist } from "./freelist.ts";
-import { type Meta, NO_FREELIST } from "./meta.ts";
+import { decodeMetaPage, EXTENSION_END, type Meta, NO_FREELIST } from "./meta.ts";
 import { createEmpty, isUnfinishedCreation, readNewestMeta } from "./open-file.ts";
 import { PageBitmap } from "./page-bitmap.ts";
 import { PagedFile } from "./paged-file.ts";
@@ -159,6 +159,14 @@ export class TreeFile {
   /** Id of the last durable transaction. */
   transactionId(): number {
     return this.#durable.transactionId;
+  }
+
+  /** Returns whether opening the file now would find the last durable transaction, or a later one. */
+  hasDurableMeta(): boolean {
+    return [0, this.pageBytes].some((position) => {
+      const meta = decodeMetaPage(this.#file.readOrZeros(EXTENSION_END, position));
+      return typeof meta !== "string" && meta.transactionId >= this.#durable.transactionId;
+    });
   }
 
   openReaders(): number {

@@ -137,6 +137,25 @@ test("a commit that finds a corrupt page does not throw once the database is fro
   expect(database.getRevision(3, 0)).toEqual(utf8("pending"));
 });
 
+test("corruption in the callback of a commit does not throw once the database is frozen", () => {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk);
+  const calls: string[] = [];
+  database.watchDamage(() => {
+    calls.push("frozen");
+    database.freeze();
+  });
+  database.appendRevision(2, 0, false, new Uint8Array(2000));
+  database.commitNow();
+  const pageCount = disk.contents("db").length / 4096;
+  for (let page = 2; page < pageCount; page++) disk.rot("db", page * 4096 + 20, 1);
+  database.commit(() => {
+    database.getRevision(2, 0);
+    calls.push("read");
+  });
+  expect(calls).toEqual(["frozen"]);
+});
+
 test("Database.commit calls back once all writes before it are durable, one commit at a time", () => {
   const disk = new FaultDisk();
   const database = openTestDatabase(disk);

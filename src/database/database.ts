@@ -17,6 +17,7 @@ import {
 } from "../bbolt/index.ts";
 import type { DiskError, DiskFile } from "../io/index.ts";
 import { BatchedBuckets } from "./batched-buckets.ts";
+import { isCorruption } from "./database-damage.ts";
 import { DatabaseSnapshot } from "./database-snapshot.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { Scrub } from "./scrub.ts";
@@ -93,20 +94,31 @@ export class Database extends BatchedBuckets {
       this.#callAll(this.#waitingDone);
       return;
     }
-    let writer: WriteTransaction;
+    this.#containing(() => {
+      const writer = this.#beginCommit();
+      this.#committingDone = this.#waitingDone;
+      this.#waitingDone = [];
+      writer.commit((error) => {
+        if (error !== null) this.#onFailure(error);
+        else this.#commitEnded();
+      }, this.#soon);
+    });
+  }
+
+  /** Ends `work` quietly at a corrupt page if the listener of `watchDamage` has taken over. */
+  #containing(work: () => void): void {
     try {
-      writer = this.#beginCommit();
+      work();
     } catch (error) {
-      // The batch has met a corrupt page, and the listener of `watchDamage` has taken over.
-      if (this.#isFrozen) return;
-      throw error;
+      if (!this.#isFrozen || !isCorruption(error)) throw error;
     }
-    this.#committingDone = this.#waitingDone;
-    this.#waitingDone = [];
-    writer.commit((error) => {
-      if (error !== null) this.#onFailure(error);
-      else this.#commitEnded();
-    }, this.#soon);
+  }
+
+  /** Returns false if the disk has lost the meta page of the last commit. The next commit then runs even without changes. */
+  verifyMeta(): boolean {
+    if (this.tree.hasDurableMeta()) return true;
+    this.forceNextCommit();
+    return false;
   }
 
   /** Commits before it returns. No commit may be running. Throws DiskError. */
@@ -346,6 +358,6 @@ export class Database extends BatchedBuckets {
 
   /** Calls all functions of a list and empties it first, so that they may add to it. */
   #callAll(list: (() => void)[]): void {
-    for (const done of list.splice(0)) done();
+    for (const done of list.splice(0)) this.#containing(done);
   }
 }

@@ -3,6 +3,7 @@
  * what this member wrote, and writes a new base if one is due, or if objects are missing or corrupt. It also
  * marks the timeline as current where that is this member's decision, and applies the retention.
  */
+import { isCorruption } from "../../database/index.ts";
 import { Backoff, ObjectStoreError, pause } from "../../io/index.ts";
 import { markCurrent, readCurrent } from "../catalog/current-timeline.ts";
 import { maySucceed } from "../catalog/succession.ts";
@@ -190,7 +191,7 @@ export class Maintenance {
       await work;
     } catch (error) {
       if (error instanceof TakenOver) return onTakenOver(error);
-      if (!isArchiveError(error)) throw error;
+      if (!isArchiveError(error) && !isCorruption(error)) throw error;
       const isSettled = this.isRestorable === true && this.isCurrent !== null;
       const delayMs = this.#backoff.nextMs(isSettled ? RETRY_MS_MAX : URGENT_RETRY_MS_MAX);
       this.#retryAtMs = clock.monotonicMs() + delayMs;

@@ -20,7 +20,7 @@ const REWRITE_REST_MS = 0.01;
 const REST_MS_MAX = 1000;
 
 export interface ScrubberParts {
-  readonly database: Pick<Database, "beginScrub" | "hasManyChangedPages">;
+  readonly database: Pick<Database, "beginScrub" | "hasManyChangedPages" | "verifyMeta">;
   readonly wal: Pick<WriteAheadLog, "scrub" | "leaveSegment">;
   readonly committer: Pick<DatabaseCommitter, "commit" | "onApplied">;
   readonly background: Background;
@@ -123,7 +123,14 @@ export class Scrubber implements ScrubStatistics {
   }
 
   #finish({ verifiedPages, rewrittenPages }: Scrub): void {
-    const { committer, clock, logger, intervalMs } = this.#parts;
+    const { database, committer, clock, logger, intervalMs } = this.#parts;
+    // An idle member would otherwise keep a file that may not open at its next start.
+    if (!database.verifyMeta()) {
+      logger.error(
+        "the disk lost or corrupted the meta page of the database file; writing it again",
+      );
+      committer.commit();
+    }
     this.#logPass = null;
     this.#pass = null;
     this.passes++;
