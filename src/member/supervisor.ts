@@ -189,11 +189,8 @@ class Supervisor {
     const event = await interrupted;
     if (!isCorruption(event)) return event;
     // Without peers or an archive, a member that is ready keeps serving the data that is intact.
-    if (repair!.hasSource(running)) {
-      return (await Promise.race([ended, repair!.fetchForRunning(running, event)])) ?? ended;
-    }
-    if (!isReady) throw event;
-    return ended;
+    if (!isReady && !repair!.hasSource(running)) throw event;
+    return (await Promise.race([ended, repair!.fetchForRunning(running, event)])) ?? ended;
   }
 
   #isStopRequested(): boolean {

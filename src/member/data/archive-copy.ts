@@ -17,8 +17,7 @@ import {
 } from "../../archive/index.ts";
 import { runSteps } from "../../base/budget.ts";
 import { memberPaths } from "../../base/member-paths.ts";
-import { isCorruption } from "../../database/index.ts";
-import { attempt, DiskError } from "../../io/index.ts";
+import { attempt } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { fetchedPath, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { LogReader } from "../../wal/index.ts";
@@ -39,7 +38,7 @@ class Unusable extends Error {
   override name = "Unusable";
 }
 
-/** Returns null once the copy is durable at `fetchedPath`, or the reason for the failure. */
+/** Returns null once the copy is durable at `fetchedPath`, or the reason for the failure. Throws DiskError and corruption. */
 export async function copyFromArchive(parts: ArchiveCopyParts): Promise<string | null> {
   try {
     const archive = await parts.openArchive();
@@ -49,8 +48,8 @@ export async function copyFromArchive(parts: ArchiveCopyParts): Promise<string |
     if (obstacle === null) await restore(archive, parts, end, moment);
     return obstacle;
   } catch (error) {
-    const isKnown = [Unusable, StartProblem, DiskError].some((kind) => error instanceof kind);
-    if (!isKnown && !isArchiveError(error) && !isCorruption(error)) throw error;
+    const isKnown = error instanceof Unusable || error instanceof StartProblem;
+    if (!isKnown && !isArchiveError(error)) throw error;
     return (error as Error).message;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Repairs a member whose database file is corrupt, without an operator and without ending the
- * process. The member fetches the database of a peer, or else of its archive, and the supervisor
+ * process. The member fetches an intact database (server/corruption/fetch-database.ts), and the supervisor
  * installs it between two starts. The log, term and vote are kept, so raft sees only a restart.
  *
  * A running member takes part in raft while it fetches. It serves intact reads, and sends its clients
@@ -9,7 +9,12 @@
  */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { type MemberPaths, memberPaths } from "../../base/member-paths.ts";
-import { type Corruption, DatabaseImage, isCorruption } from "../../database/index.ts";
+import {
+  type Corruption,
+  DatabaseDamage,
+  DatabaseImage,
+  isCorruption,
+} from "../../database/index.ts";
 import { pause } from "../../io/index.ts";
 import {
   corruptionFields,
@@ -42,8 +47,11 @@ import type { MemberLocks } from "./member-locks.ts";
 const RELAPSE_MS = 600_000;
 const BACKOFF_MS_MIN = 1000;
 const BACKOFF_MS_MAX = 60_000;
-/** Attempts to learn the members from a peer, one each second, if the database cannot name them. */
-const MEMBER_LIST_ATTEMPTS = 60;
+/**
+ * Attempts to learn the members from a peer, one each second, if the database cannot name them. The other sources are
+ * tried after each series.
+ */
+const MEMBER_LIST_ATTEMPTS = [3, 60];
 /** Rounds over all peers until a running member accepts a database that is older than its own. */
 const CURRENT_COPY_ROUNDS = 4;
 /** Memory that a restore of the archive needs besides its key index and its page cache. */
@@ -98,20 +106,33 @@ export class SelfRepair {
 
   /** Fetches a database for a member that could not be opened. Throws `cause` if there is no source. */
   async fetchForUnopened(cause: Corruption): Promise<Ending> {
-    const { config, options, peers } = this.#parts;
-    const { transport, logger } = options;
-    logger.error("found corruption in the database file", corruptionFields(cause));
+    const { config, options } = this.#parts;
+    options.logger.error("found corruption in the database file", corruptionFields(cause));
     if (config["force-new-cluster"]) throw cause;
     this.#lock(cause);
     const log = this.#usableLog();
     const { memberId, clusterId } = log.metadata!;
-    const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId));
-    const others = repairPeers(members, memberId);
-    if (others.length === 0) {
-      const fetched = await this.#fetchWithoutPeers(log);
-      if (fetched === null) throw cause;
-      return { kind: "repair", cause, fetched };
+    for (const attempts of MEMBER_LIST_ATTEMPTS) {
+      const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId, attempts));
+      const others = repairPeers(members ?? [], memberId);
+      const fetched = await (others.length > 0
+        ? this.#fetchWithPeers(cause, log, others)
+        : this.#fetchWithoutPeers(cause, log));
+      if (fetched !== null) return { kind: "repair", cause, fetched };
+      if (members !== null) break;
     }
+    throw cause;
+  }
+
+  /** Tries all sources for a closed member until one has a copy. Throws RemovedMember. */
+  async #fetchWithPeers(
+    cause: Corruption,
+    log: WalReport,
+    others: readonly ClusterMember[],
+  ): Promise<FetchedState> {
+    const { options, peers } = this.#parts;
+    const { transport } = options;
+    const { memberId, clusterId } = log.metadata!;
     let isRemoved = false;
     peers.identify!(memberId, clusterId);
     transport.setPeers(others);
@@ -124,18 +145,17 @@ export class SelfRepair {
         isRemoved = true;
       },
     });
-    const ids = others.map(({ id }) => id);
-    const fetched = await this.#fetch({
-      peers: ids,
+    const fetched = await this.#fetch(cause, {
+      peers: others.map(({ id }) => id),
       indexMin: () => log.previous.index,
       isCancelled: () => isRemoved,
     });
     transport.stop();
     if (fetched === null) throw new RemovedMember(memberId);
-    return { kind: "repair", cause, fetched };
+    return fetched;
   }
 
-  /** Fetches a database for a member that has a source. Returns null if the member stops in the meantime. */
+  /** Fetches a database for a member that is open. Returns null if the member stops in the meantime. */
   async fetchForRunning(running: RunningMember, cause: Corruption): Promise<Ending | null> {
     // A current copy saves the replay of the log. But a peer that needs a snapshot never catches up
     // while all others are corrupt, so any copy from which the log continues is accepted later.
@@ -147,7 +167,7 @@ export class SelfRepair {
       }
       return index;
     };
-    const fetched = await this.#fetch({
+    const fetched = await this.#fetch(cause, {
       peers: peersOf(running),
       indexMin,
       isCancelled: () => running.isStopping,
@@ -169,7 +189,7 @@ export class SelfRepair {
     const { disk, logger } = this.#parts.options;
     this.#lock(cause);
     const log = this.#usableLog();
-    const fetched = given ?? (await this.#fetchWithoutPeers(log));
+    const fetched = given ?? (await this.#fetchWithoutPeers(cause, log));
     if (fetched === null) return { ...this.#history, streak: this.#streak() + 1 };
     const error = await installDatabase(disk, this.#paths, fetched, log, () => {
       // Windows does not replace an open file.
@@ -183,20 +203,26 @@ export class SelfRepair {
     return { count: this.#history.count + 1, streak: this.#streak() + 1 };
   }
 
-  /** Tries the archive once for a closed member. Its caller may then exit, as any start that needs the archive does. */
-  async #fetchWithoutPeers({ previous }: WalReport): Promise<FetchedState | null> {
-    if (this.#parts.archive === null) return null;
+  /** Tries each source once for a closed member. Its caller may then exit, as any start that needs the archive does. */
+  #fetchWithoutPeers(cause: Corruption, { previous }: WalReport): Promise<FetchedState | null> {
     const isCancelled = (): boolean => false;
-    return this.#fetch({ peers: [], indexMin: () => previous.index, isCancelled, roundsMax: 1 });
+    return this.#fetch(cause, {
+      peers: [],
+      indexMin: () => previous.index,
+      isCancelled,
+      roundsMax: 1,
+    });
   }
 
-  async #fetch(search: Search): Promise<FetchedState | null> {
+  async #fetch(cause: Corruption, search: Search): Promise<FetchedState | null> {
     const { options, archive } = this.#parts;
     const { disk, clock, logger, transport } = options;
     const { peers, isCancelled, onReceiving = () => {}, archiveObstacle = () => null } = search;
     const delayMs = this.#delayMs();
-    const source = peers.length > 0 ? "a peer" : "the archive";
-    logger.warn(`repairing the database from ${source}`, { delay: `${delayMs}ms` });
+    if (peers.length > 0 || archive !== null) {
+      const source = peers.length > 0 ? "a peer" : "the archive";
+      logger.warn(`repairing the database from ${source}`, { delay: `${delayMs}ms` });
+    }
     await pause(clock, delayMs);
     const copyFromArchive = async (indexMin: number): Promise<string | null> =>
       (await import("./archive-copy.ts")).copyFromArchive({
@@ -213,6 +239,7 @@ export class SelfRepair {
       logger,
       transport,
       path: fetchedPath(this.#paths),
+      ownPath: cause instanceof DatabaseDamage ? null : this.#paths.databasePath,
       copyFromArchive: archive && copyFromArchive,
       obstacle: (peer) => new DivergenceRecords(disk, options.dataDirectory).repairObstacle(peer),
       misfit: (state) => this.#misfit(state),
@@ -282,16 +309,19 @@ export class SelfRepair {
     }
   }
 
-  /** Requests the list of members from the other members in --initial-cluster. */
-  async #remoteMembers(clusterId: bigint): Promise<readonly ClusterMember[]> {
+  /** Requests the list of members from the other members in --initial-cluster. Returns null if none responds. */
+  async #remoteMembers(
+    clusterId: bigint,
+    attempts: number,
+  ): Promise<readonly ClusterMember[] | null> {
     const { config, host, options } = this.#parts;
-    const hasOthers = parseInitialCluster(config["initial-cluster"]).size > 1;
-    for (let attempt = 0; hasOthers && attempt < MEMBER_LIST_ATTEMPTS; attempt++) {
+    if (parseInitialCluster(config["initial-cluster"]).size < 2) return [];
+    for (let attempt = 0; attempt < attempts; attempt++) {
       const remote = await this.listMembers(config, host.log);
       if (remote !== undefined) return remote.clusterId === clusterId ? remote.members : [];
       await pause(options.clock, 1000);
     }
-    return [];
+    return null;
   }
 }
 

@@ -1,8 +1,11 @@
-/** Fetches the database of a peer or of the archive into a file beside the corrupt one, and checks all of it. */
+/**
+ * Fetches a database into a file beside the corrupt one, and checks all of it. The sources are the peers, the member's
+ * own file, which is intact if a read failed only once, and the archive.
+ */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { budget } from "../../base/budget.ts";
 import { utf8Text } from "../../base/bytes.ts";
-import { DatabaseImage } from "../../database/index.ts";
+import { DatabaseImage, isCorruption } from "../../database/index.ts";
 import {
   attempt,
   type Clock,
@@ -17,23 +20,15 @@ import { hexId } from "../../state/cluster/index.ts";
 import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
 import { storedMembersOf } from "../snapshots/snapshot-metadata.ts";
 import type { FetchedState } from "../start/install-database.ts";
-import {
-  CHUNK_BYTES,
-  decodeNumbers,
-  encodeNumbers,
-  OPEN_REQUEST,
-  READ_REQUEST,
-} from "./repair-messages.ts";
+import { copyChunks, copyFile } from "./copy-chunks.ts";
+import { decodeNumbers, encodeNumbers, OPEN_REQUEST, READ_REQUEST } from "./repair-messages.ts";
 
 const REQUEST_TIMEOUT_MS = 15_000;
 const RETRY_MS = 500;
 const ARCHIVE_RETRY_MS_MAX = 30_000;
-/** Time before the archive is tried, because a peer's copy is newer and needs no replay. */
+const OWN_FILE_RETRY_MS_MAX = 600_000;
+/** Time before other sources are tried, because a peer's copy is newer and needs no replay. */
 const PEERS_FIRST_MS = 3000;
-/** Maximum number of chunks that are requested before the first of them arrives. */
-const WINDOW_CHUNKS = 4;
-/** Chunks between two syncs, so that the last sync is short and does not delay those of the log. */
-const SYNC_EVERY_CHUNKS = 64;
 
 export interface FetchParts {
   readonly disk: Disk;
@@ -43,6 +38,8 @@ export interface FetchParts {
   readonly peers: readonly bigint[];
   /** Null without an archive. Returns null once the new file is durable, or the reason for the failure. */
   readonly copyFromArchive: ((indexMin: number) => Promise<string | null>) | null;
+  /** Null if a check of its pages would not find the corruption again. */
+  readonly ownPath: string | null;
   /** Number of rounds over all sources after which the search ends; unlimited unless set. */
   readonly roundsMax?: number;
   /** Path of the new file. */
@@ -65,6 +62,8 @@ interface Source {
   readonly copy: (indexMin: number) => Promise<string | null>;
   /** Limit of the backoff after a failure. */
   readonly delayMsMax: number;
+  /** Whether failures are expected, and therefore not logged. */
+  readonly isQuiet?: boolean;
   dueMs: number;
   failures: number;
   /** Reason for the latest failure, which is logged only if it changes. */
@@ -82,7 +81,7 @@ export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | n
     for (const source of sources) {
       if (clock.monotonicMs() < source.dueMs) continue;
       const { name, fields } = source;
-      const result = (await source.copy(indexMin)) ?? (await check(parts));
+      const result = await tryCopy(parts, source, indexMin);
       if (isCancelled()) return null;
       if (typeof result !== "string") {
         logger.info(`fetched the database of ${name}`, {
@@ -97,7 +96,7 @@ export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | n
       });
       const delayMs = backoffDelayMs(source.failures++, RETRY_MS, source.delayMsMax);
       source.dueMs = clock.monotonicMs() + delayMs;
-      if (source.reason === result) continue;
+      if (source.isQuiet || source.reason === result) continue;
       source.reason = result;
       const next = round + 1 < roundsMax ? "; retrying" : "";
       logger.warn(`failed to fetch the database of ${name}${next}`, { ...fields, error: result });
@@ -106,8 +105,22 @@ export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | n
   return null;
 }
 
+/** Returns the state in the new file, or the reason for the failure. */
+async function tryCopy(
+  parts: FetchParts,
+  source: Source,
+  indexMin: number,
+): Promise<FetchedState | string> {
+  try {
+    return (await source.copy(indexMin)) ?? (await check(parts, parts.path));
+  } catch (error) {
+    if (!(error instanceof DiskError) && !isCorruption(error)) throw error;
+    return error.message;
+  }
+}
+
 function sourcesOf(parts: FetchParts): Source[] {
-  const { peers, copyFromArchive, clock } = parts;
+  const { peers, ownPath, copyFromArchive, clock } = parts;
   const nowMs = clock.monotonicMs();
   const sources: Source[] = peers.map((peer) => ({
     name: "a peer",
@@ -118,13 +131,29 @@ function sourcesOf(parts: FetchParts): Source[] {
     failures: 0,
     reason: "",
   }));
+  const dueMs = peers.length > 0 ? nowMs + PEERS_FIRST_MS : nowMs;
+  if (ownPath !== null) {
+    sources.push({
+      name: "this member, whose file can be read again",
+      fields: {},
+      copy: async () => {
+        const state = await check(parts, ownPath);
+        return typeof state === "string" ? state : copyFile(parts, ownPath, clock);
+      },
+      delayMsMax: OWN_FILE_RETRY_MS_MAX,
+      isQuiet: true,
+      dueMs,
+      failures: 0,
+      reason: "",
+    });
+  }
   if (copyFromArchive === null) return sources;
   sources.push({
     name: "the archive",
     fields: {},
     copy: async (indexMin) => parts.obstacle(null) ?? copyFromArchive(indexMin),
     delayMsMax: ARCHIVE_RETRY_MS_MAX,
-    dueMs: peers.length > 0 ? nowMs + PEERS_FIRST_MS : nowMs,
+    dueMs,
     failures: 0,
     reason: "",
   });
@@ -137,49 +166,11 @@ async function download(parts: FetchParts, peer: bigint, indexMin: number): Prom
   if (typeof opened === "string") return opened;
   const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
   if (id === undefined || sizeBytes === undefined) return "its response is malformed";
-  try {
-    return await copyChunks(parts, sizeBytes, (offset) => {
-      // The disk has room for the copy by now.
-      if (offset === 0) parts.onReceiving(true);
-      return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
-    });
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return error.message;
-  }
-}
-
-/** Writes the chunks that `read` returns to a durable file. Returns null, or the reason for a failure. */
-export async function copyChunks(
-  { disk, path, isCancelled }: Pick<FetchParts, "disk" | "path" | "isCancelled">,
-  sizeBytes: number,
-  read: (offset: number) => Promise<Uint8Array | string>,
-): Promise<string | null> {
-  const file = disk.open(path, { create: true });
-  try {
-    file.truncate(0);
-    file.preallocate(sizeBytes);
-    const count = Math.ceil(sizeBytes / CHUNK_BYTES);
-    const requested: Promise<Uint8Array | string>[] = [];
-    for (let done = 0; done < count; done++) {
-      while (requested.length < Math.min(WINDOW_CHUNKS, count - done)) {
-        requested.push(read((done + requested.length) * CHUNK_BYTES));
-      }
-      const chunk = await requested.shift()!;
-      if (typeof chunk === "string") return chunk;
-      if (isCancelled()) return "the member is stopping";
-      const offset = done * CHUNK_BYTES;
-      if (chunk.length !== Math.min(CHUNK_BYTES, sizeBytes - offset))
-        return "a chunk is incomplete";
-      file.writeAt(chunk, 0, chunk.length, offset);
-      if (done + 1 < count && (done + 1) % SYNC_EVERY_CHUNKS !== 0) continue;
-      const failure = await new Promise<DiskError | null>((resolve) => file.sync(resolve));
-      if (failure !== null) throw failure;
-    }
-    return null;
-  } finally {
-    file.close();
-  }
+  return copyChunks(parts, sizeBytes, (offset) => {
+    // The disk has room for the copy by now.
+    if (offset === 0) parts.onReceiving(true);
+    return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
+  });
 }
 
 /** Returns the body of the response, or the reason why there is none. */
@@ -204,17 +195,14 @@ function bodyOf(answer: PeerAnswer | null): Uint8Array | string {
 }
 
 /** Returns the state in the file, or what is wrong with it. */
-async function check({
-  disk,
-  clock,
-  path,
-  misfit,
-  isCancelled,
-}: FetchParts): Promise<FetchedState | string> {
+async function check(
+  { disk, clock, misfit, isCancelled }: FetchParts,
+  path: string,
+): Promise<FetchedState | string> {
   const image = DatabaseImage.open(disk, path);
   if (typeof image === "string") return image;
   try {
-    for (budget.renew(); !image.checkStep(); budget.renew()) {
+    for (budget.renew(); !image.checkStep() && image.problems.length === 0; budget.renew()) {
       await new Promise<void>((resolve) => clock.soon(resolve));
       if (isCancelled()) return "the member is stopping";
     }
@@ -227,9 +215,6 @@ async function check({
       removed: removedIds,
     };
     return misfit(state) ?? state;
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return error.message;
   } finally {
     image.close();
   }

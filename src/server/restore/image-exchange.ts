@@ -12,7 +12,7 @@ import { concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
 import { attempt, type Clock, type Disk, type Logger, pause, type Timer } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import { copyChunks } from "../corruption/fetch-database.ts";
+import { copyChunks } from "../corruption/copy-chunks.ts";
 import {
   CHUNK_BYTES,
   decodeNumbers,

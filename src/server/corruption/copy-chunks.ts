@@ -1,0 +1,66 @@
+/** Writes a copy of a database to a durable file. */
+import { attempt, type Clock, type Disk, type DiskError } from "../../io/index.ts";
+import { CHUNK_BYTES } from "./repair-messages.ts";
+
+/** Maximum number of chunks that are requested before the first of them arrives. */
+const WINDOW_CHUNKS = 4;
+/** Chunks between two syncs, so that the last sync is short and does not delay those of the log. */
+const SYNC_EVERY_CHUNKS = 64;
+const SECTOR_BYTES = 4096;
+
+interface Target {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly isCancelled: () => boolean;
+}
+
+/** Writes the chunks that `read` returns to a durable file. Returns null, or the reason for a failure. Throws DiskError. */
+export async function copyChunks(
+  { disk, path, isCancelled }: Target,
+  sizeBytes: number,
+  read: (offset: number) => Promise<Uint8Array | string>,
+): Promise<string | null> {
+  const file = disk.open(path, { create: true });
+  try {
+    file.truncate(0);
+    file.preallocate(sizeBytes);
+    const count = Math.ceil(sizeBytes / CHUNK_BYTES);
+    const requested: Promise<Uint8Array | string>[] = [];
+    for (let done = 0; done < count; done++) {
+      while (requested.length < Math.min(WINDOW_CHUNKS, count - done)) {
+        requested.push(read((done + requested.length) * CHUNK_BYTES));
+      }
+      const chunk = await requested.shift()!;
+      if (typeof chunk === "string") return chunk;
+      if (isCancelled()) return "the member is stopping";
+      const offset = done * CHUNK_BYTES;
+      if (chunk.length !== Math.min(CHUNK_BYTES, sizeBytes - offset))
+        return "a chunk is incomplete";
+      file.writeAt(chunk, 0, chunk.length, offset);
+      if (done + 1 < count && (done + 1) % SYNC_EVERY_CHUNKS !== 0) continue;
+      const failure = await new Promise<DiskError | null>((resolve) => file.sync(resolve));
+      if (failure !== null) throw failure;
+    }
+    return null;
+  } finally {
+    file.close();
+  }
+}
+
+/** Copies a local file like `copyChunks`. Unreadable sectors become zeros, because they may belong to free pages. */
+export async function copyFile(target: Target, from: string, clock: Clock): Promise<string | null> {
+  const file = target.disk.open(from, { readOnly: true });
+  try {
+    const sizeBytes = file.sizeBytes();
+    return await copyChunks(target, sizeBytes, (offset) => {
+      const chunk = new Uint8Array(Math.min(CHUNK_BYTES, sizeBytes - offset));
+      for (let at = 0; at < chunk.length; at += SECTOR_BYTES) {
+        const length = Math.min(SECTOR_BYTES, chunk.length - at);
+        attempt(() => file.readAt(chunk, at, length, offset + at));
+      }
+      return new Promise((resolve) => clock.soon(() => resolve(chunk)));
+    });
+  } finally {
+    file.close();
+  }
+}
