@@ -23,6 +23,7 @@ jobs:
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
           - npm run sim:lifecycle -- --seeds 10000 --seed "$CAIRN_SEED"
+          - npm run sim:disk -- --seeds 10000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/enumeration/main.ts --focus single --deeper 2
           - npx bun test/simulation/enumeration/main.ts --focus cluster --deeper 1
           - CAIRN_SEEDS=5000 npx bun test ./test/simulation/member-crash.test.ts
@@ -33,6 +34,7 @@ jobs:
           - npx bun test/simulation/mutants.ts --archive
           - npx bun test/simulation/mutants.ts --managed
           - npx bun test/simulation/mutants.ts --lifecycle
+          - npx bun test/simulation/mutants.ts --disk
           - npx bun test/simulation/mutants.ts --plan
           - CAIRN_SEED=1 npx bun src/raft/testing/mutants.ts
           - npm run fuzz -- --seconds 1800

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryDirectory } from "../support/reference.ts";
 import { archiveMutants } from "./archive/mutants.ts";
+import { diskMutants } from "./disk/mutants.ts";
 import { planMutants } from "./enumeration/mutants.ts";
 import { guards } from "./guards.ts";
 import { incidents } from "./incidents.ts";
@@ -17,6 +18,7 @@ const mutants = [
   ...archiveMutants,
   ...managedMutants,
   ...lifecycleMutants,
+  ...diskMutants,
   ...planMutants,
 ];
 

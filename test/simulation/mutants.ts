@@ -1,11 +1,12 @@
 // Puts each incident of incidents.ts into a copy of the tree and runs the simulator there until it finds it.
 // If a mutant names a test, that test is run instead and must fail.
-//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --plan] [--only 3] [--seeds 2000] [--seed 1]
+//   bun test/simulation/mutants.ts [--guards | --archive | --managed | --lifecycle | --disk | --plan] [--only 3] [--seeds 2000] [--seed 1]
 // Prints a table; ends with 1 when one was not found. An edit that no longer fits the code ends the run.
 
 import { parseArgs } from "node:util";
 import { ChangedSource } from "../../src/io/testing/changed-source.ts";
 import { archiveMutants } from "./archive/mutants.ts";
+import { diskMutants } from "./disk/mutants.ts";
 import { planMutants } from "./enumeration/mutants.ts";
 import { guards } from "./guards.ts";
 import { type Incident, incidents, type NamedTest } from "./incidents.ts";
@@ -28,6 +29,8 @@ const { values } = parseArgs({
     managed: { type: "boolean", default: false },
     /** The guards of the live restore and of the quorum recovery, which the combined simulation must check. */
     lifecycle: { type: "boolean", default: false },
+    /** The defenses against a bad disk, which the disk simulation must check. */
+    disk: { type: "boolean", default: false },
     /** The guards of the pure decisions, which the enumeration must check. */
     plan: { type: "boolean", default: false },
     /** One kind of run only. */
@@ -36,7 +39,12 @@ const { values } = parseArgs({
 });
 
 /** Mutants of the simulations that have their own folder, by the name of that folder and of its option. */
-const BY_FOLDER = { archive: archiveMutants, managed: managedMutants, lifecycle: lifecycleMutants };
+const BY_FOLDER = {
+  archive: archiveMutants,
+  managed: managedMutants,
+  lifecycle: lifecycleMutants,
+  disk: diskMutants,
+};
 const FOLDER = Object.keys(BY_FOLDER).find((name) => values[name]);
 const MAIN = `test/simulation/${FOLDER ?? "."}/main.ts`;
 const source = new ChangedSource(["test"]);

@@ -3,6 +3,7 @@
  * after some attempts. Ends exactly once, also when the receiver dies; when the sender dies nobody is left to
  * be told, but the receiver's end is suspended.
  */
+import { attempt as tryDisk } from "../../src/io/index.ts";
 import type { SnapshotMessage, SnapshotSink, SnapshotSource } from "../../src/peer/index.ts";
 import type { SimTransport } from "./sim-transport.ts";
 
@@ -96,7 +97,16 @@ export class SnapshotSending {
       return;
     }
     const chunk = new Uint8Array(Math.min(this.#chunkBytes, sizeBytes - offset));
-    const bytes = this.#source.read(offset, chunk);
+    let bytes = 0;
+    if (
+      tryDisk(() => {
+        bytes = this.#source.read(offset, chunk);
+      }) !== null
+    ) {
+      this.#close(attempt);
+      this.#end(false);
+      return;
+    }
     this.#toReceiver(attempt, () => {
       sink.write(chunk.subarray(0, bytes));
       this.#toSender(attempt, () => this.#sendFrom(attempt, offset + bytes));

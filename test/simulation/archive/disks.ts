@@ -17,15 +17,17 @@ export function withSmallFiles<Kind extends Disk>(disk: Kind): Kind {
   return disk;
 }
 
-/** Runs a function during which the logs that restores create have small segments, too. */
+/** Runs a function during which the logs that restores and repairs write have small segments, too. */
 export function withSmallLogs<Result>(run: () => Result): Result {
-  const { create } = WriteAheadLog;
+  const { create, open } = WriteAheadLog;
+  WriteAheadLog.open = (options, ...rest) =>
+    open({ segmentBytes: WAL_SEGMENT_BYTES, ...options }, ...rest);
   WriteAheadLog.create = (options, ...rest) =>
     create({ ...options, segmentBytes: WAL_SEGMENT_BYTES }, ...rest);
   try {
     return run();
   } finally {
-    WriteAheadLog.create = create;
+    Object.assign(WriteAheadLog, { create, open });
   }
 }
 

@@ -3,9 +3,11 @@
  * and running-member.ts. A restart within the process is a new instance here.
  */
 
-import { RECOVERY_EXPIRY, RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
+import type { ArchiveFiles } from "../../../src/archive/index.ts";
+import { memberPaths, RECOVERY_EXPIRY, RECOVERY_REQUEST } from "../../../src/base/member-paths.ts";
 import { isCorruption } from "../../../src/database/index.ts";
 import type { LogFields, Logger, MakeFields } from "../../../src/io/index.ts";
+import { SimClock } from "../../../src/io/testing/sim-clock.ts";
 import {
   type AttachedArchiver,
   attachArchiver,
@@ -22,7 +24,7 @@ import { Entrance } from "../../../src/member/self-managed/enter-cluster.ts";
 import { ManagedMember } from "../../../src/member/self-managed/managed-member.ts";
 import { MemberFiles } from "../../../src/member/self-managed/member-files.ts";
 import { Sleeper } from "../../../src/member/self-managed/sleep.ts";
-import type { SurveyRequest } from "../../../src/member/self-managed/survey.ts";
+import type { PeerFinder, SurveyRequest } from "../../../src/member/self-managed/survey.ts";
 import { ArchiveWaker } from "../../../src/member/self-managed/wake.ts";
 import type { Message } from "../../../src/raft/index.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
@@ -31,6 +33,7 @@ import {
   type MemberOptions,
   RemovedMember,
   StartProblem,
+  waitForDatabase,
 } from "../../../src/server/index.ts";
 import { copyDirectory, withSmallFiles } from "../archive/disks.ts";
 import { DATA_DIRECTORY, SETTINGS } from "../archive/instance.ts";
@@ -98,6 +101,7 @@ export class Instance {
     machine.disk = this.disk;
     this.#transport = new ManagedTransport(this.process, site.network, { sent() {} });
     this.#note("starts");
+    site.onStart(this);
     this.#run(() => this.#start(this.#memberOptions()));
   }
 
@@ -155,6 +159,8 @@ export class Instance {
       return this.#end("recovering");
     }
     const opening = await new PlannedStart(given, {
+      waitForFiles: () =>
+        waitForDatabase({ ...given, clock: new SimClock() }, memberPaths(DATA_DIRECTORY, "")),
       openEntrance: async () => {
         const entrance = new Entrance({
           options: given,
@@ -177,21 +183,7 @@ export class Instance {
     const member = await this.#open(options);
     if (member === null) return;
     site.ledger.watch(this, member);
-    const managed = new ManagedMember({
-      member,
-      finder,
-      archive: archive ?? null,
-      isStopping: () => this.isStopping || !this.isUp,
-      onLeaving: () => {
-        this.#isLeaving = true;
-        this.isServing = false;
-      },
-      onLostQuorum: () => this.#note("serves only its status"),
-    });
-    this.#managed = managed;
-    this.#run(() => this.#followOutcome(managed, options));
-    this.#watchRequests();
-    this.respond = (request) => managed.respond(request);
+    if (options.isSelfManaged) this.#manage(member, finder, archive ?? null);
     if (archive && start) {
       const feed = member.openFeed();
       this.#attached = attachArchiver({
@@ -204,7 +196,7 @@ export class Instance {
         isInMemory: false,
         clock: this.process,
         logger: options.logger,
-        intervalMs: 1000,
+        intervalMs: site.profile.archiveIntervalMs ?? 1000,
         retentionMs: 0,
         objectsPerMerge: 20,
         proofIntervalMs: 0,
@@ -215,16 +207,34 @@ export class Instance {
           this.#end("fenced", error.message);
         },
       });
-      this.#sleeper = new Sleeper(archive, member);
+      if (options.isSelfManaged) this.#sleeper = new Sleeper(archive, member);
     }
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
     await this.#attached?.begin();
-    await managed.admit();
+    await this.#managed?.admit();
     this.#isReady = true;
     if (!this.isUp || this.isStopping || this.#areClientsClosed) return;
     if (recovery) new RecoveryFiles(options).complete();
     this.isServing = true;
     this.#note(`serves as ${member.memberId.toString(16)}`);
+  }
+
+  #manage(member: Member, finder: PeerFinder, archive: ArchiveFiles | null): void {
+    const managed = new ManagedMember({
+      member,
+      finder,
+      archive,
+      isStopping: () => this.isStopping || !this.isUp,
+      onLeaving: () => {
+        this.#isLeaving = true;
+        this.isServing = false;
+      },
+      onLostQuorum: () => this.#note("serves only its status"),
+    });
+    this.#managed = managed;
+    this.#run(() => this.#followOutcome(managed, member.options));
+    this.#watchRequests();
+    this.respond = (request) => managed.respond(request);
   }
 
   /** Returns null if the database was corrupt, in which case the process has repaired it and ended. */
@@ -243,12 +253,14 @@ export class Instance {
       forbidDivergence(this.member);
     } catch (error) {
       if (!isCorruption(error)) throw error;
+      this.site.onCorruption(this.machine);
       return install(await repair.fetchForUnopened(error));
     }
     identify(this.member.memberId, this.member.clusterId);
     this.#run(async () => {
       const cause = await repair.corruption;
-      if (!repair.hasSource(this)) return;
+      this.site.onCorruption(this.machine);
+      if (!this.#isReady && !repair.hasSource(this)) throw cause;
       const ending = await repair.fetchForRunning(this, cause);
       if (ending === null) return;
       await this.#stop(false);
@@ -279,10 +291,8 @@ export class Instance {
     const attached = this.#attached;
     if (attached !== null && isRequested && !this.#isLeaving) {
       const untilMs = this.process.monotonicMs() + this.site.graceMs;
-      const loss = await this.#sleeper!.stop(
-        (isLast) => attached.stop(false, untilMs, isLast),
-        untilMs,
-      );
+      const stop = (isLast?: boolean) => attached.stop(false, untilMs, isLast);
+      const loss = await (this.#sleeper?.stop(stop, untilMs) ?? stop());
       if (loss !== null) this.site.stage.announce("stop reported a loss", loss);
     } else {
       this.#sleeper?.abandon();
@@ -316,9 +326,10 @@ export class Instance {
       random: this.process.random(),
       logger: this.#logger(),
       transport: this.#transport,
-      onDiskFailure: (error) => this.#crash(error),
+      onDiskFailure: (error) => this.#exit(error),
       onRemoved: () => this.#managed!.onRemoved(),
       onLostLog: () => this.#managed!.leave("its log was rolled back"),
+      ...site.profile.overrides,
     };
   }
 
@@ -342,9 +353,14 @@ export class Instance {
         if (error instanceof RemovedMember) this.#leaveUnopened(error.message);
         else if (error instanceof StartProblem && error.message.startsWith("--archive")) {
           this.#end("refused", error.message);
-        } else this.#crash(error);
+        } else this.#exit(error);
       });
     });
+  }
+
+  #exit(error: unknown): void {
+    if (this.site.mayExit(this.machine, error)) this.#end("failed", `${error}`);
+    else this.#crash(error);
   }
 
   #crash(error: unknown): void {

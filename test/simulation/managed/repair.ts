@@ -25,7 +25,7 @@ export function createRepair(
     NO_REPAIRS,
   );
   repair.listMembers = async () => {
-    const member = site.serving()[0]?.member;
+    const member = [...site.serving(), ...site.instances()].find((each) => each.member)?.member;
     return member
       ? { clusterId: member.clusterId, members: member.state.membership.members() }
       : undefined;

@@ -7,6 +7,7 @@ import {
   type SurveyRequest,
 } from "../../../src/member/self-managed/survey.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
+import type { MemberOptions } from "../../../src/server/index.ts";
 import type { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
 import { SimNetwork } from "../sim-network.ts";
@@ -22,6 +23,9 @@ export interface Profile {
   readonly hasArchive: boolean;
   /** Absent if the members do not scrub their databases. */
   readonly scrubIntervalMs?: number;
+  readonly archiveIntervalMs?: number;
+  /** Replaces options of all members. */
+  readonly overrides?: Partial<MemberOptions>;
 }
 
 export interface Machine {
@@ -62,6 +66,12 @@ export class Site {
   ignoredClusters: readonly string[] = [];
   /** Time for which a stopping member may try to archive its writes. */
   graceMs = 7000;
+  /** Called with each process before it starts. */
+  onStart: (instance: Instance) => void = () => {};
+  /** Called when a member has found corruption in its database. */
+  onCorruption: (machine: Machine) => void = () => {};
+  /** Returns whether a member may report this error and exit. */
+  mayExit: (machine: Machine, error: unknown) => boolean = () => false;
   readonly #random: SeededRandom;
 
   constructor(stage: Stage, profile: Profile, bucket: Bucket | null, ledger: Ledger) {

@@ -1,0 +1,83 @@
+// A few runs of the disk simulation. For many more: npm run sim:disk -- --seeds 10000
+
+import { expect, test } from "bun:test";
+import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.ts";
+import { expectNoViolation } from "../archive/stage-run.ts";
+import { FAULT_KINDS, PAGE_BYTES, PATHS } from "./bad-disk.ts";
+import { missingCounts, runDiskSeed, type Scenario } from "./run.ts";
+
+const SEEDS_MAX = 100;
+
+function countsOf(scenario: Scenario): ReadonlyMap<string, number> {
+  const run = runDiskSeed({ seed: testSeed }, scenario);
+  expectNoViolation(run);
+  return run.counts;
+}
+
+function zeroPages(
+  disk,
+  first: number,
+  end = disk.contents(PATHS.databasePath).length / PAGE_BYTES,
+): void {
+  const file = disk.open(PATHS.databasePath);
+  const zeros = new Uint8Array((end - first) * PAGE_BYTES);
+  file.writeAt(zeros, 0, zeros.length, first * PAGE_BYTES);
+  file.close();
+}
+
+test("no wrong value is served or copied, and a cluster with a source heals", () => {
+  forEachSeed(runs(24), (seed) => expectNoViolation(runDiskSeed({ seed })));
+});
+
+test.each(FAULT_KINDS)("a %s hits a live page and is detected", (focus) => {
+  const counted = new Set<string>();
+  for (let n = 0; n < SEEDS_MAX && missingCounts(counted, focus).length > 0; n++) {
+    const run = runDiskSeed({ seed: testSeed + n, focus });
+    expectNoViolation(run);
+    for (const name of run.counts.keys()) counted.add(name);
+  }
+  expect(missingCounts(counted, focus)).toEqual([]);
+});
+
+test.each([1, 3])("a read that fails once does not end a cluster of %d", (founderCount) => {
+  const counts = countsOf({
+    founderCount,
+    hasArchive: false,
+    async script(site) {
+      const effect = { kind: "fail", code: "EIO" } as const;
+      for (const { disk } of site.instances()) {
+        disk.inject({ operation: "read", pathIncludes: PATHS.databasePath, effect });
+      }
+      await site.stage.sleep(3000);
+    },
+  });
+  expect(counts.get("ended: repaired")).toBe(founderCount);
+});
+
+test("the scrub of an idle member rewrites its lost meta pages", () => {
+  const counts = countsOf({
+    founderCount: 1,
+    hasArchive: false,
+    async script(site) {
+      const [instance] = site.instances();
+      zeroPages(instance!.disk, 0, 2);
+      await site.stage.sleep(3000);
+      instance!.kill();
+    },
+  });
+  expect(counts.has("ended: repaired")).toBe(false);
+});
+
+test("members that cannot read their member lists turn to the archive", () => {
+  const counts = countsOf({
+    founderCount: 3,
+    hasArchive: true,
+    script(site) {
+      for (const instance of site.instances()) {
+        instance.kill();
+        zeroPages(instance.disk, 2);
+      }
+    },
+  });
+  expect(counts.get("ended: repaired")).toBe(3);
+});

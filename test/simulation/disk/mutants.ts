@@ -1,0 +1,99 @@
+/** Defenses against a bad disk, each removed by one exact edit, with the checker that must notice. */
+import type { Incident } from "../incidents.ts";
+
+const FETCH = "server/corruption/fetch-database.ts";
+const REPAIR = "member/data/self-repair.ts";
+
+type Mutant = [
+  name: string,
+  focus: string,
+  rule: string | undefined,
+  file: string,
+  from: string,
+  to: string,
+];
+
+const MUTANTS: readonly Mutant[] = [
+  [
+    "the checksum in a page's parent is ignored",
+    "lost-write",
+    undefined,
+    "bbolt/paged-file.ts",
+    "checksum !== NO_CHECKSUM && checksum !== storedChecksum(run)",
+    "false",
+  ],
+  [
+    "a page's own checksum is ignored",
+    "flipped-bit",
+    undefined,
+    "bbolt/paged-file.ts",
+    "if (!verifyChecksum(run)) throw this.checksumDamage(pageId, run);",
+    "",
+  ],
+  [
+    "a repair does not verify its copy",
+    "lost-write",
+    "corrupt-copy",
+    FETCH,
+    "if (image.problems.length > 0) return",
+    "if (path.endsWith('/db') && image.problems.length > 0) return",
+  ],
+  [
+    "a received snapshot is not verified",
+    "flipped-bit",
+    "corrupt-copy",
+    "server/snapshots/snapshot-receiver.ts",
+    "this.#check(conclude);",
+    "conclude();",
+  ],
+  [
+    "backups and bases verify each page only by itself",
+    "lost-write",
+    "corrupt-copy",
+    "bbolt/snapshot-reader.ts",
+    "this.#checkUpTo(position + count);",
+    "",
+  ],
+  [
+    "the scrub does not run",
+    "flipped-bit",
+    undefined,
+    "server/corruption/scrubber.ts",
+    "this.#parts.intervalMs > 0",
+    "false",
+  ],
+  [
+    "a repair never uses the archive",
+    "misdirected-write",
+    "not-healed",
+    REPAIR,
+    "archive && copyFromArchive",
+    "null",
+  ],
+  [
+    "a repair never uses the member's own file",
+    "read-error",
+    "not-healed",
+    FETCH,
+    "ownPath !== null",
+    "false",
+  ],
+  [
+    "corruption in a base crashes the archiver",
+    "flipped-bit",
+    "crash",
+    "archive/writer/maintenance.ts",
+    " && !isCorruption(error)",
+    "",
+  ],
+];
+
+export const diskMutants: readonly Incident[] = MUTANTS.map(
+  ([name, focus, rule, file, from, to], at) => ({
+    number: at + 1,
+    name,
+    focus,
+    rule,
+    edits: [{ file, from, to }],
+  }),
+);
