@@ -3,6 +3,7 @@ export { corruptionFields } from "./corruption/corruption-fields.ts";
 export { DivergenceRecords } from "./corruption/divergence-records.ts";
 export { type FetchParts, fetchDatabase } from "./corruption/fetch-database.ts";
 export { repairPeers } from "./corruption/repair-peers.ts";
+export { rejectRepairs } from "./corruption/repair-source.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";
 export { logShare, pageCacheShare } from "./memory/memory-shares.ts";
 export { AUDITED_METHODS } from "./methods/method-rules.ts";

@@ -27,6 +27,7 @@ import {
   installDatabase,
   placeOf,
   RemovedMember,
+  rejectRepairs,
   repairPeers,
   storedMembersOf,
 } from "../../server/index.ts";
@@ -140,7 +141,7 @@ export class SelfRepair {
       receive: () => {},
       unreachable: () => {},
       beginSnapshot: () => null,
-      request: () => {},
+      request: rejectRepairs,
       removed: () => {
         isRemoved = true;
       },

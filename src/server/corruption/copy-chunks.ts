@@ -8,15 +8,16 @@ const WINDOW_CHUNKS = 4;
 const SYNC_EVERY_CHUNKS = 64;
 const SECTOR_BYTES = 4096;
 
-interface Target {
+export interface CopyTarget {
   readonly disk: Disk;
+  /** Path of the new file. */
   readonly path: string;
   readonly isCancelled: () => boolean;
 }
 
 /** Writes the chunks that `read` returns to a durable file. Returns null, or the reason for a failure. Throws DiskError. */
 export async function copyChunks(
-  { disk, path, isCancelled }: Target,
+  { disk, path, isCancelled }: CopyTarget,
   sizeBytes: number,
   read: (offset: number) => Promise<Uint8Array | string>,
 ): Promise<string | null> {
@@ -48,7 +49,11 @@ export async function copyChunks(
 }
 
 /** Copies a local file like `copyChunks`. Unreadable sectors become zeros, because they may belong to free pages. */
-export async function copyFile(target: Target, from: string, clock: Clock): Promise<string | null> {
+export async function copyFile(
+  target: CopyTarget,
+  from: string,
+  clock: Clock,
+): Promise<string | null> {
   const file = target.disk.open(from, { readOnly: true });
   try {
     const sizeBytes = file.sizeBytes();

@@ -1,79 +1,66 @@
 /**
- * Fetches a database into a file beside the corrupt one, and checks all of it. The sources are the peers, the member's
- * own file, which is intact if a read failed only once, and the archive.
+ * Fetches a database into a file beside the corrupt one, and checks all of it. The sources are the peers, the archive,
+ * and at last the member's own file, which is intact if a read failed only once.
  */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { budget } from "../../base/budget.ts";
-import { utf8Text } from "../../base/bytes.ts";
 import { DatabaseImage, isCorruption } from "../../database/index.ts";
 import {
   attempt,
   type Clock,
-  type Disk,
   DiskError,
   type LogFields,
   type Logger,
   pause,
 } from "../../io/index.ts";
-import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
 import { storedMembersOf } from "../snapshots/snapshot-metadata.ts";
 import type { FetchedState } from "../start/install-database.ts";
-import { copyChunks, copyFile } from "./copy-chunks.ts";
-import { decodeNumbers, encodeNumbers, OPEN_REQUEST, READ_REQUEST } from "./repair-messages.ts";
+import { copyFile } from "./copy-chunks.ts";
+import { type DownloadParts, downloadDatabase } from "./download-database.ts";
 
-const REQUEST_TIMEOUT_MS = 15_000;
 const RETRY_MS = 500;
 const ARCHIVE_RETRY_MS_MAX = 30_000;
 const OWN_FILE_RETRY_MS_MAX = 600_000;
 /** Time before other sources are tried, because a peer's copy is newer and needs no replay. */
 const PEERS_FIRST_MS = 3000;
 
-export interface FetchParts {
-  readonly disk: Disk;
+export interface FetchParts extends DownloadParts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly transport: Pick<PeerTransport, "request">;
   readonly peers: readonly bigint[];
   /** Null without an archive. Returns null once the new file is durable, or the reason for the failure. */
   readonly copyFromArchive: ((indexMin: number) => Promise<string | null>) | null;
-  /** Null if a check of its pages would not find the corruption again. */
+  /** Path of the member's own file. Null if a check of its pages would not find the corruption again. */
   readonly ownPath: string | null;
   /** Number of rounds over all sources after which the search ends; unlimited unless set. */
   readonly roundsMax?: number;
-  /** Path of the new file. */
-  readonly path: string;
   /** Returns the lowest applied index that the copy may have, after this many failed rounds. */
   readonly indexMin: (failedRounds: number) => number;
   /** Returns why a peer, or the archive for null, must not be used. */
   readonly obstacle: (peer: bigint | null) => string | null;
   /** Returns why an intact copy cannot be installed, or null. */
   readonly misfit: (state: FetchedState) => string | null;
-  readonly isCancelled: () => boolean;
-  /** Called with true when a peer's copy begins to arrive, and with false after a failed attempt. */
-  readonly onReceiving: (isReceiving: boolean) => void;
 }
 
 interface Source {
   readonly name: string;
-  readonly fields: LogFields;
+  readonly fields?: LogFields;
   /** Returns null once the file is durable, or the reason for the failure. */
   readonly copy: (indexMin: number) => Promise<string | null>;
   /** Limit of the backoff after a failure. */
   readonly delayMsMax: number;
   /** Whether failures are expected, and therefore not logged. */
   readonly isQuiet?: boolean;
-  dueMs: number;
-  failures: number;
-  /** Reason for the latest failure, which is logged only if it changes. */
-  reason: string;
+  /** Earliest time of the next attempt. */
+  readonly dueMs: number;
 }
 
 /** Tries one source after the other until a copy is durable. Returns null if it is cancelled or gives up. */
 export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | null> {
   const { disk, clock, logger, path, isCancelled, roundsMax = Number.POSITIVE_INFINITY } = parts;
-  const sources = sourcesOf(parts);
+  // The reason for a source's latest failure is logged only if it changes.
+  const sources = sourcesOf(parts).map((source) => ({ ...source, failures: 0, reason: "" }));
   for (let round = 0; round < roundsMax; round++) {
     if (round > 0) await pause(clock, RETRY_MS);
     if (isCancelled()) return null;
@@ -120,22 +107,26 @@ async function tryCopy(
 }
 
 function sourcesOf(parts: FetchParts): Source[] {
-  const { peers, ownPath, copyFromArchive, clock } = parts;
-  const nowMs = clock.monotonicMs();
+  const { peers, ownPath, copyFromArchive, clock, obstacle } = parts;
   const sources: Source[] = peers.map((peer) => ({
     name: "a peer",
     fields: { "remote-peer-id": hexId(peer) },
-    copy: async (indexMin) => parts.obstacle(peer) ?? download(parts, peer, indexMin),
+    copy: async (indexMin) => obstacle(peer) ?? downloadDatabase(parts, peer, indexMin),
     delayMsMax: 0,
-    dueMs: nowMs,
-    failures: 0,
-    reason: "",
+    dueMs: 0,
   }));
-  const dueMs = peers.length > 0 ? nowMs + PEERS_FIRST_MS : nowMs;
+  const dueMs = peers.length > 0 ? clock.monotonicMs() + PEERS_FIRST_MS : 0;
+  if (copyFromArchive !== null) {
+    sources.push({
+      name: "the archive",
+      copy: async (indexMin) => obstacle(null) ?? copyFromArchive(indexMin),
+      delayMsMax: ARCHIVE_RETRY_MS_MAX,
+      dueMs,
+    });
+  }
   if (ownPath !== null) {
     sources.push({
-      name: "this member, whose file can be read again",
-      fields: {},
+      name: "this member, whose own file is intact after all",
       copy: async () => {
         const state = await check(parts, ownPath);
         return typeof state === "string" ? state : copyFile(parts, ownPath, clock);
@@ -143,55 +134,9 @@ function sourcesOf(parts: FetchParts): Source[] {
       delayMsMax: OWN_FILE_RETRY_MS_MAX,
       isQuiet: true,
       dueMs,
-      failures: 0,
-      reason: "",
     });
   }
-  if (copyFromArchive === null) return sources;
-  sources.push({
-    name: "the archive",
-    fields: {},
-    copy: async (indexMin) => parts.obstacle(null) ?? copyFromArchive(indexMin),
-    delayMsMax: ARCHIVE_RETRY_MS_MAX,
-    dueMs,
-    failures: 0,
-    reason: "",
-  });
   return sources;
-}
-
-/** Returns null once the file is durable, or the reason for the failure. */
-async function download(parts: FetchParts, peer: bigint, indexMin: number): Promise<string | null> {
-  const opened = await request(parts, peer, OPEN_REQUEST, encodeNumbers(indexMin));
-  if (typeof opened === "string") return opened;
-  const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
-  if (id === undefined || sizeBytes === undefined) return "its response is malformed";
-  return copyChunks(parts, sizeBytes, (offset) => {
-    // The disk has room for the copy by now.
-    if (offset === 0) parts.onReceiving(true);
-    return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
-  });
-}
-
-/** Returns the body of the response, or the reason why there is none. */
-function request(
-  { transport }: FetchParts,
-  peer: bigint,
-  name: string,
-  body: Uint8Array,
-): Promise<Uint8Array | string> {
-  return new Promise((resolve) =>
-    transport.request(peer, name, body, REQUEST_TIMEOUT_MS, (answer) => resolve(bodyOf(answer))),
-  );
-}
-
-function bodyOf(answer: PeerAnswer | null): Uint8Array | string {
-  if (answer === null) return "it does not respond";
-  if (answer.status === STATUS_UNKNOWN_REQUEST) {
-    return "it runs a version before 0.3.0: stop this member and run `cairn util repair --from-peers`";
-  }
-  // The body may be a view of a socket's buffer.
-  return answer.status === 0 ? new Uint8Array(answer.body) : utf8Text(answer.body);
 }
 
 /** Returns the state in the file, or what is wrong with it. */

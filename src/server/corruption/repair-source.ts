@@ -22,6 +22,7 @@ import {
 
 /** A copy that nobody reads for this long is closed, because it keeps pages from being reused. */
 const IDLE_MS = 30_000;
+const CORRUPT_TOO = "its database is corrupt, too";
 
 export interface RepairSourceParts {
   readonly database: Database;
@@ -93,7 +94,7 @@ export class RepairSource {
 
   #obstacle(from: bigint, indexMin: number): string | null {
     const { database, corruption, membership, alarms, memberId } = this.#parts;
-    if (corruption.rejection !== null) return "its database is corrupt, too";
+    if (corruption.rejection !== null) return CORRUPT_TOO;
     if (membership.member(from) === undefined) return "it does not know this member";
     const isAccused = alarms
       .list()
@@ -130,6 +131,16 @@ export class RepairSource {
     copy?.timer.cancel();
     copy?.snapshot.close();
   }
+}
+
+/** Handles the requests to a member that could not open its database. A peer would otherwise wait for its timeout. */
+export function rejectRepairs(
+  _from: bigint,
+  name: string,
+  _body: Uint8Array,
+  respond: Respond,
+): void {
+  if (name === OPEN_REQUEST) respond(rejection(CORRUPT_TOO));
 }
 
 function rejection(reason: string): PeerAnswer {

@@ -81,3 +81,22 @@ test("members that cannot read their member lists turn to the archive", () => {
   });
   expect(counts.get("ended: repaired")).toBe(3);
 });
+
+test("members that cannot open their databases do not wait for each other", () => {
+  countsOf({
+    founderCount: 3,
+    hasArchive: false,
+    async script(site) {
+      const [intact, ...others] = site.instances();
+      for (const instance of others) {
+        site.network.cut(intact!.machine.name, instance.machine.name);
+        instance.kill();
+        zeroPages(instance.disk, 2);
+      }
+      await site.stage.sleep(2000);
+      site.heal();
+      await site.stage.sleep(3000);
+      expect(site.stage.counts.get("ended: repaired")).toBe(2);
+    },
+  });
+});

@@ -1,0 +1,52 @@
+/** Downloads the database from the `RepairSource` of a peer. */
+import { utf8Text } from "../../base/bytes.ts";
+import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
+import { STATUS_UNKNOWN_REQUEST } from "../requests/peer-requests.ts";
+import { type CopyTarget, copyChunks } from "./copy-chunks.ts";
+import { decodeNumbers, encodeNumbers, OPEN_REQUEST, READ_REQUEST } from "./repair-messages.ts";
+
+const REQUEST_TIMEOUT_MS = 15_000;
+
+export interface DownloadParts extends CopyTarget {
+  readonly transport: Pick<PeerTransport, "request">;
+  /** Called with true when a peer's copy begins to arrive, and with false after a failed attempt. */
+  readonly onReceiving: (isReceiving: boolean) => void;
+}
+
+/** Returns null once the file is durable, or the reason for the failure. Throws DiskError. */
+export async function downloadDatabase(
+  parts: DownloadParts,
+  peer: bigint,
+  indexMin: number,
+): Promise<string | null> {
+  const opened = await request(parts, peer, OPEN_REQUEST, encodeNumbers(indexMin));
+  if (typeof opened === "string") return opened;
+  const [id, sizeBytes] = decodeNumbers(opened, 2) ?? [];
+  if (id === undefined || sizeBytes === undefined) return "its response is malformed";
+  return copyChunks(parts, sizeBytes, (offset) => {
+    // The disk has room for the copy by now.
+    if (offset === 0) parts.onReceiving(true);
+    return request(parts, peer, READ_REQUEST, encodeNumbers(id, offset));
+  });
+}
+
+/** Returns the body of the response, or the reason why there is none. */
+function request(
+  { transport }: DownloadParts,
+  peer: bigint,
+  name: string,
+  body: Uint8Array,
+): Promise<Uint8Array | string> {
+  return new Promise((resolve) =>
+    transport.request(peer, name, body, REQUEST_TIMEOUT_MS, (answer) => resolve(bodyOf(answer))),
+  );
+}
+
+function bodyOf(answer: PeerAnswer | null): Uint8Array | string {
+  if (answer === null) return "it does not respond";
+  if (answer.status === STATUS_UNKNOWN_REQUEST) {
+    return "it runs a version before 0.3.0: stop this member and run `cairn util repair --from-peers`";
+  }
+  // The body may be a view of a socket's buffer.
+  return answer.status === 0 ? new Uint8Array(answer.body) : utf8Text(answer.body);
+}
