@@ -219,8 +219,9 @@ export class BatchedBuckets {
 
   /** Returns the open batch. */
   protected writer(): WriteTransaction {
-    if (this.#writer === null) {
-      this.#writer = this.#tree.beginWrite();
+    this.#writer ??= this.#tree.beginWrite();
+    // A corrupt page may have kept an earlier call from opening the bucket.
+    if (this.#keyWriter === null) {
       this.#keyWriter = bucketOf(this.#writer.root(), "key");
       this.#keyWriter.fillPercent = KEY_BUCKET_FILL_PERCENT;
     }

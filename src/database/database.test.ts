@@ -156,6 +156,18 @@ test("corruption in the callback of a commit does not throw once the database is
   expect(calls).toEqual(["frozen"]);
 });
 
+test("a sweep reports a corrupt root page every time", () => {
+  const disk = new FaultDisk();
+  const database = openTestDatabase(disk);
+  database.appendRevision(2, 0, false, utf8("durable"));
+  database.commitNow();
+  const pageCount = disk.contents("db").length / 4096;
+  for (let page = 2; page < pageCount; page++) disk.rot("db", page * 4096 + 20, 1);
+  const sweep = () => database.sweep(new Uint8Array(0), 10, () => "remove");
+  expect(sweep).toThrow("does not match its checksum");
+  expect(sweep).toThrow("does not match its checksum");
+});
+
 test("Database.commit calls back once all writes before it are durable, one commit at a time", () => {
   const disk = new FaultDisk();
   const database = openTestDatabase(disk);
