@@ -114,7 +114,8 @@ export class SelfRepair {
     const log = this.#usableLog();
     const { memberId, clusterId } = log.metadata!;
     for (const attempts of MEMBER_LIST_ATTEMPTS) {
-      const members = this.#storedMembers() ?? (await this.#remoteMembers(clusterId, attempts));
+      const members =
+        this.#storedMembers(memberId) ?? (await this.#remoteMembers(clusterId, attempts));
       const others = repairPeers(members ?? [], memberId);
       const fetched = await (others.length > 0
         ? this.#fetchWithPeers(cause, log, others)
@@ -295,13 +296,16 @@ export class SelfRepair {
     return report;
   }
 
-  /** Returns the members in the database, or null if it has none or their pages are corrupt. */
-  #storedMembers(): readonly ClusterMember[] | null {
+  /**
+   * Returns the members in the database, or null if it has none or their pages are corrupt. It also returns null if
+   * no other member had started yet, because the file may have fallen back to a state from before they did.
+   */
+  #storedMembers(memberId: bigint): readonly ClusterMember[] | null {
     const image = DatabaseImage.open(this.#parts.options.disk, this.#paths.databasePath);
     if (typeof image === "string") return null;
     try {
       const { members } = storedMembersOf(image);
-      return members.length > 0 ? members : null;
+      return members.length === 1 || repairPeers(members, memberId).length > 0 ? members : null;
     } catch (error) {
       if (!isCorruption(error)) throw error;
       return null;

@@ -1,7 +1,10 @@
 // A few runs of the disk simulation. For many more: npm run sim:disk -- --seeds 10000
 
 import { expect, test } from "bun:test";
+import { utf8 } from "../../../src/base/bytes.ts";
+import { Database } from "../../../src/database/index.ts";
 import { forEachSeed, runs, testSeed } from "../../../src/io/testing/test-seed.ts";
+import { Membership } from "../../../src/state/cluster/index.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { FAULT_KINDS, PAGE_BYTES, PATHS } from "./bad-disk.ts";
 import { missingCounts, runDiskSeed, type Scenario } from "./run.ts";
@@ -99,4 +102,33 @@ test("members that cannot open their databases do not wait for each other", () =
       expect(site.stage.counts.get("ended: repaired")).toBe(2);
     },
   });
+});
+
+test("a member is repaired if its database does not know that its peers have started", () => {
+  const counts = countsOf({
+    founderCount: 3,
+    hasArchive: false,
+    script(site) {
+      const [instance] = site.instances();
+      const { disk } = instance!;
+      instance!.kill();
+      const file = disk.open(PATHS.databasePath);
+      const database = Database.open({ file, pageCacheBytes: 1 << 20, onFailure() {} });
+      const membership = new Membership(database);
+      membership.correct(
+        membership.members().map((member) => ({ ...member, name: "" })),
+        [],
+      );
+      const value = utf8("x".repeat(2 * PAGE_BYTES));
+      database.appendRevision(1000, 0, false, value);
+      database.commitToBothMetasNow();
+      database.close();
+      disk.rot(
+        PATHS.databasePath,
+        Buffer.from(disk.contents(PATHS.databasePath)).indexOf(value),
+        1,
+      );
+    },
+  });
+  expect(counts.get("ended: repaired")).toBe(1);
 });

@@ -32,10 +32,11 @@ export async function findSource(
     }
     return true;
   };
-  for (const machine of machines) {
-    const index = intactIndexOf(machine);
-    // A member rejects an empty database, because its log may lack the state that it began with.
-    if (index !== null && index > 0 && reachesAllLogs(index)) return "an intact copy";
+  for (const [at, machine] of machines.entries()) {
+    // A file that has lost its latest meta page is corrupt if it is now empty, or older than the member's own log.
+    const index = intactIndexOf(machine) ?? 0;
+    const isCurrent = index > 0 && index >= logs[at]!.previous.index;
+    if (isCurrent && reachesAllLogs(index)) return "an intact copy";
   }
   const state = bucket && (await restore(bucket.files, { kind: "newest" }));
   if (state === null || state instanceof ArchiveProblem) return null;
