@@ -176,8 +176,11 @@ export class SelfRepair {
       onReceiving: (isReceiving) => running.refuseClients(isReceiving),
       archiveObstacle: () => {
         if (hasMemoryForRestore(running)) return null;
+        const reason =
+          "the member must stop first, because a restore does not fit into memory beside it";
+        this.#parts.options.logger.warn(reason);
         running.end({ kind: "repair", cause, fetched: null });
-        return "the member must stop first, because a restore does not fit into memory beside it";
+        return reason;
       },
     });
     return fetched && { kind: "repair", cause, fetched };
