@@ -60,14 +60,19 @@ function flipAt(member: ClusterMember, positions: readonly number[], path = path
   closeSync(file);
 }
 
-/** Turns the balance into 9000. */
-function flipBalance(member: ClusterMember): void {
+function positionsOf(member: ClusterMember, text: string): number[] {
   const content = readFileSync(pathOf(member));
   const positions: number[] = [];
-  for (let at = content.indexOf(BALANCE); at >= 0; at = content.indexOf(BALANCE, at + 1)) {
-    positions.push(at + 8);
+  for (let at = content.indexOf(text); at >= 0; at = content.indexOf(text, at + 1)) {
+    positions.push(at);
   }
   expect(positions.length).toBeGreaterThan(0);
+  return positions;
+}
+
+/** Turns the balance into 9000. */
+function flipBalance(member: ClusterMember): void {
+  const positions = positionsOf(member, BALANCE).map((at) => at + 8);
   flipAt(member, positions);
 }
 
@@ -196,8 +201,8 @@ describeLong("a member with a flipped bit", () => {
         // The fetched database is then ahead of this member's log.
         await cluster.ask(PUT, { key: "meanwhile", value: "v" });
         await second!.terminate();
-        const [root] = storedRuns(readFileSync(pathOf(first!)));
-        flipAt(first!, [root!.at + root!.page.keyAt(0)]);
+        // A start would otherwise return to the root page of the previous commit.
+        flipAt(first!, positionsOf(first!, "members_removed"));
         flipBalance(second!);
         cluster.restart(first!);
         cluster.restart(second!);
