@@ -114,7 +114,7 @@ export class Database extends BatchedBuckets {
     }
   }
 
-  /** Returns false if the disk has lost the meta page of the last commit. The next commit then runs even without changes. */
+  /** Returns false if the disk has lost the latest meta page. The next commit then runs even without changes. */
   verifyMeta(): boolean {
     if (this.tree.hasDurableMeta()) return true;
     this.forceNextCommit();

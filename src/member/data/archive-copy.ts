@@ -38,7 +38,10 @@ class Unusable extends Error {
   override name = "Unusable";
 }
 
-/** Returns null once the copy is durable at `fetchedPath`, or the reason for the failure. Throws DiskError and corruption. */
+/**
+ * Returns null once the copy is durable at `fetchedPath`, or the reason for the failure. Throws DiskError and
+ * TreeDamage.
+ */
 export async function copyFromArchive(parts: ArchiveCopyParts): Promise<string | null> {
   try {
     const archive = await parts.openArchive();

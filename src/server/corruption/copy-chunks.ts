@@ -15,7 +15,7 @@ export interface CopyTarget {
   readonly isCancelled: () => boolean;
 }
 
-/** Writes the chunks that `read` returns to a durable file. Returns null, or the reason for a failure. Throws DiskError. */
+/** Stores the chunks that `read` returns durably. Returns null, or the reason for a failure. Throws DiskError. */
 export async function copyChunks(
   { disk, path, isCancelled }: CopyTarget,
   sizeBytes: number,

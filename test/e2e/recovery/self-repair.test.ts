@@ -14,7 +14,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { removeChecksums, storedRuns } from "../../../src/bbolt/testing/edit-pages.ts";
+import { removeChecksums } from "../../../src/bbolt/testing/edit-pages.ts";
 import { BunDisk } from "../../../src/io/bun/index.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
