@@ -66,6 +66,12 @@ export class UnsentError extends EtcdError {
   }
 }
 
+/** A retry under an idempotency key was not sent, because the chosen endpoint might apply it again. */
+export const errUnsafeRetry = new UnsentError(
+  GrpcCode.Unavailable,
+  "the response to the write was lost, and the write cannot be retried safely",
+);
+
 /** The error of a write's last attempt. Whatever it says, an earlier attempt may have been applied. */
 export class InDoubtError extends EtcdError {}
 

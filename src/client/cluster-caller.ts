@@ -1,7 +1,7 @@
 /**
  * The part of a caller that all transports share: it keeps the token, and retries what may be retried.
  *
- * A write whose outcome is unknown is never repeated, because clients that did so lost updates.
+ * A write whose outcome is unknown is repeated only under an idempotency key (idempotent-write.ts).
  * Retried are a read after Unavailable, any call as long as no byte of it was sent, and a call that
  * the member refused because of its token or because users changed meanwhile.
  *
@@ -14,9 +14,11 @@ import {
   errCanceled,
   errContextCanceled,
   errContextDeadlineExceeded,
+  errLeaseNotFound,
   errNoLeader,
   errNotSupportedForLearner,
   GrpcCode,
+  KV_WRITE_PATHS,
   type ResponseHeader,
   type RpcRow,
 } from "../api/index.ts";
@@ -31,6 +33,7 @@ import {
   type StreamListener,
   UnsentError,
 } from "./caller.ts";
+import { IdempotentWrite } from "./idempotent-write.ts";
 import { mayRepeat } from "./may-repeat.ts";
 import type { CallOptions, ClientOptions } from "./options.ts";
 import { abortWith } from "./public/abort-with.ts";
@@ -97,6 +100,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   ): Promise<OpenStream>;
   abstract close(): void;
   protected abstract get endpointCount(): number;
+  protected abstract get sendsIdempotencyKeys(): boolean;
   protected abstract encode(method: Method, request: unknown): Sent;
   protected abstract decode<Response>(method: Method, message: Received): Response;
 
@@ -171,11 +175,16 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     const isRepeatable = options.mayRepeat ?? mayRepeat(method, request);
     const message = this.encode(method, request);
     const deadline = this.deadlineOf(options);
+    const isKeyed =
+      this.sendsIdempotencyKeys && !isRepeatable && KV_WRITE_PATHS.includes(method.path);
+    const write = isKeyed ? new IdempotentWrite(this.clock) : undefined;
+    if (isKeyed) options = { ...options, idempotentWrite: write };
     let refusals = 0;
     let mayHaveHappened = false;
     for (let attempt = 0; ; attempt++) {
       while (this.#awaitsNewToken(options) && !this.#over(deadline)) await this.#pause();
       const token = this.#token;
+      if (write !== undefined) write.isInDoubt = mayHaveHappened;
       const outcome = await (this.#needsGuard(options)
         ? this.#guardedAttempt(method, message, options, deadline, attempt)
         : this.attempt(method, message, options, deadline, attempt));
@@ -184,9 +193,13 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
         this.observed.revision = Math.max(this.observed.revision, response?.header?.revision ?? 0);
         return response;
       }
+      // A member records this error as the result of a key, so no other attempt was applied.
+      if (write?.isInDoubt && outcome.message === errLeaseNotFound.message) throw outcome;
       mayHaveHappened ||= outcome instanceof InDoubtError;
       const isInDoubt = mayHaveHappened && !method.isRead;
-      if (refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
+      // Keys belong to a user, so a write that was sent without a token must not be retried with one.
+      const mayLogIn = !(write?.isInDoubt && token === null);
+      if (mayLogIn && refusals < this.#refusalsMax(outcome, options) && !this.#over(deadline)) {
         // Users who change all the time, or a member that is behind, may refuse the new token, too.
         if (refusals++ > 0) await this.#pause();
         await this.#renewToken(token).catch((error) => {
@@ -198,7 +211,8 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       const hadNoEffect = isRefused || outcome instanceof UnsentError;
       mayHaveHappened ||= !hadNoEffect;
       const isUnavailable = outcome.code === GrpcCode.Unavailable;
-      const repeat = isRefused || (isUnavailable && (isRepeatable || hadNoEffect));
+      const isSafe = write && mayHaveHappened ? write.mayRetry() : isRepeatable || hadNoEffect;
+      const repeat = isSafe && (isRefused || isUnavailable);
       const round = (attempt + 1) / Math.max(1, this.endpointCount);
       if (!repeat || round >= ROUNDS_MAX || this.#over(deadline)) {
         const error = this.finalError(this.explain(method, request, outcome), deadline);

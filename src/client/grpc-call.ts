@@ -4,7 +4,7 @@
  *
  * Invariants: `onClose` comes exactly once and last; after `cancel` nothing but `onClose` comes.
  */
-import { EtcdError, errContextCanceled, GrpcCode } from "../api/index.ts";
+import { EtcdError, errContextCanceled, GrpcCode, IDEMPOTENCY_KEY } from "../api/index.ts";
 import { UnsentError } from "./caller.ts";
 import type { ClientSession, StreamRequest } from "./client-session.ts";
 import { FrameReader, OversizedMessageError } from "./frame-reader.ts";
@@ -20,6 +20,8 @@ export interface CallListener {
 }
 
 export class GrpcCall implements StreamReader {
+  /** Whether the response has echoed an idempotency key. */
+  hasEcho = false;
   readonly #stream: SessionStream;
   readonly #listener: CallListener;
   readonly #frames: FrameReader;
@@ -74,6 +76,7 @@ export class GrpcCall implements StreamReader {
 
   onHeaders(headers: Headers): void {
     if (this.#status === undefined) this.#status = statusOf(headers);
+    this.hasEcho ||= headers[IDEMPOTENCY_KEY] !== undefined;
     const isFirst = headers[":status"] !== undefined;
     const broken = this.#status === undefined && isFirst ? transportErrorOf(headers) : null;
     if (broken !== null) this.#abort(broken);

@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import type { Clock } from "../io/index.ts";
 import type { Endpoint } from "./endpoint.ts";
+import type { IdempotentWrite } from "./idempotent-write.ts";
 
 export interface TlsOptions {
   /** PEM texts. Without `ca` the system's authorities are trusted. */
@@ -59,6 +60,8 @@ export interface ClientOptions {
   readonly currentPassword?: () => string;
   /** A token to send with every call instead of logging in. */
   readonly token?: string;
+  /** Sends writes with idempotency keys, and retries them. Default: true over `fetch`, false over gRPC. */
+  readonly idempotencyKeys?: boolean | undefined;
   readonly sendBytesMax?: number;
   readonly receiveBytesMax?: number;
   /** Called for every failed attempt of a unary call, also of those that are repeated. */
@@ -102,6 +105,8 @@ export interface CallOptions {
   readonly token?: string;
   /** Whether the request is safe to send twice. Default: true for methods that only read. */
   readonly mayRepeat?: boolean;
+  /** Set by `ClusterCaller` for the attempts of a write. @internal */
+  readonly idempotentWrite?: IdempotentWrite | undefined;
   /** If true, this request does not keep the program from exiting. */
   readonly isBackground?: boolean;
 }

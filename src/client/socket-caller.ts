@@ -4,15 +4,23 @@ import {
   errContextCanceled,
   errContextDeadlineExceeded,
   GrpcCode,
+  IDEMPOTENCY_KEY,
   ProtoError,
   ProtoWriter,
 } from "../api/index.ts";
 import { Balancer } from "./balancer.ts";
-import { type ClientMethod, type OpenStream, type StreamListener, UnsentError } from "./caller.ts";
+import {
+  type ClientMethod,
+  errUnsafeRetry,
+  type OpenStream,
+  type StreamListener,
+  UnsentError,
+} from "./caller.ts";
 import { ClusterCaller, type Deadline } from "./cluster-caller.ts";
 import type { Connection } from "./connection.ts";
 import { OversizedMessageError } from "./frame-reader.ts";
 import { type CallListener, GrpcCall } from "./grpc-call.ts";
+import { type IdempotentWrite, PROBE_KEY } from "./idempotent-write.ts";
 import {
   type CallOptions,
   type ClientOptions,
@@ -34,6 +42,8 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   readonly #receiveBytesMax: number;
   readonly #sendBytesMax: number;
   readonly #heads = new RequestHeads();
+  /** Whether the latest response of each connection to a request with an idempotency key had an echo. */
+  readonly #echoes = new WeakMap<Connection, boolean>();
 
   constructor(options: ClientOptions) {
     super(options);
@@ -55,6 +65,10 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
 
   protected get endpointCount(): number {
     return this.#balancer.endpointCount;
+  }
+
+  protected get sendsIdempotencyKeys(): boolean {
+    return this.#options.idempotencyKeys === true;
   }
 
   protected decode<Response>(method: ClientMethod, message: Uint8Array): Response {
@@ -133,13 +147,32 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     let outcome: Uint8Array | EtcdError;
     try {
       connection = await this.#pick(deadline);
-      outcome = await this.#send(connection, method, frame, options, deadline);
+      const write = options.idempotentWrite;
+      if (write && !(await this.#admits(connection, write, deadline))) throw errUnsafeRetry;
+      outcome = await this.#send(connection, method, frame, options, deadline, write?.key);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       outcome = new UnsentError(error.code, error.message);
     }
     if (outcome instanceof EtcdError) this.#sayFailure(method, attempt, outcome, connection);
     return outcome;
+  }
+
+  /** Requests the member's status first if that may show that it echoes keys. */
+  async #admits(
+    connection: Connection,
+    write: IdempotentWrite,
+    deadline: Deadline,
+  ): Promise<boolean> {
+    const echoes = this.#echoes.get(connection);
+    if (echoes === undefined || (!echoes && write.isInDoubt)) {
+      const status = methodOf("/etcdserverpb.Maintenance/Status");
+      const frame = this.encode(status, {});
+      const outcome = await this.#send(connection, status, frame, {}, deadline, PROBE_KEY);
+      const silences: number[] = [GrpcCode.Unavailable, GrpcCode.DeadlineExceeded];
+      if (outcome instanceof EtcdError && silences.includes(outcome.code)) throw outcome;
+    }
+    return write.admit(this.#echoes.get(connection) === true);
   }
 
   #sayFailure(
@@ -164,22 +197,25 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     frame: Uint8Array,
     options: CallOptions,
     deadline: Deadline,
+    key?: string,
   ): Promise<Uint8Array | EtcdError> {
     return new Promise((resolve) => {
       let answer: Uint8Array | null = null;
       let timer: { cancel(): void } | null = null;
       const abort = () => call.cancel();
-      const call = this.#open(connection, method, options, deadline, {
+      const listener: CallListener = {
         onMessage(message) {
           answer = message;
         },
-        onClose(error) {
+        onClose: (error) => {
           timer?.cancel();
+          if (key !== undefined && error === null) this.#echoes.set(connection, call.hasEcho);
           deadline.signal?.removeEventListener("abort", abort);
           const missing = new EtcdError(GrpcCode.Internal, "the response contains no message");
           resolve(error ?? answer ?? missing);
         },
-      });
+      };
+      const call = this.#open(connection, method, options, deadline, listener, key);
       if (deadline.atMs !== Number.POSITIVE_INFINITY) {
         const delay = Math.max(0, deadline.atMs - this.clock.monotonicMs());
         timer = this.clock.setTimer(delay, () => {
@@ -199,6 +235,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     options: CallOptions,
     deadline: Deadline,
     listener: CallListener,
+    key?: string,
   ): GrpcCall {
     // The caller may have aborted since the connection was found.
     if (deadline.signal?.aborted) throw errContextCanceled;
@@ -206,7 +243,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
     if (session === null) {
       throw new EtcdError(GrpcCode.Unavailable, "there is no connection available");
     }
-    const more: string[] = [];
+    const more: string[] = key === undefined ? [] : [IDEMPOTENCY_KEY, key];
     if (deadline.atMs !== Number.POSITIVE_INFINITY) {
       const leftMs = Math.max(1, Math.ceil(deadline.atMs - this.clock.monotonicMs()));
       more.push("grpc-timeout", grpcTimeout(leftMs));

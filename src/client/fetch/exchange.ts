@@ -32,11 +32,14 @@ const SILENCE_MS_MAX = PATIENT.quietMs + PATIENT.timeoutMs;
 /** Seconds without a response after which a copy of a request is sent. The original stays open, as it may be slow. */
 const COPY_SECONDS = [1, 2, 4, 8];
 /** Calls that may be copied if they are safe to repeat. Others wait on purpose, or are too expensive. */
-const COPIED = /^(?:range|txn|authenticate|status|lease(?:Grant|Revoke|KeepAlive|TimeToLive))$/;
+const COPIED =
+  /^(?:range|put|deleteRange|txn|authenticate|status|lease(?:Grant|Revoke|KeepAlive|TimeToLive))$/;
 
 export class Exchange implements Receiver {
   /** Resolves with null if the response has ended without an error. */
   readonly outcome: Promise<EtcdError | null>;
+  isUnsent = false;
+  hasCopy = false;
   readonly #transport: Transport;
   readonly #member: Member;
   readonly #request: GatewayRequest;
@@ -93,11 +96,16 @@ export class Exchange implements Receiver {
     this.#hasHeartbeats = true;
   }
 
+  onEcho(isEchoed: boolean): void {
+    this.#member.echoesKeys = isEchoed;
+  }
+
   /** Sends the request or a copy of it. The first of them that gets a message decides the outcome. */
   async #send(isCopy: boolean): Promise<void> {
     const { url } = this.#member;
     const { path, clientStream, isRead } = this.#request.rpc;
     let isFirst = false;
+    this.hasCopy ||= isCopy;
     try {
       for await (const message of this.#transport.gateway.send(url, this.#request, this)) {
         isFirst ||= !this.#hasMessage;
@@ -145,8 +153,9 @@ export class Exchange implements Receiver {
     this.#timer = clock.setTimer(CHECK_INTERVAL_MS, () => this.#check());
     if (this.#isPaused) this.#heardAtMs = nowMs;
     const mayCopy = isRepeatable && members.hasOneUrl && COPIED.test(rpc.handlerKey);
-    if (mayCopy && !this.#hasData && COPY_SECONDS.includes(++this.#silentChecks))
-      void this.#send(true);
+    if (mayCopy && !this.#hasData && COPY_SECONDS.includes(++this.#silentChecks)) {
+      if (this.#request.mayRetry?.() !== false) void this.#send(true);
+    }
     const isHasty = isRepeatable && !this.#hasMessage && members.count > 1;
     const { quietMs, timeoutMs } = isHasty ? HASTY : PATIENT;
     const silentMs = nowMs - this.#heardAtMs;

@@ -198,7 +198,7 @@ test("a browser sends no header that etcd's CORS rules reject", async () => {
   expect(edge).toMatchObject({ cache: "no-store", headers: { "grpc-metadata-hasleader": "true" } });
   expect([browser.headers, browser.search]).toEqual([
     { authorization: "t" },
-    "?require_leader=true",
+    "?require_leader=true&idempotency_key=probe",
   ]);
 
   async function requestsOfGet() {
@@ -682,4 +682,102 @@ test.each([
     if (!loopsAtOnce) await new Promise(setImmediate);
     expect((await settle(changes.next())).value.entry.revision).toBe(first);
   }
+});
+
+const keyOf = ({ headers, search }) =>
+  headers["idempotency-key"] ?? new URLSearchParams(search).get("idempotency_key");
+/** Returns the response of a member that supports idempotency keys. */
+const echo = (request) =>
+  Response.json({ header, leader: "1" }, { headers: { "idempotency-key": keyOf(request) } });
+const putsOf = (requests) => requests.filter(({ route }) => route === "kv/put");
+
+test.each([refusal, silence, () => html(502), () => etcdError(503, 14, "request timed out")])(
+  "a write whose response is lost is retried with its key through another member (%#)",
+  async (fail) => {
+    let isDown = false;
+    const { kv, settle, requests } = clientOf(["a", "b"], (request) => {
+      isDown ||= request.route === "kv/put";
+      return isDown && request.host === "a" ? fail(request) : echo(request);
+    });
+    expect(await settle(kv.put("k", "1"))).toMatchObject({ revision: 5 });
+    await settle(kv.put("k", "1"));
+    const puts = putsOf(requests);
+    expect(puts.map(({ host }) => host)).toEqual(["a", "b", "b"]);
+    expect(puts.map((each) => keyOf(each) === keyOf(puts[0]))).toEqual([true, true, false]);
+  },
+);
+
+test.each([
+  ["a", {}],
+  ["b", {}],
+  ["", { idempotencyKeys: false }],
+])(
+  "a write is not retried if a member ignores keys, or if keys are off (%#)",
+  async (old, options) => {
+    const respond = (request) => {
+      if (request.route === "kv/put") return html(502);
+      return request.host === old ? undefined : echo(request);
+    };
+    const { kv, settle, hostsOf } = clientOf(["a", "b"], respond, options);
+    expect(await settle(kv.put("k", "1"))).toMatchObject({ mayHaveHappened: true });
+    expect(hostsOf("kv/put")).not.toContain("b");
+    if (old !== "b") expect(hostsOf("kv/put")).toEqual(["a"]);
+  },
+);
+
+test("a write is retried for at most 30 seconds, also if the machine was suspended", async () => {
+  const times = [];
+  let suspendedMs = 0;
+  const { kv, settle, clock } = clientOf(["a"], (request) => {
+    if (request.route !== "kv/put") return echo(request);
+    times.push(clock.monotonicMs());
+    if (suspendedMs > 0) spyOn(clock, "wallMs").mockReturnValue(clock.wallMs() + suspendedMs);
+    return html(502);
+  });
+  expect(await settle(kv.put("k", "1", { timeout: "5m" }))).toMatchObject({
+    mayHaveHappened: true,
+  });
+  expect(times.at(-1) - times[0]).toBeWithin(20_000, 30_000);
+  times.length = 0;
+  suspendedMs = 60_000;
+  expect(await settle(kv.put("k", "1"))).toMatchObject({ mayHaveHappened: true });
+  expect(times).toHaveLength(1);
+});
+
+test.each([
+  [etcdError(403, 7, "etcdserver: permission denied"), true],
+  [etcdError(404, 5, "etcdserver: requested lease not found"), false],
+])(
+  "the rejection of a retry denies the write only if it is recorded (%#)",
+  async (last, isOpen) => {
+    const responses = [html(502), last];
+    const { kv, settle } = clientOf(["a"], (request) =>
+      request.route === "kv/put" ? responses.shift() : echo(request),
+    );
+    expect((await settle(kv.put("k", "1", { lease: "7" }))).mayHaveHappened).toBe(isOpen);
+  },
+);
+
+test("a browser writes without a WebSocket to a member that echoes keys", async () => {
+  const sockets = actAsBrowser(() => {});
+  const { kv, settle, requests } = clientOf(["a"], echo);
+  expect(await settle(kv.put("k", "1"))).toMatchObject({ revision: 5 });
+  expect(sockets).toEqual([]);
+  expect(putsOf(requests)[0].search).toMatch(/idempotency_key=\d+(-\d+){3}$/);
+});
+
+test("a write whose WebSocket never opens has certainly not happened", async () => {
+  actAsBrowser(() => {});
+  const { kv, settle } = clientOf(["unopened"], () => undefined);
+  const error = await settle(kv.put("k", "1", { timeout: "2s" }));
+  expect(error).toMatchObject({ code: "TIMEOUT", mayHaveHappened: false });
+});
+
+test("behind one URL, a silent write is sent again with its key", async () => {
+  const { kv, settle, requests } = clientOf(["a"], (request) =>
+    request === putsOf(requests)[0] ? silence(request) : echo(request),
+  );
+  expect(await settle(kv.put("k", "1"))).toMatchObject({ revision: 5 });
+  const keys = putsOf(requests).map(keyOf);
+  expect(keys).toEqual([keys[0], keys[0]]);
 });

@@ -12,6 +12,7 @@ import {
 import { pause } from "../../io/index.ts";
 import { authenticate } from "../authenticate.ts";
 import {
+  errUnsafeRetry,
   inDoubt,
   isTokenError,
   type OpenStream,
@@ -21,6 +22,7 @@ import {
 } from "../caller.ts";
 import { ClusterCaller, type Deadline, type LogIn, REFUSALS } from "../cluster-caller.ts";
 import { parseEndpoint } from "../endpoint.ts";
+import { PROBE_KEY } from "../idempotent-write.ts";
 import { mayRepeat } from "../may-repeat.ts";
 import { OpenCalls } from "../open-calls.ts";
 import type { CallOptions, ClientOptions, Fetch } from "../options.ts";
@@ -35,6 +37,7 @@ import { Member, Members } from "./members.ts";
 /** Maximum time for which a call waits for the login of another one, which may have been canceled. */
 const LOG_IN_WAIT_MS = 2000;
 const POLL_MS = 10;
+const UNSERVED: readonly number[] = [GrpcCode.Unavailable, GrpcCode.ResourceExhausted];
 
 interface EncodedRequest {
   readonly body: string;
@@ -43,6 +46,7 @@ interface EncodedRequest {
 }
 
 export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessage> {
+  protected readonly sendsIdempotencyKeys: boolean;
   readonly #transport: Transport;
   #logInEndMs = 0;
   #isGuarding = false;
@@ -50,6 +54,7 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
   /** Without `fetch`, the runtime's own is used. */
   constructor(options: ClientOptions, fetch?: Fetch) {
     super(options);
+    this.sendsIdempotencyKeys = options.idempotencyKeys ?? true;
     const { clock, endpoints, tls } = options;
     const gateway = new Gateway(clock, fetch);
     const all = endpoints.map((name) => new Member(name, urlOf(name, tls !== undefined)));
@@ -124,7 +129,12 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
     this.#isGuarding = true;
     try {
       const write = { [`request_${name}`]: fromJson(rpc.requestType, JSON.parse(request.body)) };
-      const result = await this.#writeOnce(write, options, deadline);
+      // The guarded write differs from one attempt to the next, so it cannot have the key.
+      const result = await this.#writeOnce(
+        write,
+        { ...options, idempotentWrite: undefined },
+        deadline,
+      );
       if (result instanceof EtcdError) return result;
       return {
         ...((result.responses[0] as never)[`response_${name}`] as object),
@@ -170,11 +180,23 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
   ): Promise<AnyMessage | EtcdError> {
     let response: AnyMessage;
     let exchange: Exchange;
+    let isKeyed = false;
     const isRepeatable = options.mayRepeat ?? isRead;
+    const write = options.idempotentWrite;
     try {
       const needs = { leader: options.awaitsLeader === true, proof: !isRead };
       const member = await this.#transport.members.pick(needs, deadline);
-      const request = { ...this.#requestOf(rpc, body, options, isRepeatable), isGuarded };
+      if (write?.admit(member.echoesKeys) === false) {
+        this.#transport.members.doubt(member);
+        return errUnsafeRetry;
+      }
+      isKeyed = write !== undefined && member.echoesKeys;
+      const request = {
+        ...this.#requestOf(rpc, body, options, isRepeatable || isKeyed),
+        isGuarded,
+        idempotencyKey: write?.key ?? (rpc.isRead ? PROBE_KEY : undefined),
+        mayRetry: write && (() => write.mayRetry()),
+      };
       exchange = new Exchange(this.#transport, member, request, deadline, (message) => {
         response = message;
       });
@@ -183,12 +205,18 @@ export class FetchCaller extends ClusterCaller<RpcRow, EncodedRequest, AnyMessag
       return new UnsentError(error.code, error.message);
     }
     const error = await exchange.outcome;
-    // A browser sends these writes with `fetch`, so the error may be the response to a second copy.
-    const mayBeResent = this.#transport.gateway.isBrowser && !isRead && (isGuarded || isRepeatable);
-    if (error !== null && mayBeResent) return inDoubt(error);
+    if (error === null) return response!;
+    if (isKeyed && exchange.hasCopy) return inDoubt(error);
+    if (exchange.isUnsent && !(error instanceof UnsentError)) {
+      return new UnsentError(error.code, error.message);
+    }
+    // A browser sends these writes with `fetch`, so the error may be the response to a second copy. With a key, the
+    // copies differ only in whether a member could serve them.
+    const mayDiffer = isKeyed ? UNSERVED.includes(error.code) : isGuarded || isRepeatable;
+    if (this.#transport.gateway.isBrowser && !isRead && mayDiffer) return inDoubt(error);
     if (error instanceof TransportError && (error.isUnsent || isRead))
       return new UnsentError(error.code, error.message);
-    return error ?? response!;
+    return error;
   }
 
   /** Shares a login without sharing its promise, which in a Worker belongs to one incoming request. */

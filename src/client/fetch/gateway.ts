@@ -3,6 +3,7 @@ import {
   type AnyMessage,
   errInvalidAuthToken,
   GrpcCode,
+  IDEMPOTENCY_KEY,
   ROUTES,
   type RpcRow,
 } from "../../api/index.ts";
@@ -22,6 +23,9 @@ export interface GatewayRequest {
   readonly isRepeatable: boolean;
   /** Whether the caller has made a second copy from the browser harmless. */
   readonly isGuarded?: boolean;
+  readonly idempotencyKey?: string | undefined;
+  /** Returns false once a copy of a write may no longer be sent under its key. */
+  readonly mayRetry?: (() => boolean) | undefined;
 }
 
 export interface Receiver {
@@ -31,6 +35,10 @@ export interface Receiver {
   onData?(): void;
   /** Called for each of the lines by which a member of cairn shows that an idle stream is alive. */
   onHeartbeat?(): void;
+  /** Called when a response shows whether the member echoes idempotency keys. */
+  onEcho?(isEchoed: boolean): void;
+  /** True while a WebSocket is being opened for the request, so that nothing has been sent. */
+  isUnsent?: boolean;
 }
 
 /** A write was not executed, and can only be sent with `fetch`, which a browser may send twice. */
@@ -72,10 +80,11 @@ export class Gateway {
     request: GatewayRequest,
     receiver: Receiver,
   ): AsyncGenerator<AnyMessage> {
-    const { rpc } = request;
+    const { rpc, idempotencyKey: key } = request;
     const isRepeatable = request.isRepeatable || request.isGuarded;
     const query = [
       ...(request.requireLeader ? ["require_leader=true"] : []),
+      ...(key && this.isBrowser ? [`idempotency_key=${key}`] : []),
       ...(rpc.path === WATCH_PATH ? [`heartbeat=${HEARTBEAT_SECONDS}`] : []),
     ].join("&");
     const target = `${url}${routes.get(rpc.path)}${query && "?"}${query}`;
@@ -101,6 +110,9 @@ export class Gateway {
         if (isAccepted) return;
       }
       const response = await (this.#fetch ?? fetch)(target, this.#init(request, receiver.signal));
+      const isEchoed = response.headers.get(IDEMPOTENCY_KEY) === key;
+      // An error may come from a proxy.
+      if (key && (isEchoed || response.ok)) receiver.onEcho?.(isEchoed);
       const texts = textsOf(response, receiver);
       if (!response.ok) throw responseError(url, response, await joined(texts, ERROR_LENGTH_MAX));
       if (rpc.serverStream) yield* messagesOf(url, rpc, linesOf(texts), receiver);
@@ -110,7 +122,8 @@ export class Gateway {
     }
   }
 
-  #init({ body, token, requireLeader }: GatewayRequest, signal: AbortSignal): RequestInit {
+  #init(request: GatewayRequest, signal: AbortSignal): RequestInit {
+    const { body, token, requireLeader, idempotencyKey } = request;
     const headers: Record<string, string> = token ? { authorization: token } : {};
     // A redirect would send the token, or the password in the body, to another server.
     const init: RequestInit = { method: "POST", body, headers, signal, redirect: "manual" };
@@ -118,6 +131,7 @@ export class Gateway {
     if (this.isBrowser) return init;
     headers["content-type"] = "application/json";
     if (requireLeader) headers["grpc-metadata-hasleader"] = "true";
+    if (idempotencyKey) headers[IDEMPOTENCY_KEY] = idempotencyKey;
     this.#cacheMode ??= noStore();
     return Object.assign(init, this.#cacheMode);
   }

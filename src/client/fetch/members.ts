@@ -18,6 +18,7 @@ import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { type Backoff, type Clock, pause } from "../../io/index.ts";
 import { ClosedError, rpcOf } from "../caller.ts";
 import { type Deadline, REFUSALS } from "../cluster-caller.ts";
+import { PROBE_KEY } from "../idempotent-write.ts";
 import { type ClientOptions, DIAL_TIMEOUT_DEFAULT_MS } from "../options.ts";
 import { newBackoff } from "../retry.ts";
 import { TransportError } from "./failures.ts";
@@ -45,6 +46,8 @@ export class Member {
   /** A doubted member gets no request until it has responded to a probe. */
   isDoubted = false;
   hasLeader = true;
+  /** Whether the latest response to a request with an idempotency key had an echo. */
+  echoesKeys = false;
   /** Start of the latest response. */
   respondedAtMs = NEVER;
   /** Arrival of the latest bytes. */
@@ -159,20 +162,29 @@ export class Members {
   }
 
   /** Returns a `TransportError` if the member is unreachable, `errNoLeader` if it cannot serve writes, or null. */
-  async #status(
-    { url }: Member,
-    timeoutMs: number,
-    signal: AbortSignal,
-  ): Promise<EtcdError | null> {
+  async #status(member: Member, timeoutMs: number, signal: AbortSignal): Promise<EtcdError | null> {
+    const { url } = member;
     const end = new AbortController();
     const abort = () => end.abort();
     const timer = this.#clock.setTimer(timeoutMs, abort);
     signal.addEventListener("abort", abort);
     const rpc = rpcOf("/etcdserverpb.Maintenance/Status");
     const token = this.#token();
-    const request = { rpc, body: "{}", token, requireLeader: false, isRepeatable: true };
+    const request = {
+      rpc,
+      body: "{}",
+      token,
+      requireLeader: false,
+      isRepeatable: true,
+      idempotencyKey: PROBE_KEY,
+    };
+    const onEcho = (isEchoed: boolean): void => {
+      member.echoesKeys = isEchoed;
+    };
     try {
-      const { value } = await this.#gateway.send(url, request, { signal: end.signal }).next();
+      const { value } = await this.#gateway
+        .send(url, request, { signal: end.signal, onEcho })
+        .next();
       const { leader, isLearner } = value as AnyMessage;
       return leader === 0n || isLearner ? errNoLeader : null;
     } catch (error) {

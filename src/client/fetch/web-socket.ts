@@ -26,8 +26,9 @@ export async function* webSocketLines(
   clock: Clock,
   url: string,
   { body, token }: { readonly body: string; readonly token: string | null },
-  receiver: { readonly signal: AbortSignal; onData?(): void },
+  receiver: { readonly signal: AbortSignal; onData?(): void; isUnsent?: boolean },
 ): AsyncGenerator<string> {
+  receiver.isUnsent = true;
   const { host } = new URL(url);
   const previous = handshakes.get(host);
   let endHandshake!: () => void;
@@ -62,6 +63,7 @@ export async function* webSocketLines(
     timer.cancel();
     endHandshake();
     failure = new TransportError(`${url} has closed the stream`);
+    receiver.isUnsent = false;
     socket.send(body);
   };
   socket.onmessage = ({ data }) => {

@@ -22,7 +22,7 @@ import { binaryOf, keyBytesOf } from "./values.ts";
 type Message = Record<string, unknown>;
 type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unknown>;
 
-const RULES: Rules<Omit<CallOptions, "isRetried">> = {
+const RULES: Rules<Omit<CallOptions, "isRetried" | "idempotentWrite">> = {
   timeoutMs: rounded,
   requireLeader: boolean,
   awaitsLeader: boolean,

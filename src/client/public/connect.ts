@@ -4,6 +4,7 @@ import type { EtcdClient } from "../etcd-client.ts";
 import type { ClientOptions, TlsOptions as ClientTlsOptions, Fetch } from "../options.ts";
 import {
   abortSignal,
+  boolean,
   callback,
   checkOptions,
   type Rules,
@@ -62,6 +63,11 @@ export interface ConnectOptions extends KvOptions {
    * `fetch` works too, such as an mTLS binding of Cloudflare Workers.
    */
   readonly fetch?: Fetch | { readonly fetch: Fetch } | undefined;
+  /**
+   * Sends each write with an idempotency key, so that the client can retry it when its response is lost. Default: true
+   * over `fetch`, and false over gRPC.
+   */
+  readonly idempotencyKeys?: boolean | undefined;
   /** Called when the connection to a member is established or lost, or fails for a new reason. */
   readonly onConnection?: ((event: ConnectionEvent) => void) | undefined;
   /** Closes the client when the signal is aborted. */
@@ -106,6 +112,7 @@ const CONNECT_RULES: Rules<ConnectOptions> = {
   token: string,
   tls: (value) => (value === true ? {} : value || undefined),
   fetch: fetchOf,
+  idempotencyKeys: boolean,
   onConnection: callback,
   signal: abortSignal,
 };
@@ -133,6 +140,7 @@ export function connectWith(newClient: NewClient, urls: unknown, options?: Conne
     token,
     tls: tls && clientTlsOf(typeof tls === "function" ? tls() : tls),
     currentTls,
+    idempotencyKeys: options.idempotencyKeys,
     onConnectionChange: connectionReporter(options.onConnection),
     // The members know what they take (--max-request-bytes).
     sendBytesMax: Number.POSITIVE_INFINITY,

@@ -75,7 +75,8 @@ describeLong("cairn-kv/client over fetch", () => {
         idleTimeout: 0,
         async fetch({ url }) {
           const { pathname } = new URL(url);
-          if (pathname.startsWith("/lose-response/")) proxy.lostRevision = pathname.split("/")[2];
+          if (pathname.startsWith("/lose-response/"))
+            proxy.lostText = `"revision":"${pathname.split("/")[2]}"`;
           else await cause(cluster, pathname);
           return new Response("done");
         },
@@ -88,7 +89,14 @@ describeLong("cairn-kv/client over fetch", () => {
       const proxy = await FlakyProxy.start(urls[0]);
       stack.defer(() => proxy.stop());
       await installPackage(directory);
-      const settings = { urls, proxy: proxy.url, control, faults, credentials: ROOT };
+      const settings = {
+        urls,
+        proxy: proxy.url,
+        control,
+        faults,
+        credentials: ROOT,
+        hasIdempotencyKeys: kind !== "etcd",
+      };
       const runtime = stack.use(await RUNTIMES[name].start(directory, settings));
 
       expect(await runtime.run("a write whose response is lost is applied once")).toBe("ok");

@@ -10,6 +10,7 @@ declare const SETTINGS: {
   control: string;
   faults: string[];
   credentials: object;
+  hasIdempotencyKeys: boolean;
 };
 const { urls, proxy, control, faults, credentials } = SETTINGS;
 
@@ -129,6 +130,12 @@ export async function respond(request) {
 }
 
 async function loseResponses(options) {
+  const namespace = `${options.namespace}without-keys/`;
+  await loseEach({ ...options, namespace, idempotencyKeys: false }, false);
+  await loseEach(options, SETTINGS.hasIdempotencyKeys);
+}
+
+async function loseEach(options, isRetried) {
   const kv = connect(proxy, options);
   await kv.put("delete", "");
   await kv.put("overwrite", "");
@@ -151,6 +158,7 @@ async function loseResponses(options) {
     outcomes.push([key, (await kv.get(key))?.version ?? 0, error?.code, error?.mayHaveHappened]);
   }
   await kv.close();
-  const expected = Object.keys(writes).map((key) => [key, versions[key] ?? 1, "UNAVAILABLE", true]);
+  const failure = isRetried ? [null, null] : ["UNAVAILABLE", true];
+  const expected = Object.keys(writes).map((key) => [key, versions[key] ?? 1, ...failure]);
   check(outcomes, expected);
 }

@@ -4,8 +4,8 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 export class FlakyProxy {
   readonly url: string;
   isDown = false;
-  /** Revision of a write whose response is not forwarded; its connection is closed instead. */
-  lostRevision: string | null = null;
+  /** The next response that contains this text is not forwarded; its connection is closed instead. */
+  lostText: string | null = null;
   readonly #server: Server;
   readonly #sockets: Set<Socket>;
 
@@ -37,8 +37,8 @@ export class FlakyProxy {
       }
       near.on("data", (bytes) => far.write(bytes));
       far.on("data", (bytes) => {
-        if (bytes.includes(`"revision":"${proxy.lostRevision}"`)) {
-          proxy.lostRevision = null;
+        if (proxy.lostText !== null && bytes.includes(proxy.lostText)) {
+          proxy.lostText = null;
           near.destroy();
         } else near.write(bytes);
       });

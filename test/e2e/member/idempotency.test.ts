@@ -5,11 +5,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as grpc from "@grpc/grpc-js";
+import { connect } from "../../../src/client/public/index.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { describeWithReference, referenceProgram } from "../../support/reference.ts";
 import { type Member, type MemberOptions, startMember } from "../../support/reference-etcd.ts";
+import { FlakyProxy } from "../client/flaky-proxy.ts";
 
 const root = mkdtempSync(join(tmpdir(), "cairn-idempotency-"));
 const members: Member[] = [];
@@ -80,6 +83,27 @@ longTest("gRPC and the gateway share the keys, which survive a crash", async () 
     headers: { "Access-Control-Request-Headers": "idempotency-key" },
   });
   expect(preflight.headers.get("access-control-allow-headers")).toContain("idempotency-key");
+});
+
+longTest("the client retries a write whose response is lost, over gRPC on request", async () => {
+  const member = await start();
+  const proxy = await FlakyProxy.start(member.url);
+  try {
+    for (const options of [{ fetch }, { idempotencyKeys: true }, {}]) {
+      await using kv = connect(proxy.url, { ...options, timeout: WAIT_MS, onConnection() {} });
+      const { revision } = await kv.put("k", "lost");
+      proxy.lostText = "fetch" in options ? btoa("lost") : "lost";
+      const outcome = await kv.put("k", "v", { returnOld: true }).catch((error) => error);
+      expect(proxy.lostText).toBeNull();
+      const isRetried = Object.keys(options).length > 0;
+      expect(outcome).toMatchObject(
+        isRetried ? { revision: revision + 1 } : { mayHaveHappened: true },
+      );
+      expect((await kv.get("k")).revision).toBe(revision + 1);
+    }
+  } finally {
+    proxy.stop();
+  }
 });
 
 describeWithReference("records of idempotency keys and etcd", () => {
