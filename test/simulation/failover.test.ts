@@ -4,7 +4,7 @@ import { errTimeoutDueToLeaderFail } from "../../src/api/index.ts";
 import { latin1Bytes } from "../../src/base/bytes.ts";
 import { forEachSeed, runs } from "../../src/io/testing/test-seed.ts";
 import { pendingRange, wholeRange } from "../../src/state/machine/pending-response.ts";
-import { ClientCall } from "./client-call.ts";
+import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { callMember, keyValueOf } from "./wire.ts";
 
@@ -20,11 +20,11 @@ function started(size: number, seed = 1, readMode = "safe") {
 }
 
 /** Starts a call on a member. `error` is undefined until it ends, and null if it succeeded. */
-function begin(member, send) {
+function begin(member, send, context = CLIENT_CONTEXT) {
   const outcome = { error: undefined };
   const call = new ClientCall((_response, error) => {
     outcome.error = error;
-  });
+  }, context);
   member.process.input(0, () => send(member.services, call));
   return Object.assign(outcome, { call });
 }
@@ -184,6 +184,25 @@ test("a write that a received snapshot contains is not proposed again", () => {
   expect(quiet.network.counts.snapshots).toBeGreaterThan(0);
   expect(outcome.error.code).toBe(errTimeoutDueToLeaderFail.code);
   expect(history(successor).filter((value) => value === "first")).toEqual(["first"]);
+});
+
+test("a write that a frozen follower proposes after its key's record has expired is not applied", () => {
+  const { quiet, leader, followers } = started(3);
+  const write = { kind: "put", key: "k", value: "once", lease: 0n };
+  const context = { ...CLIENT_CONTEXT, idempotencyKey: "key" };
+  const send = (member) =>
+    begin(member, (services, call) => callMember(services, write, 0, call), context);
+  const first = send(followers[0]);
+  quiet.until("the response", () => haveEnded([first]));
+  followers[1].pause();
+  const late = send(followers[1]);
+  for (let second = 0; second < 170; second++) {
+    put(leader);
+    quiet.rest(1000);
+  }
+  followers[1].resume();
+  quiet.until("the late response", () => haveEnded([late]));
+  expect(history(leader).filter((value) => value === "once")).toEqual(["once"]);
 });
 
 test("a write is held if the connection to the leader closes before it is sent", () => {

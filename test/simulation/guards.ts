@@ -392,6 +392,18 @@ export const guards: readonly Incident[] = [
       },
     ],
   },
+  {
+    number: 132,
+    name: "a frozen member's write is applied after its record has expired",
+    test: { file: FAILOVER_TESTS, name: "after its key's record has expired" },
+    edits: [
+      {
+        file: "state/machine/state-machine.ts",
+        from: "idempotency.isOverdue(command.idempotency)",
+        to: "false",
+      },
+    ],
+  },
   ...rejections,
   ...regressions,
 ];

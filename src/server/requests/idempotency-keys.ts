@@ -40,7 +40,8 @@ export class IdempotencyKeys {
   wrap(userName: string, key: string, kind: number, request: Uint8Array): Uint8Array {
     const kindByte = Uint8Array.of(kind);
     const requestHash = this.#hash(REQUEST_HASH_BYTES, kindByte, request);
-    return concatBytes([kindByte, this.#idOf(userName, key), requestHash, request]);
+    const stamp = this.#parts.records.stamp();
+    return concatBytes([kindByte, this.#idOf(userName, key), requestHash, stamp, request]);
   }
 
   /** Returns whether a write with this key would be answered from a record. */

@@ -66,7 +66,10 @@ function setup() {
       hasOlderMember: () => state.hasOlderMember,
       ask: (_kind, done) => state.asked.push(done),
     },
-    idempotencyKeys: new IdempotencyKeys({ newDigest: newBunDigest } as never),
+    idempotencyKeys: new IdempotencyKeys({
+      newDigest: newBunDigest,
+      records: { stamp: () => new Uint8Array(8) },
+    } as never),
     identify: () => NOBODY,
     memory: { refuse: () => null },
     applyingSinceMs: () => null,
@@ -210,7 +213,7 @@ test("an idempotency key is dropped only if a member is known to run an older re
   state.asked.pop()!(errStopped);
   const commands = entries.map((data) => decodeCommand(data)!);
   expect(commands.map(({ kind, idempotency }) => [kind, idempotency?.length])).toEqual([
-    [CommandKind.put, 40],
+    [CommandKind.put, 48],
     [CommandKind.put, undefined],
   ]);
 });

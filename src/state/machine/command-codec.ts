@@ -15,12 +15,12 @@
  * Logs of earlier versions have arrays of five, without the origin, because nobody waits for them.
  *
  * The request of an `idempotentWrite` is the kind of the write in one byte, the hashes of the user,
- * the key and the request (idempotency-records.ts), and then the protobuf request of the write.
+ * the key and the request, a tick count (idempotency-records.ts), and then the write's protobuf request.
  */
 import { assert } from "../../base/assert.ts";
 import { copyRange, EMPTY_BYTES, TWO_32, utf8, utf8Text } from "../../base/bytes.ts";
 import { Command, CommandKind } from "./command.ts";
-import { KEY_HASH_BYTES, REQUEST_HASH_BYTES, USER_HASH_BYTES } from "./idempotency-records.ts";
+import { IDEMPOTENCY_BYTES } from "./idempotency-records.ts";
 
 const ARRAY_OF_FIVE = 0x85;
 const ARRAY_OF_SIX = 0x86;
@@ -183,7 +183,7 @@ export function decodeCommand(bytes: Uint8Array): Command | null {
     return new Command(kind, origin, requestId, name, authRevision, bytes, requestStart);
   }
   const writeKind = bytes[requestStart]!;
-  const writeStart = requestStart + 1 + USER_HASH_BYTES + KEY_HASH_BYTES + REQUEST_HASH_BYTES;
+  const writeStart = requestStart + 1 + IDEMPOTENCY_BYTES;
   if (writeStart > bytes.length || !isKvWrite(writeKind)) return null;
   const hashes = bytes.subarray(requestStart + 1, writeStart);
   return new Command(writeKind, origin, requestId, name, authRevision, bytes, writeStart, hashes);

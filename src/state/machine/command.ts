@@ -64,7 +64,7 @@ export class Command {
   /** Encoded command, which ends with the request. */
   readonly bytes: Uint8Array;
   readonly requestStart: number;
-  /** Hashes of the user, the idempotency key and the request; null for a command without a key. */
+  /** Identifies the user, the idempotency key and the request (idempotency-records.ts); null without a key. */
   readonly idempotency: Uint8Array | null;
 
   constructor(

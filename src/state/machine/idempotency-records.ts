@@ -10,16 +10,20 @@ import { concatBytes, EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts"
 import { decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import { type Cursor, type Database, numberOf, uint64Bytes } from "../../database/index.ts";
 
-/** Lengths of the three hashes of `Command.idempotency`, in their order. */
+/** `Command.idempotency` has these three hashes, and then the ticks that its proposer had applied. */
 export const USER_HASH_BYTES = 8;
 export const KEY_HASH_BYTES = 16;
 export const REQUEST_HASH_BYTES = 16;
-const ID_BYTES = USER_HASH_BYTES + KEY_HASH_BYTES;
+export const ID_BYTES = USER_HASH_BYTES + KEY_HASH_BYTES;
+const HASHES_BYTES = ID_BYTES + REQUEST_HASH_BYTES;
+export const IDEMPOTENCY_BYTES = HASHES_BYTES + 8;
 
 const PREFIX = utf8("cairnIdempotency");
 const GENERATION_TICKS = 80;
 /** A record that has so many ticks left outlasts a proposal that is made now. */
 const PROPOSAL_TICKS = 16;
+/** Ticks by which a proposer may be behind. A client retries for 30 seconds, so the sum is below a generation. */
+const LAG_TICKS_MAX = 30;
 /** Maximum size of the records of one user in one generation, about 700,000 small writes. */
 const USER_BYTES_MAX = 64 << 20;
 /** Size of a row in the file, apart from its key and value. */
@@ -47,7 +51,7 @@ export class IdempotencyRecords {
     const value = this.#valueAt(hashes, this.#ticks());
     if (value === undefined) return null;
     return {
-      isSameRequest: equalBytes(value.subarray(0, REQUEST_HASH_BYTES), hashes.subarray(ID_BYTES)),
+      isSameRequest: equalBytes(value.subarray(0, REQUEST_HASH_BYTES), requestHashOf(hashes)),
       outcome: decodeCbor(value.subarray(REQUEST_HASH_BYTES)) as number[],
     };
   }
@@ -55,6 +59,19 @@ export class IdempotencyRecords {
   /** Returns whether a command that is proposed now will find a record of this user and key. */
   willFind(hashes: Uint8Array): boolean {
     return this.#valueAt(hashes, this.#ticks() + PROPOSAL_TICKS) !== undefined;
+  }
+
+  /**
+   * Returns whether a command comes from a member that was far behind, for example because it was frozen with the
+   * request in its socket. A retry may have been applied since, and its record may have expired.
+   */
+  isOverdue(hashes: Uint8Array): boolean {
+    return this.#ticks() - numberOf(hashes.subarray(HASHES_BYTES)) > LAG_TICKS_MAX;
+  }
+
+  /** Returns the last field of `Command.idempotency` for a command that is proposed now. */
+  stamp(): Uint8Array {
+    return uint64Bytes(this.#ticks());
   }
 
   /** Returns whether the user may add another record. */
@@ -67,7 +84,7 @@ export class IdempotencyRecords {
     if (this.#clock() === null) database.put("meta", PREFIX, encodeCbor([0, 0, 0]));
     const ticks = this.#ticks();
     const key = rowKey(generationOf(ticks), hashes.subarray(0, ID_BYTES));
-    const value = concatBytes([hashes.subarray(ID_BYTES), encodeCbor([...outcome])]);
+    const value = concatBytes([requestHashOf(hashes), encodeCbor([...outcome])]);
     database.put("meta", key, value);
     const usage = usageKey(ticks, hashes);
     const bytes = this.#usedBytes(usage) + ROW_BYTES + key.length + value.length;
@@ -78,12 +95,11 @@ export class IdempotencyRecords {
   /** Notes a time mark of the leader of `term`. It changes nothing unless there are records. */
   noteSecond(second: number, term: number): void {
     const clock = this.#clock();
-    if (clock === null) return;
+    if (clock === null || this.#firstRow() === null) return;
     const [before, lastTerm, lastSecond] = clock;
     const ticks = term === lastTerm && second > lastSecond ? before + 1 : before;
     this.#deleteExpired(ticks, DELETED_PER_MARK);
-    if (this.#firstRow() === null) this.#database.delete("meta", PREFIX);
-    else this.#database.put("meta", PREFIX, encodeCbor([ticks, term, second]));
+    this.#database.put("meta", PREFIX, encodeCbor([ticks, term, second]));
   }
 
   /** Copies all rows to a database that has none. */
@@ -141,6 +157,10 @@ export class IdempotencyRecords {
       visit(cursor.key(), cursor.value());
     }
   }
+}
+
+function requestHashOf(hashes: Uint8Array): Uint8Array {
+  return hashes.subarray(ID_BYTES, HASHES_BYTES);
 }
 
 /** Generations begin with 1, so that each has a predecessor. */

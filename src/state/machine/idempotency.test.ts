@@ -17,6 +17,7 @@ import {
 import { budget } from "../../base/budget.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
 import { OWN_RELEASE } from "../../base/releases.ts";
+import { uint64Bytes } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { runs } from "../../io/testing/test-seed.ts";
@@ -33,7 +34,9 @@ const { put, deleteRange, txn, compaction, leaseGrant, leaseCheckpoint } = Comma
 const KEY = utf8("k");
 
 function hashesOf(key: number, user = 0, request = 0): Uint8Array {
-  return new Uint8Array(40).fill(user, 0, 8).fill(key, 8, 24).fill(request, 24);
+  const hashes = new Uint8Array(40).fill(user, 0, 8).fill(key, 8, 24).fill(request, 24);
+  // The proposer of these commands is never behind.
+  return concatBytes([hashes, uint64Bytes(1_000_000)]);
 }
 
 function keyed(hashes: Uint8Array, kind: number, encode, request: object): Uint8Array {
@@ -143,7 +146,7 @@ test("after a compaction, a repeat that reads states its revision and its branch
   expect(putOnce(hashesOf(2))).toEqual({ header: { revision: 3 } });
 });
 
-test("every record lasts for 60 seconds, and all rows are gone in the end", () => {
+test("every record lasts for 60 seconds, and only the tick count is left in the end", () => {
   const { mark, putOnce, rowCount } = setup();
   const replies: object[] = [];
   for (let second = 0; second < 250; second++) {
@@ -153,7 +156,7 @@ test("every record lasts for 60 seconds, and all rows are gone in the end", () =
   }
   expect(putOnce(hashesOf(0))).toEqual({ header: { revision: 252 } });
   for (let second = 250; second < 420; second++) mark(1000 + second);
-  expect(rowCount()).toBe(0);
+  expect(rowCount()).toBe(1);
 });
 
 test("jumps of a clock and leaders with different clocks do not age a record", () => {

@@ -11,6 +11,7 @@ export { ApplyCounters } from "./counters.ts";
 export { EntryChain } from "./entry-chain.ts";
 export { etcdVersionNumber, UnknownEtcdVersion } from "./etcd-judge.ts";
 export {
+  ID_BYTES,
   IdempotencyRecords,
   KEY_HASH_BYTES,
   REQUEST_HASH_BYTES,

@@ -34,6 +34,7 @@ import {
   errLeaseExist,
   errLeaseNotFound,
   errLeaseTTLTooLarge,
+  errTimeout,
   errTooManyIdempotencyKeys,
   GrpcCode,
   type LeaseGrantResponseInit,
@@ -308,6 +309,7 @@ export class StateMachine {
       if (record !== null) {
         return this.#beginSteps(entry, command, repeatWrite(this.#parts, command, record));
       }
+      if (idempotency.isOverdue(command.idempotency)) return errTimeout;
       if (!idempotency.hasRoom(command.idempotency)) return errTooManyIdempotencyKeys;
     }
     if (!command.isFromEtcd && isLargeTxnCommand(command)) {

@@ -28,9 +28,9 @@ import { configurationOf, correctByLog } from "../../../server/index.ts";
 import { Membership } from "../../../state/cluster/index.ts";
 import {
   decodeCommand,
+  ID_BYTES,
   IdempotencyRecords,
   type LogEntry,
-  REQUEST_HASH_BYTES,
 } from "../../../state/machine/index.ts";
 import { WriteAheadLog } from "../../../wal/index.ts";
 import type { LogLine } from "../../output/index.ts";
@@ -153,7 +153,7 @@ function checkNoRepeats(entries: readonly LogEntry[], records: IdempotencyRecord
   for (const { index, kind, data } of entries) {
     const hashes = kind === ENTRY_COMMAND ? decodeCommand(data)?.idempotency : null;
     if (!hashes) continue;
-    const id = bytesToHex(hashes.subarray(0, -REQUEST_HASH_BYTES));
+    const id = bytesToHex(hashes.subarray(0, ID_BYTES));
     if (seen.has(id) || records.find(hashes) !== null) {
       throw new EtcdProblem(
         `entry ${index} repeats a write with an idempotency key, which etcd would apply twice; ` +
