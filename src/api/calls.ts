@@ -25,6 +25,11 @@ export interface CallContext {
   readonly span: CallSpan | null;
   /** Metadata `idempotency-key` of a method that takes one (idempotency.ts). */
   readonly idempotencyKey?: string | undefined;
+  /**
+   * Describes a request with an idempotency key that the member serves by trying transactions of one shape until one
+   * succeeds. Only that one is recorded, and it answers all later ones, so no client may choose this text freely.
+   */
+  readonly attemptsFor?: string | undefined;
   /** Functions that the caller's listener calls at shutdown. A call that may wait forever adds one. */
   readonly shutdownHooks?: Set<() => void> | undefined;
   /**

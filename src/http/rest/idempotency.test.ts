@@ -1,13 +1,16 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { utf8 } from "../../base/bytes.ts";
+import { newBunDigest } from "../../io/bun/index.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import { setup } from "./testing/rest-setup.ts";
 
+const REAL_HASHES = { newDigest: newBunDigest };
+const start = (options = {}) => new MemberWorld({ ...REAL_HASHES, ...options }).start();
 const once = (key: string, others = {}) => ({ "Idempotency-Key": key, ...others });
 
 test("each kind of write is applied once, and a repeat gets the first response", async () => {
-  const { ask, text, world } = setup();
+  const { ask, text, world } = setup(start());
   const requests = [
     ["PUT /kv/a", once("1", { "If-None-Match": "*" }), "v"],
     ["PUT /kv/a", once("2", { "If-Match": '"9"' }), "v"],
@@ -29,7 +32,7 @@ test("each kind of write is applied once, and a repeat gets the first response",
 });
 
 test("a reused or malformed key changes nothing", async () => {
-  const { text } = setup();
+  const { text } = setup(start());
   await text("PUT /kv/a", once("1"), "v");
   expect(await text("PUT /kv/a", once("1"), "w")).toMatch(/^400 .*different request/);
   expect(await text("PUT /kv/a", once("k".repeat(256)), "w")).toMatch(/^400 .*1 to 255/);
@@ -38,7 +41,7 @@ test("a reused or malformed key changes nothing", async () => {
 });
 
 test("a repeat is answered although the quota is now exceeded", async () => {
-  const { text, world } = setup(new MemberWorld({ quotaBytes: 200_000 }).start(), 100_000);
+  const { text, world } = setup(start({ quotaBytes: 200_000 }), 100_000);
   const requests = [
     ["PUT /kv/a", once("1"), "v"],
     ["POST /txn", once("2"), '{"then":[{"put":"a","value":"w"}]}'],
@@ -50,7 +53,7 @@ test("a repeat is answered although the quota is now exceeded", async () => {
 });
 
 test("users do not share keys, and a repeat reads only what its user may still read", async () => {
-  const world = secured();
+  const world = secured(REAL_HASHES);
   const { text } = setup(world);
   const as = (login: string) => once("1", { authorization: `Basic ${btoa(login)}` });
   const body = '{"then":[{"put":"a/1","value":"v"},{"get":"a/1"}]}';
@@ -62,4 +65,20 @@ test("users do not share keys, and a repeat reads only what its user may still r
   const repeat = await text("POST /txn", as("ann:word"), body);
   expect(repeat).toMatch(/^500 .*permission denied.*"applied":true,"revision":2,"succeeded":true/);
   expect(await text("POST /txn", once("1"), body)).toStartWith("401 ");
+});
+
+test("an increment is applied once, also if its first attempt meets a conflict", async () => {
+  const { text, world } = setup(start());
+  const { kv } = world.member.api;
+  const txn = kv.txn.bind(kv);
+  spyOn(kv, "txn").mockImplementationOnce((request, call) => {
+    world.put("hits", "10");
+    txn(request, call);
+  });
+  const first = await text("POST /increment/hits", once("1"));
+  expect(first).toStartWith('200 {"value":11,');
+  expect(await text("POST /increment/hits", once("2"))).toStartWith('200 {"value":12,');
+  expect(await text("POST /increment/hits", once("1"))).toBe(first);
+  expect(await text("POST /increment/hits?by=2", once("1"))).toMatch(/^400 .*different request/);
+  expect(await text("GET /kv/hits")).toBe("200 12");
 });

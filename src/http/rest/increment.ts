@@ -3,7 +3,13 @@ import * as z from "zod/mini";
 import { latin1Text } from "../../base/bytes.ts";
 import { additionProblem, counterValue, counterWrite } from "../../client/index.ts";
 import { jsonAnswer, Refusal } from "./answers.ts";
-import { type Call, type MemberView, operation, optional } from "./operation.ts";
+import {
+  type Call,
+  IDEMPOTENCY_HEADER,
+  type MemberView,
+  operation,
+  optional,
+} from "./operation.ts";
 
 /** Time after which an increment that has not been written is rejected. */
 const WAIT_MS_MAX = 7000;
@@ -24,6 +30,8 @@ export const incrementOperation = operation({
       "Amount to add, which may be negative. The default is 1, and a missing key counts as 0.",
     ),
   }),
+  headers: IDEMPOTENCY_HEADER,
+  makesAttempts: true,
   answers: {
     200: "The body contains the new value and revision. The key keeps its lease.",
     409: "The key's value is not an integer, or the result would be too large.",
@@ -53,11 +61,13 @@ async function addTo(call: Call, amount: number, endMs: number): Promise<Respons
     const before = counterValue(current);
     const problem = additionProblem(before, amount);
     if (problem !== null) throw new Refusal(409, problem);
-    const value = before + amount;
-    const { succeeded, header } = await client.kv.txn(counterWrite(key, current, value), {
-      signal,
-    });
-    if (succeeded) return jsonAnswer({ value, revision: header!.revision });
+    const { compare, success } = counterWrite(key, current, before + amount);
+    // A repeat is answered by the first request's write, so the value is read back.
+    const txn = { compare, success: [...success!, { request_range: { key } }] };
+    const { succeeded, header, responses } = await client.kv.txn(txn, { signal });
+    if (!succeeded) continue;
+    const value = counterValue(responses[1]!.response_range!.kvs[0]);
+    return jsonAnswer({ value, revision: header!.revision });
   }
   const message = "the counter was not changed, because too many requests are changing it";
   throw new Refusal(429, message, { "Retry-After": "1" });

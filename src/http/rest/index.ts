@@ -192,7 +192,8 @@ class Rest {
         const write = { request, target: info.target, body, context };
         return this.#resentWrites.run(write, () => operation.run(parts));
       };
-      const response = await this.#users.serve(request, info, act, idempotencyKey);
+      const attemptsFor = operation.makesAttempts ? `${method} ${info.target}` : undefined;
+      const response = await this.#users.serve(request, info, act, { idempotencyKey, attemptsFor });
       // Nobody reads the body.
       if (request.method === "HEAD") isOver.abort();
       return response;

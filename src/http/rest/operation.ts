@@ -27,7 +27,7 @@ export interface Call<Query = object> {
   readonly query: Query;
   /** Empty for an operation without a body. */
   readonly body: Uint8Array;
-  /** Set if the operation takes an idempotency key. It must then make one write, the same for each repeat. */
+  /** Set if the operation takes a key. Unless it `makesAttempts`, each repeat must make the same write. */
   readonly idempotencyKey: string | undefined;
   /** Makes calls as the user who sent the request. */
   readonly client: EtcdClient;
@@ -131,12 +131,14 @@ export interface Operation extends OperationText {
   readonly query: z.ZodMiniObject;
   /** Form of the body for the description. The operation parses and validates it itself. */
   readonly body?: z.ZodMiniType | "bytes";
+  /** True if it tries transactions of one shape until one succeeds. See `CallContext.attemptsFor`. */
+  readonly makesAttempts?: boolean;
   run(call: Call<never>): Promise<Response>;
 }
 
 export function operation<Query extends z.ZodMiniObject>(
   given: OperationText &
-    Pick<Operation, "body"> & {
+    Pick<Operation, "body" | "makesAttempts"> & {
       readonly query: Query;
       run(call: Call<z.output<Query>>): Promise<Response>;
     },

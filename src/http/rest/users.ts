@@ -44,10 +44,10 @@ export class Users {
     request: Request,
     info: ConnectionInfo,
     act: (client: EtcdClient, context: CallContext) => Promise<Result>,
-    idempotencyKey?: string,
+    idempotency: Pick<CallContext, "idempotencyKey" | "attemptsFor"> = {},
   ): Promise<Result> {
     const actWith = (token: string | null) => {
-      const context = { ...contextOf(info, token), idempotencyKey };
+      const context = { ...contextOf(info, token), ...idempotency };
       return act(this.#client(context), context);
     };
     const given = request.headers.get("authorization") ?? "";

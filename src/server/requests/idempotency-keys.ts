@@ -1,4 +1,5 @@
 /** Turns the idempotency key of a write into the hashes that its command carries. */
+import type { CallContext } from "../../api/index.ts";
 import { concatBytes, utf8 } from "../../base/bytes.ts";
 import type { NewDigest } from "../../io/index.ts";
 import {
@@ -37,11 +38,24 @@ export class IdempotencyKeys {
   }
 
   /** Returns the request of an `idempotentWrite` command (command-codec.ts). */
-  wrap(userName: string, key: string, kind: number, request: Uint8Array): Uint8Array {
+  wrap(
+    userName: string,
+    { idempotencyKey, attemptsFor }: CallContext,
+    kind: number,
+    request: Uint8Array,
+  ): Uint8Array {
     const kindByte = Uint8Array.of(kind);
-    const requestHash = this.#hash(REQUEST_HASH_BYTES, kindByte, request);
-    const stamp = this.#parts.records.stamp();
-    return concatBytes([kindByte, this.#idOf(userName, key), requestHash, stamp, request]);
+    // No command has the kind 0, so a request never has the hash of a description.
+    const hashed =
+      attemptsFor === undefined ? [kindByte, request] : [Uint8Array.of(0), utf8(attemptsFor)];
+    return concatBytes([
+      kindByte,
+      this.#idOf(userName, idempotencyKey!),
+      this.#hash(REQUEST_HASH_BYTES, ...hashed),
+      Uint8Array.of(attemptsFor === undefined ? 0 : 1),
+      this.#parts.records.stamp(),
+      request,
+    ]);
   }
 
   /** Returns whether a write with this key would be answered from a record. */

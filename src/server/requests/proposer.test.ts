@@ -213,7 +213,7 @@ test("an idempotency key is dropped only if a member is known to run an older re
   state.asked.pop()!(errStopped);
   const commands = entries.map((data) => decodeCommand(data)!);
   expect(commands.map(({ kind, idempotency }) => [kind, idempotency?.length])).toEqual([
-    [CommandKind.put, 48],
+    [CommandKind.put, 49],
     [CommandKind.put, undefined],
   ]);
 });

@@ -116,12 +116,11 @@ export class Proposer {
     waiter: Waiter,
     caller: Caller | null = null,
   ): void {
-    const key = caller?.context.idempotencyKey;
-    const isKeyed = key !== undefined && isKvWrite(kind);
+    const isKeyed = caller?.context.idempotencyKey !== undefined && isKvWrite(kind);
     const neededKind = isKeyed ? CommandKind.idempotentWrite : kind;
     const { knownCommands } = this.#parts;
     if (knownCommands.isKnownToAll(neededKind)) {
-      this.#propose(asker, kind, encode, request, waiter, caller, isKeyed ? key : null);
+      this.#propose(asker, kind, encode, request, waiter, caller, isKeyed);
       return;
     }
     const kept = keptMessage(request);
@@ -130,7 +129,7 @@ export class Proposer {
       else if (!isKeyed) waiter.fail(problem);
       else if (knownCommands.hasOlderMember(neededKind)) {
         // Until the upgrade is complete, the key is neither used nor echoed, as in older releases.
-        this.#propose(asker, kind, encode, kept, waiter, caller, null);
+        this.#propose(asker, kind, encode, kept, waiter, caller, false);
       } else waiter.fail(errUnknownSupport);
     });
   }
@@ -151,13 +150,13 @@ export class Proposer {
     request: Request,
     waiter: Waiter,
     caller: Caller | null,
-    key: string | null,
+    isKeyed: boolean,
   ): void {
     const { queue, loop, idempotencyKeys } = this.#parts;
     const writer = this.#writer;
     writer.reset();
     // A request with a key is hashed, so its encoding must not depend on how it arrived.
-    encode(writer, key !== null && request instanceof ReceivedWrite ? request.decoded() : request);
+    encode(writer, isKeyed && request instanceof ReceivedWrite ? request.decoded() : request);
     const problem = this.#refusal(kind, writer.position);
     if (problem !== null) {
       waiter.fail(problem);
@@ -167,8 +166,9 @@ export class Proposer {
     const { bytes, position } = writer;
     const { userName, authRevision } = asker;
     const origin = this.#origin;
-    const keyed =
-      key === null ? null : idempotencyKeys.wrap(userName, key, kind, bytes.subarray(0, position));
+    const keyed = isKeyed
+      ? idempotencyKeys.wrap(userName, caller!.context, kind, bytes.subarray(0, position))
+      : null;
     const data =
       keyed === null
         ? encodeCommand(kind, origin, id, userName, authRevision, bytes, position)

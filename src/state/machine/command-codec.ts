@@ -15,7 +15,7 @@
  * Logs of earlier versions have arrays of five, without the origin, because nobody waits for them.
  *
  * The request of an `idempotentWrite` is the kind of the write in one byte, the hashes of the user,
- * the key and the request, a tick count (idempotency-records.ts), and then the write's protobuf request.
+ * the key and the request, a flag, a tick count (idempotency-records.ts), and then the write's protobuf request.
  */
 import { assert } from "../../base/assert.ts";
 import { copyRange, EMPTY_BYTES, TWO_32, utf8, utf8Text } from "../../base/bytes.ts";

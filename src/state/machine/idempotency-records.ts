@@ -10,13 +10,16 @@ import { concatBytes, EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts"
 import { decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import { type Cursor, type Database, numberOf, uint64Bytes } from "../../database/index.ts";
 
-/** `Command.idempotency` has these three hashes, and then the ticks that its proposer had applied. */
+/**
+ * `Command.idempotency` has these three hashes, a byte that is 1 for an attempt (`CallContext.attemptsFor`), and the
+ * ticks that its proposer had applied.
+ */
 export const USER_HASH_BYTES = 8;
 export const KEY_HASH_BYTES = 16;
 export const REQUEST_HASH_BYTES = 16;
 export const ID_BYTES = USER_HASH_BYTES + KEY_HASH_BYTES;
 const HASHES_BYTES = ID_BYTES + REQUEST_HASH_BYTES;
-export const IDEMPOTENCY_BYTES = HASHES_BYTES + 8;
+export const IDEMPOTENCY_BYTES = HASHES_BYTES + 1 + 8;
 
 const PREFIX = utf8("cairnIdempotency");
 const GENERATION_TICKS = 80;
@@ -66,7 +69,7 @@ export class IdempotencyRecords {
    * request in its socket. A retry may have been applied since, and its record may have expired.
    */
   isOverdue(hashes: Uint8Array): boolean {
-    return this.#ticks() - numberOf(hashes.subarray(HASHES_BYTES)) > LAG_TICKS_MAX;
+    return this.#ticks() - numberOf(hashes.subarray(HASHES_BYTES + 1)) > LAG_TICKS_MAX;
   }
 
   /** Returns the last field of `Command.idempotency` for a command that is proposed now. */
@@ -157,6 +160,10 @@ export class IdempotencyRecords {
       visit(cursor.key(), cursor.value());
     }
   }
+}
+
+export function isAttempt(hashes: Uint8Array): boolean {
+  return hashes[HASHES_BYTES] === 1;
 }
 
 function requestHashOf(hashes: Uint8Array): Uint8Array {

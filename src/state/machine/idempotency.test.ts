@@ -36,7 +36,7 @@ const KEY = utf8("k");
 function hashesOf(key: number, user = 0, request = 0): Uint8Array {
   const hashes = new Uint8Array(40).fill(user, 0, 8).fill(key, 8, 24).fill(request, 24);
   // The proposer of these commands is never behind.
-  return concatBytes([hashes, uint64Bytes(1_000_000)]);
+  return concatBytes([hashes, Uint8Array.of(0), uint64Bytes(1_000_000)]);
 }
 
 function keyed(hashes: Uint8Array, kind: number, encode, request: object): Uint8Array {

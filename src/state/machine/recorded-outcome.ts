@@ -29,6 +29,7 @@ import { budget, type Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ALL_CHANGES } from "../../mvcc/index.ts";
 import { type Command, CommandKind } from "./command.ts";
+import { isAttempt } from "./idempotency-records.ts";
 import { decodeLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 import {
   type KvResponse,
@@ -52,11 +53,16 @@ const RECORDED_ERRORS: readonly EtcdError[] = [
 ];
 
 /** Returns null for a reply that is not recorded. */
-export function outcomeOf(kind: number, reply: object, revisionBefore: number): number[] | null {
+export function outcomeOf(
+  { kind, idempotency }: Command,
+  reply: object,
+  revisionBefore: number,
+): number[] | null {
+  const response = reply instanceof PendingResponse ? reply.outline : reply;
+  if (isAttempt(idempotency!) && (response as TxnResponseInit).succeeded !== true) return null;
   if (reply instanceof EtcdError) {
     return RECORDED_ERRORS.includes(reply) ? [RECORDED_ERRORS.indexOf(reply) + 1] : null;
   }
-  const response = reply instanceof PendingResponse ? reply.outline : reply;
   const outcome = [0, revisionBefore];
   if (kind === CommandKind.txn) addTxn(outcome, response);
   else if (kind === CommandKind.deleteRange) addDelete(outcome, response);

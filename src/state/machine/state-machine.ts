@@ -268,7 +268,7 @@ export class StateMachine {
     const { database, store, lessor } = this.#parts;
     lessor.endEntry();
     if (command.idempotency !== null && !this.#isRepeat) {
-      const outcome = outcomeOf(command.kind, reply, this.#revisionBefore);
+      const outcome = outcomeOf(command, reply, this.#revisionBefore);
       if (outcome !== null) this.#parts.idempotency.add(command.idempotency, outcome);
     }
     // This comes before the reply, whose receiver may commit the database at once.
