@@ -24,7 +24,7 @@ export const fileDivergences: readonly Divergence[] = [
     section: "tools",
     topic: "`snapshot save`, `snapshot status`",
     etcd: "Do not verify the snapshot's checksum",
-    cairn: "Verify it, so that a corrupt snapshot is detected before it is needed",
+    cairn: "Verify it and every page, so that a corrupt snapshot is detected before it is needed",
   },
   {
     id: "mirror-after-an-outage",

@@ -78,7 +78,7 @@ function flipBalance(member: ClusterMember): void {
 
 async function page(member: ClusterMember, path: string): Promise<string> {
   const response = await fetch(`http://${member.endpoint}${path}`).catch(() => null);
-  return response === null ? "" : `${response.status} ${await response.text()}`;
+  return response === null ? "" : `${response.status} ${await response.text().catch(() => "")}`;
 }
 
 /** Waits for the repair, and checks that the member is itself and has everybody's data. */
