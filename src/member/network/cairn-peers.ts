@@ -92,6 +92,8 @@ function peerTransport(
     },
     peerTls,
     joinSecrets: joinSecrets(config),
+    // Self-managed members survey their peers instead, because they set their data aside when they are told.
+    succeedsRemoved: !config["self-managed"],
     localAddress: setsAddress ? localAddressOf(peerUrls, log) : undefined,
     limits: { dialTimeoutMs: dialTimeoutMs(config), silentChecksMax, frameBytesMax, bulkBytesMax },
   });

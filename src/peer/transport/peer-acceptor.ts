@@ -51,6 +51,8 @@ export interface AcceptorHost {
   readonly neededRelease: () => Release;
   /** Rules for certificates of other members; undefined without TLS. */
   readonly peerTls: DialingTls | undefined;
+  /** See `SocketPeerTransportOptions`. */
+  readonly succeedsRemoved: boolean;
   isRemoved(member: bigint): boolean;
   /** Called when another member has connected. False if it is unknown and cannot be dialed. */
   welcome(member: bigint, peerUrls: readonly string[], lease: LeaseSettings | null): boolean;
@@ -225,11 +227,11 @@ export class PeerAcceptor implements ChannelOwner {
     ]);
   }
 
-  #ownFields(): [string, string][] {
-    const { services, clusterId, serverVersion } = this.#host;
+  #ownFields(from: bigint = this.#host.services.memberId): [string, string][] {
+    const { clusterId, serverVersion } = this.#host;
     return [
       ["X-Etcd-Cluster-Id", clusterId.toString(16)],
-      ["X-Server-From", services.memberId.toString(16)],
+      ["X-Server-From", from.toString(16)],
       ["X-Server-Version", serverVersion],
     ];
   }
@@ -242,7 +244,9 @@ export class PeerAcceptor implements ChannelOwner {
     cause: string,
   ): void {
     this.#logRefusal(request, hello, cause);
-    refuseUpgrade(socket, status, cause, this.#ownFields());
+    const isSuccessor =
+      status === 410 && this.#host.succeedsRemoved && this.#host.isRemoved(hello!.to);
+    refuseUpgrade(socket, status, cause, this.#ownFields(isSuccessor ? hello!.to : undefined));
     this.#host.services.options.clock.setTimer(LINGER_MS, () => socket.destroy());
   }
 

@@ -63,6 +63,11 @@ export interface SocketPeerTransportOptions {
   readonly localAddress?: string | undefined;
   /** Proved on each connection that this member opens. The listener checks the incoming ones. */
   readonly joinSecrets?: PeerParts["joinSecrets"];
+  /**
+   * Reports a removal also in the name of a removed member whose URL this one has, as after a recovery that restored
+   * the archive under a new ID. The dialing member believes only the member that it has dialed.
+   */
+  readonly succeedsRemoved?: boolean;
   readonly limits?: Partial<PeerLimits>;
   /** Replaces the sockets of the system in tests. */
   readonly dial?: Dial;
@@ -78,6 +83,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
   readonly serverVersion: string;
   readonly leaseSettings: LeaseSettings;
   readonly peerTls: DialingTls | undefined;
+  readonly succeedsRemoved: boolean;
   readonly services: PeerServices = this;
   neededRelease = (): Release => FIRST_RELEASE;
   readonly #advertisedPeerUrls: readonly string[];
@@ -101,6 +107,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     const dial = options.dial ?? dialWith(options.peerTls, options.localAddress);
     this.options = { clock, logger, random, dial, limits, joinSecrets: options.joinSecrets };
     this.peerTls = options.peerTls;
+    this.succeedsRemoved = options.succeedsRemoved === true;
     this.serverVersion = options.serverVersion;
     this.leaseSettings = options.leaseSettings;
     this.#advertisedPeerUrls = options.advertisedPeerUrls;

@@ -139,6 +139,13 @@ describe.each([
       });
       expect(existsSync(join(survivor.dataDirectory, "member.replaced/snap/db"))).toBe(true);
       await expectRecovered(survivor);
+      if (!isManaged) {
+        // The survivor has a new ID, but members with old disks must still learn of their removal.
+        cluster.start(...lost);
+        const isTold = (member) => member.log().includes("used by this member must be removed");
+        await cluster.processes.wait("the removal", async () => lost.every(isTold));
+        await Promise.all(lost.map((member) => member.kill()));
+      }
       await survivor.kill();
       cluster.start(survivor);
       await expectRejoin(survivor, lost);
