@@ -18,7 +18,13 @@ export type RestoreAction =
       readonly offset: number;
       readonly chunk: Uint8Array;
     }
-  | { readonly action: "commit"; readonly id: string; readonly withUsers: boolean }
+  | {
+      readonly action: "commit";
+      readonly id: string;
+      readonly withUsers: boolean;
+      /** Lowest revision that the cluster may have after the restore. */
+      readonly minRevision?: number;
+    }
   | { readonly action: "status" | "abandon"; readonly id: string };
 
 export const RESTORE_PHASES = [

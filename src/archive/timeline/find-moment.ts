@@ -139,7 +139,7 @@ export function missingTime(
   const advice = ranges.length === 0 ? "" : `Times ${ranges.join(" and ")} can be restored. `;
   return new MissingMoment(
     `that time cannot be restored, because ${cause}. ${advice}Restoring by ` +
-      "--revision, or restoring the latest state, does not depend on timestamps",
+      "revision, or restoring the latest state, does not depend on timestamps",
   );
 }
 

@@ -98,6 +98,6 @@ export async function checkMemberClock(
   const [side, effect] = offsetMs > 0 ? ["behind", "later"] : ["ahead of", "earlier"];
   return (
     `the member's clock seems to have been ${seconds} s ${side} the store's, so the restored state ` +
-    `may be up to ${seconds} s ${effect} than the requested time. Check the restored revision, or use --revision`
+    `may be up to ${seconds} s ${effect} than the requested time. Check the restored revision, or restore by revision`
   );
 }

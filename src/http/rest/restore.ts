@@ -92,10 +92,14 @@ export const restoreOperations: readonly Operation[] = [
     method: "POST",
     id: "commitRestore",
     summary: "Commit a prepared restore",
-    query: z.strictObject({ "with-users": optional(flag, "Restore the users and roles, too.") }),
+    query: z.strictObject({
+      "with-users": optional(flag, "Restore the users and roles, too."),
+      "min-revision": optional(wholeNumber, "Raise the revision to at least this value."),
+    }),
     run(call) {
       const withUsers = call.query["with-users"] !== undefined;
-      return respond(call, { action: "commit", id: restoreId(call), withUsers });
+      const minRevision = call.query["min-revision"] ?? 0;
+      return respond(call, { action: "commit", id: restoreId(call), withUsers, minRevision });
     },
   }),
   operation({

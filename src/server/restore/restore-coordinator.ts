@@ -130,7 +130,7 @@ export class RestoreCoordinator {
     }
     this.#keepAlive(run);
     if (request.action === "upload") await run.upload(request.offset, request.chunk);
-    if (request.action === "commit") run.commit(request.withUsers);
+    if (request.action === "commit") run.commit(request);
     if (request.action === "abandon" && !run.abandon("the restore was abandoned")) {
       throw new EtcdError(GrpcCode.FailedPrecondition, "the restore has already been proposed");
     }

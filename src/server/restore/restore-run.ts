@@ -8,6 +8,7 @@ import { type Clock, type Disk, DiskError, type Logger, type Pacing } from "../.
 import {
   encodeRestoreRequest,
   previewRestore,
+  RESTORE_REVISION_MAX,
   type ReplicatedState,
   revisionAfterRestore,
 } from "../../state/machine/index.ts";
@@ -42,6 +43,7 @@ export interface RestoreRunParts {
 }
 
 type Begin = Extract<RestoreAction, { action: "begin" }>;
+type Commit = Extract<RestoreAction, { action: "commit" }>;
 
 export class RestoreRun {
   readonly status: RestoreStatus;
@@ -111,12 +113,16 @@ export class RestoreRun {
   }
 
   /** Starts to commit, unless that has begun already. Throws EtcdError. */
-  commit(withUsers: boolean): void {
+  commit({ withUsers, minRevision = 0 }: Commit): void {
+    if (minRevision > RESTORE_REVISION_MAX) {
+      const message = `the minimum revision must not exceed ${RESTORE_REVISION_MAX}`;
+      throw new EtcdError(GrpcCode.InvalidArgument, message);
+    }
     const { phase } = this.status;
     if (phase === "uploading" || phase === "building" || phase === "verifying") {
       throw new EtcdError(GrpcCode.FailedPrecondition, `the restore is still ${phase}`);
     }
-    if (phase === "ready") void this.#work(() => this.#commit(withUsers));
+    if (phase === "ready") void this.#work(() => this.#commit(withUsers, minRevision));
   }
 
   /** Ends the restore, and returns false if it is too late for that. */
@@ -156,11 +162,12 @@ export class RestoreRun {
     this.#enter("ready");
   }
 
-  async #commit(withUsers: boolean): Promise<void> {
+  async #commit(withUsers: boolean, minRevision: number): Promise<void> {
     const { images, ports, clock, state, catchUp, propose, archiveWarnings } = this.#parts;
     const { status } = this;
     const { id } = status;
     const { sourceRevision } = status.summary!;
+    const request = { id, sourceRevision, withUsers, minRevision };
     const sizeBytes = images.fileBytes(id);
     await this.#distribute(sizeBytes);
     const archivingMs = clock.monotonicMs();
@@ -168,7 +175,7 @@ export class RestoreRun {
       this.#enter("archiving", sizeBytes);
       this.#isInArchive = true;
       const revision = state.store.revision();
-      const revisionGap = revisionAfterRestore(revision, { sourceRevision }) - revision;
+      const revisionGap = revisionAfterRestore(revision, request) - revision;
       await ports.archive.storeImage({ id, path: images.path(id), revisionGap }, (fraction) => {
         this.#check();
         status.doneBytes = Math.round(fraction * sizeBytes);
@@ -183,7 +190,7 @@ export class RestoreRun {
     this.#checkQuorum();
     this.#enter("committing");
     this.#isProposed = true;
-    const failure = await propose(encodeRestoreRequest({ id, sourceRevision, withUsers }));
+    const failure = await propose(encodeRestoreRequest(request));
     if (failure !== null) await catchUp();
     const { last } = state.membership.restores;
     if (last?.id !== id) {

@@ -72,6 +72,7 @@ export {
   encodeRestoreCancellation,
   encodeRestoreRequest,
   RESTORE_MARGIN_REVISIONS,
+  RESTORE_REVISION_MAX,
   type RestoreRequest,
   restoreRequestOf,
   revisionAfterRestore,

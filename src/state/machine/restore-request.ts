@@ -1,14 +1,17 @@
 /**
- * The request of a restore entry, encoded as the CBOR array [id, source revision, with users].
+ * The request of a restore entry, encoded as the CBOR array [id, source revision, with users, minimum revision].
  * The array [id] cancels that restore instead, so that the members can remove its image.
  */
 import { CborError, decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
+import { REVISION_LIMIT } from "../../mvcc/index.ts";
 import { CommandKind } from "./command.ts";
 import { decodeCommand, hasKind } from "./command-codec.ts";
 
-/** Gap between the revisions before and after a restore. */
+/** Smallest gap between the revisions before and after a restore. */
 export const RESTORE_MARGIN_REVISIONS = 1_000_000_000;
+/** Highest minimum revision of a restore. It is far below the limit, because the cluster still has to write. */
+export const RESTORE_REVISION_MAX: number = REVISION_LIMIT / 2;
 const IMAGE_ID = /^[0-9a-f]{16,64}$/;
 
 export interface RestoreRequest {
@@ -18,18 +21,22 @@ export interface RestoreRequest {
   readonly sourceRevision: number;
   /** Whether the image's users, roles and authentication status replace those of the cluster. */
   readonly withUsers: boolean;
+  /** Lowest revision after the restore, for clients that have seen the revisions of another cluster. */
+  readonly minRevision?: number;
 }
 
 export function encodeRestoreRequest(request: RestoreRequest): Uint8Array {
-  return encodeCbor([request.id, request.sourceRevision, request.withUsers]);
+  const { id, sourceRevision, withUsers, minRevision = 0 } = request;
+  return encodeCbor([id, sourceRevision, withUsers, minRevision]);
 }
 
 /** Returns null if the bytes are not a valid request. */
 export function decodeRestoreRequest(bytes: Uint8Array): RestoreRequest | null {
-  const [id, sourceRevision, withUsers] = decodeRow(bytes) ?? [];
+  const [id, sourceRevision, withUsers, minRevision = 0] = decodeRow(bytes) ?? [];
   if (id === undefined || typeof withUsers !== "boolean") return null;
   if (typeof sourceRevision !== "number" || !Number.isSafeInteger(sourceRevision)) return null;
-  return { id, sourceRevision, withUsers };
+  if (typeof minRevision !== "number" || !Number.isInteger(minRevision)) return null;
+  return minRevision > RESTORE_REVISION_MAX ? null : { id, sourceRevision, withUsers, minRevision };
 }
 
 export function encodeRestoreCancellation(id: string): Uint8Array {
@@ -63,10 +70,10 @@ export function restoreRequestOf(entry: {
   return command === null ? null : decodeRestoreRequest(command.request);
 }
 
-/** Returns the revision after a restore, which is above those of both the cluster and the source. */
+/** Returns the revision after a restore: above those of the cluster and the source, and at least the minimum. */
 export function revisionAfterRestore(
   revision: number,
-  request: Pick<RestoreRequest, "sourceRevision">,
+  { sourceRevision, minRevision = 0 }: Pick<RestoreRequest, "sourceRevision" | "minRevision">,
 ): number {
-  return Math.max(revision, request.sourceRevision) + RESTORE_MARGIN_REVISIONS;
+  return Math.max(Math.max(revision, sourceRevision) + RESTORE_MARGIN_REVISIONS, minRevision);
 }

@@ -139,6 +139,41 @@ longTest(
   },
 );
 
+longTest("a rebuilt cluster stays above the revisions of the lost one", async () => {
+  const archiveFlags = (name: string) => [
+    `--archive=file://${pathOf(name)}`,
+    "--archive-interval=100ms",
+  ];
+  await start(1, archiveFlags("lost"));
+  const source = await snapshot();
+  const earlier = await put("earlier");
+  await restore(source);
+  await restore(source);
+  const seen = await put("seen");
+  await cluster.members[0]!.terminate();
+
+  await start(1, ["--await-restore", ...archiveFlags("rebuilt")]);
+  const from = [`--from=file://${pathOf("lost")}`, `--at=${earlier}`];
+  const rebuilt = await restore(...from);
+  expect(rebuilt.revision).toBeGreaterThan(seen);
+  expect([await value(), rebuilt.warnings]).toEqual(["earlier", []]);
+  // The undo command selects a revision that only a replay with the same minimum can find.
+  await put("later");
+  const bumped = await restore(source, "--bump-revision=50000000000");
+  expect(bumped.revision).toBe(bumped.preview.source.sourceRevision + 50e9);
+  expect((await restore(...bumped.undo.split(" ").slice(3, 5))).warnings).toEqual([]);
+  expect(await value()).toBe("later");
+
+  await start(1, ["--await-restore"]);
+  expect((await tryCtl("restore", source, "--dry-run")).stderr).toContain("set --bump-revision");
+  expect(await rejection("restore", source, "--yes", `--bump-revision=${2 ** 47}`)).toContain(
+    "too large",
+  );
+  const { revision, warnings } = await restore(source, `--bump-revision=${seen}`);
+  expect(revision).toBeGreaterThan(seen);
+  expect(warnings).toEqual([]);
+});
+
 longTest("only root may restore, and the users change only with --with-users", async () => {
   await start(1);
   const sourceRoot = await enableAuth("source");

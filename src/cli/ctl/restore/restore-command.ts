@@ -5,6 +5,7 @@ import {
   type Command,
   type FlagSet,
   stringFlag,
+  uint64Flag,
 } from "../../args/index.ts";
 import type { ControlContext } from "../context.ts";
 import { MOMENT_HELP, type Moment, momentOf, TIMELINE_FLAGS } from "../past/moment.ts";
@@ -35,6 +36,10 @@ export const restoreCommand: Command<ControlContext> = {
     boolFlag(
       "keep-leases",
       "also restore leases and their keys, although this can revive old locks",
+    ),
+    uint64Flag(
+      "bump-revision",
+      "increase the source's revision by at least this amount, so that clients never see it go backwards",
     ),
     boolFlag("yes", "restore without asking"),
     boolFlag("dry-run", "only show the preview"),

@@ -1,7 +1,14 @@
 /** Opens the database that `restore` uploads. The command reads it with the operator's credentials. */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isArchiveError, type Moment, restoreDatabase } from "../../../archive/index.ts";
+import {
+  type ArchiveFiles,
+  isArchiveError,
+  type Moment,
+  readCurrent,
+  restoreDatabase,
+  safeRevision,
+} from "../../../archive/index.ts";
 import { equalBytes } from "../../../base/bytes.ts";
 import { fileErrorText } from "../../../base/file-error-text.ts";
 import { NewerFormat } from "../../../base/newer-format.ts";
@@ -22,6 +29,8 @@ export interface SourceFile {
   /** Size of the database at the start of the file. */
   readonly sizeBytes: number;
   readonly warnings: readonly string[];
+  /** A revision above all that the clients of the source's cluster may have seen, if that is known. */
+  readonly safeRevision?: number | undefined;
 }
 
 /** Opens a snapshot of cairn or etcd, and verifies its checksum. */
@@ -73,7 +82,7 @@ export async function openArchivedDatabase(
       const path = join(directory, "db");
       output.add(directory);
       disk.makeDirectory(directory);
-      const { caveat } = await restoreDatabase(files, {
+      const { caveat, timeline } = await restoreDatabase(files, {
         disk,
         path,
         moment,
@@ -82,8 +91,19 @@ export async function openArchivedDatabase(
         onProgress: (step, fraction) =>
           progress(`reading the archived ${step === "base" ? "database" : "log"}`, fraction),
       });
+      const warnings = caveat === null ? [] : [caveat];
+      const safe = await safeRevisionOf(files, timeline).catch((error: Error) => {
+        if (!isArchiveError(error)) throw error;
+        // An earlier state must remain restorable if the end of the log is corrupt.
+        const message = `cannot determine which revisions clients have seen: ${error.message}`;
+        if (!flags.changed("bump-revision")) {
+          throw new ExitError(ExitCode.error, `${message}; to restore anyway, set --bump-revision`);
+        }
+        warnings.push(message);
+        return undefined;
+      });
       const file = disk.open(path, { readOnly: true });
-      source = { file, sizeBytes: file.sizeBytes(), warnings: caveat === null ? [] : [caveat] };
+      source = { file, sizeBytes: file.sizeBytes(), warnings, safeRevision: safe };
       output.remove();
     });
   } catch (error) {
@@ -92,4 +112,11 @@ export async function openArchivedDatabase(
     throw isExpected ? new ExitError(ExitCode.error, (error as Error).message) : error;
   }
   return source!;
+}
+
+/** Clients may have used the current timeline, or the restored one if that differs. */
+async function safeRevisionOf(files: ArchiveFiles, restored: string): Promise<number> {
+  const current = (await readCurrent(files))?.timeline || restored;
+  const timelines = [...new Set([current, restored])];
+  return Math.max(...(await Promise.all(timelines.map((name) => safeRevision(files, name)))));
 }

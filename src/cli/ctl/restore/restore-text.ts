@@ -1,6 +1,6 @@
 /** Formats the progress, the preview and the result of a restore. */
 import { shellWord } from "../../../base/shell-word.ts";
-import type { RestorePreview } from "../../../state/machine/index.ts";
+import { type RestorePreview, revisionAfterRestore } from "../../../state/machine/index.ts";
 import type { FlagSet } from "../../args/index.ts";
 import type { ControlContext } from "../context.ts";
 import { variableName } from "../environment-flags.ts";
@@ -18,6 +18,11 @@ export const PHASE_TEXTS: Readonly<Record<string, string>> = {
   archiving: "archiving the restored database",
   committing: "switching to the restored database",
 };
+
+export const UNKNOWN_REVISIONS =
+  "this cluster is new, and cannot know from a snapshot which revisions clients have seen. " +
+  "If the old cluster was restored or recovered after the snapshot was saved, set --bump-revision, " +
+  "or the revision may go backwards and watches may miss writes";
 
 /** `fraction` is NaN if the size of the work is unknown. */
 export type Progress = (activity: string, fraction: number) => void;
@@ -41,9 +46,14 @@ function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-export function previewText(status: RestoreStatus, withUsers: boolean): string {
+export function previewText(
+  status: RestoreStatus,
+  withUsers: boolean,
+  minRevision: number,
+): string {
   const preview = status.preview!;
   const { source } = preview;
+  const revision = revisionAfterRestore(preview.revision, { ...source, minRevision });
   const time = status.source ? ` (${new Date(status.source.wallMs).toISOString()})` : "";
   const lines = [
     `This restores revision ${source.sourceRevision}${time} of the source. ` +
@@ -73,7 +83,8 @@ export function previewText(status: RestoreStatus, withUsers: boolean): string {
       ? `The source's ${counted(source.users, "user")} and ${counted(source.roles, "role")} will replace ` +
           `the cluster's, and authentication will be ${source.hasAuth ? "enabled" : "disabled"}.`
       : "Users and roles will not change.",
-    "The revision will be raised, the history will be compacted, and all watches will be canceled.",
+    `The revision will be raised to at least ${revision}, the history will be compacted, ` +
+      "and all watches will be canceled.",
     status.hasArchive
       ? "The current state stays in the archive, so the restore can be undone."
       : "The cluster has no archive, so the current state will be lost. To keep it, save a snapshot first.",

@@ -1,5 +1,6 @@
 /** Leads a restore through its steps: prepare, preview, confirm and commit. */
 import { pause } from "../../../io/index.ts";
+import { RESTORE_REVISION_MAX } from "../../../state/machine/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { readerOf } from "../../output/index.ts";
 import type { Moment } from "../past/moment.ts";
@@ -11,6 +12,7 @@ import {
   type Progress,
   previewText,
   progressPrinter,
+  UNKNOWN_REVISIONS,
   undoCommand,
 } from "./restore-text.ts";
 
@@ -72,10 +74,15 @@ class Restore {
       const ready = await this.#waitUntilReady();
       const { preview, hasArchive } = ready;
       const warnings = [...("file" in source ? source.warnings : []), ...ready.warnings];
+      const safeRevision = "file" in source ? source.safeRevision : undefined;
+      const minRevision = this.#minRevision(safeRevision ?? preview!.source.sourceRevision);
+      if (flags.changed("snapshot") && preview!.revision === 1 && !flags.changed("bump-revision")) {
+        warnings.push(UNKNOWN_REVISIONS);
+      }
       for (const warning of warnings) io.stderr.write(`Warning: ${warning}\n`);
       const isAsking = !flags.flag("yes") && !flags.flag("dry-run");
-      if (!isJson) io.stdout.write(previewText(ready, withUsers));
-      else if (isAsking) io.stderr.write(previewText(ready, withUsers));
+      if (!isJson) io.stdout.write(previewText(ready, withUsers, minRevision));
+      else if (isAsking) io.stderr.write(previewText(ready, withUsers, minRevision));
       const report = (result: object, text: string): void => {
         io.stdout.write(isJson ? `${JSON.stringify({ ...result, preview, warnings })}\n` : text);
       };
@@ -87,7 +94,7 @@ class Restore {
         );
       }
       if (isAsking) await this.#confirm();
-      const done = await this.#commit(withUsers);
+      const done = await this.#commit(withUsers, minRevision);
       if (done === null) {
         const text =
           "The cluster was restored, and now requires the credentials of a restored user.\n";
@@ -109,6 +116,16 @@ class Restore {
       stopListening();
       if (!this.#isCommitting) await this.#abandon();
     }
+  }
+
+  /** Adds --bump-revision to the highest revision that the source accounts for. */
+  #minRevision(known: number): number {
+    const revision = known + this.#flags.number("bump-revision");
+    if (revision <= RESTORE_REVISION_MAX) return revision;
+    const cause = known > RESTORE_REVISION_MAX ? "the archive's revision" : "--bump-revision";
+    return fail(
+      `${cause} is too large: the new revision must not exceed ${RESTORE_REVISION_MAX}; ${UNCHANGED}`,
+    );
   }
 
   async #begin(source: SourceFile | Moment): Promise<void> {
@@ -165,9 +182,9 @@ class Restore {
   }
 
   /** Returns the final status, or null if the restored users do not accept this command's credentials. */
-  async #commit(withUsers: boolean): Promise<RestoreStatus | null> {
+  async #commit(withUsers: boolean, minRevision: number): Promise<RestoreStatus | null> {
     const client = this.#client;
-    const commitPath = `${this.#path}${withUsers ? "?with-users" : ""}`;
+    const commitPath = `${this.#path}?min-revision=${minRevision}${withUsers ? "&with-users" : ""}`;
     let isAccepted = false;
     this.#isCommitting = true;
     try {

@@ -16,12 +16,14 @@ export async function request(world: MemberWorld, action: RestoreAction): Promis
 }
 
 /** Returns a member in which `a` is "new", with a prepared restore that makes it "old". */
-export async function prepare(): Promise<{ world: MemberWorld; id: string }> {
+export async function prepare(
+  archive: RestorePorts["archive"] = null,
+): Promise<{ world: MemberWorld; id: string }> {
   const world = new MemberWorld({ random: new SeededRandom(1) }).start();
   const pacing = { nextTurn: async () => {} };
   const ports: RestorePorts = {
     buildImage: (options) => buildImage({ ...options, disk: world.disk, pacing }),
-    archive: null,
+    archive,
   };
   world.member.edge.restores.openPorts = async () => ports;
   world.put("a", "old");
