@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { hasLongTests } from "../../support/long-test.ts";
-import { explore } from "./explore.ts";
+import { explore, play } from "./explore.ts";
 import { MODELS } from "./models.ts";
 
 test.each(MODELS)(
@@ -14,3 +14,12 @@ test.each(MODELS)(
     expect(each.outcomes.filter((outcome) => !counts.has(outcome))).toEqual([]);
   },
 );
+
+test("the manual leads to a healthy cluster after the survivors of two recoveries add the same member", () => {
+  const { model } = MODELS.find(({ name }) => name.endsWith("one founder, archive"))!;
+  const events = ["stop m0", "recover m2", "outage", "recover without the archive on m1"];
+  const origins = { "recovered twice": () => play(model, model.origins["cut off"]!(), ...events) };
+  const { counterexample, counts } = explore({ ...model, origins }, 0);
+  expect(counterexample).toBeNull();
+  expect(counts.has("operator: resolves two histories")).toBe(true);
+});

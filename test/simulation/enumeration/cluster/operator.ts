@@ -3,7 +3,7 @@ import { RECOVERY_REVISIONS_MIN } from "../../../../src/archive/index.ts";
 import { count, demand } from "../explore.ts";
 import { chooseTimeline, current, find, hasAccess, promote } from "./archive.ts";
 import { continueWith, isOutdated, latestEra } from "./checks.ts";
-import { EMPTY, hasWritesOf, last, lists, upTo, votersOf } from "./log.ts";
+import { contains, EMPTY, hasWritesOf, last, lists, upTo, votersOf } from "./log.ts";
 import { archiveLog, settle } from "./manage.ts";
 import { commit, followersOf, isServing, leadersOf } from "./raft.ts";
 import { recover } from "./recovery.ts";
@@ -60,6 +60,23 @@ function checkMeetings(state: State): void {
   }
 }
 
+/**
+ * Returns whether the doctor would report two histories (docs/guides/corruption.md). That may happen only if the
+ * operator has left members running that a recovery abandoned, because two leaders can then add the same applicant.
+ */
+function hasDiverged(state: State, leader: Machine, follower: Machine): boolean {
+  const [kept, other] = [leader.disk!.log, follower.disk!.commit];
+  if (contains(kept, other)) return false;
+  count("operator: resolves two histories");
+  const eras = [last(kept).era, last(other).era];
+  demand(
+    eras[0] !== eras[1] && Math.min(...eras) <= state.history.abandonedEra,
+    "two-histories",
+    `m${follower.at} has diverged from m${leader.at}`,
+  );
+  return true;
+}
+
 /** Completes a cluster that serves. Returns true if nothing is left to do. */
 function complete(state: State, leader: Machine): boolean {
   const { log, own } = leader.disk!;
@@ -73,7 +90,7 @@ function complete(state: State, leader: Machine): boolean {
     );
     promote(state, timeline!);
   }
-  const followers = followersOf(state, leader);
+  const followers = followersOf(state, leader).filter((each) => !hasDiverged(state, leader, each));
   const missing = state.machines.filter(
     (machine) => machine !== leader && !followers.includes(machine),
   );
