@@ -20,12 +20,15 @@ export async function isLeftBehind(
   return (await findForeignWake(archive, end, members)) !== null;
 }
 
-/** Returns the latest wake if these members have never included the one that woke the cluster; otherwise null. */
+/**
+ * Returns the latest wake if these members have never included the one that woke the cluster, and none of them has
+ * restored the archive since; otherwise null.
+ */
 export async function findForeignWake(
   archive: ArchiveFiles,
   end: Position,
   { wasMember }: KnownMembers,
 ): Promise<Takeover | null> {
-  const wake = wasMember ? await findWake(archive, end, 0) : null;
+  const wake = wasMember ? await findWake(archive, end, 0, wasMember) : null;
   return wake !== null && !wasMember!(wake.memberId) ? wake.takeover : null;
 }

@@ -5,14 +5,15 @@ import { ArchiveFixture } from "../testing/archive-fixture.ts";
 import { ArchivingMember } from "../testing/archived-log.ts";
 import { beginEpoch } from "../timeline/begin-epoch.ts";
 import { endOfTimeline } from "../timeline/timeline-end.ts";
+import { findForeignWake } from "./left-behind.ts";
 import { recoveryToken, wakeToken } from "./sleep.ts";
 
 const OLD_IDS = [1n, 2n, 3n];
 const RECOVERY = recoveryToken("a", [2n, 3n]);
 const WAKE = wakeToken(4n, 0);
 
-/** Archives one entry, and appends a takeover with a token. */
-async function takenOver(token: string) {
+/** Archives one entry, and appends a takeover with each token. */
+async function takenOver(...tokens: string[]) {
   const fixture = new ArchiveFixture();
   const { log } = fixture;
   const leader = Object.assign(new ArchivingMember(log), { isLeading: true });
@@ -22,7 +23,9 @@ async function takenOver(token: string) {
   const earlier = leader.epoch!;
   const end = () => endOfTimeline(log.files, earlier.timeline);
   const instance = { id: "survivor", host: "survivor", isSynced: false };
-  await beginEpoch(log.files, instance, await end(), { keepsRevision: true, token, check() {} });
+  for (const token of tokens) {
+    await beginEpoch(log.files, instance, await end(), { keepsRevision: true, token, check() {} });
+  }
   const member = (epoch, memberIds: bigint[], fields = {}) =>
     Object.assign(new ArchivingMember(log, epoch, { hasJoined: true }), {
       memberIds,
@@ -72,4 +75,18 @@ test.each([RECOVERY, WAKE])("a member that has joined after %s continues", async
   fixture.write(member(null, [1n, 4n, 5n], { isLeading: true }));
   await log.advance(5000);
   expect((await end()).last.index).toBe(2);
+});
+
+test("a wake fences all members but those of a later recovery that has restored the archive", async () => {
+  const restoring = recoveryToken(5n, OLD_IDS);
+  const isFenced = async (tokens: string[], ids: bigint[]) => {
+    const { log, end } = await takenOver(...tokens);
+    const isMember = (id: bigint) => ids.includes(id);
+    const members = { isMember, wasMember: isMember };
+    return (await findForeignWake(log.files, await end(), members)) !== null;
+  };
+  expect(await isFenced([WAKE, restoring], [5n])).toBe(false);
+  expect(await isFenced([WAKE, restoring, recoveryToken("b", [6n])], [5n])).toBe(false);
+  expect(await isFenced([WAKE, restoring], OLD_IDS)).toBe(true);
+  expect(await isFenced([restoring, WAKE], [5n])).toBe(true);
 });

@@ -16,6 +16,7 @@ import { findEnd, type Position, readNextObject } from "../timeline/timeline-end
 const WITHDRAWN = ".withdrawn";
 const WAKE_TOKEN = /^wake (\d+) (\d+)$/;
 const RECOVERY_TOKEN = /^recovery /;
+const RESTORING_RECOVERY_TOKEN = /^recovery member=(\d+)/;
 
 export interface Wake {
   readonly memberId: bigint;
@@ -130,19 +131,38 @@ export function epochToWake({ epoch, takeover }: Position): number {
   return earlier === undefined ? epoch : Number(earlier);
 }
 
-/** Returns the latest takeover after an epoch with which a member has woken the cluster, or null. */
+/**
+ * Returns the latest takeover after an epoch with which a member has woken the cluster, or null. It ignores the wakes
+ * before a recovery that has restored the archive as a member for which `wasMember` returns true.
+ */
 export async function findWake(
   archive: ArchiveFiles,
   end: Position,
   epoch: number,
+  wasMember: (id: bigint) => boolean = () => false,
 ): Promise<Wake | null> {
-  const takeover = await findTakeover(archive, end, epoch, WAKE_TOKEN);
-  return takeover && { memberId: BigInt(WAKE_TOKEN.exec(takeover.token)![1]!), takeover };
+  const takeover = await findTakeover(
+    archive,
+    end,
+    epoch,
+    (token) => WAKE_TOKEN.test(token) || isRestoredBy(token, wasMember),
+  );
+  const id = WAKE_TOKEN.exec(takeover?.token ?? "")?.[1];
+  return id === undefined ? null : { memberId: BigInt(id), takeover: takeover! };
 }
 
-/** Returns the token of the takeovers with which a survivor recovers the quorum. */
-export function recoveryToken(id: string, removedIds: readonly bigint[]): string {
-  return ["recovery", id, ...removedIds].join(" ");
+/**
+ * Returns the token of the takeovers with which a survivor recovers the quorum. `id` makes the token unique. It is the
+ * survivor's new member ID if the survivor restores the archive, and otherwise a random string.
+ */
+export function recoveryToken(id: bigint | string, removedIds: readonly bigint[]): string {
+  return ["recovery", typeof id === "bigint" ? `member=${id}` : id, ...removedIds].join(" ");
+}
+
+/** Returns whether a token is that of a recovery in which one of these members has restored the archive. */
+export function isRestoredBy(token: string, wasMember: (id: bigint) => boolean): boolean {
+  const id = RESTORING_RECOVERY_TOKEN.exec(token)?.[1];
+  return id !== undefined && wasMember(BigInt(id));
 }
 
 /** Returns the IDs of the members that a recovery has removed. */
@@ -156,14 +176,14 @@ export function findRecovery(
   end: Position,
   epoch: number,
 ): Promise<Takeover | null> {
-  return findTakeover(archive, end, epoch, RECOVERY_TOKEN);
+  return findTakeover(archive, end, epoch, (token) => RECOVERY_TOKEN.test(token));
 }
 
 async function findTakeover(
   archive: ArchiveFiles,
   end: Position,
   epoch: number,
-  token: RegExp,
+  matches: (token: string) => boolean,
 ): Promise<Takeover | null> {
   if (end.epoch <= epoch) return null;
   const { takeovers } = await archive.listing(end.timeline, "takeover");
@@ -171,7 +191,7 @@ async function findTakeover(
     if (number <= epoch) continue;
     const { takeover = null } =
       (await readNextObject(archive, { ...end, number: number - 1 })) ?? {};
-    if (token.test(takeover?.token ?? "")) return takeover;
+    if (matches(takeover?.token ?? "")) return takeover;
   }
   return null;
 }

@@ -138,7 +138,8 @@ export async function takeTimeline(
   const { timeline } = end;
   const directory = `${dataDirectory}/member`;
   const instance = { id: archive.randomId(), host: hostname(), isSynced: false };
-  const token = recoveryToken(instance.id, removedIds);
+  const self = restores ? identityOf(randomMemberId(options), options) : null;
+  const token = recoveryToken(self?.id ?? instance.id, removedIds);
   // The plan holds only for the end that it has seen.
   const check = (latest: Position): undefined => {
     if (latest.last.index === end.last.index && latest.epoch === end.epoch) return;
@@ -150,8 +151,7 @@ export async function takeTimeline(
     for (const each of lineage) await withdrawAllStops(archive, each);
     await announceRevision(archive, timeline, revision + revisionBump);
     const claim = { keepsRevision: !restores, token, check };
-    if (restores) {
-      const self = identityOf(randomMemberId(options), options);
+    if (self !== null) {
       const waking = { self, claim, confirm: async (): Promise<void> => {} };
       const { epoch } = (await restoreMember(archive, options, instance, timeline, { waking }))!;
       writeEpoch(disk, directory, { ...epoch, pendingToken: token, needsArchive: false });

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { retireTimeline } from "../../../src/archive/catalog/current-timeline.ts";
-import { endOfTimeline } from "../../../src/archive/index.ts";
+import { beginEpoch, endOfTimeline, wakeToken } from "../../../src/archive/index.ts";
 import { RECOVERY_REJECTED } from "../../../src/base/member-paths.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { writeEpoch } from "../../../src/member/archive/epoch-file.ts";
@@ -138,6 +138,26 @@ test("a survivor with a snapshot from before a wake restores the archive", () =>
     site.swapDisk(survivor, disk);
     expect(await cluster.recover(survivor)).toBe(true);
     expect(await history.check(survivor.instance!)).toBe(true);
+  });
+});
+
+// The member that began the wake has archived no entry, so the restored state has never included it.
+test("a survivor is not fenced by an interrupted wake from before its recovery", () => {
+  withCluster(async (cluster) => {
+    const { files } = cluster.bucket;
+    const [survivor, ...others] = cluster.machines;
+    cluster.kill(survivor!);
+    cluster.lose(others);
+    const [timeline] = await files.timelines();
+    const waker = { id: "waker", host: "waker", isSynced: false };
+    const claim = { keepsRevision: true, token: wakeToken(99n, 0), check() {} };
+    await beginEpoch(files, waker, await endOfTimeline(files, timeline!), claim);
+    expect(await cluster.recover(survivor!)).toBe(true);
+    await cluster.writeArchived(survivor!);
+    for (const machine of others) cluster.site.deploy(machine);
+    expect(await cluster.until(() => cluster.site.serving().length === 3)).toBe(true);
+    expect(await cluster.history.check(survivor!.instance!)).toBe(true);
+    expect(await files.timelines()).toEqual([timeline!]);
   });
 });
 

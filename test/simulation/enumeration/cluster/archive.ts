@@ -9,7 +9,7 @@ import {
 import { findContest, judgeContest } from "../../../../src/archive/catalog/unpromoted.ts";
 import { nextTimeline, ofCluster } from "../../../../src/archive/format/names.ts";
 import { ArchiveProblem } from "../../../../src/archive/index.ts";
-import { removedBy } from "../../../../src/archive/writer/sleep.ts";
+import { isRestoredBy, removedBy } from "../../../../src/archive/writer/sleep.ts";
 import { RESTORE_MARGIN_REVISIONS } from "../../../../src/state/machine/index.ts";
 import { count, demand } from "../explore.ts";
 import { checkAppend } from "./checks.ts";
@@ -99,10 +99,13 @@ export function adopt(disk: Disk, { name, tokens }: Timeline): void {
   disk.own = { timeline: name, epoch: tokens.length };
 }
 
-/** Returns whether a member with another ID than those of the log has woken the cluster. */
+/** Returns whether a member with another ID than those of the log has woken the cluster, as `findForeignWake` does. */
 function isWokenWithout({ isSelfManaged }: State, { tokens }: Timeline, log: Log): boolean {
-  const id = Number(tokens.findLast((token) => token.startsWith("wake"))?.split(" ")[1] ?? 0);
-  return isSelfManaged && id !== 0 && !lists(log, id) && !last(log).removedIds.includes(id);
+  const wasMember = (id: bigint) =>
+    lists(log, Number(id)) || last(log).removedIds.includes(Number(id));
+  const token = tokens.findLast((each) => each.startsWith("wake") || isRestoredBy(each, wasMember));
+  const [kind, id] = token?.split(" ") ?? [];
+  return isSelfManaged && kind === "wake" && !wasMember(BigInt(id!));
 }
 
 export function isLeftBehind(state: State, timeline: Timeline, log: Log): boolean {

@@ -133,7 +133,8 @@ export function recover(state: State, machine: Machine, request: Request = {}): 
   const fenced = plan.kind === "detach" ? undefined : timeline;
   const ids = last(disk.commit).members.map(({ id }) => id);
   const removedIds = ids.filter((id) => plan.kind === "restore" || id !== disk.id);
-  const token = recoveryToken(`${state.term}`, removedIds.map(BigInt));
+  const restoredId = plan.kind === "restore" ? BigInt(newId(machine)) : null;
+  const token = recoveryToken(restoredId ?? `${state.term}`, removedIds.map(BigInt));
   if (fenced !== undefined) {
     fenced.stops = [];
     const revision = last(disk.commit).revision + revisions;
@@ -141,7 +142,7 @@ export function recover(state: State, machine: Machine, request: Request = {}): 
     takeOver(state, fenced, token, plan.kind === "continue");
   }
   if (plan.kind === "restore") {
-    machine.disk = restoreTimeline(state, fenced!, newId(machine), machine.at, { kept });
+    machine.disk = restoreTimeline(state, fenced!, Number(restoredId), machine.at, { kept });
   } else {
     const change = { members: [{ id: disk.id, at: machine.at, isLearner: false }], revisions };
     disk.log = disk.commit = beginEra(state, { base, change, timeline: fenced, kept });
