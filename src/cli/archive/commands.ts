@@ -15,6 +15,7 @@ import {
   promoteTimeline,
   pruneTimeline,
   pruneTimelines,
+  RECOVERY_REVISIONS_MIN,
   readCatalog,
   readCurrent,
   readSwitches,
@@ -233,10 +234,16 @@ async function warnOfDroppedWrites(
   if (clusterOf(timeline) !== clusterOf(previous) || timeline < previous) return;
   const first = (await surveyTimeline(files, timeline)).moments?.oldest.revision;
   const archived = (await surveyTimeline(files, previous)).moments?.newest.revision;
-  if (first === undefined || archived === undefined || archived <= first) return;
+  if (first === undefined || archived === undefined) return;
+  // A recovery raises the revision, which hides how far the survivor was behind.
+  const mayBeRecovered = Math.round((first - archived) / RECOVERY_REVISIONS_MIN) === 1;
+  if (archived <= first && !mayBeRecovered) return;
+  const cause = mayBeRecovered
+    ? `if ${timeline} began with a recovery that could not reach the archive, ` +
+      `and the survivor was behind revision ${archived} of ${previous},`
+    : `${timeline} begins at revision ${first}, but ${previous} has writes up to revision ${archived}, so`;
   io.stderr.write(
-    `Warning: ${timeline} begins at revision ${first}, but ${previous} has writes up to revision ` +
-      `${archived}, so the promoted timeline may lack acknowledged writes. To get them back, ` +
+    `Warning: ${cause} the promoted timeline may lack acknowledged writes. To get them back, ` +
       `restore the cluster with: cairn util restore --from ${files.store.url} --timeline ${previous}\n`,
   );
 }
