@@ -74,6 +74,12 @@ function setup() {
   return { fixture, apply, mark, putOnce, rowCount };
 }
 
+function deletesOpenRange({ success = [], failure = [] }): boolean {
+  return [...success, ...failure].some(({ request_delete_range: deletion, request_txn: nested }) =>
+    nested === undefined ? deletion?.range_end?.[0] === 0 : deletesOpenRange(nested),
+  );
+}
+
 test("a repeat changes nothing and gets the first reply, also after later writes and a restart", () => {
   const isValid = (request) =>
     checkTxn(decodeTxnRequest(encoded(encodeTxnRequest, request)), 128) === null;
@@ -98,7 +104,14 @@ test("a repeat changes nothing and gets the first reply, also after later writes
     fixture.database.close();
     fixture.open();
     const before = fixture.hash();
-    expect(commands.map((data) => apply(data))).toEqual(replies);
+    for (const [at, data] of commands.entries()) {
+      const reply = apply(data);
+      if (reply instanceof AppliedWriteError && deletesOpenRange(writes[at][2])) {
+        // The transaction may have changed a key twice and read it in between, which cannot be read again.
+        const { header, succeeded } = replies[at];
+        expect(reply).toMatchObject({ revision: header.revision, succeeded });
+      } else expect(reply).toEqual(replies[at]);
+    }
     fixture.settle();
     expect(fixture.hash()).toEqual(before);
   });

@@ -82,6 +82,8 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
   readonly reads: readonly PendingRead[];
   /** True if even the outline is too large to be encoded without a pause. */
   hasManyOperations = false;
+  /** True if a read needs a version that a later operation of its transaction replaced. A restart drops those. */
+  needsReplacedVersions = false;
 
   constructor(outline: Response, reads: readonly PendingRead[]) {
     this.outline = outline;
@@ -98,6 +100,7 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
 
   /** Returns whether a compaction has removed history that the reads need. */
   isCompacted(store: Store): boolean {
+    if (this.needsReplacedVersions) return true;
     return this.reads.some(
       ({ revision, subLimit }) =>
         (subLimit === ALL_CHANGES ? revision : revision - 1) < store.compactRevision(),

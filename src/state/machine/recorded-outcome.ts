@@ -26,7 +26,7 @@ import {
   type TxnResponseInit,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { compareBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { ALL_CHANGES } from "../../mvcc/index.ts";
 import { type Command, CommandKind } from "./command.ts";
 import { isAttempt } from "./idempotency-records.ts";
@@ -106,6 +106,9 @@ class ResponseBuilder {
   readonly #reads: PendingRead[] = [];
   #next = 2;
   #changeCount = 0;
+  #lastPutKey: Uint8Array = EMPTY_BYTES;
+  /** First key of the deleted ranges without an end. Only those may contain a key that the transaction also puts. */
+  #openDeleteKey: Uint8Array | null = null;
 
   constructor(outcome: readonly number[]) {
     this.#outcome = outcome;
@@ -115,6 +118,7 @@ class ResponseBuilder {
     const response: PutResponseInit = {};
     if (prev_kv) this.#read({ field: "prev_kv", response }, wholeRange(key, EMPTY_BYTES));
     this.#changeCount++;
+    if (compareBytes(key, this.#lastPutKey) > 0) this.#lastPutKey = key;
     response.header = { revision: this.#revision() };
     return response;
   }
@@ -124,6 +128,8 @@ class ResponseBuilder {
     if (prev_kv) this.#read({ field: "prev_kvs", response }, wholeRange(key, range_end));
     response.deleted = this.#outcome[this.#next++]!;
     this.#changeCount += response.deleted;
+    const isOpen = range_end.length === 1 && range_end[0] === 0 && response.deleted > 0;
+    if (isOpen && compareBytes(key, this.#openDeleteKey ?? key) <= 0) this.#openDeleteKey = key;
     response.header = { revision: this.#revision() };
     return response;
   }
@@ -149,7 +155,12 @@ class ResponseBuilder {
     for (const read of this.#reads) {
       if (read.subLimit === this.#changeCount) read.subLimit = ALL_CHANGES;
     }
-    return new PendingResponse(response, this.#reads);
+    const pending = new PendingResponse(response, this.#reads);
+    pending.needsReplacedVersions =
+      this.#openDeleteKey !== null &&
+      compareBytes(this.#lastPutKey, this.#openDeleteKey) >= 0 &&
+      this.#reads.some(({ subLimit }) => subLimit !== ALL_CHANGES);
+    return pending;
   }
 
   #range(request: RangeRequest): RangeResponseInit {
