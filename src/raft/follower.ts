@@ -6,6 +6,7 @@
 import { canonical } from "./conf-change.ts";
 import { campaignIfAllowed } from "./election.ts";
 import { campaignInFailover } from "./failover.ts";
+import { ForkedHistory } from "./forked-history.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "./message.ts";
 import type { RaftCore } from "./raft-core.ts";
 
@@ -79,6 +80,12 @@ function handleAppend(core: RaftCore, message: Append): void {
   const { previousIndex, previousTerm } = message;
   const isDropped = core.isFull && !isNeededForCommit(core, message);
   if (!log.matches(previousIndex, previousTerm)) {
+    // Every leader has the committed entries. A rejection would only make this one probe the same entry forever.
+    if (previousIndex === log.commit && log.termAt(previousIndex) > 0) {
+      throw new ForkedHistory(
+        `the leader's entry ${previousIndex} conflicts with this log, which is committed up to ${log.commit}`,
+      );
+    }
     // The append follows dropped entries. Without a response the leader stops once its window is
     // full, while a rejection would make it send the same entries again and again.
     if (isDropped && core.droppedAppend?.term === core.term && previousIndex > log.lastIndex)

@@ -3,6 +3,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { SeededRandom } from "../io/testing/seeded-random.ts";
+import { ForkedHistory } from "./forked-history.ts";
 import type { RoleName } from "./ready.ts";
 import { candidate, establishedLeader, leader, member } from "./testing/paper-roles.ts";
 import { entriesOf } from "./testing/test-member.ts";
@@ -256,7 +257,6 @@ describe("5.3 log replication", () => {
       [[1, 1], 1, null],
       [[2, 2], 2, null],
       // The term at that index is another one.
-      [[1, 2], 1, [1, 1]],
       [[2, 1], 2, [1, 1]],
       // There is nothing at that index.
       [[3, 3], 3, [2, 2]],
@@ -271,6 +271,13 @@ describe("5.3 log replication", () => {
         expect(answer).toMatchObject({ kind: "append-rejected", index, hintIndex, hintTerm });
       }
     }
+  });
+
+  test("a follower stops if the leader has another entry at its commit index", () => {
+    const one = member({ terms: [1, 2], hardState: { term: 2, vote: 0n, commit: 1 } });
+    expect(() => one.raft.step(append({ from: 2, term: 2, previous: [1, 2] }))).toThrow(
+      ForkedHistory,
+    );
   });
 
   test("a follower deletes what conflicts with the leader, and appends what is new", () => {
