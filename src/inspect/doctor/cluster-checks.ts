@@ -363,9 +363,10 @@ const corruption = each("corruption", "Is every database file intact?", (report,
   const at = cause.indexOf("; this member");
   const what = `${name} has a ${at < 0 ? cause : cause.slice(0, at)}.`;
   const remedy =
-    "Check the member's disk. The member's log lists the affected keys. If the member has " +
-    "peers, it repairs itself. Otherwise, restore a snapshot (cairn util snapshot " +
-    "restore FILE) or the archive (cairn util restore).";
+    "Check the member's disk. The member's log lists the affected keys. It repairs itself if a " +
+    "peer or its archive has an intact copy. Otherwise, save the keys that you need, stop it, and run " +
+    "cairn ctl doctor --data-dir=DIR, which tells whether a restart is enough. If it is not, " +
+    "restore a snapshot: cairn util snapshot restore FILE";
   return { severity: "fault", what, remedy };
 });
 

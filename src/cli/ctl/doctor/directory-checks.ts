@@ -21,6 +21,7 @@ export interface DirectoryFacts {
   readonly remedy: string | null;
   readonly damaged: "nothing" | "database" | "log";
   readonly reason: string;
+  readonly recoversAtStart?: boolean;
   readonly brokenFiles: readonly string[];
 }
 
@@ -49,8 +50,8 @@ export function directoryFacts(
   try {
     const held = holdDatabase(disk, paths);
     try {
-      const { damaged, reason } = inspect(disk, paths);
-      return { ...common, problem: null, remedy: null, damaged, reason };
+      const { damaged, reason, recoversAtStart } = inspect(disk, paths);
+      return { ...common, problem: null, remedy: null, damaged, reason, recoversAtStart };
     } finally {
       held?.close();
     }
@@ -83,16 +84,17 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
   {
     name: "damage",
     question: "Are all files intact?",
-    look: ({ damaged, reason, paths }) =>
+    look: ({ damaged, reason, paths, recoversAtStart }) =>
       damaged === "nothing"
         ? []
         : [
             {
               severity: "fault",
               what: `The ${damaged} is corrupt: ${reason}.`,
-              remedy:
-                `Run: ${repairCommand(paths)}. If this is the only member, restore a ` +
-                "snapshot instead: cairn util snapshot restore FILE",
+              remedy: recoversAtStart
+                ? "Start the member, which repeats the lost write from its log."
+                : `Run: ${repairCommand(paths)}. If this is the only member, restore a ` +
+                  "snapshot instead: cairn util snapshot restore FILE",
             },
           ],
   },

@@ -1,7 +1,9 @@
 /** `get`: reads keys from a snapshot or from the data directory of a stopped member. */
+
 import { decodeKeyValue } from "../../../api/index.ts";
 import { concatBytes, utf8 } from "../../../base/bytes.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
+import { metaWarning } from "../../../database/index.ts";
 import type { Disk } from "../../../io/index.ts";
 import {
   badArguments,
@@ -48,6 +50,8 @@ async function printKeys(context: UtilityContext, flags: FlagSet): Promise<void>
   try {
     const options = { revision: flags.number("rev"), limit: 0, countOnly: false, keysOnly: false };
     const found = openFileStore(file).range(key, range_end, options);
+    const warning = metaWarning(file);
+    if (warning !== null) context.io.stderr.write(`Warning: ${warning}\n`);
     if (typeof found === "string") {
       const text = `the revision ${found === "future" ? "is in the future" : "was compacted"}`;
       throw new ExitError(ExitCode.error, text);

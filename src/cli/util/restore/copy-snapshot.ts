@@ -5,6 +5,7 @@
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import { fileErrorText } from "../../../base/file-error-text.ts";
+import { metaWarning } from "../../../database/index.ts";
 import {
   type Clock,
   type Disk,
@@ -54,6 +55,8 @@ export async function copySnapshot(parts: CopyParts): Promise<void> {
       for (const _ of copyChunks(copy)) await handleSignals(clock);
       target.syncNow();
       if (digest !== null) compareDigest(source, contentBytes, digest.finish());
+      const warning = metaWarning(target);
+      if (warning !== null) log(`warning: ${warning}`);
     } finally {
       target.close();
     }
