@@ -33,7 +33,7 @@ async function run(role: CairnRole, ...words: string[]): Promise<{ code: number;
 
 async function page(member: ClusterMember, path: string): Promise<string> {
   const response = await fetch(`http://${member.endpoint}${path}`).catch(() => null);
-  return response === null ? "" : `${response.status} ${await response.text()}`;
+  return response === null ? "" : `${response.status} ${await response.text().catch(() => "")}`;
 }
 
 function waitForCount(member: ClusterMember, count: number): Promise<void> {
@@ -107,20 +107,27 @@ describeLong("diverged members", () => {
       const local = await odd.client.unary(RANGE, { key: "newer", serializable: true });
       expect(local).toMatchObject({ ok: { count: "1" } });
 
-      // The member falls so far behind that the leader offers it a snapshot.
-      await odd.terminate();
-      for (let n = 0; n < 20; n++) await cluster.ask(PUT, { key: "key", value: "v" });
-      // Members drop entries after a commit, and that has happened once the next commit is in the file.
-      for (const key of ["first-commit", "second-commit"]) {
-        await cluster.ask(PUT, { key, value: "v" });
-        await cluster.wait(key, async () =>
-          [one, two].every((member) => readFileSync(pathOf(member)).includes(key)),
+      // The member falls so far behind that the leader offers it a snapshot. The leader keeps the entries of a member
+      // that was recently active, so the member may catch up from the log, and is then stopped for longer.
+      const hasRejected = () => odd.log().includes("rejected a snapshot");
+      for (let commitCount = 16; !hasRejected(); commitCount *= 2) {
+        expect(commitCount).toBeLessThanOrEqual(256);
+        await odd.terminate();
+        let key = "";
+        // Members drop entries after a commit, and that has happened once the next commit is in the file.
+        for (let n = 0; n < commitCount; n++) {
+          key = `commit-${n}-of-${commitCount}`;
+          await cluster.ask(PUT, { key, value: "v" });
+          await cluster.wait(key, async () =>
+            [one, two].every((member) => readFileSync(pathOf(member)).includes(key)),
+          );
+        }
+        odd.spawn(cluster.flagsOf("new"));
+        await cluster.wait(
+          "a rejected snapshot, or the latest write",
+          async () => hasRejected() || readFileSync(pathOf(odd)).includes(key),
         );
       }
-      odd.spawn(cluster.flagsOf("new"));
-      await cluster.wait("a rejected snapshot", async () =>
-        odd.log().includes("rejected a snapshot"),
-      );
       await odd.terminate();
       expect((await run("util", "get", odd.dataDirectory, "newer")).output).toContain("newer\nv");
 
