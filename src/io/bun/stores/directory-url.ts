@@ -13,8 +13,9 @@ export function directoryOfUrl(url: string): string | null {
 }
 
 function decoded(url: string, literal: string | undefined): string | undefined {
-  // Node drops a query and a fragment, so two archives whose names differ only there would become one.
-  if (!/^file:\/[^?#]*$/i.test(url)) return undefined;
+  // Node drops a query and a fragment, so two archives whose names differ only there would become one. Such a URL
+  // keeps the meaning that it had in earlier releases.
+  if (!/^file:\/[^?#]*$/i.test(url)) return literal;
   try {
     decodeURIComponent(url);
     return fileURLToPath(url);

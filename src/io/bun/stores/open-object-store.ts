@@ -21,9 +21,6 @@ export function openObjectStore(
 ): StoreBackend | string {
   const directory = directoryOfUrl(url);
   if (directory !== null) return new DirectoryStore(directory, expectedMountPoint);
-  if (/^file:.*[?#]/i.test(url)) {
-    return `${url} has a query or a fragment; in the name of a directory, write ? as %3F and # as %23`;
-  }
   const address = parseBucketAddress(url);
   if (address === null) {
     return `${url} is neither file:///directory nor a bucket (s3://, gs:// or azblob://bucket/prefix)`;
