@@ -189,7 +189,7 @@ export class Lessor {
 
   /**
    * Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. A lease with a
-   * deadline ends when it loses its last key.
+   * deadline ends when its last key is overwritten.
    */
   attach(key: Uint8Array, id: bigint): void {
     const previous = this.#keys.attach(key, id);
@@ -198,8 +198,9 @@ export class Lessor {
     if (hasDeadline && this.#keys.keyAfter(previous, null) === null) this.beginRevoke(previous);
   }
 
+  /** The lease remains, so that a deletion can be undone without making the key permanent. */
   detach(key: Uint8Array): void {
-    this.attach(key, 0n);
+    this.#keys.attach(key, 0n);
   }
 
   /** Attaches a key that was read from the database, if its lease still exists. */
