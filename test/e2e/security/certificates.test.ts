@@ -106,6 +106,8 @@ describeWithReference("client certificates", () => {
       member
         .log()
         .split("\n")
+        // The last line may be incomplete.
+        .slice(0, -1)
         .find((line) => line.includes("rejected") && line.includes(place));
     await until(() => refusal() !== undefined);
     return { taken: false, why: JSON.parse(refusal()!).error };
