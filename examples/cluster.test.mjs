@@ -21,9 +21,9 @@ async function sell(kv) {
 test("nothing is sold twice, even while a member dies", async () => {
   const kv = cluster.connect();
   await kv.put("stock", { json: 5 });
-  const sales = Array.from({ length: 8 }, () => sell(kv));
+  const sales = Promise.allSettled(Array.from({ length: 8 }, () => sell(kv)));
   await cluster.kill(0);
-  const results = await Promise.allSettled(sales);
+  const results = await sales;
   // A sale whose answer was lost may have happened. None may have happened twice.
   const sold = results.filter(({ value }) => value === true).length;
   const left = (await kv.get("stock")).json();

@@ -29,8 +29,8 @@ export const BROKEN_VARIANTS: readonly BrokenVariant[] = [
   {
     name: "a response that is built while its entry is applied",
     file: "state/machine/state-machine.ts",
-    from: "const { database, store } = this.#parts;\n    // This comes before the reply",
-    to: "const { database, store } = this.#parts; reply = reply.readNow?.(store) ?? reply; //",
+    from: "// This comes before the reply",
+    to: "reply = reply.readNow?.(store) ?? reply; //",
     rule: "turn",
     subject: "/etcdserverpb.KV/Txn: a put and a list",
   },
