@@ -72,6 +72,11 @@ for (const { commit, entryPoints, scenarios, outdated } of RELEASES) {
         name.endsWith(".mjs"),
       );
       expect(names.length).toBeGreaterThan(0);
+      // In every release, a sale of this example can fail before the example handles its promise.
+      const racy = join(directory, "examples", "cluster.test.mjs");
+      const kill = "await cluster.kill(0);";
+      const handled = `void Promise.allSettled(sales); ${kill}`;
+      await Bun.write(racy, (await Bun.file(racy).text()).replace(kill, handled));
       for (const name of names) {
         const command = name.includes(".test.") ? ["test", "--timeout=600000"] : [];
         await runBun(directory, [...command, `./examples/${name}`]);
