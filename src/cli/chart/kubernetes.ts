@@ -1,4 +1,5 @@
 /** Calls the Kubernetes API from inside a pod. Errors are not retried, because Kubernetes restarts a failed job. */
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { CLUSTER_SIZE_MAX } from "../../state/cluster/index.ts";
@@ -7,6 +8,13 @@ import type { Environment } from "../output/index.ts";
 
 const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 const TIMEOUT_MS = 30_000;
+const CONTENT_TYPES = {
+  GET: "application/json",
+  POST: "application/json",
+  DELETE: "application/json",
+  PATCH: "application/merge-patch+json",
+  APPLY: "application/apply-patch+yaml",
+};
 
 interface Metadata {
   readonly name: string;
@@ -64,13 +72,14 @@ export class Kubernetes {
     this.#namespace = namespace;
   }
 
-  /** Resolves to null if the object does not exist. */
+  /** Resolves to null if the status is one of `absent`, which by default means that the object does not exist. */
   async get<Kind extends keyof Resources>(
     kind: Kind,
     name: string,
+    absent: readonly number[] = [404],
   ): Promise<Resources[Kind] | null> {
-    const { status, text } = await this.#call("GET", kind, `/${name}`, undefined, [404]);
-    return status === 404 ? null : JSON.parse(text);
+    const { ok, text } = await this.#call("GET", kind, `/${name}`, undefined, absent);
+    return ok ? JSON.parse(text) : null;
   }
 
   /** Returns the pods of a StatefulSet by their ordinals. Getting them by name needs no access to other pods. */
@@ -79,8 +88,13 @@ export class Kubernetes {
     return Promise.all(names.map((name) => this.get("pods", name)));
   }
 
-  async create(kind: keyof Resources, body: object): Promise<void> {
-    await this.#call("POST", kind, "", body);
+  /**
+   * Uses server-side apply, because a role cannot restrict a POST to certain names. The field manager is unique, so
+   * that the request conflicts with a secret that was created concurrently instead of overwriting it.
+   */
+  async createSecret(name: string, fields: object): Promise<void> {
+    const body = { apiVersion: "v1", kind: "Secret", ...fields };
+    await this.#call("APPLY", "secrets", `/${name}?fieldManager=cairn-${randomUUID()}`, body);
   }
 
   /** Applies a JSON merge patch, in which null removes a field. */
@@ -106,18 +120,19 @@ export class Kubernetes {
   }
 
   async #call(
-    method: string,
+    verb: keyof typeof CONTENT_TYPES,
     kind: keyof Resources,
     suffix: string,
     body: object | undefined,
     expectedErrors: readonly number[] = [],
-  ): Promise<{ ok: boolean; status: number; text: string }> {
+  ): Promise<{ ok: boolean; text: string }> {
+    const method = verb === "APPLY" ? "PATCH" : verb;
     const group = kind === "statefulsets" ? "apis/apps/v1" : "api/v1";
     const url = `${this.#origin}/${group}/namespaces/${this.#namespace}/${kind}${suffix}`;
     const headers = {
       // The kubelet rotates the token, so it is read for each request.
       authorization: `Bearer ${readFileSync(`${SERVICE_ACCOUNT}/token`, "utf8")}`,
-      "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",
+      "content-type": CONTENT_TYPES[verb],
     };
     const response = await fetch(url, {
       method,
@@ -133,7 +148,7 @@ export class Kubernetes {
     });
     const { ok, status } = response;
     const text = await response.text();
-    if (ok || expectedErrors.includes(status)) return { ok, status, text };
+    if (ok || expectedErrors.includes(status)) return { ok, text };
     throw new ExitError(ExitCode.error, `${method} ${url} failed with status ${status}: ${text}`);
   }
 }

@@ -37,7 +37,10 @@ function checkName(pod: Pod, { commonName, source }: Peer): void {
 
 async function checkAuthority({ release, kubernetes }: Hook, pod: Pod, peer: Peer): Promise<void> {
   const mounted = pod.spec.volumes?.find(({ name }) => name === "peer-tls")?.secret?.secretName;
-  const current = mounted === undefined ? null : await kubernetes.get("secrets", mounted);
+  // The role lacks a secret that the chart could not look up, as under Argo CD or in a rollback. The release is leaving
+  // that secret unchanged, so at worst the rollout stops at the first member, and the others keep their quorum.
+  const current =
+    mounted === undefined ? null : await kubernetes.get("secrets", mounted, [403, 404]);
   if (current === null) return;
   // The hooks issue the certificate later, so their CA stands for it.
   const name = peer.source === "helm" ? `${release.name}-ca` : peer.secret;

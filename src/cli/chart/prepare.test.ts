@@ -28,7 +28,7 @@ function hookOf(release, commands = []) {
         status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] },
       })),
     get: async (kind, name) => (kind === "secrets" && structuredClone(secrets.get(name))) || null,
-    create: async (_, secret) => secrets.set(secret.metadata.name, secret),
+    createSecret: async (name, secret) => secrets.set(name, secret),
     async patch(kind, name, { metadata, data }) {
       if (kind !== "secrets") return;
       Object.assign(secrets.get(name).metadata.annotations, metadata?.annotations);

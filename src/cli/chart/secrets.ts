@@ -128,7 +128,7 @@ async function ensure(
     return existing.data ?? {};
   }
   const metadata = { name, labels: { [CLUSTER_LABEL]: release.name }, annotations };
-  await kubernetes.create("secrets", { metadata, type, data });
+  await kubernetes.createSecret(name, { metadata, type, data });
   log(`created the secret ${name}`);
   return data;
 }

@@ -113,6 +113,15 @@ describeWithProgram("helm", "conda-forge", "with Helm", () =>
       expect(limitOf({ resources: { limits: { memory: "1Gi" } } })).toBe("1Gi");
     });
 
+    test("gives the hooks access only to objects that it names", () => {
+      const rulesOf = (name) =>
+        renderCase(name).flatMap(({ kind, rules }) => (kind === "Role" ? rules : []));
+      const rules = Object.keys(CASES).flatMap(rulesOf);
+      expect(rules.filter(({ resourceNames }) => !resourceNames?.length)).toEqual([]);
+      const own = rulesOf("own certificates").filter(({ resources }) => resources[0] === "secrets");
+      expect(own).toMatchObject([{ verbs: ["get"], resourceNames: ["p", "demo-cairn-peer-tls"] }]);
+    });
+
     test("requires a join secret of members without a peer certificate", () => {
       const { command } = memberOf(renderCase("no TLS and no volumes"));
       expect(command).toContain("--join-secret-file=/join/secret");

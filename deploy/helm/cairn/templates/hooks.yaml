@@ -40,13 +40,16 @@
 {{- $finish = append $finish (merge (dict "verbs" (list "get")) $onSet) }}
 {{- $onSecrets := dict "apiGroups" (list "") "resources" (list "secrets") }}
 {{- if .Values.tls.peers }}
-  {{- /* The running members may have a peer secret whose name is no longer in the values. */}}
-  {{- $prepare = append $prepare (merge (dict "verbs" (list "get")) $onSecrets) }}
+  {{- /* The hook compares the peer certificate with the one that the running members have. */}}
+  {{- $peers := list $certificates.peer.secret (printf "%s-peer-tls" $name) }}
+  {{- range dig "spec" "template" "spec" "volumes" list (include "cairn.installed" . | fromJson) }}
+    {{- if eq .name "peer-tls" }}{{ $peers = append $peers .secret.secretName }}{{ end }}
+  {{- end }}
+  {{- $prepare = append $prepare (merge (dict "verbs" (list "get") "resourceNames" (uniq $peers)) $onSecrets) }}
 {{- end }}
 {{- if $secrets }}
   {{- $own := merge (dict "resourceNames" $secrets) $change $onSecrets }}
-  {{- /* Kubernetes cannot restrict `create` to names, so only the account that is deleted after its job has it. */}}
-  {{- $prepare = concat $prepare (list $own (merge (dict "verbs" (list "create")) $onSecrets)) }}
+  {{- $prepare = append $prepare (merge (dict "verbs" (list "get" "patch" "create")) $own) }}
   {{- $finish = append $finish $own }}
 {{- end }}
 
