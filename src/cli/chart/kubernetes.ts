@@ -50,6 +50,7 @@ interface StatefulSet {
   readonly metadata: Metadata;
   readonly spec: {
     readonly replicas: number;
+    readonly template: Pick<Pod, "spec">;
     readonly updateStrategy: { readonly rollingUpdate?: object };
   };
   readonly status: { readonly observedGeneration?: number; readonly updateRevision?: string };

@@ -3,7 +3,7 @@ import { WAITING } from "../ctl/doctor/waiting-members.ts";
 import type { Pod } from "./kubernetes.ts";
 import type { Hook } from "./release.ts";
 
-export function flagOf({ spec }: Pod, name: string): string | undefined {
+export function flagOf({ spec }: Pick<Pod, "spec">, name: string): string | undefined {
   const prefix = `--${name}=`;
   const words = spec.containers.flatMap(({ command }) => command ?? []);
   return words.findLast((word) => word.startsWith(prefix))?.slice(prefix.length);

@@ -82,6 +82,20 @@ test("the cluster is resized beforehand only if pods are about to stop", async (
   expect([same.calls, smaller.calls]).toEqual([[], ["cluster resize 1 --wait-for-removal"]]);
 });
 
+test("the data directory on a volume cannot change, even while the cluster is paused", async () => {
+  const command = ["--data-dir=/var/lib/etcd/data", "--data-dir=/var/lib/etcd/own/"];
+  const release = { hasVolumes: true, dataDirectory: "/var/lib/etcd/data" };
+  const [running, paused] = [[command], []].map((commands) => hookOf(release, commands));
+  const template = { spec: { containers: [{ command }] } };
+  paused.kubernetes.get = async () => ({ spec: { template, updateStrategy: {} } });
+  for (const hook of [running, paused]) {
+    await expect(prepare(hook)).rejects.toThrow("set --data-dir=/var/lib/etcd/own/ in extraArgs");
+    await prepare({ ...hook, release: { ...hook.release, hasVolumes: false } });
+    hook.release.dataDirectory = "/var/lib/etcd/own";
+    await prepare(hook);
+  }
+});
+
 test("a peer name that the members would reject changes nothing", async () => {
   const release = {
     peer: { source: "certManager", commonName: "peer.a.apps" },

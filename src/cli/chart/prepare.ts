@@ -2,6 +2,8 @@
  * The hook that runs before the manifests are applied. It needs no running cluster, unless the cluster shrinks or
  * pauses without volumes.
  */
+import { posix } from "node:path";
+import { ExitCode, ExitError } from "../args/index.ts";
 import { addAdministrator } from "./authentication.ts";
 import type { Pod } from "./kubernetes.ts";
 import { requireArchived } from "./last-copy.ts";
@@ -14,6 +16,7 @@ export async function prepare(hook: Hook): Promise<void> {
   const { release, kubernetes } = hook;
   const pods = await kubernetes.pods(release.name);
   const members = pods.filter(isMember);
+  if (release.hasVolumes) await checkDataDirectory(hook, members);
   await checkPeerTrust(hook, members);
   if (release.paused && !release.hasVolumes) await requireArchived(hook, members);
   // Members must leave the cluster before their pods stop, or the others could lose their quorum.
@@ -29,6 +32,20 @@ export async function prepare(hook: Hook): Promise<void> {
 function isMember(pod: Pod | null): pod is Pod {
   if (pod === null || pod.metadata.deletionTimestamp !== undefined) return false;
   return pod.metadata.labels?.["app.kubernetes.io/name"] === "cairn";
+}
+
+/** The templates make the same check, but only if they are rendered with access to the cluster. */
+async function checkDataDirectory({ release, kubernetes }: Hook, members: Pod[]): Promise<void> {
+  // A paused cluster has no pods, and one whose volumes are being grown has no StatefulSet.
+  const installed =
+    members[0] ?? (await kubernetes.get("statefulsets", release.name))?.spec.template;
+  const directory = installed && flagOf(installed, "data-dir");
+  if (directory === undefined || posix.resolve(directory) === release.dataDirectory) return;
+  throw new ExitError(
+    ExitCode.error,
+    "the data directory cannot be changed, because the members would start without their data: " +
+      `set --data-dir=${directory} in extraArgs`,
+  );
 }
 
 /** Makes the changes to a release of chart 0.3.0 that applying the new manifests cannot make. */

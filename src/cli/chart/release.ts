@@ -29,6 +29,7 @@ export const RELEASE = z.object({
   domain: z.string(),
   paused: z.boolean(),
   hasVolumes: z.boolean(),
+  dataDirectory: z.string(),
   /** The certificates that the hooks issue. It is empty if they come from elsewhere. */
   certificates: z.array(CERTIFICATE),
   /** The certificate that members present to each other. */

@@ -220,13 +220,15 @@ function scenariosOf(cluster: Cluster) {
   };
   const upgrade = {
     async "a release of the previous chart is upgraded with its certificates, and rolled back"() {
-      await shell("helm install cairn previous/chart --set auth.rootPassword=secret --wait");
+      const values = "auth.rootPassword=secret,extraArgs={--data-dir=/var/lib/etcd/own}";
+      await shell(`helm install cairn previous/chart --set '${values}' --wait`);
       await etcdctl("cairn-0", "put greeting hello");
       const before = [await memberIds(), await secrets()];
       await shell(`${FROM_PREVIOUS}; helm test cairn`);
       await expectVersion(CAIRN_VERSION);
       await expectCluster(3);
       assert.deepEqual([await memberIds(), await secrets()], before);
+      await assert.rejects(shell(`${UPGRADE} --set-json 'extraArgs=[]'`), /etcd\/own in extraArgs/);
       await shell("helm rollback cairn --wait; kubectl rollout status statefulset/cairn");
       await expectVersion(PREVIOUS.version);
       await expectCluster(3);

@@ -20,6 +20,7 @@ const ISSUER = {
   certManager: { issuerRef: { name: "ca", kind: "ClusterIssuer" } },
 };
 const DISKLESS = { persistence: { enabled: false }, archive: { url: "s3://bucket/prefix" } };
+const OWN_DIRECTORY = { extraArgs: ["--data-dir=/var/lib/etcd/own/"] };
 const EXPORT = { enabled: true, shellImage: "shell:1" };
 
 const CASES = {
@@ -233,6 +234,12 @@ describeWithProgram("helm", "conda-forge", "with Helm", () =>
       ]);
     });
 
+    test("accepts another data directory, and tells the hook that compares it with the installed one", () => {
+      const job = find(render(OWN_DIRECTORY), "Job", "demo-cairn-prepare");
+      const release = JSON.parse(job.spec.template.spec.containers[0].command.at(-1));
+      expect(release.dataDirectory).toBe("/var/lib/etcd/own");
+    });
+
     test("accepts flags, variables and mounts that leave its own settings intact", () => {
       const extraArgs = [
         "--data-dir=/var/lib/etcd/data/",
@@ -271,7 +278,12 @@ describeWithProgram("helm", "conda-forge", "with Helm", () =>
       [{ ...DISKLESS, archive: { url: "file:///var/lib/etcd/a" } }, "outlives them"],
       [{ ...DISKLESS, resources: { limits: { "ephemeral-storage": "1Gi" } } }, "twice the quota"],
       [{ extraArgs: ["--in-memory"] }, "cannot have --in-memory"],
-      [{ extraArgs: ["--data-dir=/var/lib/etcd/other"] }, "cannot change --data-dir"],
+      [{ extraArgs: ["--data-dir=/var/lib/etcd/../other"] }, "own volumes"],
+      [{ ...OWN_DIRECTORY, paused: true, exportToEtcd: EXPORT }, "another --data-dir"],
+      [
+        { ...OWN_DIRECTORY, size: 1, archive: { url: "file:///var/lib/etcd/own/a" } },
+        "in the data",
+      ],
       [{ extraArgs: ["--listen-metrics-urls=http://0.0.0.0:9090"] }, "among the URLs"],
       [{ extraArgs: ["--peer-client-cert-auth=F"] }, "turns off"],
       [{ extraArgs: ["--experimental-peer-skip-client-san-verification=0"] }, "turns off"],

@@ -6,16 +6,6 @@
 {{- range concat $own $extra -}}
   {{- $names = append $names (include "cairn.flagName" .) -}}
 {{- end -}}
-{{- /* Chart 0.3.0 accepted another data directory. A release that has one must keep it. */ -}}
-{{- $installed := list -}}
-{{- range dig "spec" "template" "spec" "containers" list (include "cairn.installed" . | fromJson) -}}
-  {{- $installed = concat $installed (.command | default list) -}}
-{{- end -}}
-{{- $directory := include "cairn.dataDirectory" (concat $own $extra) -}}
-{{- $expected := include "cairn.dataDirectory" (concat $own $installed) -}}
-{{- if ne $directory $expected -}}
-  {{- fail (printf "extraArgs cannot change --data-dir from %s to %s, because the members would start without their data" $expected $directory) -}}
-{{- end -}}
 {{- range $flag := $extra -}}
   {{- with and (not (has $flag $own)) (include "cairn.flagProblem" (list $ $own $flag)) -}}
     {{- fail (printf "extraArgs cannot have %s, because %s" $flag .) -}}
@@ -49,7 +39,7 @@
 {{- end -}}
 
 {{/* The data directory that a list of arguments selects. */}}
-{{- define "cairn.dataDirectory" -}}
+{{- define "cairn.dataDirectoryOf" -}}
 {{- $directory := "" -}}
 {{- range . -}}
   {{- if eq (include "cairn.flagName" .) "data-dir" -}}
@@ -57,6 +47,10 @@
   {{- end -}}
 {{- end -}}
 {{- $directory -}}
+{{- end -}}
+
+{{- define "cairn.dataDirectory" -}}
+{{- include "cairn.dataDirectoryOf" (concat (include "cairn.flags" . | fromYamlArray) (.Values.extraArgs | default list)) -}}
 {{- end -}}
 
 {{/* Why a member must not get a flag, or nothing. The argument is a list of the context, the chart's flags, and the flag. */}}
@@ -78,6 +72,8 @@
   the members would exit at once
 {{- else if or (eq $name "wal-dir") (and (has $name (list "in-memory" "force-new-cluster" "archive-sync")) (not $isOff)) -}}
   the chart relies on a replicated log in the data directory, and the members could lose data without it
+{{- else if and (eq $name "data-dir") (not (hasPrefix "/var/lib/etcd/" (printf "%s/" (clean $value)))) -}}
+  the data must be on the members' own volumes, which are mounted at /var/lib/etcd
 {{- else if eq $name "config-file" -}}
   the members would ignore all of the chart's settings
 {{- else if has $name (list "name" "initial-advertise-peer-urls" "initial-cluster" "initial-cluster-token") -}}

@@ -68,7 +68,7 @@
   {{- if not $isKept -}}
     {{- fail "a file:// archive.url must be on a writable volume in extraVolumeMounts that all members share and that outlives them" -}}
   {{- end -}}
-  {{- if hasPrefix "/var/lib/etcd/data/" $path -}}
+  {{- if hasPrefix (printf "%s/" (include "cairn.dataDirectory" .)) $path -}}
     {{- fail "archive.url cannot be in the data directory, whose files a member moves and deletes" -}}
   {{- end -}}
   {{- if $archive.endpoint -}}
@@ -84,6 +84,9 @@
 {{- end -}}
 {{- if and .Values.exportToEtcd.enabled (not (and .Values.paused $hasVolumes)) -}}
   {{- fail "exportToEtcd requires paused=true and persistence.enabled=true" -}}
+{{- end -}}
+{{- if and .Values.exportToEtcd.enabled (ne (include "cairn.dataDirectory" .) "/var/lib/etcd/data") -}}
+  {{- fail "exportToEtcd cannot be used with another --data-dir in extraArgs: run `cairn util export` on each volume instead" -}}
 {{- end -}}
 {{- end -}}
 
@@ -101,8 +104,7 @@
 {{- range $volumes -}}
   {{- $names = append $names .name -}}
 {{- end -}}
-{{- $flags := concat (include "cairn.flags" . | fromYamlArray) (.Values.extraArgs | default list) -}}
-{{- $data := printf "%s/" (include "cairn.dataDirectory" $flags) -}}
+{{- $data := printf "%s/" (include "cairn.dataDirectory" .) -}}
 {{- range .Values.extraVolumeMounts -}}
   {{- if not (has .name $names) -}}
     {{- fail (printf "extraVolumeMounts refers to the volume %s, which is not in extraVolumes" .name) -}}
@@ -180,6 +182,10 @@
   {{- $persistence := $.Values.persistence -}}
   {{- if ne (not (empty .volumeClaimTemplates)) $persistence.enabled -}}
     {{- fail "persistence.enabled cannot be changed, because Kubernetes does not allow it" -}}
+  {{- end -}}
+  {{- $directory := include "cairn.dataDirectoryOf" (first .template.spec.containers).command -}}
+  {{- if and $persistence.enabled (ne $directory (include "cairn.dataDirectory" $)) -}}
+    {{- fail (printf "the data directory cannot be changed, because the members would start without their data: set --data-dir=%s in extraArgs" $directory) -}}
   {{- end -}}
   {{- range .volumeClaimTemplates -}}
     {{- if ne (.spec.storageClassName | default "") (include "cairn.storageClass" $) -}}

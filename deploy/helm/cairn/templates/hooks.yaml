@@ -5,6 +5,7 @@
 {{- $release := dict "name" $name "namespace" .Release.Namespace "domain" (include "cairn.domain" .) "certificates" list }}
 {{- $_ := set $release "paused" .Values.paused }}
 {{- $_ := set $release "hasVolumes" .Values.persistence.enabled }}
+{{- $_ := set $release "dataDirectory" (include "cairn.dataDirectory" .) }}
 {{- $secrets := list }}
 {{- if and $certificates (eq .Values.tls.source "helm") }}
   {{- $secrets = list (printf "%s-ca" $name) }}
