@@ -47,6 +47,9 @@ spec:
   replicas: 3
   # A new cluster forms only when a majority runs, so no pod may wait for the one before it.
   podManagementPolicy: Parallel
+  # A rolling update would stop a member even while another one is down. deploy/README.md shows how to restart them.
+  # The null makes `kubectl apply` remove the default that Kubernetes has added to an existing StatefulSet.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels: { app: cairn }
   template:

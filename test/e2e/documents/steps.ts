@@ -102,6 +102,7 @@ const OPERATOR_PAGES: Pages = {
       // The first block has made an authority.
       "namespace=default": { with: { "./cairn cert init": "true" } },
       "kubectl -n $namespace": { elsewhere: kubernetes },
+      "for pod in": { elsewhere: kubernetes },
       "id=$(kubectl": { elsewhere: kubernetes },
     },
   },

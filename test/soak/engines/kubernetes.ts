@@ -44,6 +44,9 @@ function statefulSet(): void {
   });
   checks.check("a rolling restart that tells them that the cluster exists", () => {
     control.do(pages.take(DEPLOY, "kubectl -n $namespace set env"));
+    control.do(pages.take(DEPLOY, "for pod in"));
+    control.do("until kubectl exec cairn-2 -- etcdctl endpoint health --cluster; do sleep 1; done");
+    control.do("test $(kubectl get pods -o yaml | grep -c 'value: existing') = 3");
   });
   checks.check("a pod that is deleted is ready again", () => {
     control.do(
