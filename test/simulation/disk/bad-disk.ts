@@ -20,6 +20,9 @@ export const PAGE_BYTES = 4096;
 /** A page that begins with these bytes cannot be read. The fault thus follows its file, and ends with the next write. */
 const BAD_SECTOR = utf8("unreadable sector");
 const CACHED_MS_MAX = 2000;
+/** Time after which a member that has not completed its commit is assumed to have abandoned it. */
+const COMMIT_MS_MAX = 2000;
+const META_BYTES = 2 * PAGE_BYTES;
 
 interface Patch {
   readonly position: number;
@@ -44,6 +47,10 @@ export class BadDisk {
   /** Probability that an operation on a page is faulty. */
   #rate = 0;
   #faultsLeft = 0;
+  /** Whether the process has written pages of the database for which it has not yet written a meta page. */
+  #isCommitting = false;
+  /** Set if a fault has occurred during the current commit, and resolved when that commit ends. */
+  #faultyCommit: PromiseWithResolvers<void> | null = null;
   /** Opens a file without any fault. */
   #open: Disk["open"] | null = null;
 
@@ -58,6 +65,7 @@ export class BadDisk {
     const { disk } = instance;
     const open = disk.open.bind(disk);
     this.#open = open;
+    this.#endCommit();
     // A reboot empties the cache.
     if (this.#random.chance(0.5)) this.#dropCache();
     disk.open = (path, options) => {
@@ -68,16 +76,21 @@ export class BadDisk {
   }
 
   /** Makes up to `count` of the next operations faulty. */
-  begin(kinds: readonly FaultKind[], count: number): void {
+  begin(kinds: readonly FaultKind[], count: number, rate = scaled(this.#random, 0.01, 0.3)): void {
     this.#kinds = kinds;
     this.#faultsLeft = count;
-    this.#rate = scaled(this.#random, 0.01, 0.3);
+    this.#rate = rate;
   }
 
-  /** No further fault occurs, but the damage remains. */
-  end(): void {
+  /**
+   * No further fault occurs, but the damage remains. Resolves once all of it has taken effect, because a file
+   * looks intact for as long as no meta page refers to the corrupt pages of a commit.
+   */
+  async end(): Promise<void> {
     this.#faultsLeft = 0;
     this.#dropCache();
+    if (this.#faultyCommit !== null)
+      await this.#stage.within(COMMIT_MS_MAX, this.#faultyCommit.promise);
   }
 
   /** Damages pages of the database that nobody is writing. A write cannot get lost that way. */
@@ -91,8 +104,24 @@ export class BadDisk {
         this.#announce(kind, "database at rest", position);
         apply(file, this.#patchesOf(kind, { position, bytes }, bytes, file));
       }
-      this.onDamage(kind);
+      this.#noteDamage(kind);
     });
+  }
+
+  #noteDamage(kind: FaultKind): void {
+    if (this.#isCommitting) this.#faultyCommit ??= Promise.withResolvers();
+    this.onDamage(kind);
+  }
+
+  #noteWrite(position: number): void {
+    if (position < META_BYTES) this.#endCommit();
+    else this.#isCommitting = true;
+  }
+
+  #endCommit(): void {
+    this.#isCommitting = false;
+    this.#faultyCommit?.resolve();
+    this.#faultyCommit = null;
   }
 
   #wrap(file: DiskFile): void {
@@ -113,6 +142,7 @@ export class BadDisk {
       return count;
     };
     file.writeAt = (buffer, offset, length, start) => {
+      if (role === "database") this.#noteWrite(start);
       const pageCount = Math.ceil(length / PAGE_BYTES);
       if (!this.#strikes(pageCount)) return plain.writeAt(buffer, offset, length, start);
       const kind = this.#random.pick(this.#kinds);
@@ -130,7 +160,7 @@ export class BadDisk {
         return;
       }
       apply(plain, patches);
-      if (role === "database") this.onDamage(kind);
+      if (role === "database") this.#noteDamage(kind);
     };
   }
 
@@ -182,7 +212,7 @@ export class BadDisk {
       if (!equalBytes(read(file, position, bytes.length), bytes)) return;
       this.#stage.world.note(`${this.#name} loses page ${position / PAGE_BYTES} from its cache`);
       apply(file, fault.patches);
-      this.onDamage(fault.kind);
+      this.#noteDamage(fault.kind);
     });
   }
 

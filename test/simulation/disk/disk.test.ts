@@ -12,6 +12,7 @@ import { Membership } from "../../../src/state/cluster/index.ts";
 import { expectNoViolation } from "../archive/stage-run.ts";
 import { FAULT_KINDS, PAGE_BYTES, PATHS } from "./bad-disk.ts";
 import { missingCounts, runDiskSeed, type Scenario } from "./run.ts";
+import { findSource } from "./sources.ts";
 
 const SEEDS_MAX = 100;
 
@@ -73,6 +74,24 @@ test("a running single member that has lost a page of its last commit heals from
     },
   });
   expect(counts.get("ended: repaired")).toBe(1);
+});
+
+test("a database is no source if the faults end during a commit that has lost a page", () => {
+  const counts = countsOf({
+    founderCount: 1,
+    hasArchive: false,
+    async script(site, [disk], clients) {
+      const instance = site.instances()[0]!;
+      disk!.begin(["lost-write"], 1, 1);
+      void clients.put(instance);
+      while (!site.stage.counts.has("lost-write: database")) await site.stage.sleep(0.05);
+      await disk!.end();
+      expect(await findSource([instance.machine], null)).toBeNull();
+      // The member can heal only if it does not commit again.
+      instance.kill();
+    },
+  });
+  expect(counts.get("lost-write: database")).toBe(1);
 });
 
 test("the scrub of an idle member rewrites its lost meta pages", () => {

@@ -35,7 +35,11 @@ export interface DiskProfile extends Profile {
 }
 
 /** Replaces the random faults. It begins with an idle cluster, which must heal afterwards. */
-export type Script = (site: Site) => void | Promise<void>;
+export type Script = (
+  site: Site,
+  disks: readonly BadDisk[],
+  clients: Clients,
+) => void | Promise<void>;
 
 /** Kills, pauses, partitions and outages of the archive. No disk is replaced. */
 class ProcessFaults extends Faults {
@@ -98,7 +102,7 @@ export class Operator {
     await this.#awaitArchive();
     if (this.#script !== undefined) {
       await this.#stage.sleep(IDLE_MS);
-      await this.#script(site);
+      await this.#script(site, [...this.#disks.values()], this.#clients);
       return this.#checkHealed();
     }
     await this.#breakDisks();
@@ -131,8 +135,9 @@ export class Operator {
       this.#readAll();
     }
     this.#stage.announce("the faults end");
-    for (const disk of disks) disk.end();
+    const ended = Promise.all(disks.map((disk) => disk.end()));
     this.#site.heal();
+    await ended;
   }
 
   #activities(disks: readonly BadDisk[]): Map<string, () => unknown> {
