@@ -1,8 +1,10 @@
 /** Finds the lines of the files in ~/.aws for which AWS's library would choose another identity than AWS's CLI. */
-import { type AwsFile, type IdentityLine, INHERITED_SECTION } from "./aws-file.ts";
-
-/** Settings by their names in lower case. A nested setting has a name such as `s3.addressing_style`. */
-export type AwsSettings = Record<string, string | undefined>;
+import {
+  type AwsFile,
+  type AwsSettings,
+  type IdentityLine,
+  INHERITED_SECTION,
+} from "./aws-file.ts";
 
 export interface ParsedFile extends AwsFile {
   /** What the library has read. */

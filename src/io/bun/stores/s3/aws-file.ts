@@ -10,9 +10,13 @@ const HALF_HEADER = /^\s*\[|^[^=#;]*\]\s*$/;
 const SETTING = /^(\s*)([\w-]+)\s*([=:])\s*(.*?)\s*$/;
 const IDENTITY_KEY =
   /^(aws_(access_key_id|secret_access_key)|role_arn|credential_process|sso_(session|start_url)|login_session)$/;
+const STATIC_KEYS = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"];
 
 /** Its settings apply to every section of the file in AWS's CLI, but not in the library. */
 export const INHERITED_SECTION = "DEFAULT";
+
+/** Settings by their names in lower case. A nested setting has a name such as `s3.addressing_style`. */
+export type AwsSettings = Record<string, string | undefined>;
 
 /** A line with a setting that gives a profile an identity. */
 export interface IdentityLine {
@@ -83,10 +87,25 @@ export function prepareAwsFile(path: string, content: string, isConfig: boolean)
     if (separator !== "=") return line;
     if (key === "source_profile") return `${indent}${key} = ${sourceProfile(value)}`;
     // After a space, the library would take a secret that begins with # or ; for a comment.
-    return `${indent}${key}=${key === "aws_secret_access_key" ? "" : " "}${value}`;
+    const setting = `${indent}${key}=${key === "aws_secret_access_key" ? "" : " "}${value}`;
+    if (value === "" || !STATIC_KEYS.includes(key)) return setting;
+    return `${indent}${key}:hex=${Buffer.from(value).toString("hex")}\n${setting}`;
   });
   const text = content.includes("\0") ? "" : prepared.join("\n");
   return { text, sections, identityLines, malformedHeaders };
+}
+
+/**
+ * The library cuts a value at a # or ; that follows a space, whereas AWS's CLI keeps it whole. The prepared text
+ * therefore has an encoded copy of each static key, which replaces what the library has read.
+ */
+export function withWholeKeys(parsed: AwsSettings = {}): AwsSettings {
+  const settings = { ...parsed };
+  for (const key of STATIC_KEYS) {
+    const encoded = parsed[`${key}:hex`];
+    if (encoded !== undefined) settings[key] = Buffer.from(encoded, "hex").toString();
+  }
+  return settings;
 }
 
 type Section = [name: string, header: string];

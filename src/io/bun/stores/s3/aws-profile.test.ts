@@ -118,6 +118,23 @@ test.each<[string, Setup]>([
   await readAwsProfile({ ...environment, AWS_ACCESS_KEY_ID: "a" });
 });
 
+test.each(["a #b", "a ;b", "a\t# ü", "#a"])("the secret and token %j stay whole", async (value) => {
+  const keys = `aws_access_key_id = FILE\naws_secret_access_key = ${value}\naws_session_token = ${value}\n`;
+  for (const setup of [
+    { config: `[default]\n${keys}` },
+    { credentials: `[default]\n${keys}[other]\n${OTHER}`, config: `[default]\n${OTHER}` },
+  ]) {
+    const environment = environmentOf(setup);
+    const profile = await readAwsProfile(environment);
+    const { credentials } = await fetchAwsCredentials(environment, profile, "");
+    expect(credentials).toEqual({
+      accessKeyId: "FILE",
+      secretAccessKey: value,
+      sessionToken: value,
+    });
+  }
+});
+
 test("a symbolic link to a missing file is an error", async () => {
   const environment = environmentOf({});
   symlinkSync("missing", join(environment.HOME, ".aws/credentials"));

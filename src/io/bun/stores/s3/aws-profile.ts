@@ -4,8 +4,14 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Environment } from "../bucket-address.ts";
 import { credentialError, readCredentialFile } from "../credential-requests.ts";
-import { type AwsFile, libraryName, prepareAwsFile } from "./aws-file.ts";
-import { type AwsSettings, findMisreading } from "./aws-file-checks.ts";
+import {
+  type AwsFile,
+  type AwsSettings,
+  libraryName,
+  prepareAwsFile,
+  withWholeKeys,
+} from "./aws-file.ts";
+import { findMisreading } from "./aws-file-checks.ts";
 
 export interface AwsProfile {
   readonly name: string;
@@ -64,8 +70,8 @@ export async function readAwsProfile(environment: Environment): Promise<AwsProfi
     (await library?.loadSharedConfigFiles(files)) ?? {};
 
   const section = libraryName(name);
-  const own = credentialsFile[section] ?? {};
-  const settings = { ...configFile[section], ...own };
+  const own = withWholeKeys(credentialsFile[section]);
+  const settings = { ...withWholeKeys(configFile[section]), ...own };
   // A session token belongs to the access key beside it.
   if (own.aws_access_key_id) settings.aws_session_token = own.aws_session_token;
   const lines = both.flatMap((file) => file.identityLines);
