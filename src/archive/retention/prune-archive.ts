@@ -13,14 +13,7 @@ export async function pruneTimelines(
   onCorruption?: CorruptionListener,
   onRejected?: RejectionListener,
 ): Promise<number> {
-  await checkKeys(archive);
-  const pruner = new Pruner(
-    archive,
-    cutoffMs,
-    archive.clock.wallMs() - cutoffMs,
-    onCorruption,
-    onRejected,
-  );
+  const pruner = await openPruner(archive, cutoffMs, onCorruption, onRejected);
   const current = (await readCurrent(archive))?.timeline;
   let count = current ? await pruner.pruneOthers(current) : 0;
   for (const timeline of await archive.timelines()) {
@@ -41,16 +34,19 @@ export async function pruneTimeline(
 ): Promise<number> {
   const timelines = await archive.timelines();
   if (!timelines.includes(timeline)) throw noSuchTimeline(timeline, timelines);
-  await checkKeys(archive);
-  const pruner = new Pruner(
-    archive,
-    cutoffMs,
-    archive.clock.wallMs() - cutoffMs,
-    onCorruption,
-    onRejected,
-  );
+  const pruner = await openPruner(archive, cutoffMs, onCorruption, onRejected);
   const current = await readCurrent(archive);
   const isKept = !current?.timeline || current.timeline === timeline || timelines.length === 1;
   if (isKept || !(await pruner.hasEnded(timeline))) return pruner.trim(timeline);
   return pruner.remove([timeline], current.timeline);
+}
+
+async function openPruner(
+  archive: ArchiveFiles,
+  cutoffMs: number,
+  onCorruption?: CorruptionListener,
+  onRejected?: RejectionListener,
+): Promise<Pruner> {
+  await checkKeys(archive);
+  return new Pruner(archive, cutoffMs, archive.clock.wallMs() - cutoffMs, onCorruption, onRejected);
 }
