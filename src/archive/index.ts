@@ -64,7 +64,8 @@ export {
   readNextObject,
 } from "./timeline/timeline-end.ts";
 export { announceRevision, RECOVERY_REVISIONS_MIN } from "./timeline/unseen-revisions.ts";
-export { Archiver, type ArchiverOptions, type StartedTimeline } from "./writer/archiver.ts";
+export { Archiver } from "./writer/archiver.ts";
+export type { ArchiverOptions, StartedTimeline } from "./writer/archiver-options.ts";
 export { isLeftBehind, type KnownMembers } from "./writer/left-behind.ts";
 export { PlaceCheck } from "./writer/place-check.ts";
 export {

@@ -219,8 +219,8 @@ export const guards: readonly Incident[] = [
     focus: "archive",
     edits: [
       {
-        file: "archive/writer/archiver.ts",
-        from: "if (committed > archived) this.#wake();",
+        file: "archive/writer/fence.ts",
+        from: "if (committed > archived) schedule.wake();",
         to: "if (committed > archived) return committed;",
       },
     ],

@@ -47,7 +47,7 @@ const ROWS: readonly Row[] = [
     "a synced member applies its own log before it is the leader",
     SYNCED_RESTART,
     "applies no unarchived entry",
-    "archive/writer/archiver.ts",
+    "archive/writer/fence.ts",
     "if (!source.isAlone() && !(instance.isSynced && source.leads()))",
     "if (!source.leads())",
   ],

@@ -16,7 +16,8 @@ import type { ObjectTools } from "../format/envelope.ts";
 import { restoreDatabase } from "../restore/restore-database.ts";
 import type { LogSource } from "../timeline/log-source.ts";
 import type { TakenOver } from "../timeline/taken-over.ts";
-import { Archiver, type ArchiverOptions } from "../writer/archiver.ts";
+import { Archiver } from "../writer/archiver.ts";
+import type { ArchiverOptions } from "../writer/archiver-options.ts";
 
 export const TEST_TOOLS: ObjectTools = {
   nextTurn: async () => {},

@@ -97,7 +97,11 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a stop reports success although writes are not archived",
     "backup",
-    edit("archive/writer/archiver.ts", "return this.#describeLoss(index);", "return null;"),
+    edit(
+      "archive/writer/archiver.ts",
+      "return describeLoss(this.#parts, index, this.lastError);",
+      "return null;",
+    ),
   ],
   [
     "a replaced instance serves reads and renews leases",
@@ -170,7 +174,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "synced writes are acknowledged before the first base is stored",
     "synced",
     edit(
-      "archive/writer/archiver.ts",
+      "archive/writer/fence.ts",
       "if (!instance.isSynced || !source.isAlone()) return false;",
       "return false;",
     ),
@@ -183,7 +187,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a stopping follower does not check that the timeline has a base",
     testIn("lifecycle", "a follower that stops reports a timeline without a base"),
-    edit("archive/writer/archiver.ts", "#isBaseSeen = false;", "#isBaseSeen = true;"),
+    edit("archive/writer/archiver-parts.ts", "isBaseSeen = false;", "isBaseSeen = true;"),
   ],
   [
     "leases start again after the cluster was scaled to zero",
@@ -213,9 +217,9 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
     "a stop during an upload skips its audit",
     testIn("lifecycle", "a stop notices an archive that was emptied during an upload"),
     edit(
-      "archive/writer/archiver.ts",
-      "&& auditedMs >= startMs;",
-      "&& (auditedMs >= startMs || this.#isSealed);",
+      "archive/writer/stop-progress.ts",
+      "return isAuditedSince(maintenance, stop) && (",
+      "return (isAuditedSince(maintenance, stop) || (state.isSealed && maintenance.isRestorable === true)) && (",
     ),
   ],
   [
@@ -226,7 +230,7 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
   [
     "a synced member holds back the log that its base waits for",
     testIn("lifecycle", "a synced member starts although an emptied archive lacks applied entries"),
-    edit("archive/writer/archiver.ts", "Math.min(target, this.#maintenance.bases.index)", "0"),
+    edit("archive/writer/log-steps.ts", "Math.min(target, maintenance.bases.index)", "0"),
   ],
   [
     "an entry that a stop left behind is taken for a later run",

@@ -1,0 +1,113 @@
+/** The steps in which a leader archives its log, and in which a follower finds out how far the archive is. */
+import { hasDatabase } from "../timeline/find-moment.ts";
+import type { ArchiverParts, Stop } from "./archiver-parts.ts";
+import { isHeld } from "./fence.ts";
+import { CHECK_MS } from "./step-schedule.ts";
+import { isAuditedSince } from "./stop-progress.ts";
+
+/** Entries after which a member that does not lead checks how far the archive is. */
+const ENTRIES_PER_CHECK = 10_000;
+/** Time for which a leader that stops waits for other members to archive the entries that it lacks. */
+const GAP_GRACE_MS = 2000;
+
+export class LogSteps {
+  readonly #parts: ArchiverParts;
+  #isPrepared: boolean;
+  #locatedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: ArchiverParts) {
+    this.#parts = parts;
+    this.#isPrepared = parts.options.started !== undefined;
+  }
+
+  /** The last index that the archive does not need from the log: the one before its newest entry. */
+  neededAfter(): number {
+    return (this.#parts.writer.position?.last.index ?? 1) - 1;
+  }
+
+  async lead(): Promise<void> {
+    const { options, state, marks, writer, ownership, maintenance } = this.#parts;
+    const { source, archive, onProgress } = options;
+    if (state.isSealed) return;
+    // The object after the old position may be merged and removed by now, so its name may be free.
+    if (state.hasFollowed) writer.position = null;
+    state.hasFollowed = false;
+    // The last member of a cluster that has shrunk takes the timeline over, as a single one does at its start.
+    if (source.isAlone() && !writer.isOwner) writer.position = null;
+    if (!this.#isPrepared) await archive.prepare();
+    this.#isPrepared = true;
+    if (writer.position === null) await this.#acquire();
+    const target = Math.min(source.committed(), state.stop?.index ?? Number.POSITIVE_INFINITY);
+    while (!state.isOver && !ownership.isYielding()) {
+      const isRequired = state.isObjectRequired;
+      // A base waits for the log up to its last entry, which was applied already.
+      const limit = isHeld(this.#parts) ? Math.min(target, maintenance.bases.index) : target;
+      if (!(await writer.write({ limit, isRequired, isWaiting: ownership.isWaiting() }))) break;
+      if (isRequired) state.isObjectRequired = false;
+      marks.dropTo(writer.position!.last.index);
+      onProgress();
+    }
+    if (state.stop !== null) await this.#seal(state.stop);
+  }
+
+  async #acquire(): Promise<void> {
+    const { options, state, marks, writer, maintenance } = this.#parts;
+    const { logger, archive, source, clock, onProgress } = options;
+    // Members that stop together all archive their logs, and a new timeline would need a whole base.
+    const isStopping = (): boolean =>
+      state.stop !== null &&
+      !source.isAlone() &&
+      clock.monotonicMs() < state.stop.startMs + GAP_GRACE_MS;
+    const isNew = await writer.acquire(isStopping);
+    if (writer.position === null) return;
+    const { timeline, number, last } = writer.position;
+    maintenance.forget();
+    marks.dropTo(last.index);
+    const fields = { archive: archive.store.url, timeline, number };
+    logger.info(isNew ? "started a new timeline in the archive" : "archiving", fields);
+    onProgress();
+  }
+
+  /** Records a clean stop, after which the next instance needs neither to wait nor to skip revisions. */
+  async #seal(stop: Stop): Promise<void> {
+    const { options, state, writer, ownership, maintenance } = this.#parts;
+    const { source, needsArchive, keepsNeedingArchive = needsArchive } = options;
+    const isDrained = (writer.position?.last.index ?? -1) >= stop.index;
+    if (!isDrained || !writer.isOwner || !source.isAlone() || ownership.isWaiting()) return;
+    // A long upload does not delay the seal.
+    const isUploading = maintenance.isRestorable === true && maintenance.bases.index > 0;
+    if (state.isOver || !(isAuditedSince(maintenance, stop) || isUploading)) return;
+    const seal = { state: stop.state, isComplete: keepsNeedingArchive };
+    ownership.release();
+    await writer.write({ limit: 0, isRequired: true, isWaiting: false, seal });
+    state.isSealed = writer.position?.state === stop.state;
+  }
+
+  /** Finds out how far the leader has archived. At a stop, writes what the leader has not. */
+  async follow(): Promise<void> {
+    const { options, state, marks, writer } = this.#parts;
+    const { archive, source, clock } = options;
+    const stop = state.stop;
+    const nowMs = clock.monotonicMs();
+    if (stop !== null) {
+      if (state.hasFollowed) writer.position = null;
+      state.hasFollowed = false;
+      if (writer.position === null) await writer.locate(true);
+      while (
+        !state.isOver &&
+        (await writer.write({ limit: stop.index, isWaiting: false, mayBeAhead: true }))
+      );
+      // The leader may be stopping, too, and the log is of no use if the archive was emptied.
+      const timeline = writer.position?.timeline;
+      if (timeline !== undefined) state.isBaseSeen ||= await hasDatabase(archive, timeline);
+      return;
+    }
+    const entries = source.applied().index - this.neededAfter();
+    const isDue = writer.position === null || entries >= ENTRIES_PER_CHECK;
+    if (!isDue || source.isAlone() || !source.hasLeader() || nowMs - this.#locatedMs < CHECK_MS)
+      return;
+    this.#locatedMs = nowMs;
+    await writer.locate(false);
+    marks.dropTo(writer.position?.last.index ?? 0);
+  }
+}
