@@ -8,7 +8,8 @@
  * started on a copy of the same store. cairn runs in a control group with that limit, or under a
  * watchdog if no group can be made. etcd has no limit of its own, and is killed at 4 GiB.
  *
- * The exit status is 1 if cairn delayed a read by more than 20 ms of CPU time or passed its limit.
+ * The exit status is 1 if cairn delayed a read by more than 50 ms of CPU time, including garbage
+ * collection, or passed its memory limit.
  */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:http2";
@@ -25,7 +26,8 @@ import { putRequests } from "../scale/requests.ts";
 import { type ScaledMember, startScaled } from "../scale/scaled-member.ts";
 import { CASES, type StallCase } from "./cases.ts";
 
-const STALL_MS_MAX = 20;
+/** cairn's own slices take 2 ms. The rest is for the garbage collector, whose pauses cannot be split. */
+const STALL_MS_MAX = 50;
 const ETCD_BYTES_MAX = 4 * 2 ** 30;
 const VALUE_BYTES = 100;
 /** The probe continues for this long after the response, because commits and collections follow. */
