@@ -2,10 +2,9 @@
  * Measures the time from `kill -9` of the leader to the next successful write, for etcd and cairn
  * with their default timeouts:
  *
- *   bun test/bench/failover.ts [--rounds 9] [--only "five members"] [--side cairn] [--need 8]
+ *   bun test/bench/failover.ts [--rounds 9] [--only "five members"] [--side cairn] [--need FACTOR]
  *
- * One client sends a put to a follower every 5 ms, and the first one that is sent after the kill and
- * succeeds ends the measurement. Under load, 64 other clients write through all members.
+ * Under load, 64 other clients write through all members.
  * With --need, the exit code is 1 if etcd's median is not that many times cairn's in every setup.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,18 +13,12 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { connectTo } from "../../src/cli/bench/load/connection-set.ts";
 import { LoadRun } from "../../src/cli/bench/load/load-run.ts";
-import { Client } from "../../src/client/index.ts";
 import { BunClock } from "../../src/io/bun/index.ts";
-import { percentile, WriteProbe } from "../support/cluster/write-probe.ts";
+import { percentile } from "../support/cluster/write-probe.ts";
 import type { MemberKind } from "../support/reference-etcd.ts";
 import { Cluster, writeCertificates } from "./compare/cluster.ts";
-import { VALUE } from "./compare/load.ts";
+import { killLeader, LIMIT_MS } from "./compare/leader-kill.ts";
 import { LOADS } from "./compare/workloads.ts";
-
-const PROBE_INTERVAL_MS = 5;
-const LIMIT_MS = 30_000;
-const SETTLE_MS = 1500;
-const HEARTBEAT_MS = 100;
 
 const SETUPS = [
   { name: "three members", members: 3, isSecure: false, putsPerSecond: 0 },
@@ -70,7 +63,8 @@ async function measure(kind: MemberKind, setup: (typeof SETUPS)[number]) {
     const times: number[] = [];
     const firstTerm = await termOf(cluster);
     for (let round = 0; round < Number(flags.rounds); round++) {
-      times.push(await killLeader(cluster, setup.putsPerSecond));
+      const load = setup.putsPerSecond > 0 ? newLoad(cluster, setup.putsPerSecond) : null;
+      times.push(await killLeader(cluster, load));
     }
     return { times, elections: (await termOf(cluster)) - firstTerm };
   } finally {
@@ -81,32 +75,6 @@ async function measure(kind: MemberKind, setup: (typeof SETUPS)[number]) {
 
 async function termOf(cluster: Cluster): Promise<number> {
   return Number((await cluster.post("/v3/maintenance/status", {})).raftTerm);
-}
-
-/** Returns the time until the next write, and leaves the cluster complete again. */
-async function killLeader(cluster: Cluster, putsPerSecond: number): Promise<number> {
-  await cluster.findLeader();
-  const { leader, urls, pids, target } = cluster;
-  const endpoints = [urls[(leader + 1) % urls.length]!];
-  const client = new Client({ clock: new BunClock(), endpoints, tls: target.tls });
-  const probe = new WriteProbe(PROBE_INTERVAL_MS, (key) =>
-    client.kv.put({ key: Buffer.from(key), value: VALUE }).then(() => null, String),
-  );
-  const load = putsPerSecond > 0 ? newLoad(cluster, putsPerSecond) : null;
-  const loadEnded = load?.run();
-  probe.start();
-  // The random part spreads the kills over the time between two heartbeats.
-  await Bun.sleep(SETTLE_MS + Math.random() * HEARTBEAT_MS);
-  process.kill(pids[leader]!, "SIGKILL");
-  const killedMs = performance.now();
-  const writtenMs = await probe.firstAcknowledged(killedMs, LIMIT_MS);
-  probe.stop();
-  load?.stop();
-  client.close();
-  await loadEnded;
-  if (writtenMs === null) throw new Error(`no write succeeded within ${LIMIT_MS} ms`);
-  await cluster.restart(leader);
-  return writtenMs - killedMs;
 }
 
 function newLoad(cluster: Cluster, putsPerSecond: number): LoadRun {

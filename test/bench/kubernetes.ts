@@ -1,7 +1,7 @@
 /**
  * Compares how many Kubernetes nodes etcd and cairn serve, each as three members with TLS:
  *
- *   bun test/bench/kubernetes.ts [--side cairn] [--seconds 340] [--need 5] [--flags="--seed 2"]
+ *   bun test/bench/kubernetes.ts [--side cairn] [--seconds 340] [--need FACTOR] [--flags="--seed 2"]
  *
  * --flags is passed to `cairn bench kubernetes`. The searches share the time of --seconds; one that
  * runs out of time is interrupted, and its result is then a lower bound. With --need, the exit code

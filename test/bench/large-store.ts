@@ -42,7 +42,7 @@ async function measure(cluster: Cluster, gigabytes: number): Promise<void> {
   ] as const) {
     const meter = new CpuMeter(cluster);
     report(`${name} per second`, await put(cluster, source, keys));
-    report(`${name}, CPU us each`, meter.read(keys).cpuUs);
+    report(`${name}, CPU us each`, meter.microsecondsPer(keys));
   }
   const choice = {
     keyBytes: KEY_BYTES,

@@ -8,19 +8,6 @@ import type { Target } from "../../../src/cli/bench/load/connection-set.ts";
 import { type Authority, makeAuthority } from "../../support/certificates.ts";
 import { freePort, type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
 
-export interface Setup {
-  readonly name: string;
-  readonly members: number;
-  readonly isSecure: boolean;
-}
-
-export const SETUPS: readonly Setup[] = [
-  { name: "one member", members: 1, isSecure: false },
-  { name: "one member with TLS", members: 1, isSecure: true },
-  { name: "three members", members: 3, isSecure: false },
-  { name: "three members with TLS", members: 3, isSecure: true },
-];
-
 /** PEM texts, and the files in which members and child processes find them. */
 export interface Certificates {
   readonly ca: string;

@@ -1,4 +1,4 @@
-/** Values of the size of Kubernetes pods. Every round writes a fixed amount, so that both stores hold the same data. */
+/** Values of the size of Kubernetes pods. Every step writes a fixed amount, so that both stores hold the same data. */
 import { connectTo } from "../../../src/cli/bench/load/connection-set.ts";
 import { LoadRun } from "../../../src/cli/bench/load/load-run.ts";
 import { putSource, type RequestSource } from "../../../src/cli/bench/load/request-source.ts";
@@ -8,10 +8,9 @@ import { checked, type Figures } from "./load.ts";
 
 export const KEY_BYTES = 32;
 export const VALUE_BYTES = 10_000;
-/** Puts for each second of a round. On two cores, this makes the faster store's round last about as long as planned. */
-const PUTS_PER_SECOND = 5000;
-
-const keyCounts = new WeakMap<Cluster, number>();
+/** The values of these keys add up to 2 GB. */
+const KEYS = 200_000;
+const OVERWRITES = 15_000;
 
 export function putsOf(keySpaceSize: number, isSequential: boolean): RequestSource {
   return putSource(
@@ -31,38 +30,12 @@ export async function put(
   return (total / checked(await run.run()).elapsedMs) * 1000;
 }
 
-export async function create(cluster: Cluster, seconds: number): Promise<Figures> {
-  const total = seconds * PUTS_PER_SECOND;
-  const first = keyCounts.get(cluster) ?? 0;
-  keyCounts.set(cluster, first + total);
-  const all = putsOf(first + total, true);
-  const requests = { path: all.path, next: (index: number) => all.next(first + index, 0, 0) };
-  const writtenBytes = () => cluster.readProcesses("io", "write_bytes").reduce((a, b) => a + b);
-  const before = writtenBytes();
-  const perSecond = await put(cluster, requests, total);
-  const storedBytes = total * VALUE_BYTES * cluster.pids.length;
-  return { perSecond, diskBytes: (writtenBytes() - before) / storedBytes };
+export async function fill(cluster: Cluster, scale: number): Promise<void> {
+  await put(cluster, putsOf(KEYS * scale, true), KEYS * scale);
 }
 
-export async function overwrite(cluster: Cluster, seconds: number): Promise<Figures> {
-  const requests = putsOf(keyCounts.get(cluster) ?? 1000, false);
-  const perSecond = await put(cluster, requests, seconds * PUTS_PER_SECOND);
-  return {
-    perSecond,
-    anonymousMiB: Math.max(...cluster.readProcesses("status", "RssAnon")) / 1024,
-  };
-}
-
-export async function overwriteDuringCompaction(
-  cluster: Cluster,
-  seconds: number,
-): Promise<Figures> {
-  const compaction = { revision: await cluster.revision(), physical: true };
-  const [{ perSecond }] = await Promise.all([
-    overwrite(cluster, seconds),
-    cluster.post("/v3/kv/compaction", compaction),
-  ]);
-  return { perSecond: perSecond! };
+export async function overwrite(cluster: Cluster, scale: number): Promise<Figures> {
+  return { perSecond: await put(cluster, putsOf(KEYS * scale, false), OVERWRITES * scale) };
 }
 
 export async function catchUp(cluster: Cluster): Promise<Figures> {

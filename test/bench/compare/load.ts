@@ -7,11 +7,13 @@ import { envelope, type RequestSource } from "../../../src/cli/bench/load/reques
 import { BunClock } from "../../../src/io/bun/index.ts";
 import type { Cluster } from "./cluster.ts";
 
-/** What one measurement gives, by the keys of the columns. */
+/** What one measurement gives, by the keys of its rows. */
 export type Figures = Readonly<Record<string, number>>;
 
 export const KEY_PREFIX = "/registry/pods/";
 export const VALUE: Uint8Array = new Uint8Array(256).fill(118);
+/** How long a round lasts, unless its load has a duration or a size of its own. */
+export const ROUND_SECONDS = 3;
 const KEYS_PER_TXN = 100;
 /** Code of server and generator is compiled by then. */
 const WARM_UP_MS = 500;
@@ -27,25 +29,18 @@ export function keyAt(index: number): Uint8Array {
   return utf8(`${KEY_PREFIX}${String(index).padStart(8, "0")}`);
 }
 
-/** CPU time of the cluster and of this process while something runs. */
+/** CPU time of the members while something runs. */
 export class CpuMeter {
   readonly #cluster: Cluster;
   readonly #serverMs: number;
-  readonly #own = process.cpuUsage();
-  readonly #startMs = performance.now();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#serverMs = cluster.cpuMs();
   }
 
-  /** Microseconds of the members for each of `count`, and how many cores this process took meanwhile. */
-  read(count: number): { cpuUs: number; generator: number } {
-    const { user, system } = process.cpuUsage(this.#own);
-    return {
-      cpuUs: ((this.#cluster.cpuMs() - this.#serverMs) * 1000) / count,
-      generator: (user + system) / 1000 / (performance.now() - this.#startMs),
-    };
+  microsecondsPer(count: number): number {
+    return ((this.#cluster.cpuMs() - this.#serverMs) * 1000) / count;
   }
 }
 
@@ -69,10 +64,8 @@ export async function measureLoad(
     new BunClock(),
   );
   await run.connect();
-  const meter = new CpuMeter(cluster);
-  const result = checked(await run.run());
-  const { count } = result.latencies;
-  return { perSecond: (count / result.elapsedMs) * 1000, ...meter.read(count) };
+  const { latencies, elapsedMs } = checked(await run.run());
+  return { perSecond: (latencies.count / elapsedMs) * 1000 };
 }
 
 export function checked(result: LoadResult): LoadResult {

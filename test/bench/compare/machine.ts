@@ -9,7 +9,7 @@ interface DiskSeries {
   readonly latency: { readonly percentiles_ms: Readonly<Record<string, number>> };
 }
 
-export function aboutRun({ rounds, seconds, directory }: RunPlan): string {
+export function aboutRun({ rounds, directory }: RunPlan): string {
   const disk = JSON.parse(
     output([...cairnCommand("bench"), "disk", directory, "--json", "--seconds", "3"]),
   ) as { in_memory: boolean; series: DiskSeries[] };
@@ -22,7 +22,7 @@ export function aboutRun({ rounds, seconds, directory }: RunPlan): string {
     `Measured on ${new Date().toISOString().slice(0, 10)}: cairn at ${commit.trim()} beside etcd ${etcd}.`,
     `Machine: ${cpus().length} cores (${cpus()[0]!.model}), ${memory} GiB of memory,`,
     `${place} whose fdatasync takes ${sync["50"]} ms (p50) and ${sync["99"]} ms (p99).`,
-    `Medians of ${rounds} rounds of ${seconds} s.`,
+    `Each figure is the median of ${rounds} rounds.`,
   ].join("\n");
 }
 

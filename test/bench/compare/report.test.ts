@@ -1,20 +1,21 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { chartOf } from "./charts.ts";
-import { replaceGenerated, reportText, tableOf } from "./report.ts";
-import { medians, type Result, summarize } from "./run.ts";
-import { GROUPS } from "./workloads.ts";
+import { replaceGenerated, reportText } from "./report.ts";
+import { medians, summarize } from "./run.ts";
+import { SCENARIOS } from "./workloads.ts";
 
-const [group] = GROUPS;
-const rounds = (...rates) =>
-  rates.map((perSecond) => ({ perSecond, cpuUs: 1e6 / perSecond, generator: 0.6 }));
-const result: Result = {
-  setup: "one member",
-  group: group!.title,
-  row: "put 8x8",
-  ...summarize(rounds(20_000, 10_000, 25_000), rounds(60_000, 80_000, 50_000)),
-};
+const measurements = SCENARIOS.flatMap((scenario) => scenario.measurements);
+
+/** Returns a report in which every figure has these values in its rounds. */
+function reportOf(etcd: number[], cairn: number[]): string {
+  const results = measurements.map((measurement) => {
+    const round = (value: number) =>
+      Object.fromEntries(measurement.rows.map(({ key }) => [key, value]));
+    return [measurement, summarize(etcd.map(round), cairn.map(round))] as const;
+  });
+  return reportText("about", new Map(results));
+}
 
 test("a measurement is the median of its rounds, each figure by itself", () => {
   expect(
@@ -27,16 +28,24 @@ test("a measurement is the median of its rounds, each figure by itself", () => {
   expect(medians([{ a: 1 }, { a: 4 }])).toEqual({ a: 2.5 });
 });
 
-test("the report has a table with ratios and etcd's cores, and a picture with the same figures", () => {
-  const behind = { ...result, setup: "three members", ...summarize(rounds(10), rounds(9)) };
-  const text = reportText("about", [result, behind], "requests.svg");
-  expect(text).toContain(
-    "| put 8x8 | 20,000 | 60,000 | 3.0 (2.0–8.0) | **0.90** (0.90–0.90) | 3.0 |",
+test("a factor favors higher rates and lower costs, and is bold if cairn is behind", () => {
+  const text = reportOf([20, 10, 25], [60, 80, 50]);
+  expect(text).toContain("| puts by one client | per second | 20 | 60 | 3.0 (2.0–8.0) |");
+  expect(text).toContain("| CPU seconds | 20.00 | 60.00 | **0.33** (0.13–0.50) |");
+});
+
+test("the report begins with the headline rows, and has every row once", () => {
+  const tables = reportOf([1], [1]).split("about");
+  const rows = measurements.flatMap((measurement) => measurement.rows);
+  const headlines = rows.filter(({ isHeadline }) => isHeadline).length;
+  const counts = tables.map((table) => table.split("(1.00–1.00)").length - 1);
+  expect(counts).toEqual([headlines, rows.length - headlines]);
+});
+
+test("a measurement that failed stays in the report", () => {
+  expect(reportText("about", new Map())).toContain(
+    "| puts by one client | per second |  |  | failed |",
   );
-  expect(text).toContain("](requests.svg)");
-  // For CPU time, less is better.
-  expect(tableOf(group!, [result])).toContain("| 50.0 | 16.7 | 3.0 (2.0–8.0) |");
-  expect(chartOf(group!, "one member", [result])).toContain(">60,000</text>");
 });
 
 test("a run replaces the generated part of the page and nothing else", () => {

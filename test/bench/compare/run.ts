@@ -1,132 +1,105 @@
-/**
- * Runs the table of workloads: for each setup and group a cluster of etcd and one of cairn beside each other, and every
- * measurement on both in turns, so that a noisy moment hits both. What is told are medians over the rounds.
- */
+/** Runs the scenarios. Each measurement alternates between etcd and cairn, so that a noisy period affects both. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { MemberKind } from "../../support/reference-etcd.ts";
-import { type Certificates, Cluster, SETUPS, writeCertificates } from "./cluster.ts";
+import { Cluster } from "./cluster.ts";
 import type { Figures } from "./load.ts";
-import { GROUPS, type Group, type Row } from "./workloads.ts";
+import type { Measurement, Scenario } from "./workloads.ts";
 
 export interface RunPlan {
-  readonly isQuick: boolean;
+  readonly scenarios: readonly Scenario[];
   readonly rounds: number;
-  readonly seconds: number;
-  /** Words of which a row's name must have one; empty: all rows. */
-  readonly only: readonly string[];
-  /** Names of setups; empty: all. */
-  readonly setups: readonly string[];
+  /** The factor for durations and sizes. */
+  readonly scale: number;
   /** Where the members have their data. */
   readonly directory: string;
 }
 
 export interface Result {
-  readonly setup: string;
-  readonly group: string;
-  readonly row: string;
   readonly etcd: Figures;
   readonly cairn: Figures;
   /** For each figure, the lowest and the highest ratio of cairn to etcd within one round. */
   readonly spread: Readonly<Record<string, readonly [number, number]>>;
 }
 
-const KINDS: readonly MemberKind[] = ["etcd", "cairn"];
-
 export interface RunListener {
-  onResult(result: Result): void;
-  /** A measurement that could not be made; the run goes on with the next row. */
+  onResult(measurement: Measurement, result: Result): void;
+  /** A measurement that could not be made; the run goes on with the next one. */
   onFailure(where: string, failure: unknown): void;
 }
+
+const KINDS: readonly MemberKind[] = ["etcd", "cairn"];
 
 export async function runAll(plan: RunPlan, listener: RunListener): Promise<void> {
   const directory = mkdtempSync(join(plan.directory, "cairn-compare-"));
   process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
-  const certificates = await writeCertificates(directory);
-  for (const setup of SETUPS) {
-    if (plan.setups.length > 0 && !plan.setups.includes(setup.name)) continue;
-    for (const group of GROUPS) {
-      const rows = rowsOf(group, plan);
-      if (rows.length === 0 || !group.isFor(setup, plan.isQuick)) continue;
-      const secure = setup.isSecure ? certificates : null;
-      const place = { setup: setup.name, members: setup.members, directory, secure };
-      try {
-        await runGroup(plan, group, rows, place, listener);
-      } catch (failure) {
-        listener.onFailure(`${setup.name}, ${group.title}`, failure);
-      }
+  for (const scenario of plan.scenarios) {
+    try {
+      await runScenario({ ...plan, directory }, scenario, listener);
+    } catch (failure) {
+      listener.onFailure(scenario.name, failure);
     }
   }
 }
 
-function rowsOf(group: Group, { isQuick, only }: RunPlan): Row[] {
-  return group.rows.filter((row) =>
-    only.length > 0 ? only.some((word) => row.name.includes(word)) : !(isQuick && row.isLong),
+async function runScenario(
+  plan: RunPlan,
+  scenario: Scenario,
+  listener: RunListener,
+): Promise<void> {
+  if (scenario.isCold) {
+    return measureInTurns(plan, scenario, listener, (kind, measurement) =>
+      withCluster(plan, scenario, kind, (cluster) => measurement.measure(cluster, plan.scale)),
+    );
+  }
+  return withCluster(plan, scenario, "etcd", (etcd) =>
+    withCluster(plan, scenario, "cairn", (cairn) =>
+      measureInTurns(plan, scenario, listener, (kind, measurement) =>
+        measurement.measure(kind === "etcd" ? etcd : cairn, plan.scale),
+      ),
+    ),
   );
 }
 
-interface Place {
-  readonly setup: string;
-  readonly members: number;
-  readonly directory: string;
-  readonly secure: Certificates | null;
-}
-
-async function runGroup(
+async function withCluster<Value>(
   plan: RunPlan,
-  group: Group,
-  rows: readonly Row[],
-  { setup, members, directory, secure }: Place,
-  listener: RunListener,
-): Promise<void> {
-  const clusters: Cluster[] = [];
+  { members, wrapper, prepare }: Scenario,
+  kind: MemberKind,
+  use: (cluster: Cluster) => Promise<Value>,
+): Promise<Value> {
+  const directory = mkdtempSync(join(plan.directory, `${kind}-`));
+  let cluster: Cluster | null = null;
   try {
-    for (const kind of KINDS) {
-      const cluster = await Cluster.start(kind, members, join(directory, kind), secure, {
-        wrapper: group.wrapper,
-      });
-      clusters.push(cluster);
-      await group.fill(cluster);
-    }
-    for (const row of rows) {
-      try {
-        const [etcd, cairn] = await measureInTurns(plan, row, clusters);
-        listener.onResult({
-          setup,
-          group: group.title,
-          row: row.name,
-          ...summarize(etcd!, cairn!),
-        });
-      } catch (failure) {
-        listener.onFailure(`${setup}, ${row.name}`, failure);
-      }
-    }
+    cluster = await Cluster.start(kind, members, directory, null, { wrapper });
+    await prepare?.(cluster, plan.scale);
+    return await use(cluster);
   } finally {
-    for (const cluster of clusters) {
-      await cluster.stop();
-      rmSync(cluster.directory, { recursive: true, force: true });
-    }
+    await cluster?.stop();
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
 async function measureInTurns(
-  { rounds, seconds }: RunPlan,
-  row: Row,
-  clusters: readonly Cluster[],
-): Promise<Figures[][]> {
-  const figures: Figures[][] = clusters.map(() => []);
-  for (let round = 0; round < rounds; round++) {
-    for (const [at, cluster] of clusters.entries()) {
-      figures[at]!.push(await row.measure(cluster, seconds));
+  { rounds }: RunPlan,
+  { measurements }: Scenario,
+  listener: RunListener,
+  runRound: (kind: MemberKind, measurement: Measurement) => Promise<Figures>,
+): Promise<void> {
+  for (const measurement of measurements) {
+    const figures: Record<MemberKind, Figures[]> = { etcd: [], cairn: [] };
+    let kind: MemberKind = "etcd";
+    try {
+      for (let round = 0; round < rounds; round++) {
+        for (kind of KINDS) figures[kind].push(await runRound(kind, measurement));
+      }
+      listener.onResult(measurement, summarize(figures.etcd, figures.cairn));
+    } catch (failure) {
+      listener.onFailure(`${measurement.name}, ${kind}`, failure);
     }
   }
-  return figures;
 }
 
-export function summarize(
-  etcd: readonly Figures[],
-  cairn: readonly Figures[],
-): Pick<Result, "etcd" | "cairn" | "spread"> {
+export function summarize(etcd: readonly Figures[], cairn: readonly Figures[]): Result {
   const spread = Object.keys(cairn[0]!).map((key) => {
     const ratios = cairn.map((figures, round) => figures[key]! / etcd[round]![key]!);
     return [key, [Math.min(...ratios), Math.max(...ratios)]];

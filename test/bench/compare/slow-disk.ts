@@ -4,7 +4,7 @@ import { LoadRun } from "../../../src/cli/bench/load/load-run.ts";
 import type { RequestSource } from "../../../src/cli/bench/load/request-source.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import type { Cluster } from "./cluster.ts";
-import { checked, type Figures } from "./load.ts";
+import { checked, type Figures, ROUND_SECONDS } from "./load.ts";
 
 export const SYNC_DELAY_MS = 120;
 
@@ -16,9 +16,9 @@ export const DELAY_SYNCS: readonly string[] = [
 
 /** Runs eight writers and one reader, each of which sends its next request when it has a response. */
 export function readsDuringWrites(puts: RequestSource, ranges: RequestSource) {
-  return async (cluster: Cluster, seconds: number): Promise<Figures> => {
+  return async (cluster: Cluster, scale: number): Promise<Figures> => {
     const run = async (source: RequestSource, clients: number) => {
-      const durationMs = seconds * 1000;
+      const durationMs = ROUND_SECONDS * scale * 1000;
       const plan = { clients, connections: 1, total: Infinity, durationMs, ratePerSecond: 0 };
       const load = new LoadRun(connectTo(cluster.target), plan, source, new BunClock());
       return checked(await load.run()).latencies.percentileMs(50);

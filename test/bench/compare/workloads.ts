@@ -1,7 +1,4 @@
-/**
- * What `npm run bench:compare` measures, as a table: groups of rows, and what each row does. A group runs on clusters of
- * its own, which hold `fill` before the first row; its columns say what the figures of its rows mean.
- */
+/** What `npm run bench:compare` measures: scenarios, their measurements, and the rows that these add to the report. */
 import {
   encodePutRequest,
   encodeRangeRequest,
@@ -10,65 +7,56 @@ import {
 } from "../../../src/api/index.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { envelope, type RequestSource } from "../../../src/cli/bench/load/request-source.ts";
-import type { Cluster, Setup } from "./cluster.ts";
-import { authentications, handshakes } from "./connections.ts";
+import type { Cluster } from "./cluster.ts";
+import { kubernetesNodes, lightPuts } from "./everyday.ts";
 import * as large from "./large-values.ts";
-import { type Figures, fillKeys, KEY_PREFIX, keyAt, measureLoad, VALUE } from "./load.ts";
+import { killLeader } from "./leader-kill.ts";
+import {
+  type Figures,
+  fillKeys,
+  KEY_PREFIX,
+  keyAt,
+  measureLoad,
+  ROUND_SECONDS,
+  VALUE,
+} from "./load.ts";
 import { DELAY_SYNCS, readsDuringWrites, SYNC_DELAY_MS } from "./slow-disk.ts";
 import { restart } from "./starts.ts";
 import * as steady from "./steady.ts";
-import { eventsBeside, WHOLE_STORE_KEYS } from "./whole-stores.ts";
-
-export interface Column {
-  readonly key: string;
-  readonly title: string;
-  readonly digits: number;
-  /** Whether cairn's share of etcd's figure is told, too. */
-  readonly hasRatio: boolean;
-  /** Whether a higher figure is better. */
-  readonly isRate?: boolean;
-  /** Only cairn's figure is told. */
-  readonly isOfCairn?: boolean;
-  /** Only how many times cairn's figure etcd's is. */
-  readonly isMultiple?: boolean;
-}
 
 export interface Row {
-  readonly name: string;
-  /** Left out of a short run. */
-  readonly isLong?: boolean;
-  measure(cluster: Cluster, seconds: number): Promise<Figures>;
+  /** The figure of the measurement that the row shows. */
+  readonly key: string;
+  readonly unit: string;
+  readonly digits: number;
+  /** Whether a higher figure is better. */
+  readonly isRate?: boolean;
+  /** Whether the row belongs in the first table instead of the second. */
+  readonly isHeadline?: boolean;
 }
 
-export interface Group {
-  readonly title: string;
-  readonly columns: readonly Column[];
-  /** Keys of the columns that docs/benchmarks.md has. */
-  readonly headlines: readonly string[];
-  /** The column that is drawn, and its name in picture and page. */
-  readonly chart: { readonly key: string; readonly title: string };
+export interface Measurement {
+  readonly name: string;
   readonly rows: readonly Row[];
+  /** Runs one round. Durations and sizes are multiplied by `scale`, which is 1 except in a quick run. */
+  measure(cluster: Cluster, scale: number): Promise<Figures>;
+}
+
+/** Measurements that share their clusters, in the order in which they run. */
+export interface Scenario {
+  /** The name for --only. */
+  readonly name: string;
+  readonly members: number;
   /** A command that runs each member. */
   readonly wrapper?: readonly string[];
-  isFor(setup: Setup, isQuick: boolean): boolean;
-  fill(cluster: Cluster): Promise<void>;
+  /** Whether every round gets a cluster that has just started. */
+  readonly isCold?: boolean;
+  readonly measurements: readonly Measurement[];
+  prepare?(cluster: Cluster, scale: number): Promise<void>;
 }
 
 const KEYS = 1000;
 const PAGE_KEYS = 500;
-const STEADY_KEYS = 200_000;
-/** The load, the number of connections, and the requests in flight on each. */
-const REQUESTS = [
-  ["put", 1, 1],
-  ["put", 8, 8],
-  ["put", 100, 10],
-  ["guarded txn", 1, 1],
-  ["guarded txn", 8, 8],
-  ["range", 1, 1],
-  ["range", 8, 8],
-  ["serializable range", 8, 8],
-  ["list of 500", 8, 8],
-] as const;
 
 const RANGE_END = utf8(`${KEY_PREFIX.slice(0, -1)}0`);
 
@@ -103,173 +91,141 @@ export const LOADS: Readonly<Record<string, () => RequestSource>> = {
     ),
 };
 
-const PER_SECOND: Column = {
-  key: "perSecond",
-  title: "per second",
-  digits: 0,
-  hasRatio: true,
-  isRate: true,
-};
-const CPU: Column = { key: "cpuUs", title: "CPU us", digits: 1, hasRatio: true };
-/** Where etcd catches up: it uses all cores that there are, and cairn's main thread no more than one. */
-const CORES: Column = {
-  key: "cpuUs",
-  title: "etcd cores per cairn core",
-  digits: 1,
-  hasRatio: false,
-  isMultiple: true,
-};
-const GENERATOR: Column = {
-  key: "generator",
-  title: "generator's cores",
-  digits: 2,
-  hasRatio: false,
-  isOfCairn: true,
-};
-const LATE: readonly Column[] = [
-  { key: "p50Ms", title: "p50 ms", digits: 1, hasRatio: false },
-  { key: "p99Ms", title: "p99 ms", digits: 1, hasRatio: true },
-  { key: "maxMs", title: "longest ms", digits: 0, hasRatio: false },
-];
+const PER_SECOND: Row = { key: "perSecond", unit: "per second", digits: 0, isRate: true };
+const CPU: Row = { key: "cpuSeconds", unit: "CPU seconds", digits: 2 };
+const ANONYMOUS: Row = { key: "anonymousMiB", unit: "anonymous memory in MiB", digits: 0 };
+const P99: Row = { key: "p99Ms", unit: "p99 in ms", digits: 1 };
+const SECONDS: Row = { key: "seconds", unit: "seconds", digits: 2 };
 
-const SECONDS: Column = { key: "seconds", title: "seconds", digits: 2, hasRatio: true };
+function headline(row: Row): Row {
+  return { ...row, isHeadline: true };
+}
 
-const isPlainMember = (setup: Setup): boolean => setup.members === 1 && !setup.isSecure;
+/** Several clients share eight connections. */
+function requests(name: string, load: string, clients: number, row: Row): Measurement {
+  const connections = Math.min(clients, 8);
+  const shape = { connections, streams: clients / connections };
+  return {
+    name,
+    rows: [row],
+    measure: (cluster, scale) =>
+      measureLoad(cluster, LOADS[load]!(), { ...shape, seconds: ROUND_SECONDS * scale }),
+  };
+}
 
-export const GROUPS: readonly Group[] = [
+function putsBeside(name: string, measure: Measurement["measure"]): Measurement {
+  return { name: `one member, 500 puts/s during ${name}`, rows: [P99], measure };
+}
+
+export const SCENARIOS: readonly Scenario[] = [
   {
-    title: "Requests",
-    columns: [PER_SECOND, CPU, CORES, GENERATOR],
-    headlines: ["perSecond"],
-    chart: { key: "perSecond", title: "requests per second" },
-    isFor: (setup) => setup.members === 3 || !setup.isSecure,
+    name: "everyday",
+    members: 3,
+    isCold: true,
+    measurements: [
+      {
+        name: "100 puts/s for 20 s",
+        rows: [CPU, P99, ANONYMOUS].map(headline),
+        measure: lightPuts,
+      },
+      {
+        name: "300 Kubernetes nodes for 30 s",
+        rows: [CPU, ANONYMOUS].map(headline),
+        measure: kubernetesNodes,
+      },
+    ],
+  },
+  {
+    name: "requests",
+    members: 3,
     // A member that has just started compiles its code while it serves, and three share the cores for that: in its
     // first second at full load a transaction costs them three times as much as in its sixth.
-    fill: async (cluster) => {
+    prepare: async (cluster, scale) => {
       await fillKeys(cluster, KEYS);
       for (const load of ["put", "guarded txn"]) {
-        await measureLoad(cluster, LOADS[load]!(), { connections: 8, streams: 8, seconds: 5 });
+        await measureLoad(cluster, LOADS[load]!(), {
+          connections: 8,
+          streams: 8,
+          seconds: 5 * scale,
+        });
       }
     },
-    rows: REQUESTS.map(([load, connections, streams]) => ({
-      name: `${load} ${connections}x${streams}`,
-      isLong: connections === 1 || load.startsWith("serializable"),
-      measure: (cluster: Cluster, seconds: number) =>
-        measureLoad(cluster, LOADS[load]!(), { connections, streams, seconds }),
-    })),
-  },
-  {
-    title: "Values of 10 KB",
-    columns: [
-      { ...PER_SECOND, title: "puts per second" },
-      {
-        key: "diskBytes",
-        title: "bytes written to disk per byte stored",
-        digits: 2,
-        hasRatio: true,
-      },
-      {
-        key: "anonymousMiB",
-        title: "anonymous memory of a member in MiB",
-        digits: 0,
-        hasRatio: true,
-      },
-      SECONDS,
-    ],
-    headlines: ["perSecond", "diskBytes", "anonymousMiB", "seconds"],
-    chart: { key: "perSecond", title: "8x8 clients" },
-    isFor: (setup, isQuick) => !isQuick && setup.members === 3 && !setup.isSecure,
-    fill: (cluster) => fillKeys(cluster, 1),
-    rows: [
-      { name: "new keys", measure: large.create },
-      { name: "overwriting", measure: large.overwrite },
-      { name: "overwriting during a compaction", measure: large.overwriteDuringCompaction },
-      { name: "a new member catches up", measure: large.catchUp },
+    measurements: [
+      requests("puts by one client", "put", 1, headline(PER_SECOND)),
+      requests("puts by 64 clients", "put", 64, headline(PER_SECOND)),
+      requests("guarded transactions by 64 clients", "guarded txn", 64, PER_SECOND),
+      requests("reads by one client", "range", 1, PER_SECOND),
+      requests("reads by 64 clients", "range", 64, headline(PER_SECOND)),
+      requests(`lists of ${PAGE_KEYS} keys by 64 clients`, "list of 500", 64, PER_SECOND),
     ],
   },
   {
-    title: `A disk that needs ${SYNC_DELAY_MS} ms for each sync`,
-    columns: [
-      { key: "rangeMs", title: "linearizable range", digits: 2, hasRatio: true },
-      { key: "putMs", title: "put", digits: 0, hasRatio: true },
+    name: "large-values",
+    members: 3,
+    prepare: large.fill,
+    measurements: [
+      {
+        name: "a new member catches up with 2 GB",
+        rows: [headline(SECONDS)],
+        measure: large.catchUp,
+      },
+      { name: "puts of 10 KB by 64 clients", rows: [PER_SECOND], measure: large.overwrite },
     ],
-    headlines: ["rangeMs", "putMs"],
-    chart: { key: "rangeMs", title: "median latency in ms" },
+  },
+  {
+    name: "failover",
+    members: 3,
+    measurements: [
+      {
+        name: "failover after `kill -9` of the leader",
+        rows: [headline(SECONDS)],
+        measure: async (cluster) => ({ seconds: (await killLeader(cluster)) / 1000 }),
+      },
+    ],
+  },
+  {
+    name: "slow-disk",
+    members: 3,
     wrapper: DELAY_SYNCS,
-    isFor: (setup, isQuick) => !isQuick && !setup.isSecure,
-    fill: (cluster) => fillKeys(cluster, KEYS),
-    rows: [
+    prepare: (cluster) => fillKeys(cluster, KEYS),
+    measurements: [
       {
-        name: "eight writers and one reader",
+        name: `a disk that needs ${SYNC_DELAY_MS} ms per sync`,
+        rows: [
+          { key: "putMs", unit: "median put in ms", digits: 0 },
+          { key: "rangeMs", unit: "median read in ms", digits: 2 },
+        ],
         measure: readsDuringWrites(LOADS.put!(), LOADS.range!()),
       },
     ],
   },
-  ...[KEYS, 1_000_000].map(
-    (keys): Group => ({
-      title: `Restart after kill -9 with ${keys.toLocaleString("en-US")} keys`,
-      columns: [
-        { ...SECONDS, title: "seconds until the first read" },
-        { key: "residentMiB", title: "resident memory in MiB", digits: 0, hasRatio: true },
-        { ...PER_SECOND, title: "puts per second (1x1) in the first 2 s" },
-      ],
-      headlines: ["seconds", "residentMiB", "perSecond"],
-      chart: { key: "seconds", title: "" },
-      isFor: (setup, isQuick) => !isQuick && isPlainMember(setup),
-      fill: (cluster) => fillKeys(cluster, keys),
-      rows: [{ name: "restart", measure: restart(LOADS.put!()) }],
-    }),
-  ),
   {
-    title: "A watch that shares its connection with lists of the whole store",
-    columns: [
-      { key: "megabytes", title: "MB/s", digits: 0, hasRatio: true, isRate: true },
-      CPU,
-      CORES,
-      ...LATE,
-      GENERATOR,
-    ],
-    headlines: ["megabytes", "p99Ms"],
-    chart: { key: "p99Ms", title: "events of a watch" },
-    isFor: isPlainMember,
-    fill: (cluster) => fillKeys(cluster, WHOLE_STORE_KEYS),
-    rows: [
-      { name: "events alone", measure: eventsBeside(0) },
-      { name: "events beside ten full lists", measure: eventsBeside(10) },
+    name: "restart",
+    members: 1,
+    prepare: (cluster, scale) => fillKeys(cluster, 1_000_000 * scale),
+    measurements: [
+      {
+        name: "one member with a million keys restarts",
+        rows: [
+          { ...SECONDS, unit: "seconds until the first read" },
+          { key: "residentMiB", unit: "resident memory in MiB", digits: 0 },
+          { ...PER_SECOND, unit: "puts per second in the first 2 s" },
+        ],
+        measure: restart(LOADS.put!()),
+      },
     ],
   },
   {
-    title: "Latency of 500 puts per second during heavy operations",
-    columns: LATE,
-    headlines: ["p99Ms"],
-    chart: { key: "p99Ms", title: "p99 of puts in ms" },
-    isFor: isPlainMember,
-    fill: (cluster) => fillKeys(cluster, STEADY_KEYS),
-    rows: [
-      { name: "nothing else", measure: steady.measureSteady(steady.nothing) },
-      {
-        name: `four clients that list ${steady.LISTED_KEYS} keys`,
-        measure: steady.measureSteady(steady.lists),
-      },
-      { name: "snapshot save", measure: steady.measureSteady(steady.snapshot) },
-      {
-        name: "2,000 watchers at 100 events per second",
-        measure: steady.measureSteady(steady.watchers),
-      },
-      { name: "compaction", measure: steady.measureSteady(steady.compaction(STEADY_KEYS), true) },
-      { name: "defrag", measure: steady.measureSteady(steady.defrag, true) },
-    ],
-  },
-  {
-    title: "Connections and users",
-    columns: [PER_SECOND, CPU, CORES, GENERATOR],
-    headlines: ["perSecond"],
-    chart: { key: "perSecond", title: "per second" },
-    isFor: (setup) => setup.members === 1 && setup.isSecure,
-    fill: (cluster) => fillKeys(cluster, 1),
-    rows: [
-      { name: "handshakes", measure: handshakes },
-      { name: "password authentications", measure: authentications },
+    name: "heavy-operations",
+    members: 1,
+    prepare: (cluster, scale) => fillKeys(cluster, 200_000 * scale),
+    measurements: [
+      putsBeside(
+        `lists of ${steady.LISTED_KEYS.toLocaleString("en-US")} keys`,
+        steady.measureSteady(steady.lists),
+      ),
+      putsBeside("events for 2,000 watchers", steady.measureSteady(steady.watchers)),
+      putsBeside("a defragmentation", steady.measureSteady(steady.defrag, true)),
     ],
   },
 ];
