@@ -119,7 +119,7 @@ mkdir /tmp/ssl`,
     // Otherwise a cluster takes no member in its first five seconds.
     before: "export ETCD_STRICT_RECONFIG_CHECK=false",
   },
-  "docs/guides/sizing.md": {
+  "docs/guides/capacity.md": {
     before: `etcd --data-dir /tmp/m --advertise-client-urls http://10.0.0.1:2379 \\
   --listen-client-urls http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379 2>/tmp/log &
 until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
