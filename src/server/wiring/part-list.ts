@@ -9,10 +9,13 @@ export interface Part {
 
 export class PartList {
   readonly #parts: Part[] = [];
+  /** The few parts that have `onApplied`, which runs for every write. */
+  readonly #observers: Part[] = [];
 
   /** Adds a part. Called where the part is made. */
   add(part: Part): void {
     this.#parts.push(part);
+    if (part.onApplied !== undefined) this.#observers.push(part);
   }
 
   /** Starts the parts in the order in which they were made. */
@@ -22,7 +25,7 @@ export class PartList {
 
   /** Tells the parts in the order in which they were made. */
   onApplied(): void {
-    for (const part of this.#parts) part.onApplied?.();
+    for (const part of this.#observers) part.onApplied?.();
   }
 
   /** Stops the newest part first, because parts use older ones. */
