@@ -143,7 +143,6 @@ function logLevelOf(text: string): string {
 const DEFAULTS_FOR_ZERO: ReadonlyMap<string, number> = new Map([
   ["snapshot-count", 10_000],
   ["snapshot-catchup-entries", 5000],
-  ["backend-batch-interval", 100],
   ["backend-batch-limit", 10_000],
   ["compaction-batch-limit", 1000],
   ["compaction-sleep-interval", 10],

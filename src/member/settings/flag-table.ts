@@ -78,7 +78,7 @@ const member = [
     "backend-batch-interval",
     "duration",
     "0s",
-    "Maximum time between database commits; 0 means 100ms.",
+    "Maximum time between database commits; 0 means 100ms, or 1s for less than 1 MiB of writes.",
   ),
   row(
     "backend-batch-limit",

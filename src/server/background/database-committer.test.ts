@@ -10,12 +10,12 @@ import { commandOf, MachineFixture } from "../../state/machine/testing/machine-f
 import { ApplyQueue } from "../replication/apply-queue.ts";
 import { DatabaseCommitter } from "./database-committer.ts";
 
-function setup(writesMax = 100, bytesMax = 1000) {
+function setup(writesMax = 100, bytesMax = 1000, smallBatchGapMs = 0) {
   const disk = new FaultDisk();
   const clock = new SimClock();
   const database = openTestDatabase(disk);
   const instruments = new MemberInstruments();
-  const options = { intervalMs: 100, writesMax, bytesMax };
+  const options = { intervalMs: 100, writesMax, bytesMax, smallBatchGapMs };
   const committer = new DatabaseCommitter(database, clock, instruments, options);
   const write = (count = 1) => {
     for (let i = 0; i < count; i++) database.put("lease", utf8(`${i}`), utf8("v"));
@@ -36,6 +36,33 @@ test("DatabaseCommitter commits a while after the first write, not after the las
   write();
   clock.advance(39);
   expect(database.pendingWrites()).toBe(2);
+  clock.advance(1);
+  expect(database.pendingWrites()).toBe(0);
+});
+
+test("DatabaseCommitter keeps a gap between small commits, but not before the first one", () => {
+  const { clock, database, write } = setup(100, 1e7, 1000);
+  write();
+  clock.advance(100);
+  expect(database.pendingWrites()).toBe(0);
+  write();
+  clock.advance(999);
+  expect(database.pendingWrites()).toBe(1);
+  clock.advance(1);
+  expect(database.pendingWrites()).toBe(0);
+});
+
+test("DatabaseCommitter commits a postponed batch after the interval once it has grown large", () => {
+  const { clock, database, write } = setup(100, 1e7, 1000);
+  write();
+  clock.advance(100);
+  write();
+  clock.advance(200);
+  database.pendingBytes = () => 1024 * 1024;
+  write();
+  clock.advance(99);
+  write();
+  expect(database.pendingWrites()).toBeGreaterThan(0);
   clock.advance(1);
   expect(database.pendingWrites()).toBe(0);
 });

@@ -1,7 +1,8 @@
 /**
  * Decides when collected writes are committed to the database: some time after the first one, after
  * a number of writes (by default etcd's 100 ms and 10,000), or when they are large. An idle member
- * writes nothing. A large commit is written in pieces, so that requests are served in between.
+ * writes nothing. The log has already made the writes durable, so small batches may be committed
+ * less often. A large commit is written in pieces, so that requests are served in between.
  */
 import type { MemberInstruments } from "../../api/index.ts";
 import type { Database } from "../../database/index.ts";
@@ -14,8 +15,13 @@ import { CommitStopwatch } from "./commit-stopwatch.ts";
  */
 const BYTES_MAX = 64 * 1024 * 1024;
 
+/** Size below which the fixed cost of a commit outweighs that of its contents. */
+const SMALL_BATCH_BYTES = 1024 * 1024;
+
 export interface CommitterOptions {
   readonly intervalMs: number;
+  /** Shortest time between the start of a commit and that of a small batch. The default is 0. */
+  readonly smallBatchGapMs?: number | undefined;
   readonly writesMax: number;
   readonly bytesMax?: number;
   /** Called when the database file holds the state up to this entry. */
@@ -35,6 +41,10 @@ export class DatabaseCommitter {
   readonly #options: CommitterOptions;
   readonly #stopwatch: CommitStopwatch;
   #timer: Timer | null = null;
+  /** True if the timer runs for longer than the interval, because the batch was small. */
+  #isPostponed = false;
+  /** Start of the last commit. */
+  #committedMs = Number.NEGATIVE_INFINITY;
   #isSpilling = false;
   #stopped = false;
 
@@ -62,8 +72,14 @@ export class DatabaseCommitter {
       this.commit();
       return;
     }
-    if (this.#timer !== null || this.#database.pendingWrites() === 0) return;
-    this.#timer = this.#clock.setTimer(this.#options.intervalMs, () => {
+    if (this.#database.pendingWrites() === 0) return;
+    const isSmall = this.#database.pendingBytes() < SMALL_BATCH_BYTES;
+    if (this.#timer !== null && (isSmall || !this.#isPostponed)) return;
+    const { intervalMs, smallBatchGapMs = 0 } = this.#options;
+    const gapLeftMs = this.#committedMs + smallBatchGapMs - this.#clock.monotonicMs();
+    this.#isPostponed = isSmall && gapLeftMs > intervalMs;
+    this.#timer?.cancel();
+    this.#timer = this.#clock.setTimer(this.#isPostponed ? gapLeftMs : intervalMs, () => {
       this.#timer = null;
       this.commit();
     });
@@ -99,6 +115,7 @@ export class DatabaseCommitter {
     this.#timer?.cancel();
     this.#timer = null;
     const startMs = this.#clock.monotonicMs();
+    this.#committedMs = startMs;
     const index = this.#database.appliedIndex();
     const term = this.#database.appliedTerm();
     this.#database.commit(() => {

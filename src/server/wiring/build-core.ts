@@ -132,6 +132,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   background.onError = (error) => corruption.contain(error);
   const committer: DatabaseCommitter = new DatabaseCommitter(database, clock, instruments, {
     intervalMs: options.batchIntervalMs,
+    smallBatchGapMs: options.smallBatchGapMs,
     writesMax: options.batchWritesMax,
     onDurable: events.durable,
     needsSpill: () => stateMachine.needsSpill(),

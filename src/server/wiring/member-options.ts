@@ -101,6 +101,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   /** Disarms the alarm NOSPACE once there is room again. */
   readonly autoDisarm?: boolean;
   readonly batchIntervalMs: number;
+  /** Shortest time between two commits of the database while the batches are small. */
+  readonly smallBatchGapMs?: number;
   readonly batchWritesMax: number;
   readonly compactionPace: CompactionPace;
   readonly progressIntervalMs: number;
