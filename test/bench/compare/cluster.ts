@@ -174,6 +174,10 @@ export class Cluster {
     return Number((status.header as unknown as { revision: string }).revision);
   }
 
+  async waitUntilHealthy(): Promise<void> {
+    for (const url of this.urls) await retry(() => this.#fetch(url, "/health", {}));
+  }
+
   /** Adds a learner, measures the time from its start until it has the latest revision, and removes it. */
   async measureCatchUpMs(): Promise<number> {
     const scheme = this.certificates === null ? "http" : "https";

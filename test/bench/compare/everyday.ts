@@ -35,6 +35,7 @@ async function runBench<Report>(
   cluster: Cluster,
   args: readonly string[],
 ): Promise<{ report: Report; cost: Figures }> {
+  await cluster.waitUntilHealthy();
   const startCpuMs = cluster.cpuMs();
   const cmd = [...cairnCommand("bench"), ...args, "--endpoints", cluster.urls.join(), "--json"];
   const child = Bun.spawn({ cmd, stderr: "pipe", timeout: TIMEOUT_MS });
