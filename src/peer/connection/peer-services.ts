@@ -45,8 +45,6 @@ export interface PeerLimits {
   readonly snapshotChunkBytes: number;
   /** Most chunks that are sent before they are acknowledged. */
   readonly snapshotWindowChunks: number;
-  /** The limit for all transfers together. */
-  readonly snapshotBytesPerSecond: number;
   /** A transfer that has not moved for this long is given up. */
   readonly snapshotStallMs: number;
   /** Time for the receiver to install a complete snapshot while its connection lives. */
@@ -72,7 +70,6 @@ export const PEER_LIMITS: PeerLimits = {
   silentChecksMax: 6,
   snapshotChunkBytes: 256 * 1024,
   snapshotWindowChunks: 8,
-  snapshotBytesPerSecond: 512 * 1024 * 1024,
   snapshotStallMs: 30_000,
   snapshotFinishMs: 10 * 60_000,
   learnedMembersMax: 16,

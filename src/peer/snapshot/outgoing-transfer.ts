@@ -1,7 +1,7 @@
 /**
  * Sends one snapshot to one member, on connections of its own. When a connection breaks, the next
- * one continues where the receiver stopped. The transfer limits its rate and the number of chunks
- * that are not acknowledged, so that it leaves memory, event loop and network to others.
+ * one continues where the receiver stopped. The transfer limits the number of chunks that are not
+ * acknowledged, so that it leaves memory, event loop and network to others.
  *
  * A transfer ends with the verdict of the receiver, or when nothing has moved for too long. It then
  * calls `onEnd` once and closes the source once.
@@ -32,7 +32,6 @@ import {
   readRefusal,
   readResult,
 } from "../wire/snapshot-codec.ts";
-import type { ByteRate } from "./byte-rate.ts";
 
 /** Result of a transfer, with a text for the log. */
 export interface SnapshotOutcome {
@@ -51,7 +50,6 @@ export class SnapshotSending implements ConnectionOwner {
   readonly target: SnapshotTarget;
   readonly #services: PeerServices;
   readonly #source: SnapshotSource;
-  readonly #rate: ByteRate;
   readonly #onEnd: (sending: SnapshotSending, outcome: SnapshotOutcome) => void;
   readonly #backoff: Backoff;
   /** Checksum of all bytes before each chunk that was read. */
@@ -61,7 +59,8 @@ export class SnapshotSending implements ConnectionOwner {
   #connection: PeerConnection | null = null;
   #dialing: Dialing | null = null;
   #timer: Timer | null = null;
-  #paceTimer: Timer | null = null;
+  /** True while the next chunk waits for the next turn. */
+  #isYielding = false;
   #urlIndex = 0;
   /** True once the receiver has said, on this connection, how many bytes it has. */
   #isAgreed = false;
@@ -77,7 +76,6 @@ export class SnapshotSending implements ConnectionOwner {
     target: SnapshotTarget,
     source: SnapshotSource,
     services: PeerServices,
-    rate: ByteRate,
     onEnd: (sending: SnapshotSending, outcome: SnapshotOutcome) => void,
   ) {
     const { clock, limits, random } = services.options;
@@ -85,7 +83,6 @@ export class SnapshotSending implements ConnectionOwner {
     this.target = target;
     this.#source = source;
     this.#services = services;
-    this.#rate = rate;
     this.#onEnd = onEnd;
     this.#backoff = new Backoff(limits.backoffMsMin, random);
     this.#movedAtMs = clock.monotonicMs();
@@ -154,15 +151,12 @@ export class SnapshotSending implements ConnectionOwner {
 
   onClosed(reason: string): void {
     this.#connection = null;
-    this.#paceTimer?.cancel();
-    this.#paceTimer = null;
     this.#retry(reason, "broken");
   }
 
   #release(): void {
     this.#isEnded = true;
     this.#timer?.cancel();
-    this.#paceTimer?.cancel();
     this.#dialing?.cancel();
     this.#connection?.close();
     this.#connection = null;
@@ -234,15 +228,8 @@ export class SnapshotSending implements ConnectionOwner {
     const { sizeBytes } = this.#source;
     const windowBytes = limits.snapshotWindowChunks * limits.snapshotChunkBytes;
     while (this.#mayRead() && this.#sentOffset - this.#acknowledged < windowBytes) {
-      if (this.#paceTimer !== null) return;
-      const nowMs = clock.monotonicMs();
-      const waitMs = this.#rate.waitMs(nowMs);
-      if (waitMs > 0) {
-        this.#pause(waitMs);
-        return;
-      }
+      if (this.#isYielding) return;
       const length = Math.min(limits.snapshotChunkBytes, sizeBytes - this.#sentOffset);
-      this.#rate.grant(length, nowMs);
       budget.renew();
       this.#sendChunk(length);
       // On a slow disk, reading a whole window would block the member.
@@ -256,20 +243,11 @@ export class SnapshotSending implements ConnectionOwner {
     this.#connection.offerFrame(endFrame(sizeBytes, this.#checksums[chunks]!), false);
   }
 
-  #pause(waitMs: number): void {
-    this.#paceTimer = this.#services.options.clock.setTimer(waitMs, () => {
-      this.#paceTimer = null;
-      this.#sendMore();
-    });
-  }
-
   /** Continues in the next turn. A timer would leave the thread idle for a millisecond after each chunk. */
   #yieldTurn(): void {
-    const pause: Timer = { cancel: () => {} };
-    this.#paceTimer = pause;
+    this.#isYielding = true;
     this.#services.options.clock.soon(() => {
-      if (this.#paceTimer !== pause) return;
-      this.#paceTimer = null;
+      this.#isYielding = false;
       this.#sendMore();
     });
   }

@@ -1,4 +1,4 @@
-/** Snapshots over real sockets: whole, resumed, refused, throttled, damaged. */
+/** Snapshots over real sockets: whole, resumed, refused, damaged. */
 import { afterEach, describe, expect, test } from "bun:test";
 import * as net from "node:net";
 import { until } from "../../../test/support/until.ts";
@@ -276,40 +276,43 @@ describe("a snapshot", () => {
     expect(await send(unknown, new TestSource(100))).toBe(false);
   });
 
-  test("keeps to its rate, and lets messages through meanwhile", async () => {
-    const rate = 40 * CHUNK_BYTES;
-    const setup = await setUp({ snapshotBytesPerSecond: rate });
+  test("keeps to its window, and lets messages through meanwhile", async () => {
+    const setup = await setUp({ snapshotWindowChunks: 4 });
     const source = new TestSource(20 * CHUNK_BYTES);
-    const startMs = performance.now();
     let beats = 0;
+    let aheadMax = 0;
     setup.sink.onWrite = () => {
+      aheadMax = Math.max(aheadMax, source.reads - beats);
       setup.a.transport.send([setup.a.beat(setup.b.id, beats++)]);
     };
     expect(await send(setup, source)).toBe(true);
-    // Half a second's worth, of which a tenth of a second may go ahead.
-    expect(performance.now() - startMs).toBeGreaterThan(350);
+    expect(aheadMax).toBeLessThanOrEqual(4);
     await until(() => setup.b.messages.length === beats);
   });
 
   test("that replaces another one of the same sender ends the other", async () => {
-    const setup = await setUp({ snapshotBytesPerSecond: 20 * CHUNK_BYTES });
+    const setup = await setUp();
     const outcomes: boolean[] = [];
     const [first, second] = [new TestSource(40 * CHUNK_BYTES), new TestSource(2 * CHUNK_BYTES)];
     const message = messageFor(setup.a, setup.b);
     setup.a.transport.sendSnapshot(message, first, (arrived) => outcomes.push(arrived));
-    await until(() => setup.sink.transfers.length === 1);
-    setup.a.transport.sendSnapshot(message, second, (arrived) => outcomes.push(arrived));
+    setup.sink.onWrite = () => {
+      setup.sink.onWrite = () => {};
+      setup.a.transport.sendSnapshot(message, second, (arrived) => outcomes.push(arrived));
+    };
     await until(() => outcomes.length > 0);
     expect(setup.sink.suspensions).toBeGreaterThan(0);
   });
 
   test("stop closes the source and calls nobody", async () => {
-    const setup = await setUp({ snapshotBytesPerSecond: 10 * CHUNK_BYTES });
+    const setup = await setUp();
     const source = new TestSource(100 * CHUNK_BYTES);
     let calls = 0;
     setup.a.transport.sendSnapshot(messageFor(setup.a, setup.b), source, () => calls++);
-    await until(() => setup.sink.transfers.length === 1);
-    setup.a.transport.stop();
+    setup.sink.onWrite = () => {
+      setup.sink.onWrite = () => {};
+      setup.a.transport.stop();
+    };
     await until(() => setup.sink.suspensions === 1);
     expect([source.closed, calls]).toEqual([1, 0]);
   });

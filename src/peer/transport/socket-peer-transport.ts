@@ -35,7 +35,6 @@ import type {
   SnapshotMessage,
   SnapshotSource,
 } from "../port.ts";
-import { ByteRate } from "../snapshot/byte-rate.ts";
 import { type SnapshotOutcome, SnapshotSending } from "../snapshot/outgoing-transfer.ts";
 import { type ChannelKind, type Hello, ownHello } from "../wire/hello.ts";
 import { type LeaseSettings, NEVER_MET } from "../wire/lease-settings.ts";
@@ -89,7 +88,6 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
   readonly #advertisedPeerUrls: readonly string[];
   readonly #table: PeerTable;
   readonly #acceptor: PeerAcceptor;
-  readonly #rate: ByteRate;
   readonly #sendings = new Set<SnapshotSending>();
   readonly #dones = new WeakMap<SnapshotSending, (arrived: boolean) => void>();
   #identity: { readonly memberId: bigint; readonly clusterId: bigint } | null = null;
@@ -118,7 +116,6 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     this.connections = { turn, queueLimits: limits, bodyBytesMax: limits.frameBytesMax };
     this.#table = new PeerTable(this);
     this.#acceptor = new PeerAcceptor(this);
-    this.#rate = new ByteRate(limits.snapshotBytesPerSecond);
   }
 
   /**
@@ -185,13 +182,8 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     this.options.random.fill(id);
     const transfer = { id: bytesToHex(id), message, sizeBytes: source.sizeBytes };
     const target = { member, urls: () => this.#table.get(member)?.urls ?? [] };
-    const sending = new SnapshotSending(
-      transfer,
-      target,
-      source,
-      this,
-      this.#rate,
-      (own, outcome) => this.#snapshotEnded(own, outcome),
+    const sending = new SnapshotSending(transfer, target, source, this, (own, outcome) =>
+      this.#snapshotEnded(own, outcome),
     );
     this.#dones.set(sending, done);
     this.#sendings.add(sending);
