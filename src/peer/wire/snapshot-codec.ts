@@ -35,6 +35,13 @@ import { fieldsOf, messageOfFields } from "./message-fields.ts";
 const ID_PATTERN = /^[0-9a-f]{16,64}$/;
 const REASON_LENGTH_MAX = 1024;
 const OFFSET_BYTES = 8;
+const CACHE_LINE_BYTES = 64;
+/**
+ * Position of a chunk's frame in its buffer, at which the data begins on a cache line. Some AMD
+ * processors copy 15 times more slowly to an address that is 1 to 31 bytes further into its page
+ * than the source.
+ */
+const CHUNK_FRAME_AT = CACHE_LINE_BYTES - FRAME_HEADER_BYTES - OFFSET_BYTES;
 
 export function beginFrame({ id, sizeBytes, message }: SnapshotTransfer): Uint8Array {
   return frameOf(FRAME_BEGIN, encodeCbor([id, sizeBytes, fieldsOf(message)]));
@@ -76,15 +83,15 @@ export function chunkFrame(
   offset: number,
   length: number,
   fill: (space: Uint8Array) => number,
-  writer: FrameWriter = new FrameWriter(32 + length),
+  writer: FrameWriter = new FrameWriter(CACHE_LINE_BYTES + length),
 ): { frame: Uint8Array; data: Uint8Array } | null {
-  writer.length = 0;
+  writer.length = CHUNK_FRAME_AT;
   writer.begin(FRAME_CHUNK);
   writer.uint53(offset);
   const data = writer.space(length);
   if (fill(data) !== length) return null;
   writer.finish();
-  return { frame: writer.done(), data };
+  return { frame: writer.done().subarray(CHUNK_FRAME_AT), data };
 }
 
 export function readChunk(body: Uint8Array): { offset: number; data: Uint8Array } | null {
