@@ -104,6 +104,8 @@ test.each([
     { ...asleep, self: FOUNDERS[1], ...peers({ u1: empty(1) }) },
     "m1 to restore",
   ],
+  ["it must not bootstrap", { forbidsBootstrap: true }, "--forbid-bootstrap is set"],
+  ["it must not bootstrap, but can wake", { ...asleep, forbidsBootstrap: true }, "wake"],
   ["the cluster has crashed", crashed, "start m1 with --wake-after-crash"],
   [
     "it has crashed, and a learner remains",

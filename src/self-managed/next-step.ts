@@ -42,6 +42,8 @@ export interface Observation {
   /** Must be read before `peers`, and if it is empty, after `recorded` was written. Null if it was not read. */
   readonly archive: ArchiveState | null;
   readonly mayWakeAfterCrash: boolean;
+  /** Whether the cluster is known to exist, so that an empty archive must be the wrong one. */
+  readonly forbidsBootstrap?: boolean;
 }
 
 export type Step =
@@ -149,9 +151,13 @@ function emptyFounders({ self, founders, peers }: Observation): Identity[] | str
   return found;
 }
 
-function beginStep({ self, archive, mayWakeAfterCrash }: Observation, first: Identity): Step {
+function beginStep(observation: Observation, first: Identity): Step {
+  const { self, archive, mayWakeAfterCrash, forbidsBootstrap } = observation;
   if (archive === null) return wait("the archive");
-  if (archive.kind === "empty") return { kind: "found" };
+  if (archive.kind === "empty") {
+    if (!forbidsBootstrap) return { kind: "found" };
+    return wait("a member or an archive with the data, because --forbid-bootstrap is set");
+  }
   if (archive.kind === "unusable") return wait(`the archive (${archive.error})`);
   if (mayWakeAfterCrash) {
     return first.id === self.id ? { kind: "wake" } : wait(`${first.name} to restore the archive`);

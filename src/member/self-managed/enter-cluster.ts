@@ -49,6 +49,7 @@ export interface EntranceParts {
   /** Null without an archive. */
   readonly waker: Waker | null;
   readonly mayWakeAfterCrash: boolean;
+  readonly forbidsBootstrap?: boolean;
 }
 
 export class Entrance {
@@ -88,7 +89,7 @@ export class Entrance {
 
   /** Must be called once the peer port is open. */
   async observe(): Promise<Observation> {
-    const { options, finder, waker, mayWakeAfterCrash } = this.#parts;
+    const { options, finder, waker, mayWakeAfterCrash, forbidsBootstrap = false } = this.#parts;
     // The previous process may have been killed during a wake.
     if (this.#listenedMs === undefined) discardUnfinishedRestore(options);
     this.#listenedMs ??= options.clock.monotonicMs() + LISTEN_MS;
@@ -110,7 +111,17 @@ export class Entrance {
       const isFormer = this.#isFormer;
       this.#needsArchive = !isFormer && ![...peers.values()].some(isActiveOrUnknown);
       const hasListened = options.clock.monotonicMs() >= listenedMs;
-      return { self, founders, recorded, isFormer, hasListened, peers, archive, mayWakeAfterCrash };
+      return {
+        self,
+        founders,
+        recorded,
+        isFormer,
+        hasListened,
+        peers,
+        archive,
+        mayWakeAfterCrash,
+        forbidsBootstrap,
+      };
     }
   }
 

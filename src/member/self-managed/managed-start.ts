@@ -99,6 +99,7 @@ export class ManagedStart {
       finder: this.#finder,
       waker: archive === undefined ? null : new ArchiveWaker(archive, options),
       mayWakeAfterCrash: this.#prepared.config["wake-after-crash"],
+      forbidsBootstrap: this.#prepared.config["forbid-bootstrap"],
     });
     this.#listeners = this.#listenersOf(entrance, options);
     await Promise.all(this.#listeners.map((listener) => listener.start()));

@@ -142,6 +142,7 @@ test.each([
   [{ "wake-after-crash": "true" }, "requires --archive"],
   [{ "peer-discovery": "example.test" }, "neither a peer URL nor srv:"],
   [{ "self-managed": "false", "peer-discovery": "srv:a" }, "requires --self-managed"],
+  [{ "self-managed": "false", "forbid-bootstrap": "true" }, "requires --self-managed"],
   [{ "self-managed": "false", "wake-after-crash": "true" }, "requires --self-managed"],
 ])("the settings %j are rejected", (flags, message) => {
   expect(settingsOf(flags).message).toContain(message);

@@ -193,6 +193,13 @@ export const clustering = [
     "cairn: IDs of other clusters that must not stop the writes of this self-managed cluster.",
   ),
   row(
+    "forbid-bootstrap",
+    "bool",
+    "false",
+    "cairn: keep self-managed members without data from bootstrapping a new cluster. " +
+      "They can still join a running cluster or restore one from the archive.",
+  ),
+  row(
     "wake-after-crash",
     "bool",
     "false",

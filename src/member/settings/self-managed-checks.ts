@@ -17,6 +17,7 @@ function unmanagedProblem(config: Config): string | null {
   if (config["join-secret"] || config["join-secret-file"])
     return "a join secret requires --self-managed";
   if (config["ignore-cluster"].length > 0) return "--ignore-cluster requires --self-managed";
+  if (config["forbid-bootstrap"]) return "--forbid-bootstrap requires --self-managed";
   return config["wake-after-crash"] ? "--wake-after-crash requires --self-managed" : null;
 }
 

@@ -32,7 +32,7 @@ const PUBLIC_FLAGS = namesIn(`
   warning-apply-duration warning-unary-request-duration downgrade-check-time
   bootstrap-defrag-threshold-megabytes force-new-cluster unsafe-no-fsync enable-v2 proxy
   proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout
-  proxy-read-timeout shutdown-grace-period ignore-cluster
+  proxy-read-timeout shutdown-grace-period ignore-cluster forbid-bootstrap
 `);
 
 /**
