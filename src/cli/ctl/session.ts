@@ -37,7 +37,7 @@ export interface Session {
   readonly bounded: CallOptions;
 }
 
-interface SessionOptions {
+export interface SessionOptions {
   /** Whether the client of the session logs in at the beginning. */
   readonly logsIn?: boolean;
   /** Whether attempts that fail stay out of the log, because the command tells of them itself. */

@@ -36,11 +36,14 @@ const add: Command<ControlContext> = {
     const { name, password } = await newUser(context.io, flags, word);
     const options = { no_password: flags.flag("no-password") };
     const request = { name, password, options };
+    const mayExist = flags.flag("if-not-exists");
     try {
-      await runAuthChange(context, flags, "userAdd", request, `User ${name} created\n`);
+      await runAuthChange(context, flags, "userAdd", request, `User ${name} created\n`, {
+        isQuiet: mayExist,
+      });
     } catch (error) {
       const exists = error instanceof ExitError && error.message === errUserAlreadyExist.message;
-      if (!exists || !flags.flag("if-not-exists")) throw error;
+      if (!exists || !mayExist) throw error;
     }
   },
 };
