@@ -3,7 +3,7 @@ import { pause } from "../../io/index.ts";
 import { ExitCode, ExitError } from "../args/index.ts";
 import { enableAuthentication } from "./authentication.ts";
 import type { Pod } from "./kubernetes.ts";
-import { requireArchived } from "./last-copy.ts";
+import { forbidBootstrap, requireArchived, requireArchiveFound } from "./last-copy.ts";
 import { isEmpty, isReady } from "./member-pods.ts";
 import type { Hook } from "./release.ts";
 import { nextRolloutStep, type PodState } from "./rollout.ts";
@@ -18,7 +18,9 @@ export async function finish(hook: Hook): Promise<void> {
   const { size, paused } = hook.release;
   await updateCertificates(hook);
   await recordPassword(hook);
-  if (await requireJoinSecret(hook, await rollOut(hook))) await rollOut(hook);
+  const pods = await rollOut(hook);
+  await forbidBootstrap(hook, pods);
+  if (await requireJoinSecret(hook, pods)) await rollOut(hook);
   if (paused) return;
   await hook.ctl("cluster", "resize", String(size), "--wait");
   await enableAuthentication(hook);
@@ -89,5 +91,7 @@ async function wantedRevision(hook: Hook, replicas: number): Promise<string | un
 async function healthOf(hook: Hook, pod: Pod, isOutdated: boolean): Promise<PodState["health"]> {
   if (pod.metadata.deletionTimestamp !== undefined) return "terminating";
   if (isReady(pod)) return "ready";
-  return isOutdated && (await isEmpty(hook, pod)) ? "empty" : "unready";
+  if (isOutdated) return (await isEmpty(hook, pod)) ? "empty" : "unready";
+  if (!hook.release.hasVolumes) await requireArchiveFound(hook, pod);
+  return "unready";
 }

@@ -57,6 +57,7 @@ interface StatefulSet {
 }
 
 interface Resources {
+  readonly configmaps: { readonly metadata: Metadata };
   readonly pods: Pod;
   readonly secrets: Secret;
   readonly statefulsets: StatefulSet;
@@ -98,9 +99,21 @@ export class Kubernetes {
     await this.#call("APPLY", "secrets", `/${name}?fieldManager=cairn-${randomUUID()}`, body);
   }
 
-  /** Applies a JSON merge patch, in which null removes a field. */
-  async patch(kind: keyof Resources, name: string, body: object): Promise<void> {
-    await this.#call("PATCH", kind, `/${name}`, body);
+  /** Applies a JSON merge patch, in which null removes a field. The statuses in `ignored` are not errors. */
+  async patch(
+    kind: keyof Resources,
+    name: string,
+    body: object,
+    ignored: readonly number[] = [],
+  ): Promise<void> {
+    await this.#call("PATCH", kind, `/${name}`, body, ignored);
+  }
+
+  /** Tries a merge patch without storing the result. Resolves to false if the object exists and would be invalid. */
+  async allowsPatch(kind: keyof Resources, name: string, body: object): Promise<boolean> {
+    return (
+      (await this.#call("PATCH", kind, `/${name}?dryRun=All`, body, [404, 422])).status !== 422
+    );
   }
 
   /** Resolves to false if the disruption budget forbids the eviction, or the pod has been replaced. */
@@ -126,7 +139,7 @@ export class Kubernetes {
     suffix: string,
     body: object | undefined,
     expectedErrors: readonly number[] = [],
-  ): Promise<{ ok: boolean; text: string }> {
+  ): Promise<{ ok: boolean; status: number; text: string }> {
     const method = verb === "APPLY" ? "PATCH" : verb;
     const group = kind === "statefulsets" ? "apis/apps/v1" : "api/v1";
     const url = `${this.#origin}/${group}/namespaces/${this.#namespace}/${kind}${suffix}`;
@@ -149,7 +162,7 @@ export class Kubernetes {
     });
     const { ok, status } = response;
     const text = await response.text();
-    if (ok || expectedErrors.includes(status)) return { ok, text };
+    if (ok || expectedErrors.includes(status)) return { ok, status, text };
     throw new ExitError(ExitCode.error, `${method} ${url} failed with status ${status}: ${text}`);
   }
 }

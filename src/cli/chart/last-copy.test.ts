@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { SteppedClock } from "../../io/testing/stepped-clock.ts";
 import { finish } from "./finish.ts";
+import { forbidBootstrap } from "./last-copy.ts";
 import { prepare } from "./prepare.ts";
 
 const POD = {
@@ -22,6 +23,7 @@ function run(step, paused, pageAt) {
   const kubernetes = {
     pods: async () => [POD],
     get: async () => STATEFUL_SET,
+    allowsPatch: async () => true,
     patch: () => Promise.reject(new Error(STOPPED)),
     evict: () => Promise.reject(new Error(STOPPED)),
   };
@@ -52,4 +54,28 @@ test.each([
 ])("a pause and a restart when %s", async (_, pageAt, outcome) => {
   expect(await run(prepare, true, pageAt)).toContain(outcome);
   expect(await run(finish, false, pageAt)).toContain(outcome);
+});
+
+test("members without volumes are forbidden to bootstrap once one of them has been ready", async () => {
+  const patchesFor = async (hasVolumes, pods) => {
+    const patches = [];
+    const kubernetes = { patch: async (...words) => patches.push(words) };
+    await forbidBootstrap({ release: { name: "a", hasVolumes }, kubernetes }, pods);
+    return patches;
+  };
+  const data = { ETCD_FORBID_BOOTSTRAP: "true" };
+  expect(await patchesFor(false, [POD])).toEqual([["configmaps", "a-members", { data }, [404]]]);
+  expect(await patchesFor(false, [{ ...POD, status: { phase: "Pending" } }])).toEqual([]);
+  expect(await patchesFor(true, [POD])).toEqual([]);
+});
+
+test("a rollout fails at once if an updated member has found the archive empty", async () => {
+  const labels = { "controller-revision-hash": "new" };
+  const pod = { metadata: { name: "a-0", labels }, status: { phase: "Running" } };
+  const kubernetes = { pods: async () => [pod], get: async () => STATEFUL_SET };
+  const release = { name: "a", size: 1, certificates: [], hasVolumes: false };
+  const page = async () => "this member has no data: waiting, because --forbid-bootstrap is set";
+  const clock = new SteppedClock(0);
+  const outcome = finish({ release, kubernetes, clock, page, log() {} }).catch(String);
+  expect(await clock.advanceDuring(outcome, 500)).toContain("a-0 has found an empty archive");
 });

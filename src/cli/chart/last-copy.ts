@@ -1,10 +1,9 @@
 /** Guards the steps that stop all members of a cluster without volumes, after which only the archive has the data. */
 import { pause } from "../../io/index.ts";
-import { ExitCode, ExitError } from "../args/index.ts";
 import { MetricsPage } from "../ctl/doctor/metrics-page.ts";
 import type { Pod } from "./kubernetes.ts";
-import { isEmpty } from "./member-pods.ts";
-import type { Hook } from "./release.ts";
+import { isEmpty, isReady } from "./member-pods.ts";
+import { type Hook, rejection } from "./release.ts";
 
 /** This is also longer than it takes a write to appear in the leader's metric of the lag. */
 const POLL_MS = 2000;
@@ -14,6 +13,30 @@ const FAULTS = [
   "cairn_archive_objects_missing",
   "cairn_archive_timeline_not_current",
 ];
+
+/**
+ * Tells all future members that the cluster exists. Whichever setting leads them to an empty archive, they then wait
+ * instead of bootstrapping. The variable is in no manifest, so it outlasts upgrades and rollbacks, but not the release.
+ */
+export async function forbidBootstrap(
+  { release, kubernetes }: Hook,
+  pods: readonly Pod[],
+): Promise<void> {
+  if (release.hasVolumes || !pods.some(isReady)) return;
+  const data = { ETCD_FORBID_BOOTSTRAP: "true" };
+  // If somebody has deleted the ConfigMap, the upgrade must continue so that it creates a new one.
+  await kubernetes.patch("configmaps", `${release.name}-members`, { data }, [404]);
+}
+
+/** Rejects if a member with the release's settings has found the archive empty, so that a rollback can follow soon. */
+export async function requireArchiveFound(hook: Hook, pod: Pod): Promise<void> {
+  if (!(await hook.page(pod, "/readyz")).includes("--forbid-bootstrap")) return;
+  throw rejection(
+    `${pod.metadata.name} has found an empty archive, although the cluster already exists. ` +
+      "Roll back, or correct the archive's settings. If you correct only a secret, delete the pods too. " +
+      "To start with an empty cluster, uninstall the release first.",
+  );
+}
 
 /** Resolves once the archive has every write that these members acknowledged before the call, and rejects otherwise. */
 export async function requireArchived(hook: Hook, pods: readonly Pod[]): Promise<void> {
@@ -40,8 +63,7 @@ export async function requireArchived(hook: Hook, pods: readonly Pod[]): Promise
     if (fault === undefined && lag * 1000 <= nowMs - since.ms) return;
     problem = `${leader} reports ${fault ?? `an archive lag of ${Math.ceil(lag)} s`}`;
   }
-  throw new ExitError(
-    ExitCode.error,
+  throw rejection(
     "cannot stop the members, because they have no volumes and the archive may lack some of their writes: " +
       `${problem}. ` +
       "Repair the archive and upgrade again. To accept the loss, delete all of their pods yourself first.",

@@ -1,9 +1,8 @@
 /** Rejects a peer certificate with which replaced members and running ones would not accept each other. */
 import { X509Certificate } from "node:crypto";
-import { ExitCode, ExitError } from "../args/index.ts";
 import type { Pod, Secret } from "./kubernetes.ts";
 import { flagOf, isReady } from "./member-pods.ts";
-import type { Hook, Peer } from "./release.ts";
+import { type Hook, type Peer, rejection } from "./release.ts";
 
 const PAUSE =
   "upgrade with paused=true, and make the change in the upgrade that resumes the cluster";
@@ -28,8 +27,7 @@ function checkName(pod: Pod, { commonName, source }: Peer): void {
     existing:
       "Use a certificate with that name, and set tls.existing.peerCommonName to it. Otherwise,",
   }[source];
-  throw new ExitError(
-    ExitCode.error,
+  throw rejection(
     `${pod.metadata.name} accepts only peers with the common name ${names.join()}, not ${commonName}. ` +
       `${advice} ${PAUSE}.`,
   );
@@ -53,8 +51,7 @@ async function checkAuthority({ release, kubernetes }: Hook, pod: Pod, peer: Pee
     certManager: `The CA of the issuer ${peer.issuer} is unknown in advance. To change the issuer,`,
     existing: `The secret ${name} must exist, and ca.crt in both secrets must include both CAs. Otherwise,`,
   }[peer.source];
-  throw new ExitError(
-    ExitCode.error,
+  throw rejection(
     `${pod.metadata.name} uses the secret ${mounted}, and it and the replaced members may not trust each other. ` +
       `${advice} ${PAUSE}.`,
   );

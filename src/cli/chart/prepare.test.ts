@@ -28,6 +28,7 @@ function hookOf(release, commands = []) {
         status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] },
       })),
     get: async (kind, name) => (kind === "secrets" && structuredClone(secrets.get(name))) || null,
+    allowsPatch: async () => true,
     createSecret: async (name, secret) => secrets.set(name, secret),
     async patch(kind, name, { metadata, data }) {
       if (kind !== "secrets") return;
@@ -80,6 +81,13 @@ test("the cluster is resized beforehand only if pods are about to stop", async (
   const [same, smaller] = [3, 1].map((size) => hookOf({ size }, [[], [], []]));
   await Promise.all([prepare(same), prepare(smaller)]);
   expect([same.calls, smaller.calls]).toEqual([[], ["cluster resize 1 --wait-for-removal"]]);
+});
+
+test("no member is removed if Kubernetes would reject the claims", async () => {
+  const hook = hookOf({ size: 1 }, [[], [], []]);
+  hook.kubernetes.allowsPatch = async () => false;
+  await expect(prepare(hook)).rejects.toThrow("values in persistence");
+  expect(hook.calls).toEqual([]);
 });
 
 test("the data directory on a volume cannot change, even while the cluster is paused", async () => {

@@ -3,22 +3,23 @@
  * pauses without volumes.
  */
 import { posix } from "node:path";
-import { ExitCode, ExitError } from "../args/index.ts";
 import { addAdministrator } from "./authentication.ts";
 import type { Pod } from "./kubernetes.ts";
-import { requireArchived } from "./last-copy.ts";
+import { forbidBootstrap, requireArchived } from "./last-copy.ts";
 import { flagOf } from "./member-pods.ts";
 import { checkPeerTrust } from "./peer-trust.ts";
-import { CLUSTER_LABEL, type Hook } from "./release.ts";
+import { CLUSTER_LABEL, type Hook, rejection } from "./release.ts";
 import { createSecrets } from "./secrets.ts";
 
 export async function prepare(hook: Hook): Promise<void> {
   const { release, kubernetes } = hook;
   const pods = await kubernetes.pods(release.name);
   const members = pods.filter(isMember);
+  await checkClaims(hook);
   if (release.hasVolumes) await checkDataDirectory(hook, members);
   await checkPeerTrust(hook, members);
   if (release.paused && !release.hasVolumes) await requireArchived(hook, members);
+  await forbidBootstrap(hook, members);
   // Members must leave the cluster before their pods stop, or the others could lose their quorum.
   if (pods.slice(release.size).some(isMember)) {
     await hook.ctl("cluster", "resize", String(release.size), "--wait-for-removal");
@@ -34,15 +35,23 @@ function isMember(pod: Pod | null): pod is Pod {
   return pod.metadata.labels?.["app.kubernetes.io/name"] === "cairn";
 }
 
-/** The templates make the same check, but only if they are rendered with access to the cluster. */
+/** The templates also make this check and the next one, but neither in a rollback nor under Argo CD. */
+async function checkClaims({ release, kubernetes }: Hook): Promise<void> {
+  const spec = { volumeClaimTemplates: release.claims };
+  if (await kubernetes.allowsPatch("statefulsets", release.name, { spec })) return;
+  throw rejection(
+    `Kubernetes does not allow changing the values in persistence while the StatefulSet ${release.name} exists. ` +
+      `For persistence.size, see "Growing the quota and the volumes" in the chart's README`,
+  );
+}
+
 async function checkDataDirectory({ release, kubernetes }: Hook, members: Pod[]): Promise<void> {
   // A paused cluster has no pods, and one whose volumes are being grown has no StatefulSet.
   const installed =
     members[0] ?? (await kubernetes.get("statefulsets", release.name))?.spec.template;
   const directory = installed && flagOf(installed, "data-dir");
   if (directory === undefined || posix.resolve(directory) === release.dataDirectory) return;
-  throw new ExitError(
-    ExitCode.error,
+  throw rejection(
     "the data directory cannot be changed, because the members would start without their data: " +
       `set --data-dir=${directory} in extraArgs`,
   );

@@ -1,6 +1,7 @@
 /** Describes the release that a hook works on. `templates/hooks.yaml` renders it as JSON. */
 import * as z from "zod/mini";
 import type { Clock } from "../../io/index.ts";
+import { ExitCode, ExitError } from "../args/index.ts";
 import type { Kubernetes, Pod } from "./kubernetes.ts";
 
 /** Label that tells apart the clusters of one Helm release. Its value is the name of the StatefulSet. */
@@ -29,6 +30,8 @@ export const RELEASE = z.object({
   domain: z.string(),
   paused: z.boolean(),
   hasVolumes: z.boolean(),
+  /** The claim templates of the StatefulSet. */
+  claims: z.array(z.unknown()),
   dataDirectory: z.string(),
   /** The certificates that the hooks issue. It is empty if they come from elsewhere. */
   certificates: z.array(CERTIFICATE),
@@ -56,4 +59,9 @@ export interface Hook {
   page(pod: Pod, path: string): Promise<string>;
   /** Runs a command of `cairn ctl`, and rejects if it fails. */
   ctl(...words: string[]): Promise<void>;
+}
+
+/** Returns an error that fails the job at once. Kubernetes retries a job after any other error. */
+export function rejection(message: string): ExitError {
+  return new ExitError(ExitCode.invalidInput, message);
 }

@@ -39,9 +39,11 @@ async function reconcile({ server, node, running, unschedulable }, pod) {
     const conditions = [
       { type: "Ready", status: ready, lastTransitionTime: new Date().toISOString() },
     ];
+    const state = own.phase === "Running" ? {} : { terminated: { exitCode: await own.ended } };
+    const containerStatuses = [{ name: spec.containers[0].name, state }];
     await server.call("PUT", `${path}/status`, {
       ...pod,
-      status: { ...status, phase: own.phase, conditions },
+      status: { ...status, phase: own.phase, conditions, containerStatuses },
     });
   } else if (isDeleted && own.phase !== "Running") {
     await server.call("DELETE", path, {

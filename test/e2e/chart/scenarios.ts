@@ -85,6 +85,11 @@ function scenariosOf(cluster: Cluster) {
     assert.equal((await memberIds()).length, size);
     assert.equal(await etcdctl(`cairn-${size - 1}`, "get greeting"), "greeting\nhello\n");
   };
+  const expectRejection = async (command, hook) => {
+    await assert.rejects(shell(command));
+    const reasons = await shell(`kubectl get job cairn-${hook} -o 'jsonpath={..reason}'`);
+    assert.match(reasons, /PodFailurePolicy/);
+  };
   const legacy = (words) =>
     etcdctl(
       "client",
@@ -138,6 +143,15 @@ function scenariosOf(cluster: Cluster) {
       );
       assert.match(await shell("kubectl get pvc data-cairn-2 -o yaml"), /storage: 16Gi/);
     },
+    async "a rollback across the growth removes no member, and works without the StatefulSet"() {
+      const [{ revision }] = JSON.parse(await shell("helm list --output json"));
+      const rollback = `helm rollback cairn ${revision - 1} --wait`;
+      await shell(`${UPGRADE} --set size=5`);
+      await expectRejection(rollback, "prepare");
+      await expectCluster(5);
+      await shell(`kubectl delete statefulset cairn --cascade=orphan; ${rollback}`);
+      await expectCluster(3);
+    },
     async "an upgrade repairs members that cannot start"() {
       await assert.rejects(shell(`${UPGRADE} --set 'extraArgs={--no-such-flag}' --timeout=1m`));
       assert.equal(await etcdctl("cairn-2", "put still serving"), "OK\n");
@@ -181,6 +195,16 @@ function scenariosOf(cluster: Cluster) {
     async "3 members without volumes shrink to 1"() {
       await shell(`${UPGRADE} --set size=1`);
       await expectCluster(1);
+    },
+    async "no empty cluster starts if a setting leads to another archive"() {
+      const elsewhere = `--set-json 'extraVolumes=[{"name":"archive","hostPath":{"path":"/shared/other"}}]'`;
+      await expectRejection(`${UPGRADE} ${elsewhere}`, "finish");
+      await shell("helm rollback cairn --wait");
+      await expectCluster(1);
+      await shell(`${UPGRADE} --set size=3; ${UPGRADE} --set paused=true`);
+      await expectRejection(`${UPGRADE} --set paused=false ${elsewhere}`, "finish");
+      await shell(`${UPGRADE} --set paused=false ${elsewhere.replace("other", "archive")}`);
+      await expectCluster(3);
     },
   };
   const pending = {

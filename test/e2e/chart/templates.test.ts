@@ -277,6 +277,7 @@ describeWithProgram("helm", "conda-forge", "with Helm", () =>
       [{ exportToEtcd: EXPORT }, "requires paused"],
       [{ ...DISKLESS, archive: { url: "file:///var/lib/etcd/a" } }, "outlives them"],
       [{ ...DISKLESS, resources: { limits: { "ephemeral-storage": "1Gi" } } }, "twice the quota"],
+      [{ ...DISKLESS, extraArgs: ["--forbid-bootstrap"] }, "the hooks set it"],
       [{ extraArgs: ["--in-memory"] }, "cannot have --in-memory"],
       [{ extraArgs: ["--data-dir=/var/lib/etcd/../other"] }, "own volumes"],
       [{ ...OWN_DIRECTORY, paused: true, exportToEtcd: EXPORT }, "another --data-dir"],

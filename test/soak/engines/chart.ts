@@ -59,7 +59,7 @@ const release = unpackedRelease(positionals[0]);
 try {
   startKubernetes();
   replaceVolumes();
-  sharedDirectory("archive");
+  for (const name of ["archive", "other"]) sharedDirectory(name);
   writePreviousImage(join(shared, "previous.tar"));
   const image = readdirSync(dirname(release)).find((name) => name.includes("-image-"))!;
   cpSync(join(dirname(release), image), join(shared, image));

@@ -65,6 +65,23 @@
 {{- end }}
 {{- end -}}
 
+{{/* The claim templates of the StatefulSet, as a YAML list. It is empty without volumes. */}}
+{{- define "cairn.claims" -}}
+{{- if .Values.persistence.enabled -}}
+- apiVersion: v1
+  kind: PersistentVolumeClaim
+  metadata:
+    name: data
+  spec:
+    accessModes: [ReadWriteOnce]
+    {{- with include "cairn.storageClass" . }}
+    storageClassName: {{ quote . }}
+    {{- end }}
+    resources:
+      requests: { storage: {{ .Values.persistence.size }} }
+{{- end -}}
+{{- end -}}
+
 {{/* The variables of a member, without extraEnv, as a YAML list. The ETCDCTL variables are for `kubectl exec`. */}}
 {{- define "cairn.memberEnv" -}}
 - name: POD_NAME

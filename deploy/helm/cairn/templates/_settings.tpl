@@ -84,6 +84,8 @@
   the hooks manage the join secret
 {{- else if and (eq $name "archive") (not $values.persistence.enabled) -}}
   members without volumes depend on the archive in archive.url
+{{- else if and (eq $name "forbid-bootstrap") (not $values.persistence.enabled) -}}
+  the hooks set it for members without volumes
 {{- else if and $own (hasPrefix "listen-" $name) -}}
   {{- $pattern := replace "0.0.0.0" `(0\.0\.0\.0|\[::\]|\$\(\w+\))` $ownValue | printf "(^|,)%s(,|$)" -}}
   {{- if not (regexMatch $pattern $value) -}}

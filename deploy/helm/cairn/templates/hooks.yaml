@@ -5,6 +5,7 @@
 {{- $release := dict "name" $name "namespace" .Release.Namespace "domain" (include "cairn.domain" .) "certificates" list }}
 {{- $_ := set $release "paused" .Values.paused }}
 {{- $_ := set $release "hasVolumes" .Values.persistence.enabled }}
+{{- $_ := set $release "claims" (include "cairn.claims" . | fromYamlArray | default list) }}
 {{- $_ := set $release "dataDirectory" (include "cairn.dataDirectory" .) }}
 {{- $secrets := list }}
 {{- if and $certificates (eq .Values.tls.source "helm") }}
@@ -39,6 +40,12 @@
 {{- $evict := dict "resources" (list "pods/eviction") "verbs" (list "create") }}
 {{- $finish := list (merge (dict "verbs" (list "get" "delete")) $onPods) (merge $evict $onPods) }}
 {{- $finish = append $finish (merge (dict "verbs" (list "get")) $onSet) }}
+{{- if not .Values.persistence.enabled }}
+  {{- $onMembers := dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list (printf "%s-members" $name)) }}
+  {{- $_ := set $onMembers "verbs" (list "patch") }}
+  {{- $prepare = append $prepare $onMembers }}
+  {{- $finish = append $finish $onMembers }}
+{{- end }}
 {{- $onSecrets := dict "apiGroups" (list "") "resources" (list "secrets") }}
 {{- if .Values.tls.peers }}
   {{- /* The hook compares the peer certificate with the one that the running members have. */}}

@@ -7,6 +7,7 @@
   {{- $founders = append $founders (printf "%s=%s" $pod (include "cairn.peerUrl" (list $ $pod))) }}
 {{- end }}
 # Only a member with an empty disk reads the founders. They are not in the pod template, so that 3 and 5 share it.
+# Without volumes, the hooks add ETCD_FORBID_BOOTSTRAP once the cluster exists.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -116,19 +117,9 @@ spec:
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-  {{- if .Values.persistence.enabled }}
+  {{- with include "cairn.claims" . }}
   volumeClaimTemplates:
-    - apiVersion: v1
-      kind: PersistentVolumeClaim
-      metadata:
-        name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with include "cairn.storageClass" . }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: { storage: {{ .Values.persistence.size }} }
+    {{- . | nindent 4 }}
   {{- end }}
 ---
 apiVersion: policy/v1
