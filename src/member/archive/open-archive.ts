@@ -37,6 +37,7 @@ export async function openArchiveAt(
     place["archive-endpoint"],
     undefined,
     expectedMountPoint,
+    logger,
   );
   if (typeof plain === "string") return plain;
   const source = keySourceOf(place["archive-key-file"], place["archive-key-command"]);

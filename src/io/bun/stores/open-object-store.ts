@@ -1,4 +1,5 @@
 /** Opens the object store at an address. No request is sent, and no credentials are fetched yet. */
+import type { Logger } from "../../logger.ts";
 import type { StoreBackend } from "../../object-store.ts";
 import { openAzureStore } from "./azure/azure-store.ts";
 import { type Environment, parseBucketAddress } from "./bucket-address.ts";
@@ -18,6 +19,7 @@ export function openObjectStore(
   endpoint: string,
   environment: Environment = process.env,
   expectedMountPoint?: string,
+  logger?: Logger,
 ): StoreBackend | string {
   const directory = directoryOfUrl(url);
   if (directory !== null) return new DirectoryStore(directory, expectedMountPoint);
@@ -26,5 +28,5 @@ export function openObjectStore(
     return `${url} is neither file:///directory nor a bucket (s3://, gs:// or azblob://bucket/prefix)`;
   }
   if (typeof address === "string") return address;
-  return OPENERS[address.scheme](address, endpoint, environment);
+  return OPENERS[address.scheme](address, endpoint, environment, logger);
 }

@@ -1,7 +1,6 @@
 /**
- * Finds the credentials for S3 in the order of AWS's tools. The first source that is configured is
- * used, and its failure is reported instead of falling back to another identity. Each source loads
- * its library on first use.
+ * Finds the credentials for S3. The first source that is configured is used, and its failure is
+ * reported instead of falling back to another identity. Each source loads its library on first use.
  */
 import { ObjectStoreError, UNREACHABLE } from "../../../object-store.ts";
 import type { Environment } from "../bucket-address.ts";
@@ -23,14 +22,30 @@ let systemClockOffset = 0;
 
 type Provider = () => Promise<AwsCredentials & { readonly expiration?: Date }>;
 
+/** A profile precedes a web identity, as in AWS's SDK for JavaScript and in release 0.3.0, but unlike in AWS's CLI. */
+export function awsCredentialSource(
+  environment: Environment,
+  { hasIdentity }: AwsProfile,
+): "environment" | "profile" | "web-identity" | "container" | "instance" {
+  if (environment.AWS_ACCESS_KEY_ID) return "environment";
+  if (hasIdentity) return "profile";
+  if (environment.AWS_WEB_IDENTITY_TOKEN_FILE) return "web-identity";
+  const isContainer =
+    environment.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI ||
+    environment.AWS_CONTAINER_CREDENTIALS_FULL_URI;
+  return isContainer ? "container" : "instance";
+}
+
 export async function fetchAwsCredentials(
   environment: Environment,
-  { name, files, settings, hasIdentity }: AwsProfile,
+  profile: AwsProfile,
   region: string,
 ): Promise<Expiring<AwsCredentials>> {
-  if (environment.AWS_ACCESS_KEY_ID) {
+  const { name, files, settings } = profile;
+  const source = awsCredentialSource(environment, profile);
+  if (source === "environment") {
     const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN } = environment;
-    return staticKeys(AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN);
+    return staticKeys(AWS_ACCESS_KEY_ID!, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN);
   }
   if (settings.aws_access_key_id && !settings.role_arn) {
     return staticKeys(
@@ -41,7 +56,7 @@ export async function fetchAwsCredentials(
   }
   const requestHandler = { handle: sendLibraryRequest };
   const clientConfig = { requestHandler, maxAttempts: 1, systemClockOffset };
-  if (hasIdentity) {
+  if (source === "profile") {
     return fetchFrom(`cannot get credentials from the AWS profile ${name}`, async () => {
       const { fromIni } = await import("@aws-sdk/credential-provider-ini");
       // The region is only a default, because single sign-on has a region of its own.
@@ -55,16 +70,13 @@ export async function fetchAwsCredentials(
       });
     });
   }
-  if (environment.AWS_WEB_IDENTITY_TOKEN_FILE) {
+  if (source === "web-identity") {
     return fetchFrom("cannot assume AWS_ROLE_ARN with the web identity token", async () => {
       const { fromTokenFile } = await import("@aws-sdk/credential-provider-web-identity");
       return fromTokenFile({ clientConfig: { ...clientConfig, region } });
     });
   }
-  if (
-    environment.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI ||
-    environment.AWS_CONTAINER_CREDENTIALS_FULL_URI
-  ) {
+  if (source === "container") {
     return fetchFrom("cannot get credentials from the container endpoint", async () => {
       const { fromHttp } = await import("@aws-sdk/credential-provider-http");
       return fromHttp({ maxRetries: 0, timeout: 2000 });

@@ -4,7 +4,9 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fetchAwsCredentials } from "./aws-credentials.ts";
+import { RecordingLogger } from "../../../testing/recording-logger.ts";
+import { openObjectStore } from "../open-object-store.ts";
+import { awsCredentialSource, fetchAwsCredentials } from "./aws-credentials.ts";
 import { readAwsProfile } from "./aws-profile.ts";
 
 const ROOT = mkdtempSync(join(tmpdir(), "cairn-aws-"));
@@ -149,4 +151,28 @@ test.each<Setup>([
   { AWS_CONFIG_FILE: "~/missing", AWS_WEB_IDENTITY_TOKEN_FILE: "token" },
 ])("%j does not keep a role from being used", async (setup) => {
   expect(await readAwsProfile(environmentOf(setup))).toMatchObject({ hasIdentity: false });
+});
+
+const WEB = { AWS_WEB_IDENTITY_TOKEN_FILE: "token", AWS_ROLE_ARN: "a" };
+const CONTAINER = { AWS_CONTAINER_CREDENTIALS_FULL_URI: "http://127.0.0.1:1" };
+
+test.each<[string, Setup]>([
+  ["environment", { credentials: `[a]\n${KEYS}`, AWS_PROFILE: "a", AWS_ACCESS_KEY_ID: "a" }],
+  ["profile", { credentials: `[default]\n${KEYS}`, ...WEB }],
+  ["profile", { config: `[profile a]\n${PROCESS}`, AWS_PROFILE: "a", ...WEB }],
+  ["profile", { credentials: `[a]\n${KEYS}`, AWS_PROFILE: "a", AWS_DEFAULT_PROFILE: "b" }],
+  ["web-identity", { config: "[default]\nregion = a", ...WEB, ...CONTAINER }],
+  ["container", { credentials: "[default]\naws_access_key_id =\n", ...CONTAINER }],
+  ["instance", { config: `[Credentials]\n${KEYS}`, BOTO_CONFIG: "~/.aws/config" }],
+])("the source is %s for %j, as the manual says", async (source, setup) => {
+  const environment = environmentOf(setup);
+  expect(awsCredentialSource(environment, await readAwsProfile(environment))).toBe(source);
+});
+
+test("the source is logged once, even if it fails", async () => {
+  const logger = new RecordingLogger();
+  const environment = environmentOf({ credentials: "[default]\naws_access_key_id = a", ...WEB });
+  const store = openObjectStore("s3://bucket", "http://127.0.0.1:1", environment, "", logger);
+  for (const name of ["a", "b"]) await expect(store.read(name)).rejects.toThrow("is missing");
+  expect(logger.lines).toMatchObject([{ fields: { source: "profile", profile: "default" } }]);
 });

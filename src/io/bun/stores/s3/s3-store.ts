@@ -1,10 +1,11 @@
 /** Stores objects in a bucket of S3, or of a store with the same API. */
+import { type Logger, silentLogger } from "../../../logger.ts";
 import { ObjectStoreError, type StoreBackend } from "../../../object-store.ts";
 import type { BucketAddress, Environment } from "../bucket-address.ts";
 import { BucketStore, type Listing } from "../bucket-store.ts";
 import { encodePath, encodeQuery } from "../http.ts";
 import { xmlElements, xmlText } from "../xml.ts";
-import { fetchAwsCredentials } from "./aws-credentials.ts";
+import { awsCredentialSource, fetchAwsCredentials } from "./aws-credentials.ts";
 import { readAwsProfile } from "./aws-profile.ts";
 import { type AwsCredentials, signAwsRequest } from "./aws-signature.ts";
 import { parseS3Rejection } from "./s3-errors.ts";
@@ -15,6 +16,7 @@ export function openS3Store(
   address: BucketAddress,
   endpointFlag: string,
   environment: Environment,
+  logger: Logger = silentLogger,
 ): StoreBackend | string {
   const checked = s3Settings(address, endpointFlag, environment);
   if (typeof checked === "string") return checked;
@@ -22,6 +24,7 @@ export function openS3Store(
   let settings: S3Settings;
   let hasIdentity = false;
   let runsCommand = false;
+  let loggedSource = "";
   return new BucketStore<AwsCredentials>(address, {
     fetchCredentials: async () => {
       const profile = await readAwsProfile(environment);
@@ -31,7 +34,13 @@ export function openS3Store(
       // A file that is being rewritten must not lead to another identity.
       hasIdentity ||= profile.hasIdentity;
       runsCommand = profile.runsCommand;
-      return fetchAwsCredentials(environment, { ...profile, hasIdentity }, settings.region);
+      const selected = { ...profile, hasIdentity };
+      const source = awsCredentialSource(environment, selected);
+      if (source !== loggedSource) {
+        logger.info("selected the source of credentials for S3", { source, profile: profile.name });
+      }
+      loggedSource = source;
+      return fetchAwsCredentials(environment, selected, settings.region);
     },
     runsCommand: () => runsCommand,
     // The URLs below are relative to that of the bucket.
