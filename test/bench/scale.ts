@@ -94,6 +94,7 @@ async function measure(what: string, size: string): Promise<void> {
     await member.stop();
     member = await startScaled(program, directory, ports);
     cells.push(startOf(member), member.residentMb());
+    if (what === "keys") await checkKeyCount(member, count);
     const load = member.heavyPuts();
     await Bun.sleep(HEAVY_MS);
     await member.kill();
@@ -105,6 +106,14 @@ async function measure(what: string, size: string): Promise<void> {
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/** Fails if the member has fewer keys than were written, which would make its start look fast. */
+async function checkKeyCount({ port }: ScaledMember, written: number): Promise<void> {
+  const body = JSON.stringify({ key: "AA==", range_end: "AA==", count_only: true });
+  const response = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: "POST", body });
+  const { count = 0 } = await response.json();
+  if (Number(count) < written) throw new Error(`the member has ${count} of ${written} keys`);
 }
 
 /** On a busy machine only the processor time says something. */
