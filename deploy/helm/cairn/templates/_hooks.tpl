@@ -62,7 +62,7 @@ spec:
   {{- /* With this status, the job has rejected the change. A later attempt could act after Helm has given up. */}}
   podFailurePolicy:
     rules:
-      - { action: FailJob, onExitCodes: { containerName: cairn, operator: In, values: [3] } }
+      - { action: FailJob, onExitCodes: { operator: In, values: [3] } }
   template:
     metadata:
       {{- include "cairn.podMetadata" (list .root "hook" dict) | nindent 6 }}
