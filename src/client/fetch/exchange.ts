@@ -30,7 +30,7 @@ const HASTY = { quietMs: 1000, timeoutMs: 2000 };
 const PATIENT = { quietMs: KEEPALIVE_TIME_MIN_MS, timeoutMs: KEEPALIVE_TIMEOUT_DEFAULT_MS };
 const SILENCE_MS_MAX = PATIENT.quietMs + PATIENT.timeoutMs;
 /** Seconds without a response after which a copy of a request is sent. The original stays open, as it may be slow. */
-const COPY_SECONDS = [1, 2, 4, 8];
+const COPY_SECONDS = [1, 2, 4, 8, 12, 16, 20, 24, 32, 40, 48];
 /** Calls that may be copied if they are safe to repeat. Others wait on purpose, or are too expensive. */
 const COPIED =
   /^(?:range|put|deleteRange|txn|authenticate|status|watch|lease(?:Grant|Revoke|KeepAlive|TimeToLive))$/;

@@ -450,8 +450,8 @@ test("a proxy that buffers a watch causes a warning", async () => {
   const warn = spyOn(console, "warn").mockImplementation(() => {});
   const { kv, settle, hostsOf } = clientOf(["buffering"], (request) => {
     if (request.route !== "watch") return;
-    // The first request has four copies.
-    return hostsOf("watch").length <= 5 ? silence(request) : openStream(request, event(6));
+    // The first request has six copies before it fails.
+    return hostsOf("watch").length <= 7 ? silence(request) : openStream(request, event(6));
   });
   await settle(kv.watch("k", { after: 5 }).next());
   expect(warn.mock.calls).toEqual([[expect.stringContaining("turn off response buffering")]]);
@@ -483,6 +483,13 @@ test("behind one URL, reads and renewals move past a frozen member", async () =>
   await settle(lease.release());
   for (let i = 0; i < 5; i++) expect(await settle(kv.get("k"))).toBeNull();
   expect(clock.pendingCount).toBe(0);
+});
+
+test("behind one URL, a read succeeds although it reaches the frozen member eight times", async () => {
+  const { kv, settle, hostsOf } = clientOf(["balancer"], (request) => {
+    if (request.route === "kv/range" && hostsOf("kv/range").length <= 8) return silence(request);
+  });
+  expect(await settle(kv.get("k", { timeout: "1m" }))).toBeNull();
 });
 
 test("behind one URL, a watch leaves a frozen member and does not wait for it again", async () => {
