@@ -10,7 +10,7 @@ interface Waiter {
   fail(error: EtcdError): void;
 }
 
-function world(isKnown: () => boolean) {
+function world(isKnown: () => boolean, hasLeader = () => true) {
   const clock = new SimClock();
   const waiters: Waiter[] = [];
   const proposeAs = (...[, , , , waiter]: [unknown, unknown, unknown, unknown, Waiter]) =>
@@ -26,6 +26,7 @@ function world(isKnown: () => boolean) {
     clusterId: 2n,
     timeoutMs: 7000,
     isKnown,
+    hasLeader,
   };
   publish(
     parts,
@@ -55,5 +56,19 @@ test("a member that was known before is ready only when the log answers", () => 
   waiters[0]!.fail(errTimeout);
   clock.advance(500);
   waiters[1]!.succeed();
+  expect(readyCount()).toBe(1);
+});
+
+test("a member that replays its earlier publication is not ready without a leader", () => {
+  const state = { isKnown: false, hasLeader: false };
+  const { clock, readyCount } = world(
+    () => state.isKnown,
+    () => state.hasLeader,
+  );
+  state.isKnown = true;
+  clock.advance(5000);
+  expect(readyCount()).toBe(0);
+  state.hasLeader = true;
+  clock.advance(500);
   expect(readyCount()).toBe(1);
 });

@@ -27,6 +27,7 @@ export interface PublisherParts {
   readonly timeoutMs: number;
   /** Returns whether the applied state already has this member with this name and these URLs. */
   readonly isKnown: () => boolean;
+  readonly hasLeader: () => boolean;
 }
 
 /**
@@ -34,7 +35,8 @@ export interface PublisherParts {
  * once.
  *
  * A new member may receive the result in the leader's snapshot instead of as an entry. Then the
- * proposal gets no answer, so the applied state is checked too.
+ * proposal gets no answer, so the applied state is checked too. That state only counts while there
+ * is a leader, because replaying the log after a crash can produce it without a quorum.
  */
 export function publish(parts: PublisherParts, isStopped: () => boolean, ready: () => void): void {
   const { clock, logger, name, clientUrls, memberId, clusterId, isKnown } = parts;
@@ -65,7 +67,7 @@ export function publish(parts: PublisherParts, isStopped: () => boolean, ready: 
   };
   const look = (): void => {
     if (isDone || isStopped()) return;
-    if (isKnown()) succeed();
+    if (isKnown() && parts.hasLeader()) succeed();
     else clock.setTimer(POLL_MS, look).unref?.();
   };
   attempt();

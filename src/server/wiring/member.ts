@@ -255,6 +255,7 @@ export class Member {
         clusterId,
         timeoutMs: this.edge.requestTimeoutMs,
         isKnown,
+        hasLeader: () => this.node.leader() !== 0n,
       };
       const takeReady = takeOnce(ready);
       const serve = (): void => {
