@@ -80,9 +80,8 @@ async function startCluster(): Promise<[ClusterMember, ClusterMember, ClusterMem
 /** Writes a key, and waits until it is in the database files of these members. */
 async function commit(key: string, members: ClusterMember[]): Promise<void> {
   await cluster.ask(PUT, { key, value: "v" });
-  await cluster.wait(key, async () =>
-    members.every((member) => readFileSync(pathOf(member)).includes(key)),
-  );
+  await cluster.commitDatabases(members);
+  for (const member of members) expect(readFileSync(pathOf(member)).includes(key)).toBe(true);
 }
 
 const stop = (members: ClusterMember[]) => Promise.all(members.map((each) => each.kill()));

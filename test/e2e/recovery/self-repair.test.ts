@@ -48,9 +48,7 @@ async function start(size: number, flags: readonly string[]): Promise<void> {
   await fill(0);
   await cluster.ask(PUT, { key: "account", value: BALANCE });
   for (let n = 1; n < 40; n++) await fill(n);
-  await cluster.wait("a commit", async () =>
-    cluster.members.every((member) => readFileSync(pathOf(member)).includes("filler-39")),
-  );
+  await cluster.commitDatabases();
 }
 
 function flipAt(member: ClusterMember, positions: readonly number[], path = pathOf(member)): void {
@@ -224,9 +222,7 @@ describeLong("a member with a flipped bit", () => {
         await intact!.terminate();
         for (let n = 0; n < 100; n++) await cluster.ask(PUT, { key: `later-${n}`, value: "v" });
         const corrupt = [leader, second!];
-        await cluster.wait("a commit", async () =>
-          corrupt.every((member) => readFileSync(pathOf(member)).includes("later-99")),
-        );
+        await cluster.commitDatabases(corrupt);
         for (const member of corrupt) flipBalance(member);
         await cluster.wait("the detection", async () =>
           corrupt.every((member) => member.log().includes("found corruption")),

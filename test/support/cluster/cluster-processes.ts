@@ -162,6 +162,17 @@ export class ClusterProcesses {
     });
   }
 
+  /** Waits until all acknowledged writes are committed to the database files of these members. */
+  async commitDatabases(members: readonly ClusterMember[] = this.members): Promise<void> {
+    for (const { client, name } of members) {
+      await this.wait(`a commit on ${name}`, async () => {
+        // After the linearizable read the member has applied the writes, and it commits them before it hashes.
+        if (!("ok" in (await client.unary(method("KV", "Range"), { key: "none" })))) return false;
+        return "ok" in (await client.unary(method("Maintenance", "HashKV"), {}));
+      });
+    }
+  }
+
   async wait(what: string, condition: () => Promise<boolean>): Promise<void> {
     const endMs = performance.now() + WAIT_MS;
     while (!(await condition())) {
