@@ -10,9 +10,7 @@ import {
   type Clock,
   type Logger,
   ResponsiveClock,
-  readDirectly,
   type Timer,
-  writeDirectly,
 } from "../../io/index.ts";
 import type { ConnectionInfo, FetchHandler } from "../fetch/fetch-handler.ts";
 import { type GrpcPeer, type GrpcServer, isGrpcRequest } from "../grpc/index.ts";
@@ -105,7 +103,7 @@ export class Http2Session implements ConnectionHost, RequestHandler {
       pool: services.pool,
       nowMs: services.clock.monotonicMs(),
     });
-    readDirectly(socket, (chunk: Buffer) => this.receive(chunk));
+    socket.on("data", (chunk: Buffer) => this.receive(chunk));
     this.#connection.answers.onClose = () => this.#closeUnread();
     socket.on("drain", () => {
       this.#unblock();
@@ -199,7 +197,7 @@ export class Http2Session implements ConnectionHost, RequestHandler {
         this.#services.pool.release(out);
         break;
       }
-      const accepted = writeDirectly(socket, this.#services.pool.written(out), this.#onWritten);
+      const accepted = socket.write(this.#services.pool.written(out), this.#onWritten);
       if (socket.writableLength === 0) {
         // The system has all bytes, so the buffer is free again.
         this.#services.pool.release(out);
