@@ -267,3 +267,21 @@ test("a write that fails in a later turn ends the commit", () => {
   expect(turns.length).toBe(0);
   expect(() => tree.beginRead()).toThrow("made to fail");
 });
+
+test("TreeFile counts the free tail as free until the commit that removes it has ended", () => {
+  const file = new MemoryFile();
+  const tree = TreeFile.open(file, options);
+  commitValue(tree, "v".repeat(200_000));
+  commitValue(tree, "small");
+  for (let round = 0; round < 5; round++) {
+    const write = tree.beginWrite();
+    write.root().bucket(name).put(utf8("k"), utf8("v"));
+    write.plan();
+    expect(tree.sizeBytes() - tree.freeBytes()).toBeLessThan(20 * 1024);
+    write.commit(() => {});
+    expect(tree.sizeBytes() - tree.freeBytes()).toBeLessThan(20 * 1024);
+    file.completeSync();
+    file.completeSync();
+  }
+  expect(tree.sizeBytes()).toBeLessThan(20 * 1024);
+});

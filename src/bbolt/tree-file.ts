@@ -145,7 +145,10 @@ export class TreeFile {
 
   /** Size of free pages and those that wait for readers; 0 in a file that is opened read-only. */
   freeBytes(): number {
-    return (this.#freelist.freePages + this.#freelist.pendingPages) * this.pageBytes;
+    // A commit takes the free tail out of the freelist before the size has become smaller.
+    const next = this.#writer ?? this.#committing ?? this.#meta;
+    const tailPages = Math.max(0, this.#meta.pageCount - next.pageCount);
+    return (this.#freelist.freePages + this.#freelist.pendingPages + tailPages) * this.pageBytes;
   }
 
   /** Size of the cached pages. */

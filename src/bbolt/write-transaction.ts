@@ -97,6 +97,11 @@ export class WriteTransaction implements WriterStore {
     return this.#root;
   }
 
+  /** High-water mark in pages, including the changes so far. */
+  get pageCount(): number {
+    return this.#pageCount;
+  }
+
   /** State that this transaction creates. Known after `plan`. */
   get meta(): Meta {
     assert(this.#meta !== null, "the write transaction is planned");
