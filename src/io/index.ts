@@ -4,6 +4,7 @@ export { Backoff } from "./backoff.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { Compression } from "./compression.ts";
 export type { Digest, NewDigest } from "./digest.ts";
+export { readDirectly, writeDirectly } from "./direct-socket.ts";
 export {
   containsMountOrLink,
   listContents,

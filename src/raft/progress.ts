@@ -84,6 +84,10 @@ export class Progress {
     this.#sentCommit = commit;
   }
 
+  commitSent(commit: number): void {
+    this.#sentCommit = commit;
+  }
+
   snapshotSent(index: number): void {
     this.#reset("snapshot");
     this.pendingSnapshotIndex = index;

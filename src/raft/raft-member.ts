@@ -37,7 +37,7 @@ import type {
   Refusal,
   RoleName,
 } from "./ready.ts";
-import { sendCommits, sendHeartbeat } from "./replication.ts";
+import { sendAcknowledgedCommits, sendCommits, sendHeartbeat } from "./replication.ts";
 import { stepRole, tickRole } from "./role-rules.ts";
 import type { HardState } from "./types.ts";
 
@@ -184,6 +184,12 @@ export class RaftMember {
   tellCommits(since: number): boolean {
     const { role } = this.#core;
     return role.kind === "leader" && sendCommits(this.#core, role, since);
+  }
+
+  /** Like `tellCommits`, but tells each follower only of entries that it has acknowledged. */
+  tellAcknowledgedCommits(): boolean {
+    const { role } = this.#core;
+    return role.kind === "leader" && sendAcknowledgedCommits(this.#core, role);
   }
 
   /** Returns entries of the log from `index` on, whether or not they are durable or committed. */

@@ -24,7 +24,8 @@ export function sendAppends(core: RaftCore, leader: Leader): void {
     if (member === core.id) continue;
     while (sendAppend(core, member, progress, false));
     if (!progress.wantsCommit(commit)) continue;
-    if (!commitsWait || progress.awaitsCommit(commit)) sendAppend(core, member, progress, true);
+    if (!commitsWait) sendAppend(core, member, progress, true);
+    else if (progress.awaitsCommit(commit)) sendCommit(core, member, progress);
   }
 }
 
@@ -36,9 +37,39 @@ export function sendCommits(core: RaftCore, leader: Leader, since: number): bool
   let isSent = false;
   for (const [member, progress] of leader.progress) {
     if (member === core.id || !progress.wantsCommit(since)) continue;
-    isSent = sendAppend(core, member, progress, true) || isSent;
+    isSent = sendCommit(core, member, progress) || isSent;
   }
   return isSent;
+}
+
+/**
+ * Sends each member the commit index as far as it has acknowledged the log, if that is new to it.
+ * Returns whether anything was sent.
+ */
+export function sendAcknowledgedCommits(core: RaftCore, leader: Leader): boolean {
+  let isSent = false;
+  for (const [member, progress] of leader.progress) {
+    const commit = Math.min(progress.match, core.log.commit);
+    if (member === core.id || !progress.wantsCommit(commit)) continue;
+    sendCommitNotice(core, member, progress, commit);
+    isSent = true;
+  }
+  return isSent;
+}
+
+/** Sends the commit index without entries. Returns whether something was sent. */
+function sendCommit(core: RaftCore, member: bigint, progress: Progress): boolean {
+  const { commit } = core.log;
+  if (progress.match < commit) return sendAppend(core, member, progress, true);
+  sendCommitNotice(core, member, progress, commit);
+  return true;
+}
+
+/** Sends a heartbeat that asks for no response, whereas an empty append would get one. */
+function sendCommitNotice(core: RaftCore, to: bigint, progress: Progress, commit: number): void {
+  const { id: from, term } = core;
+  core.send({ kind: "heartbeat", from, to, term, commit, readRound: 0, tick: 0 });
+  progress.commitSent(commit);
 }
 
 /** Sends one append, or a snapshot if that must come first. Returns whether something was sent. */
@@ -50,6 +81,7 @@ export function sendAppend(
 ): boolean {
   if (progress.isPaused()) return false;
   const { log, options } = core;
+  if (!evenIfEmpty && progress.next > log.lastIndex) return false;
   const previousIndex = progress.next - 1;
   const previousTerm = log.termAt(previousIndex);
   if (previousTerm < 0 || progress.next < log.firstIndex()) {

@@ -10,7 +10,9 @@ import {
   type Clock,
   type Logger,
   ResponsiveClock,
+  readDirectly,
   type Timer,
+  writeDirectly,
 } from "../../io/index.ts";
 import type { ConnectionInfo, FetchHandler } from "../fetch/fetch-handler.ts";
 import { type GrpcPeer, type GrpcServer, isGrpcRequest } from "../grpc/index.ts";
@@ -103,7 +105,7 @@ export class Http2Session implements ConnectionHost, RequestHandler {
       pool: services.pool,
       nowMs: services.clock.monotonicMs(),
     });
-    socket.on("data", (chunk: Buffer) => this.receive(chunk));
+    readDirectly(socket, (chunk: Buffer) => this.receive(chunk));
     this.#connection.answers.onClose = () => this.#closeUnread();
     socket.on("drain", () => {
       this.#unblock();
@@ -197,7 +199,7 @@ export class Http2Session implements ConnectionHost, RequestHandler {
         this.#services.pool.release(out);
         break;
       }
-      const accepted = socket.write(this.#services.pool.written(out), this.#onWritten);
+      const accepted = writeDirectly(socket, this.#services.pool.written(out), this.#onWritten);
       if (socket.writableLength === 0) {
         // The system has all bytes, so the buffer is free again.
         this.#services.pool.release(out);

@@ -5,6 +5,7 @@
  * them on together.
  */
 import { assert } from "../../base/assert.ts";
+import { readDirectly, writeDirectly } from "../../io/index.ts";
 import type { Message } from "../../raft/index.ts";
 import { clearHeaderCheck, FRAME_PING, FRAME_PONG, FrameWriter, frameOf } from "../wire/frame.ts";
 import { FrameReader } from "../wire/frame-reader.ts";
@@ -74,7 +75,7 @@ export class PeerConnection {
       (kind, body) => this.#read(kind, body),
       this.#hasHeaderChecks,
     );
-    socket.on("data", (chunk) => this.receive(chunk));
+    readDirectly<Uint8Array>(socket, (chunk) => this.receive(chunk));
     socket.on("drain", () => {
       this.#isBlocked = false;
       this.flush();
@@ -196,7 +197,7 @@ export class PeerConnection {
     const writer = this.#writer;
     const { length } = writer;
     assert(length > 0, "an empty write");
-    const isTaken = this.#socket.write(writer.bytes.subarray(0, length));
+    const isTaken = writeDirectly(this.#socket, writer.bytes.subarray(0, length));
     this.sentBytes += length;
     if (this.#socket.writableLength > 0 || writer.bytes.length > KEPT_BYTES_MAX) {
       // Either the socket still reads from this buffer, or the buffer is too large to keep.

@@ -147,6 +147,7 @@ export class RandomCluster {
   }
 
   #turn(member: SimulatedMember): void {
+    if (this.#tells && member.raft.commit % 2 === 0) member.raft.tellAcknowledgedCommits();
     for (const message of member.turn()) {
       this.#note(message);
       if (this.#isLost(message)) {

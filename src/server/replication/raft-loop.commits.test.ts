@@ -45,24 +45,23 @@ function setup() {
   const header = { to: SELF, term: node.raft.term } as const;
   const vote = { kind: "vote-response", granted: true, commit: 0, commitTerm: 0 } as const;
   receive({ ...vote, ...header, from: OTHER });
-  /** Reports that both followers have everything up to the index. */
-  const accept = (index: number): void => {
+  /** Reports that the followers have everything up to the index. */
+  const accept = (index: number, followers = [OTHER, THIRD]): void => {
     const accepted = { kind: "append-accepted", ...header, index } as const;
-    receive({ ...accepted, from: OTHER }, { ...accepted, from: THIRD });
+    receive(...followers.map((from) => ({ ...accepted, from })));
   };
   accept(1);
   clock.advance(2);
   transport.sent.length = 0;
   /**
-   * Returns the appends sent since the last call, each as recipient, number of entries and commit
-   * index.
+   * Returns the messages sent since the last call, each as recipient, content and commit index. The
+   * content is the number of entries, or "notice" for a heartbeat that asks for no response.
    */
   const appends = () =>
-    transport.sent
-      .splice(0)
-      .flatMap((each) =>
-        each.kind === "append" ? [[each.to, each.entries.length, each.commit]] : [],
-      );
+    transport.sent.splice(0).flatMap((each) => {
+      if (each.kind === "append") return [[each.to, each.entries.length, each.commit]];
+      return each.kind === "heartbeat" && each.tick === 0 ? [[each.to, "notice", each.commit]] : [];
+    });
   return { clock, node, loop, transport, settle, accept, appends };
 }
 
@@ -88,9 +87,25 @@ test("RaftLoop tells of a commit after a millisecond, unless entries told it by 
   expect(appends()).toEqual([]);
   clock.advance(1);
   expect(appends()).toEqual([
-    [OTHER, 0, 3],
-    [THIRD, 0, 3],
+    [OTHER, "notice", 3],
+    [THIRD, "notice", 3],
   ]);
+  clock.advance(50);
+  expect(appends()).toEqual([]);
+});
+
+test("RaftLoop tells each follower of a quiet cluster as soon as it has acknowledged the commit", () => {
+  const { clock, loop, settle, accept, appends } = setup();
+  clock.advance(10);
+  loop.propose(ENTRY_COMMAND, new Uint8Array(10));
+  settle();
+  appends();
+  accept(2, [OTHER]);
+  expect(appends()).toEqual([[OTHER, "notice", 2]]);
+  clock.advance(5);
+  expect(appends()).toEqual([]);
+  accept(2, [THIRD]);
+  expect(appends()).toEqual([[THIRD, "notice", 2]]);
   clock.advance(50);
   expect(appends()).toEqual([]);
 });
@@ -104,10 +119,10 @@ test("RaftLoop tells the others that the leader's own removal is committed, befo
   settle();
   expect(node.raft.role).toBe("leader");
   appends();
-  accept(2);
+  accept(2, [OTHER]);
   expect(node.raft.role).toBe("follower");
   expect(appends()).toEqual([
-    [OTHER, 0, 2],
+    [OTHER, "notice", 2],
     [THIRD, 0, 2],
   ]);
 });

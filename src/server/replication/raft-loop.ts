@@ -6,7 +6,7 @@
  */
 import { type EtcdError, errRequestTooManyRequests } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
-import type { Background, Clock, Timer } from "../../io/index.ts";
+import type { Background, Clock } from "../../io/index.ts";
 import type { PeerTransport, SnapshotMessage } from "../../peer/index.ts";
 import {
   type Entry,
@@ -19,6 +19,7 @@ import {
 } from "../../raft/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { ApplyQueue } from "./apply-queue.ts";
+import { CommitNotices } from "./commit-notices.ts";
 import { GatheredProposals } from "./gathered-proposals.ts";
 import { type HeldProposal, HeldProposals } from "./held-proposals.ts";
 import type { LeaseTrust } from "./lease-trust.ts";
@@ -26,8 +27,6 @@ import type { LogBacklog } from "./log-backlog.ts";
 import type { RaftNode } from "./raft-node.ts";
 import type { Reads } from "./reads.ts";
 import { Ticker } from "./ticker.ts";
-
-const COMMIT_NOTICE_MS = 1;
 
 /** Tracks the proposals that this member has sent to a leader (requests/forwarded-commands.ts). */
 export interface SentProposals {
@@ -79,6 +78,7 @@ export class RaftLoop {
   readonly #held: HeldProposals;
   readonly #gathered: GatheredProposals;
   readonly #ticker: Ticker;
+  readonly #commitNotices: CommitNotices;
   #turnScheduled = false;
   #inTurn = false;
   /**
@@ -90,9 +90,6 @@ export class RaftLoop {
   /** Start of the oldest unfinished sync; Infinity if none runs. */
   #syncingSinceMs = Number.POSITIVE_INFINITY;
   #syncsUnderWay = 0;
-  #commitTimer: Timer | null = null;
-  /** Commit index that all followers have been told. */
-  #toldCommit = 0;
   #stopped = false;
   /** Number of ticks that came more than an interval late while this member led. */
   lateHeartbeats = 0;
@@ -113,6 +110,7 @@ export class RaftLoop {
       () => options.backlog.limits.heldBytes,
     );
     this.#gathered = new GatheredProposals(clock, (proposals) => this.#proposeAll(proposals));
+    this.#commitNotices = new CommitNotices(clock, node.raft, () => this.wake());
     this.#ticker = new Ticker({
       clock,
       intervalMs: tickIntervalMs,
@@ -284,7 +282,7 @@ export class RaftLoop {
   stop(): void {
     this.#stopped = true;
     this.#ticker.stop();
-    this.#commitTimer?.cancel();
+    this.#commitNotices.stop();
     this.#queue.clear();
     this.#held.clear();
     this.#gathered.clear();
@@ -313,14 +311,13 @@ export class RaftLoop {
     reads.endBatch();
     for (;;) {
       const ready = node.raft.takeReady();
-      if (ready === null) break;
-      this.#handle(ready);
+      if (ready !== null) this.#handle(ready);
+      else if (!this.#commitNotices.update()) break;
       if (this.#stopped) break;
     }
     if (!this.#stopped) this.#noteBacklog();
     this.#inTurn = false;
     this.#options.onTurn?.();
-    if (node.isLeader()) this.#tellCommitsSoon();
     node.noteChanges();
   }
 
@@ -330,23 +327,6 @@ export class RaftLoop {
     const wasFull = backlog.isFull;
     backlog.update();
     if (wasFull && !backlog.isFull) this.wake();
-  }
-
-  /**
-   * Tells followers of a commit after a short delay, unless new entries carry the commit index
-   * earlier. A later commit starts a new delay, because under load the next entries are about to
-   * leave.
-   */
-  #tellCommitsSoon(): void {
-    const { clock, node } = this.#options;
-    const { commit } = node.raft;
-    if (this.#commitTimer !== null || commit === this.#toldCommit || node.raft.isAlone()) return;
-    this.#commitTimer = clock.setTimer(COMMIT_NOTICE_MS, () => {
-      this.#commitTimer = null;
-      this.#toldCommit = commit;
-      if (node.raft.tellCommits(commit)) this.wake();
-      else if (node.isLeader()) this.#tellCommitsSoon();
-    });
   }
 
   #proposeHeld(): void {
