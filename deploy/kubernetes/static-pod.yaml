@@ -19,7 +19,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: etcd
-      image: cairn:v0.4.0
+      image: cairn:v0.5.0
       imagePullPolicy: IfNotPresent
       command:
         - etcd
