@@ -107,6 +107,7 @@ export function flagsOf(
     "listen-client-urls": url,
     "advertise-client-urls": url,
     "listen-peer-urls": "",
+    "compact-when-full": "true",
     ...textsOf(flags),
   };
   // These variables may belong to another member, whose archive this one would take over.

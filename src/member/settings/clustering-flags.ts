@@ -207,6 +207,13 @@ export const clustering = [
       "from the archive, even if the cluster did not shut down cleanly.",
   ),
   row(
+    "compact-when-full",
+    "bool",
+    "false",
+    "cairn: when a write would exceed the quota, compact the older half of the history " +
+      "instead of rejecting the write. Implies --auto-disarm.",
+  ),
+  row(
     "auto-disarm",
     "bool",
     "false",

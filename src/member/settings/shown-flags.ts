@@ -17,6 +17,7 @@ const PUBLIC_FLAGS = namesIn(`
   discovery-keepalive-time discovery-keepalive-timeout discovery-insecure-transport
   discovery-insecure-skip-tls-verify strict-reconfig-check pre-vote auto-compaction-mode
   auto-compaction-retention v2-deprecation max-learners self-managed wake-after-crash auto-disarm
+  compact-when-full
   auto-promote previous-etcd-version linearizable-read-mode clock-drift-max cert-file key-file
   client-cert-auth trusted-ca-file client-crl-file client-cert-file client-key-file auto-tls
   peer-cert-file peer-key-file peer-client-cert-auth peer-trusted-ca-file peer-client-cert-file
