@@ -6,16 +6,17 @@ import { createServer } from "node:net";
 const portMin = 15_000;
 const portCount = 17_000;
 const attemptsMax = 200;
-const processesMax = 8;
+/** Maximum number of test processes that can run side by side. */
+export const WORKERS_MAX = 8;
 /** 0 outside of `bun test --parallel`. */
-const processNumber = Number(process.env.JEST_WORKER_ID ?? 0) % processesMax;
+const processNumber = Number(process.env.JEST_WORKER_ID ?? 0) % WORKERS_MAX;
 const given = new Set<number>();
 
 /** Not given before by this process, and free a moment ago. */
 export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const group = Math.floor((Math.random() * portCount) / processesMax);
-    const port = portMin + group * processesMax + processNumber;
+    const group = Math.floor((Math.random() * portCount) / WORKERS_MAX);
+    const port = portMin + group * WORKERS_MAX + processNumber;
     if (given.has(port) || !(await isFree(port))) continue;
     given.add(port);
     return port;

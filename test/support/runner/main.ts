@@ -1,0 +1,86 @@
+// `npm test`: builds the executable, and runs `bun test` once for each phase.
+//
+//   npm test -- [--phase=deterministic|processes] [--complete] [PATH]... [FLAG OF BUN TEST]...
+//
+// With --complete, all long tests and random cases run, and a skipped test fails the run unless the skip is intended.
+
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
+import { WORKERS_MAX } from "../cluster/ports.ts";
+import { TEST_MS } from "../limits.ts";
+import { repositoryDirectory } from "../reference.ts";
+import { skipReason } from "./intended-skips.ts";
+import { findTestFiles, PHASES } from "./phases.ts";
+import { parseReport, type TestResult } from "./report.ts";
+
+const args = process.argv.slice(2);
+const isComplete = args.includes("--complete");
+const onlyPhase = args.find((arg) => arg.startsWith("--phase="))?.slice("--phase=".length);
+const rest = args.filter((arg) => arg !== "--complete" && !arg.startsWith("--phase="));
+const firstFlag = rest.findIndex((arg) => arg.startsWith("-"));
+const filters = firstFlag < 0 ? rest : rest.slice(0, firstFlag);
+const bunFlags = rest.slice(filters.length);
+if (onlyPhase !== undefined && !PHASES.includes(onlyPhase)) {
+  console.error(`unknown phase "${onlyPhase}": use ${PHASES.join(" or ")}`);
+  process.exit(2);
+}
+
+const results: TestResult[] = [];
+const scratch = mkdtempSync(join(tmpdir(), "cairn-tests-"));
+process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+
+/** Returns whether the command succeeded. A failure also fails the whole run. */
+async function bun(...words: string[]): Promise<boolean> {
+  const code = await Bun.spawn([process.execPath, ...words], {
+    cwd: repositoryDirectory,
+    env: isComplete ? { ...process.env, CAIRN_SHARE: "1" } : process.env,
+    stdio: ["ignore", "inherit", "inherit"],
+  }).exited;
+  if (code !== 0) process.exitCode = 1;
+  return code === 0;
+}
+
+async function runFiles(phase: string, files: readonly string[]): Promise<void> {
+  const [list, report] = [join(scratch, `${phase}.txt`), join(scratch, `${phase}.xml`)];
+  writeFileSync(list, files.map((file) => `./${file}\n`).join(""));
+  await bun(
+    "test",
+    "--env-file=test/support/runtime.env",
+    `--parallel=${Math.min(availableParallelism(), WORKERS_MAX)}`,
+    "--no-isolate",
+    `--timeout=${TEST_MS}`,
+    "--pass-with-no-tests",
+    `--files-from=${list}`,
+    "--reporter=junit",
+    "--reporter-junit-suites=flat",
+    `--reporter-outfile=${report}`,
+    ...bunFlags,
+  );
+  if (existsSync(report)) results.push(...parseReport(readFileSync(report, "utf8")));
+}
+
+const [deterministic, processes] = PHASES.map((phase) =>
+  phase === (onlyPhase ?? phase) ? findTestFiles(repositoryDirectory, phase, filters) : [],
+);
+const isBuilt = processes.length > 0 && bun("build/compile.ts");
+if (deterministic.length > 0) await runFiles("deterministic", deterministic);
+if (await isBuilt) await runFiles("processes", processes);
+
+const counts = { passed: 0, failed: 0, skipped: 0 };
+for (const result of results) {
+  let { outcome } = result;
+  const title = `${result.file}: ${result.name}`;
+  if (outcome === "failed") console.log(`failed: ${title}`);
+  if (outcome === "skipped" && isComplete) {
+    const reason = skipReason(result);
+    if (reason === null) {
+      outcome = "failed";
+      console.log(`skipped unexpectedly: ${title}`);
+    } else console.log(`skipped on purpose: ${title} (${reason})`);
+  }
+  counts[outcome]++;
+}
+if (results.length === 0) console.log("failed: no test was found");
+if (counts.failed > 0 || results.length === 0) process.exitCode = 1;
+console.log(`tests: ${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);

@@ -1,0 +1,28 @@
+// Divides the test files into phases, so that members with real timeouts never compete with simulators for the CPU.
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+export const PHASES = ["deterministic", "processes"];
+
+const PROCESS_FOLDER = /^(examples|test\/(e2e|conformance|soak))\//;
+const PROCESS_HELPER =
+  /support\/(cairn-command|cluster\/|member-process|reference-etcd|run-program|server-process)/;
+const PROCESS_CALL = /\b(referenceProgram|describe(Long)?WithReference)\(/;
+
+export function phaseOf(path: string, source: string): string {
+  const startsProcesses =
+    PROCESS_FOLDER.test(path) || PROCESS_HELPER.test(source) || PROCESS_CALL.test(source);
+  return startsProcesses ? "processes" : "deterministic";
+}
+
+/** Returns the test files of a phase. With filters, a path must contain one of them. */
+export function findTestFiles(root: string, phase: string, filters: readonly string[]): string[] {
+  const matches = (path: string) =>
+    filters.length === 0 || filters.some((filter) => `./${path}`.includes(filter));
+  return [...new Bun.Glob("{build,examples,src,test}/**/*.test.{ts,tsx,js,mjs}").scanSync(root)]
+    .map((path) => path.replaceAll("\\", "/"))
+    .filter(matches)
+    .filter((path) => phaseOf(path, readFileSync(join(root, path), "utf8")) === phase)
+    .sort();
+}
