@@ -18,6 +18,11 @@ export interface LogStorage {
   firstIndex(): number;
   lastIndex(): number;
   /**
+   * Returns the last index at which the state may have changed in a way that the entries do not
+   * reproduce, or 0. A follower that lacks this entry needs a snapshot, even if the entry is stored.
+   */
+  baseIndex(): number;
+  /**
    * Returns the term of an entry or of the one before the first; -1 if it is not known any more.
    */
   termAt(index: number): number;
@@ -46,6 +51,7 @@ export class MemoryLog implements LogStorage {
   /** Running total of the sizes: before the first entry, and after each one. */
   #totals: number[] = [0];
   #membershipThrough = 0;
+  #baseIndex = 0;
 
   /** Memory that the entries take. */
   get bytes(): number {
@@ -66,6 +72,14 @@ export class MemoryLog implements LogStorage {
 
   membershipThrough(): number {
     return this.#membershipThrough;
+  }
+
+  baseIndex(): number {
+    return this.#baseIndex;
+  }
+
+  setBaseIndex(index: number): void {
+    this.#baseIndex = index;
   }
 
   /** Lets an empty log begin after this entry. */

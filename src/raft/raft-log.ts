@@ -123,6 +123,11 @@ export class RaftLog {
     return this.unstable.snapshot ?? this.#storage.snapshot();
   }
 
+  /** Returns the index of the oldest entry that a follower may be sent. */
+  firstSendableIndex(): number {
+    return Math.max(this.firstIndex(), this.#storage.baseIndex() + 1);
+  }
+
   /** Adds an entry of this leader. */
   push(entry: Entry): void {
     // The texts of asserts are made only if they fail, because this runs for every write.

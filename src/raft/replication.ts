@@ -84,7 +84,7 @@ export function sendAppend(
   if (!evenIfEmpty && progress.next > log.lastIndex) return false;
   const previousIndex = progress.next - 1;
   const previousTerm = log.termAt(previousIndex);
-  if (previousTerm < 0 || progress.next < log.firstIndex()) {
+  if (previousTerm < 0 || progress.next < log.firstSendableIndex()) {
     return sendSnapshot(core, member, progress);
   }
   const entries = progress.mayCarryEntries()
@@ -111,6 +111,7 @@ function sendSnapshot(core: RaftCore, member: bigint, progress: Progress): boole
     snapshot.index >= core.log.firstIndex() - 1,
     `the snapshot at ${snapshot.index} ends before the log at ${core.log.firstIndex()}`,
   );
+  if (snapshot.index + 1 < core.log.firstSendableIndex()) return false;
   core.send({ kind: "snapshot", from: core.id, to: member, term: core.term, snapshot });
   progress.snapshotSent(snapshot.index);
   return true;
@@ -163,7 +164,7 @@ export function appendAccepted(
         `${message.index}, but the leader's log ends at ${log.lastIndex}`,
     );
   }
-  if (!progress.accepted(message.index, log.firstIndex())) return;
+  if (!progress.accepted(message.index, log.firstSendableIndex())) return;
   advanceCommit(core, leader);
   if (message.from === leader.transferTarget) handOver(core, leader);
 }

@@ -41,6 +41,27 @@ describe("sending", () => {
     expect(ofKind(one.settle(), "append").filter(({ to }) => to === 2n)).toEqual([]);
   });
 
+  test("a follower that lacks the base entry waits for a snapshot that includes it", () => {
+    const cluster = TestCluster.of(3);
+    const one = cluster.elect(1);
+    cluster.isolate(2);
+    for (let i = 0; i < 4; i++) one.propose(`${i}`);
+    cluster.settle();
+    one.log.setBaseIndex(4);
+    one.raft.reportUnreachable(2n);
+    const sentWithSnapshotAt = (index: number) => {
+      one.log.saveSnapshot({ index, term: 1, configuration: one.raft.configuration });
+      one.raft.step(heartbeatResponse({ from: 2, term: 1 }));
+      return one.settle().filter(({ to }) => to === 2n);
+    };
+    expect(sentWithSnapshotAt(3)).toEqual([]);
+    expect(sentWithSnapshotAt(4)).toMatchObject([{ kind: "snapshot", snapshot: { index: 4 } }]);
+    one.raft.step(accepted({ from: 2, term: 1, index: 3 }));
+    expect(rowOf(one).state).toBe("snapshot");
+    one.raft.step(accepted({ from: 2, term: 1, index: 4 }));
+    expect(ofKind(one.settle(), "append")).toMatchObject([{ to: 2n, previousIndex: 4 }]);
+  });
+
   test("a success is followed by a probe behind the snapshot, once the follower speaks", () => {
     const one = compactedLeader();
     needsSnapshot(one);

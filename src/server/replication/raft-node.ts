@@ -50,6 +50,7 @@ export class RaftNode implements NodeView {
     this.#database = database;
     const appliedIndex = database.appliedIndex();
     this.storage = new StoredLog(storage, disk, walDirectory);
+    this.storage.setBaseIndex(storage.baseIndex);
     // The database serves as a snapshot for followers. It may be ahead of the first entries in
     // memory.
     this.storage.saveSnapshot({
@@ -137,14 +138,12 @@ export class RaftNode implements NodeView {
 
   /**
    * Drops entries from memory that the database holds durably and nobody will soon need. Readers of
-   * the log need the entries after `neededAfter`. Followers cannot use those up to `restoreIndex`,
-   * because they may lack the image of that restore, so they get a snapshot instead.
+   * the log need the entries after `neededAfter`.
    */
   compact(
     durable: { readonly index: number; readonly term: number },
     neededAfter: number,
     limits: LogRetentionLimits,
-    restoreIndex: number = 0,
   ): void {
     const { raft, storage } = this;
     storage.saveSnapshot({ ...durable, configuration: raft.configuration });
@@ -159,11 +158,7 @@ export class RaftNode implements NodeView {
       bytes: storage.bytes,
       bytesOf: (index: number) => storage.bytesOf(index),
     };
-    const unusable = Math.min(restoreIndex, log.appliedIndex, durable.index, neededAfter);
-    storage.dropFromMemory(
-      Math.max(unusable, compactTo(log, limits)),
-      Math.max(unusable, Math.min(neededAfter, ...log.activeMatches)),
-    );
+    storage.dropFromMemory(compactTo(log, limits), Math.min(neededAfter, ...log.activeMatches));
   }
 
   /**

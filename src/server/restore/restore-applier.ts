@@ -10,10 +10,9 @@ import {
   DatabaseDamage,
   isCorruption,
   type LastRestore,
-  readLastRestore,
 } from "../../database/index.ts";
 import { type Clock, type Disk, DiskError, type Logger } from "../../io/index.ts";
-import type { Entry } from "../../raft/index.ts";
+import type { Entry, MemoryLog } from "../../raft/index.ts";
 import {
   adoptImage,
   CommandKind,
@@ -26,6 +25,7 @@ import type { LoadedImage, RestoreImages } from "./restore-images.ts";
 
 export interface RestoreApplierParts {
   readonly images: RestoreImages;
+  readonly log: Pick<MemoryLog, "setBaseIndex">;
   readonly replacement: Pick<StateReplacement, "replaceNow">;
   readonly database: Database;
   readonly disk: Disk;
@@ -47,21 +47,16 @@ export class RestoreApplier {
   isWaiting = false;
   /** Called after each restore, before any other entry is applied. */
   onRestored: () => void = () => {};
-  /** Index of the last restore that this member applied from its current log; 0 if there is none. */
-  lastIndex: number;
   readonly #parts: RestoreApplierParts;
   #isStopped = false;
 
   constructor(parts: RestoreApplierParts) {
     this.#parts = parts;
-    // A database that `cairn util` restored still has the row, but its log has started over.
-    const index = readLastRestore(parts.database)?.index ?? 0;
-    this.lastIndex = index <= parts.database.appliedIndex() ? index : 0;
   }
 
   /** Returns false if the entry must be applied again once `isWaiting` is false. */
   apply(entry: Entry, request: RestoreRequest): boolean {
-    const { images, database, commit, clock, logger, reply } = this.#parts;
+    const { images, log, database, commit, clock, logger, reply } = this.#parts;
     const image = images.loaded(request.id);
     if (image === null || database.isCommitting()) {
       this.isWaiting = true;
@@ -82,9 +77,9 @@ export class RestoreApplier {
       this.#fail(error);
       return false;
     }
-    this.lastIndex = entry.index;
+    log.setBaseIndex(entry.index);
     this.onRestored();
-    // A commit trims the log.
+    // Raft can offer the restored state as a snapshot after the next commit.
     clock.soon(() => {
       if (!this.#isStopped) commit();
     });

@@ -45,6 +45,8 @@ export interface Bootstrapped extends Pick<MemberPaths, "snapshotDirectory" | "d
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly isNew: boolean;
+  /** See `LogStorage.baseIndex`. */
+  readonly baseIndex: number;
   readonly database: Database;
   readonly wal: WriteAheadLog;
   readonly hardState: HardState;

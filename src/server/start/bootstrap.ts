@@ -9,6 +9,7 @@ import type { DiskFile } from "../../io/index.ts";
 import { isEtcdLog } from "../../migrate/index.ts";
 import { NO_MEMBERS } from "../../raft/index.ts";
 import { WriteAheadLog } from "../../wal/index.ts";
+import { findBaseIndex } from "./base-index.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
 import { tieToLog } from "./database-identity.ts";
 import { type FirstStart, firstStart } from "./first-start.ts";
@@ -113,6 +114,7 @@ function start(
     database,
     wal,
     remotes,
+    baseIndex: findBaseIndex(database),
     isNew: true,
     hardState: beginning.hardState,
     previous: { index: 0, term: 0 },

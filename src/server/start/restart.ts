@@ -11,6 +11,7 @@ import { hexId, Membership } from "../../state/cluster/index.ts";
 import { WalDamage, type WalRecovery, WriteAheadLog } from "../../wal/index.ts";
 import { configurationOf } from "../snapshots/snapshot-metadata.ts";
 import { correctByLog } from "./agreed-members.ts";
+import { findBaseIndex } from "./base-index.ts";
 import { type BootstrapOptions, type Bootstrapped, walOptions } from "./bootstrap-options.ts";
 import { identityConflict } from "./database-identity.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
@@ -93,6 +94,7 @@ export function restart(
     wal: log,
     configuration,
     snapshotIndex,
+    baseIndex: findBaseIndex(database),
     isNew: false,
     hardState: recovered.hardState,
     previous: recovered.previous,

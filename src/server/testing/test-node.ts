@@ -23,6 +23,7 @@ export function newTestNode(
     hardState: { term: 1, vote: 0n, commit: 0 },
     previous: { index: 0, term: 0 },
     unloaded: null,
+    baseIndex: 0,
     entries,
     configuration,
     // Without a state machine, the index reported to raft counts as applied.

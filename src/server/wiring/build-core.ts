@@ -276,6 +276,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   parts.add(restoreImages);
   const restoreApplier: RestoreApplier = new RestoreApplier({
     images: restoreImages,
+    log: node.storage,
     replacement: stateReplacement,
     database,
     disk,

@@ -489,7 +489,7 @@ export class Member {
     const kept = node.raft.isAlone() ? 0 : this.options.catchupEntries;
     const entriesKept = Math.max(kept, node.appliedIndex() - patient!);
     const limits = { ...logLimits(this.parts.memory.limitBytes), entriesKept };
-    node.compact({ index, term }, others!, limits, this.parts.restoreApplier.lastIndex);
+    node.compact({ index, term }, others!, limits);
   }
 
   #afterApply(): void {
