@@ -13,6 +13,8 @@ export interface Disk {
   isDirectory(path: string): boolean;
   /** Returns whether the path is a mount point or a symbolic link. */
   isMountOrLink(path: string): boolean;
+  /** Returns the space that files in this directory can still take, or Infinity if that is unknown. */
+  freeBytes(directory: string): number;
   /** Returns the names in a directory, sorted. */
   list(path: string): string[];
   /** Creates a directory and its missing parents with mode 0700, durably. */

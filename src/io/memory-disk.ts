@@ -48,6 +48,10 @@ export class MemoryDisk implements Disk {
     return this.#nodes.get(path) === DIRECTORY;
   }
 
+  freeBytes(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
   isMountOrLink(): boolean {
     return false;
   }

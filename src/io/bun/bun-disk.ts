@@ -111,6 +111,12 @@ export class BunDisk implements Disk {
     return attempt("stat", path, () => isMountOrLink(path));
   }
 
+  freeBytes(directory: string): number {
+    const { blocks, bavail, bsize } = attempt("statfs", directory, () => fs.statfsSync(directory));
+    // File systems without a fixed size report no blocks at all.
+    return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+  }
+
   list(path: string): string[] {
     return attempt("list", path, () => fs.readdirSync(path).sort());
   }

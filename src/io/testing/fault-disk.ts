@@ -297,6 +297,10 @@ export class FaultDisk implements Disk {
     }
   }
 
+  freeBytes(): number {
+    return Math.max(0, this.capacityBytes - this.usedBytes());
+  }
+
   usedBytes(): number {
     const sum = (directory: DirectoryInode): number => {
       let total = 0;

@@ -22,6 +22,7 @@ export class MemberLocks {
           : disk.open(path, options),
       exists: (path) => disk.exists(path),
       isDirectory: (path) => disk.isDirectory(path),
+      freeBytes: (directory) => disk.freeBytes(directory),
       isMountOrLink: (path) => disk.isMountOrLink(path),
       list: (path) => disk.list(path),
       makeDirectory: (path) => disk.makeDirectory(path),
