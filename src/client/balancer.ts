@@ -54,7 +54,10 @@ export class Balancer {
   }
 
   #newConnection(endpoint: Endpoint): Connection {
-    const connection = new Connection(endpoint, this.#settings, () => this.#changed(connection));
+    const connection = new Connection(endpoint, this.#settings, (fatal): void => {
+      if (fatal === undefined) this.#changed(connection);
+      else this.#rejectWaiters(new EtcdError(GrpcCode.Aborted, fatal));
+    });
     return connection;
   }
 
@@ -144,13 +147,17 @@ export class Balancer {
     }
   }
 
-  close(): void {
-    this.#closed = true;
+  #rejectWaiters(error: EtcdError): void {
     for (const waiter of this.#waiters) {
       settle(waiter);
-      waiter.reject(new ClosedError());
+      waiter.reject(error);
     }
     this.#waiters.clear();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#rejectWaiters(new ClosedError());
     for (const connection of this.#connections) connection.close();
   }
 }

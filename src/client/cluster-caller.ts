@@ -43,6 +43,7 @@ const LOG_INS_MAX = 10;
 const ROUNDS_MAX = 100;
 /** Outcomes by which a member says that it has done nothing, and that others can serve the call. */
 export const REFUSALS: readonly string[] = [errNoLeader.message, errNotSupportedForLearner.message];
+const REPLACED = "etcdserver: member was replaced";
 const ROUND_PAUSE_MS = 25;
 const ROUND_PAUSE_MAX_MS = 500;
 const SIMPLE_TOKEN = /^\w+\.\d+$/;
@@ -71,6 +72,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   readonly observed: Observed = { revision: 0, outageEndMs: Number.NEGATIVE_INFINITY };
   readonly #unreachable = new Set<string>();
   readonly #onConnectionChange: ClientOptions["onConnectionChange"];
+  readonly #embedded: ClientOptions["embedded"];
   #token: string | null;
   #logIn: LogIn | null = null;
   /** Log-in under way, for all calls that need it. */
@@ -80,10 +82,14 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   #tokenWaitEndMs: number | null = null;
 
   constructor(
-    options: Pick<ClientOptions, "clock" | "token" | "replacesSilentToken" | "onConnectionChange">,
+    options: Pick<
+      ClientOptions,
+      "clock" | "token" | "replacesSilentToken" | "onConnectionChange" | "embedded"
+    >,
   ) {
     this.#onConnectionChange = options.onConnectionChange;
     this.#replacesSilentToken = options.replacesSilentToken === true;
+    this.#embedded = options.embedded;
     this.clock = options.clock;
     this.#token = options.token ?? null;
   }
@@ -180,6 +186,7 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     const write = isKeyed ? new IdempotentWrite(this.clock) : undefined;
     if (isKeyed) options = { ...options, idempotentWrite: write };
     let refusals = 0;
+    let replacement: EtcdError | null = null;
     let mayHaveHappened = false;
     for (let attempt = 0; ; attempt++) {
       while (this.#awaitsNewToken(options) && !this.#over(deadline)) await this.#pause();
@@ -214,8 +221,16 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       const isSafe = write && mayHaveHappened ? write.mayRetry() : isRepeatable || hadNoEffect;
       const repeat = isSafe && (isRefused || isUnavailable);
       const round = (attempt + 1) / Math.max(1, this.endpointCount);
-      if (!repeat || round >= ROUNDS_MAX || this.#over(deadline)) {
-        const error = this.finalError(this.explain(method, request, outcome), deadline);
+      // The last attempt often runs into the deadline, which must not hide why the earlier ones failed.
+      if (outcome.code !== GrpcCode.DeadlineExceeded) {
+        replacement = outcome.message.startsWith(REPLACED) ? outcome : null;
+      }
+      const isFutile = replacement !== null && !this.#awaitsReturn(options, deadline);
+      if (!repeat || isFutile || round >= ROUNDS_MAX || this.#over(deadline)) {
+        const error = this.finalError(
+          replacement ?? this.explain(method, request, outcome),
+          deadline,
+        );
         const isLate =
           this.clock.monotonicMs() >= deadline.atMs ||
           error.code === GrpcCode.DeadlineExceeded ||
@@ -226,6 +241,12 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
       }
       if (Number.isInteger(round)) await this.#pause(round);
     }
+  }
+
+  /** Whether a call should keep waiting for a replaced member to take over again. */
+  #awaitsReturn({ timeoutMs }: CallOptions, { atMs }: Deadline): boolean {
+    if (this.#embedded === undefined || timeoutMs === undefined) return true;
+    return this.#embedded.awaitsReturn(this.clock.monotonicMs() - (atMs - timeoutMs), timeoutMs);
   }
 
   /** Whether this is a step of a watch, lease or lock, which has no deadline and is retried by its owner. */

@@ -10,9 +10,9 @@ import type { Timer } from "../io/index.ts";
 import { handshakeErrorText } from "../tls/index.ts";
 import { ClientSession } from "./client-session.ts";
 import { dial as dialDirectly } from "./dial.ts";
-import type { Endpoint } from "./endpoint.ts";
+import { type Endpoint, parseEndpoint } from "./endpoint.ts";
 import type { KeepaliveSettings } from "./keepalive.ts";
-import type { Dial, PeerAddresses, TlsOptions } from "./options.ts";
+import type { Dial, EmbeddedLink, PeerAddresses, TlsOptions } from "./options.ts";
 import { newBackoff, RETRY_DELAY_MS_MAX } from "./retry.ts";
 
 const READING = "error reading from server: ";
@@ -26,6 +26,7 @@ export interface ConnectionSettings extends KeepaliveSettings {
   readonly tls: TlsOptions | undefined;
   readonly currentTls?: () => TlsOptions;
   readonly dial?: Dial;
+  readonly embedded?: EmbeddedLink | undefined;
   readonly dialTimeoutMs: number;
   readonly onDialFailed?: (endpoint: string, why: string) => void;
   readonly onConnectionChange?: (endpoint: string, failure: string | null) => void;
@@ -40,7 +41,8 @@ export class Connection {
   lastFailure = "";
   peer: PeerAddresses | null = null;
   readonly #settings: ConnectionSettings;
-  readonly #onChange: () => void;
+  /** `fatal` is the reason why waiting for the connection is futile. */
+  readonly #onChange: (fatal?: string) => void;
   #session: ClientSession | null = null;
   /** Earlier sessions that finish their calls. */
   readonly #draining = new Set<ClientSession>();
@@ -50,7 +52,11 @@ export class Connection {
   /** End of the pause after a failure, until a call waits for it. */
   #unawaitedPauseEndMs: number | null = null;
 
-  constructor(endpoint: Endpoint, settings: ConnectionSettings, onChange: () => void) {
+  constructor(
+    endpoint: Endpoint,
+    settings: ConnectionSettings,
+    onChange: (fatal?: string) => void,
+  ) {
     this.endpoint = endpoint;
     this.#settings = settings;
     this.#onChange = onChange;
@@ -61,6 +67,24 @@ export class Connection {
     if (this.state !== "idle") return;
     this.#stopTimer();
     this.#change("connecting");
+    const { embedded } = this.#settings;
+    if (embedded === undefined) this.#dial(this.endpoint);
+    else void this.#dialEmbedded(embedded);
+  }
+
+  async #dialEmbedded(member: EmbeddedLink): Promise<void> {
+    const result = await member.locate().then(
+      (url) => parseEndpoint(url, false),
+      (error: Error) => ({ failure: error.message }),
+    );
+    if (this.state === "closed") return;
+    if ("endpoint" in result) return this.#dial(result.endpoint);
+    this.state = "idle";
+    this.#settings.onConnectionChange?.(this.endpoint.name, result.failure);
+    this.#onChange(result.failure);
+  }
+
+  #dial(endpoint: Endpoint): void {
     const { clock, dialTimeoutMs, dial = dialDirectly } = this.#settings;
     if (dialTimeoutMs > 0) {
       this.#timer = clock.setTimer(dialTimeoutMs, () =>
@@ -68,7 +92,7 @@ export class Connection {
       );
     }
     try {
-      this.#abandonDial = dial(this.endpoint, this.#settings.currentTls?.() ?? this.#settings.tls, {
+      this.#abandonDial = dial(endpoint, this.#settings.currentTls?.() ?? this.#settings.tls, {
         onOpen: (socket) => this.#start(socket),
         onFailure: (text) => this.#failed(`transport: ${text}`),
       });

@@ -13,6 +13,8 @@ export class EtcdClient implements Caller {
   readonly settings: CallsOf<"settings">;
   readonly lease: CallsOf<"lease">;
   readonly history: CallsOf<"history">;
+  /** Whether a held lock keeps the program running. */
+  locksKeepAlive = false;
   readonly #caller: Caller;
 
   constructor(caller: Caller) {

@@ -38,7 +38,16 @@ export type Dial = (
 /** The part of `fetch` that the client uses. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
+/** What a client needs to know about a member that its own program has started. */
+export interface EmbeddedLink {
+  /** Returns the URL for a new connection, once the member runs. If it rejects, so do the waiting calls. */
+  locate(): Promise<string>;
+  /** Returns whether a call that a replaced member has rejected for `waitedMs` should continue to retry. */
+  awaitsReturn(waitedMs: number, timeoutMs: number): boolean;
+}
+
 export interface ClientOptions {
+  readonly embedded?: EmbeddedLink | undefined;
   readonly clock: Clock;
   /** Logs in again if calls with a simple token get no response, as happens after a restore. */
   readonly replacesSilentToken?: boolean;

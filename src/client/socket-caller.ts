@@ -55,6 +55,7 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
       tls: options.tls,
       currentTls: options.currentTls,
       dial: options.dial,
+      embedded: options.embedded,
       dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_DEFAULT_MS,
       keepaliveTimeMs: Math.max(KEEPALIVE_TIME_MIN_MS, options.keepaliveTimeMs ?? 0),
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_DEFAULT_MS,

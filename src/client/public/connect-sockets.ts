@@ -1,9 +1,18 @@
 /** `connect` for Node, Bun and Deno. */
 import { SystemClock } from "../../io/index.ts";
 import { Client } from "../client.ts";
+import type { EmbeddedLink } from "../options.ts";
 import { type ConnectOptions, connectWith, type NewClient } from "./connect.ts";
 import { newFetchClient } from "./connect-fetch.ts";
 import type { Kv } from "./kv.ts";
+
+/** The argument of `connect` with which `open` and `startMember` create their clients. @internal */
+interface StoreTarget {
+  readonly storeUrls: unknown;
+  readonly embedded?: EmbeddedLink;
+  /** Default for the option of the same name. */
+  readonly idempotencyKeys?: boolean;
+}
 
 const newClient: NewClient = (options, fetch) => {
   // Frameworks that bundle for Node also deploy to Workers, where sockets lack most options.
@@ -12,6 +21,8 @@ const newClient: NewClient = (options, fetch) => {
   return new Client({ ...options, clock: new SystemClock() });
 };
 
+/** @internal */
+export function connect(target: StoreTarget, options?: ConnectOptions): Kv;
 /**
  * Creates a client for a cluster. It connects on the first request, over gRPC if the runtime has
  * sockets, and otherwise with `fetch`.
@@ -22,6 +33,15 @@ const newClient: NewClient = (options, fetch) => {
 export function connect(
   urls: string | URL | readonly (string | URL)[],
   options?: ConnectOptions,
-): Kv {
-  return connectWith(newClient, urls, options);
+): Kv;
+export function connect(urls: unknown, options?: ConnectOptions): Kv {
+  if (!("storeUrls" in Object(urls))) return connectWith(newClient, urls, options);
+  const target = urls as StoreTarget;
+  const newStoreClient: NewClient = (settings, fetch) => {
+    const { idempotencyKeys = target.idempotencyKeys } = settings;
+    const client = newClient({ ...settings, embedded: target.embedded, idempotencyKeys }, fetch);
+    client.locksKeepAlive = true;
+    return client;
+  };
+  return connectWith(newStoreClient, target.storeUrls, options);
 }

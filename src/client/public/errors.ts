@@ -54,7 +54,8 @@ export class KvError extends Error {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.mayHaveHappened = mayHaveHappened;
-    this.name = new.target.name;
+    // A minifier renames the class.
+    this.name = new.target === KvError ? "KvError" : new.target.name;
   }
 }
 

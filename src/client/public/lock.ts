@@ -56,7 +56,8 @@ export class Lock {
     lease.signal.addEventListener("abort", () => this.#over.abort(lease.signal.reason));
     if (lease.signal.aborted) this.#over.abort(lease.signal.reason);
     // Somebody may delete the key or end the lease by hand. A leader keeps the program running, as a candidate does.
-    untilGone(scope, place, { signal: lease.signal, isBackground: !isTerm }).then(
+    const isBackground = !isTerm && !scope.etcd.locksKeepAlive;
+    untilGone(scope, place, { signal: lease.signal, isBackground }).then(
       () => this.#over.abort(new LeaseLostError("the lock's key was deleted")),
       () => {}, // the lease is over
     );
