@@ -53,14 +53,18 @@ export class Standby {
     this.#timeline = timeline;
   }
 
-  /** Returns the reason to take over again, or null. Throws the errors of the archive. */
-  async check(): Promise<string | null> {
+  /**
+   * Returns the reason to take over again, or null. Watches alone never displace a successor that may be running.
+   * Throws the errors of the archive.
+   */
+  async check(hasOnlyWatches = false): Promise<string | null> {
     const { store, clock } = this.#archive;
     // The silence ends when the request is sent, because this process may be paused before the response.
     const sentMs = clock.monotonicMs();
     const end = await endOfTimeline(this.#archive, this.#timeline);
     // An operator has chosen another timeline, and starts its members.
     if (successorOf(end) !== "") return null;
+    if (hasOnlyWatches && end.state === WriterState.running) return null;
     const silentMs = this.#asked?.number === end.number ? sentMs - this.#asked.monotonicMs : null;
     const step = planStandby(end, silentMs);
     if (step === "ask") {

@@ -98,7 +98,18 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     const own = readEpoch(disk, memberDirectory);
     if (options.restart === undefined || own === null || !feed.isAlone()) return;
     const standby = new Standby(options.archive, own.timeline);
-    const parts = { standby, clock, logger, demandMs, takeDemand, isStopped: () => isStopped };
+    const takeWatchDemand = (): boolean => feed.takeWatchDemand();
+    // Watches from before the replacement count only if their clients retry them.
+    takeWatchDemand();
+    const parts = {
+      standby,
+      clock,
+      logger,
+      demandMs,
+      takeDemand,
+      takeWatchDemand,
+      isStopped: () => isStopped,
+    };
     if (await standBy(parts)) options.restart();
   };
   const archiver: Archiver = new Archiver({

@@ -17,22 +17,24 @@ export interface StandByParts {
   readonly demandMs: number;
   /** See `StateFeed.takeDemand`. */
   readonly takeDemand: () => boolean;
+  readonly takeWatchDemand: () => boolean;
   readonly isStopped: () => boolean;
 }
 
 /** Checks the archive while requests arrive. Returns true when it is time to take over, or false after a stop. */
 export async function standBy(parts: StandByParts): Promise<boolean> {
-  const { standby, clock, logger, takeDemand, isStopped } = parts;
+  const { standby, clock, logger, takeDemand, takeWatchDemand, isStopped } = parts;
   let isFailing = false;
   let hasRecentDemand = clock.monotonicMs() - parts.demandMs < RECENT_MS;
   while (!isStopped()) {
-    if (!takeDemand() && !hasRecentDemand) {
+    const lacksRequests = !takeDemand() && !hasRecentDemand;
+    if (!takeWatchDemand() && lacksRequests) {
       await pause(clock, POLL_MS);
       continue;
     }
     hasRecentDemand = false;
     try {
-      const reason = await standby.check();
+      const reason = await standby.check(lacksRequests);
       if (reason !== null && !isStopped()) {
         logger.warn("requests still reach this member; restarting to take over again", { reason });
         return true;

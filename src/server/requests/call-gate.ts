@@ -143,6 +143,7 @@ export class CallGate {
   readonly #streamCounters = new Map<string, Counter>();
   #timer: Timer | null = null;
   #hasDemand = false;
+  #hasWatchDemand = false;
   readonly #waitingBytes = new SharedPlaces(WAITING_BYTES_MAX);
 
   constructor(parts: CallGateParts) {
@@ -182,6 +183,7 @@ export class CallGate {
     return (requests: object, call: Call) => {
       this.#count(type, counters, call.context);
       if (isDemand) this.#hasDemand = true;
+      else if (name === "Watch") this.#hasWatchDemand = true;
       if (this.#isDecided(need, call.context)) serve(requests, call);
       else this.#serveLater(requests, call, serve);
     };
@@ -199,6 +201,13 @@ export class CallGate {
   takeDemand(): boolean {
     const hasDemand = this.#hasDemand;
     this.#hasDemand = false;
+    return hasDemand;
+  }
+
+  /** See `StateFeed.takeWatchDemand`. */
+  takeWatchDemand(): boolean {
+    const hasDemand = this.#hasWatchDemand;
+    this.#hasWatchDemand = false;
     return hasDemand;
   }
 

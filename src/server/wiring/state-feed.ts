@@ -133,6 +133,11 @@ export class StateFeed {
     return this.#core.gate.takeDemand();
   }
 
+  /** Returns whether a client has tried to open a watch stream since the previous call. */
+  takeWatchDemand(): boolean {
+    return this.#core.gate.takeWatchDemand();
+  }
+
   /** Counts time before this start against all leases. Must be called before the member leads. */
   shortenLeases(elapsedMs: number): void {
     this.#core.leaseExpiry.elapsedMs = elapsedMs;
