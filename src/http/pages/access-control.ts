@@ -6,20 +6,27 @@
  */
 import { Hono } from "hono";
 import { IDEMPOTENCY_KEY } from "../../api/index.ts";
+import { LOCAL_ORIGIN } from "../../base/embedding.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
-import { isFromOtherSite } from "../rest/foreign.ts";
+import { isFromOtherSite, isTrustedName } from "../rest/foreign.ts";
 
 export interface AccessOptions {
   /** Allowed origins; "*" allows every one, an empty list none. */
   readonly corsOrigins: readonly string[];
+  /**
+   * The member's own host names, if it is embedded. Such a member rejects every request of a page that --cors excludes,
+   * because a browser sends a simple POST without a preflight, and only hides the response.
+   */
+  readonly embeddedNames?: ReadonlySet<string> | undefined;
   /** Allowed host names; "*" or an empty list allow every one. */
   readonly hostWhitelist: readonly string[];
   /** Whether calls are authenticated by client certificates and authentication is on. */
   readonly certificateNamesCount: () => boolean;
 }
 
+const LOOPBACK_ORIGIN = /^https?:\/\/(?:(?:[\w-]+\.)*localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/;
 const METHODS = "POST, GET, OPTIONS, PUT, DELETE";
 const HEADERS = "accept, content-type, authorization";
 
@@ -41,18 +48,20 @@ export function accessPart(options: AccessOptions): Part {
 
 class AccessControl {
   readonly #origins: ReadonlySet<string>;
+  readonly #embeddedNames: AccessOptions["embeddedNames"];
   readonly #hosts: ReadonlySet<string>;
   readonly #certificateNamesCount: () => boolean;
 
   constructor(options: AccessOptions) {
     this.#origins = new Set(options.corsOrigins.map(asSentByBrowsers));
+    this.#embeddedNames = options.embeddedNames;
     this.#hosts = new Set(options.hostWhitelist);
     this.#certificateNamesCount = options.certificateNamesCount;
   }
 
   /** Returns the answer to a request that is not passed on, or null. */
   refuse(request: Request, path: string, info: ConnectionInfo): Response | null {
-    if (this.#borrowsIdentity(request, path, info) || this.#isForeignWebSocket(request)) {
+    if (this.#borrowsIdentity(request, path, info) || this.#isExcludedPage(request, info)) {
       const text = "Cross-origin requests are not allowed unless --cors lists the origin.\n";
       return sizedResponse(text, 403, TEXT_HEADERS);
     }
@@ -72,7 +81,7 @@ class AccessControl {
     let origin = "*";
     if (!this.#origins.has("*")) {
       origin = request.headers.get("origin") ?? "";
-      if (origin === "" || !this.#origins.has(origin)) return;
+      if (origin === "" || !this.#allows(origin)) return;
     }
     headers.set("Access-Control-Allow-Methods", METHODS);
     headers.set("Access-Control-Allow-Origin", origin);
@@ -97,13 +106,22 @@ class AccessControl {
     return isFromOtherSite(request, info.isTls) && (origin === null || !this.#origins.has(origin));
   }
 
-  /** Returns whether --cors excludes the page that opens a WebSocket. Browsers leave that check to the server. */
-  #isForeignWebSocket({ headers }: Request): boolean {
-    if (this.#origins.has("*") || headers.get("upgrade") !== "websocket") return false;
+  /** Returns whether --cors excludes a page that calls an embedded member, or opens a WebSocket. */
+  #isExcludedPage({ headers }: Request, { isTls }: ConnectionInfo): boolean {
+    const names = this.#embeddedNames;
+    // Browsers leave the check of a WebSocket to the server.
+    if (this.#origins.has("*") || !(names || headers.get("upgrade") === "websocket")) return false;
     const origin = headers.get("origin");
-    if (origin === null || this.#origins.has(origin)) return false;
+    if (origin === null || this.#allows(origin)) return false;
+    const host = authorityOf(headers.get("host") ?? "");
+    if (names && !isTls && !isTrustedName(host.replace(/:\d*$/, ""), names)) return true;
     // Libraries derive an origin from the URL, with any scheme or with none.
-    return authorityOf(origin) !== authorityOf(headers.get("host") ?? "");
+    return authorityOf(origin) !== host;
+  }
+
+  #allows(origin: string): boolean {
+    const isLocal = this.#embeddedNames !== undefined && LOOPBACK_ORIGIN.test(origin);
+    return this.#origins.has(origin) || (isLocal && this.#origins.has(LOCAL_ORIGIN));
   }
 
   #isHostAllowed(host: string): boolean {

@@ -11,6 +11,12 @@ const PRIVATE_NAME =
   /^[^.]*$|\.(?:localhost|local|internal|svc|default|kube-system|home\.arpa)\.?$/i;
 const ADDRESS = /^(?:[0-9.]+|\[.*\])$/;
 
+/** Returns whether a host name is safe from DNS rebinding. */
+export function isTrustedName(name: string, ownNames: ReadonlySet<string>): boolean {
+  const isOwnName = ownNames.has(name) || ownNames.has(name.replace(/\.$/, ""));
+  return isOwnName || ADDRESS.test(name) || PRIVATE_NAME.test(name);
+}
+
 /** Returns why the request is refused, or null. `ownNames` are the names by which users call the member. */
 export function foreignProblem(
   request: Request,
@@ -19,8 +25,7 @@ export function foreignProblem(
 ): string | null {
   const name = (request.headers.get("host") ?? "").replace(/:[0-9]*$/, "").toLowerCase();
   // A certificate proves the name where there is TLS.
-  const isOwnName = ownNames.has(name) || ownNames.has(name.replace(/\.$/, ""));
-  if (!isTls && !ADDRESS.test(name) && !PRIVATE_NAME.test(name) && !isOwnName) {
+  if (!isTls && !isTrustedName(name, ownNames)) {
     return (
       `the host name "${name}" is not allowed, to prevent DNS rebinding; ` +
       `use an IP address, TLS, or --host-whitelist='*,${name}'`

@@ -1,3 +1,4 @@
+import type { Embedding } from "../../base/embedding.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import type { Clock } from "../../io/index.ts";
 import type { PeerTransport } from "../../peer/index.ts";
@@ -16,6 +17,7 @@ export interface EdgeParts {
   readonly log: RootLogger;
   /** Shown at /debug/vars; contains no passwords. */
   readonly commandLine: readonly string[];
+  readonly embedding?: Embedding | undefined;
   readonly tracing: Tracing | null;
   /** Returns whether the member has become ready and opened its client ports. */
   readonly isServingClients: () => boolean;

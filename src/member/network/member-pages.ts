@@ -38,6 +38,7 @@ export function memberPages(parts: PageParts): MemberPages {
   const logger = parts.log.named("http/json");
   const access = accessPart({
     corsOrigins: config.cors,
+    embeddedNames: parts.embedding && new Set(namesOf(config)),
     hostWhitelist: config["host-whitelist"],
     certificateNamesCount: () => config["client-cert-auth"] && member.state.auth.isEnabled(),
   });

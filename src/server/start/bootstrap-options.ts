@@ -2,6 +2,7 @@
  * Defines the input and the result of a member's start (bootstrap.ts): its settings, and the state
  * found on disk.
  */
+import type { Embedding } from "../../base/embedding.ts";
 import type { MemberPaths } from "../../base/member-paths.ts";
 import type { Database } from "../../database/index.ts";
 import type { Clock, Disk, DiskError, Logger, Random } from "../../io/index.ts";
@@ -27,6 +28,8 @@ export interface BootstrapOptions extends FirstStartSettings {
   /** Segment size of the write-ahead log. Set only by tests. */
   readonly walSegmentBytes?: number;
   readonly walObserver?: WalObserver;
+  /** Set if the member belongs to a program, and so has no operator. */
+  readonly embedding?: Embedding | undefined;
   /** Restarts with this member's data as a cluster of one. */
   readonly forceNewCluster?: boolean;
   /** Amount by which a forced start raises the revision after the last entry of its log. */

@@ -15,7 +15,7 @@ import { StartProblem } from "./start-problem.ts";
 const LOCK_WARNING_EVERY = 10_000;
 const LOCK_RETRY_MS = 100;
 
-type LockOptions = Pick<BootstrapOptions, "disk" | "logger" | "clock">;
+type LockOptions = Pick<BootstrapOptions, "disk" | "logger" | "clock" | "embedding">;
 
 /** Opens the database in `locked`, which comes from `openLocked`. Closes the file if that fails. */
 export function openDatabase(
@@ -93,9 +93,15 @@ export function waitForDatabase(options: LockOptions, paths: MemberPaths): void 
   }
 }
 
-function lock({ logger, clock }: LockOptions, file: DiskFile, path: string): void {
+function lock({ logger, clock, embedding }: LockOptions, file: DiskFile, path: string): void {
   let warnedMs = clock.monotonicMs();
   for (let attempts = 0; !file.tryLock(); attempts++) {
+    if (embedding === "opened" || embedding === "shared") {
+      throw new StartProblem(
+        `another process has locked ${path}. Programs can share a directory only if they all use ` +
+          "open(), as the same user and in the same container, and not on Windows",
+      );
+    }
     if (attempts === 0) logger.info("waiting for another process to release the db file", { path });
     // Warns while it waits for the other process, as etcd does.
     if (clock.monotonicMs() - warnedMs >= LOCK_WARNING_EVERY) {
