@@ -116,6 +116,7 @@ groups:
       - alert: CairnSpaceLow
         expr: |
           etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(etcd|cairn).*"} / etcd_server_quota_backend_bytes > 0.8
+          unless (etcd_mvcc_db_total_size_in_use_in_bytes - cairn_compact_when_full_reclaimable_bytes) / etcd_server_quota_backend_bytes <= 0.8
         for: 10m
         labels:
           severity: warning
@@ -129,7 +130,7 @@ groups:
           severity: critical
         annotations:
           summary: The cluster has exceeded its space quota and rejects writes.
-          description: 'Cluster {{ $labels.job }}: delete keys or raise --quota-backend-bytes, compact, then run `etcdctl alarm disarm`.'
+          description: 'Cluster {{ $labels.job }}: delete keys or raise --quota-backend-bytes. Without --compact-when-full, also compact and run `etcdctl alarm disarm`.'
 
       - alert: CairnPrefixQuotaLow
         expr: |

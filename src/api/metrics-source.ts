@@ -38,6 +38,11 @@ export interface MemberSample {
   readonly scrub: ScrubStatistics;
   /** Infinity without a quota. */
   readonly quotaBytes: number;
+  /** Estimated size of the history that --compact-when-full can remove; 0 without that setting. */
+  readonly reclaimableBytes: number;
+  /** Unix time at which the member last requested a compaction because it was full, or 0. */
+  readonly compactedWhenFullSeconds: number;
+  readonly compactionsWhenFullTotal: number;
   /** Memory limit of the process; Infinity without one. */
   readonly memoryLimitBytes: number;
   /** True while all writes are rejected for lack of memory. */

@@ -177,6 +177,11 @@ export class BatchedBuckets {
     return this.#pendingWrites;
   }
 
+  /** Size of the rows that are in the open batch or in the running commit. */
+  volatileBytes(): number {
+    return this.#committingRows.bytes + this.#rows.bytes;
+  }
+
   /** Size of the rows since the last commit began. */
   pendingBytes(): number {
     return this.#rows.bytes;

@@ -19,6 +19,7 @@ export type { StoreOptions } from "./store.ts";
 export { Store } from "./store.ts";
 export type { StoreTransaction } from "./store-transaction.ts";
 export { ALL_CHANGES, type StoreView } from "./store-view.ts";
+export { CHANGE_DELETE } from "./stored-change.ts";
 export type {
   ChangeBatch,
   ChangeEvent,

@@ -42,6 +42,7 @@ export class SpaceSample {
   #taken = 0;
   #found = 0;
   #bytes = 0;
+  #liveBytes = 0;
   /** Records that were read, of all prefixes. */
   readonly #read = new Sum();
 
@@ -84,6 +85,11 @@ export class SpaceSample {
     return largest.sort((a, b) => b.share - a.share);
   }
 
+  /** Returns the fraction of all bytes that a compaction of the whole history would keep. */
+  liveShare(): number {
+    return this.#liveBytes / Math.max(1, this.#bytes);
+  }
+
   #add(core: StoreCore, id: number): void {
     const { index } = core;
     const key = index.copyKey(id);
@@ -95,6 +101,7 @@ export class SpaceSample {
     // Older records of a key are mostly as long as the newest.
     let bytes = key.length + index.valueBytes(id) + RECORD_BYTES;
     if (index.isLive(id)) {
+      this.#liveBytes += bytes;
       bytes *= 1 + older;
       sum.keys++;
       this.#found++;

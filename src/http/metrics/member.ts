@@ -157,6 +157,24 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     "Requests rejected because the member was short of memory.",
     (s) => s.memoryRefusalsTotal,
   ],
+  [
+    "cairn_compact_when_full_total",
+    "counter",
+    "Compactions that this member requested to make room for writes.",
+    (s) => s.compactionsWhenFullTotal,
+  ],
+  [
+    "cairn_compact_when_full_last_timestamp_seconds",
+    "gauge",
+    "Unix time at which this member last requested a compaction to make room, or 0.",
+    (s) => s.compactedWhenFullSeconds,
+  ],
+  [
+    "cairn_compact_when_full_reclaimable_bytes",
+    "gauge",
+    "Estimated size of the history that --compact-when-full can remove; 0 if it is off.",
+    (s) => s.reclaimableBytes,
+  ],
   // etcd's alerts divide this by the quota, which does not count free pages here, so this must not,
   // either.
   [

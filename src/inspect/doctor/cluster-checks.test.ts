@@ -21,6 +21,8 @@ const REPORT: MemberReport = {
   revision: 2e6,
   compactRevision: 2e6 - 100,
   keys: 50,
+  reclaimableBytes: 0,
+  compactedWhenFullSeconds: 0,
   isMemoryFull: false,
   corruption: null,
   divergedIds: [],
@@ -346,7 +348,22 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "nobody compacts",
       report({ compactRevision: -1 }),
-      [["history", /2000000 uncompacted revisions for only 50 keys/, /auto-compaction-retention/]],
+      [["history", /2000000 uncompacted revisions for only 50 keys/, /compact-when-full true/]],
+    ],
+    [
+      "a short history that nobody compacts fills half of the quota",
+      report({ revision: 900, compactRevision: -1, inUseBytes: 550, quotaBytes: 1000 }),
+      [["history", /900 uncompacted revisions/, /compact-when-full true/]],
+    ],
+    [
+      "history that gives way to writes nearly fills the quota",
+      report({ compactRevision: -1, inUseBytes: 950, reclaimableBytes: 900, quotaBytes: 1000 }),
+      [],
+    ],
+    [
+      "history has just given way to writes",
+      report({ compactedWhenFullSeconds: NOW_MS / 1000 - 60 }),
+      [["history", /--compact-when-full compacted.*100 revisions remain/, /quota-backend-bytes/]],
     ],
     [
       "the memory limit is reached",

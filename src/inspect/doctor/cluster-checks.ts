@@ -31,6 +31,8 @@ const FILES_PART = 0.8;
  */
 const HISTORY_PER_KEY = 10;
 const HISTORY_REVISIONS = 100_000;
+/** Time for which a compaction by --compact-when-full is reported. */
+const COMPACTION_REPORT_MS = 3_600_000;
 const WAITING_EVENTS = 10_000;
 const CHECK_PEER_URLS =
   "Check that the members can reach each other's peer URLs: cairn ctl member list -w table";
@@ -41,8 +43,8 @@ const mayFollow = ({ isLearner, endpoint }: MemberFacts, { isOfEtcd }: ClusterFa
   isOfEtcd && isLearner && endpoint === "";
 
 /** Tells whether the space quota is used up soon. */
-export function isSpaceScarce({ inUseBytes, quotaBytes }: MemberReport): boolean {
-  return quotaBytes > 0 && inUseBytes >= SPACE_PART * quotaBytes;
+export function isSpaceScarce({ inUseBytes, quotaBytes, reclaimableBytes }: MemberReport): boolean {
+  return quotaBytes > 0 && inUseBytes - reclaimableBytes >= SPACE_PART * quotaBytes;
 }
 
 /** A learner that a self-managed cluster is adding has a finding of its own. */
@@ -333,13 +335,23 @@ const quotas: ClusterCheck = {
 const history = each("history", "Is the history being compacted?", (report, name, facts) => {
   const { revision, compactRevision, keys } = report;
   const kept = revision - Math.max(0, compactRevision);
-  if (kept < HISTORY_REVISIONS || kept < HISTORY_PER_KEY * keys) return null;
+  if (facts.nowMs - report.compactedWhenFullSeconds * 1000 < COMPACTION_REPORT_MS) {
+    const what =
+      `${name} was full within the last hour, so --compact-when-full compacted the oldest history. ` +
+      `The latest ${kept} revisions remain.`;
+    const remedy =
+      "No action is needed unless clients depend on older revisions. To keep more of them, " +
+      "run: cairn ctl config set quota-backend-bytes SIZE";
+    return { severity: "risk", what, remedy };
+  }
+  if (report.reclaimableBytes > 0) return null;
+  const isHalfFull = report.quotaBytes > 0 && report.inUseBytes >= report.quotaBytes / 2;
+  const isLong = kept >= HISTORY_REVISIONS || (isHalfFull && compactRevision <= 0);
+  if (!isLong || kept <= HISTORY_PER_KEY * keys) return null;
   const what = `${name} has ${kept} uncompacted revisions for only ${keys} keys.`;
-  // A cluster-wide setting overrides the flags, so changing a flag may have no effect.
   const enable = facts.isOfEtcd
     ? "Start the members with --auto-compaction-mode=periodic --auto-compaction-retention=1h"
-    : "Run: cairn ctl config set auto-compaction-mode periodic, and then: " +
-      "cairn ctl config set auto-compaction-retention 1h";
+    : "Run: cairn ctl config set compact-when-full true";
   const remedy = `${enable}. To compact only once, run: cairn ctl compaction REVISION`;
   return { severity: "risk", what, remedy };
 });

@@ -37,6 +37,10 @@ export interface MemberReport {
   readonly inUseBytes: number;
   /** Space quota; 0 for none. */
   readonly quotaBytes: number;
+  /** Estimated size of the history that --compact-when-full can remove; 0 without that setting. */
+  readonly reclaimableBytes: number;
+  /** Unix time at which the member last requested a compaction because it was full, or 0. */
+  readonly compactedWhenFullSeconds: number;
   readonly prefixQuotas: readonly PrefixUse[];
   readonly revision: number;
   readonly compactRevision: number;

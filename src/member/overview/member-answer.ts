@@ -36,6 +36,8 @@ const FORM = z.object({
     appliedIndex: z.number(),
     inUseBytes: z.number(),
     quotaBytes: z.number(),
+    reclaimableBytes: z._default(z.number(), 0),
+    compactedWhenFullSeconds: z._default(z.number(), 0),
     prefixQuotas: z.array(
       z.object({ prefix: z.string(), limitBytes: z.number(), usedBytes: z.number() }),
     ),

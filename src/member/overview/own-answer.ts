@@ -46,6 +46,8 @@ export function ownAnswer(
       appliedIndex: sample.proposalsAppliedIndex,
       inUseBytes: sample.databaseBytesInUse,
       quotaBytes: Number.isFinite(sample.quotaBytes) ? sample.quotaBytes : 0,
+      reclaimableBytes: sample.reclaimableBytes,
+      compactedWhenFullSeconds: sample.compactedWhenFullSeconds,
       prefixQuotas: [...sample.prefixQuotas],
       revision: sample.currentRevision,
       compactRevision: sample.compactRevision,

@@ -106,6 +106,7 @@ export function changingLimits(config: Config): ChangingLimits {
     requestBytesMax: config["max-request-bytes"],
     learnersMax: Math.max(0, config["max-learners"]),
     slowApplyMs: config["warning-apply-duration"],
-    autoDisarm: config["auto-disarm"] || config["compact-when-full"],
+    autoDisarm: config["auto-disarm"],
+    compactsWhenFull: config["compact-when-full"],
   };
 }

@@ -44,6 +44,13 @@ export class SharedPin {
     this.#release();
   }
 
+  /** Releases the pin before its timer fires. A pin without a timer does not depend on a client, and stays. */
+  expire(): void {
+    if (this.#timer === null) return;
+    this.#timer.cancel();
+    this.#release();
+  }
+
   #release(): void {
     if (this.#held.delete(this)) this.pin.release();
   }
@@ -88,6 +95,10 @@ export class PinnedHistory implements ChangeSource {
     if (revision <= Math.max(shared.pin.compactRevision, watcher.initialCompactRevision)) return;
     shared.join(this.startTimer);
     watcher.pin = shared;
+  }
+
+  expirePins(): void {
+    for (const shared of this.#held) shared.expire();
   }
 
   detach(watcher: Watcher): void {

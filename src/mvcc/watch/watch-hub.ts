@@ -83,6 +83,11 @@ export class WatchHub implements WatcherSetHub, CatchUpOwner, TellingOwner {
     this.#history.startTimer = startTimer;
   }
 
+  /** Stops slow watchers from delaying a compaction. Those that need the compacted history are canceled. */
+  expirePins(): void {
+    this.#history.expirePins();
+  }
+
   /** Returns whether the batches for `notify` should hold their events. */
   wantsEvents(): boolean {
     return this.#watcherCount > 0;

@@ -53,6 +53,7 @@ import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
 import type { RewriteGuard } from "../quotas/rewrite-guard.ts";
+import type { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
 import type { Reads } from "../replication/reads.ts";
 import { GuardedStream } from "../requests/guarded-stream.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -71,6 +72,7 @@ export interface KvServiceParts {
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
   readonly prefixQuotas: PrefixQuotaGuard;
+  readonly reclaimer: SpaceReclaimer;
   readonly rewrites: RewriteGuard;
   readonly memory: MemoryGuard;
   readonly compactor: Compactor;
@@ -90,6 +92,8 @@ const NO_RECORDS: Uint8Array[] = [];
 export class MemberKv implements KvService {
   readonly #parts: KvServiceParts;
   readonly #deferred: DeferredReads;
+  readonly #retryPut = this.put.bind(this);
+  readonly #retryTxn = this.txn.bind(this);
 
   constructor(parts: KvServiceParts) {
     this.#parts = parts;
@@ -191,7 +195,7 @@ export class MemberKv implements KvService {
     }
     const admitted = problem ?? rewrites.admitPut(request, caller);
     if (admitted instanceof EtcdError) {
-      call.fail(admitted);
+      this.#parts.reclaimer.holdOrFail(admitted, request, call, this.#retryPut);
       return;
     }
     const waiter = prefixQuotas.isOn() ? prefixQuotas.admitPut(request, admitted) : admitted;
@@ -223,12 +227,16 @@ export class MemberKv implements KvService {
     const { background, txnOperationsMax, proposer, reader } = this.#parts;
     const isRepeat = proposer.isRepeat(call.context);
     const noRoom = isRepeat ? null : this.#refusesGrowth(call, txnCost(request));
-    if (noRoom === null && !(request instanceof ReceivedWrite) && isLargeTxn(request)) {
+    if (noRoom !== null) {
+      this.#parts.reclaimer.holdOrFail(noRoom, request, call, this.#retryTxn);
+      return;
+    }
+    if (!(request instanceof ReceivedWrite) && isLargeTxn(request)) {
       // The edges decode so large a request from memory of its own, so it need not be copied.
       background.run(this.#largeTxnSteps(request, call), () => {});
       return;
     }
-    const problem = noRoom ?? checkTxn(request, txnOperationsMax);
+    const problem = checkTxn(request, txnOperationsMax);
     if (problem !== null) call.fail(problem);
     else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
     else if (isRepeat) {
@@ -260,7 +268,7 @@ export class MemberKv implements KvService {
     }
     const admitted = rewrites.admitMeasured(rewrittenBytes, caller);
     if (admitted instanceof EtcdError) {
-      call.fail(admitted);
+      this.#parts.reclaimer.holdOrFail(admitted, request, call, this.#retryTxn);
       return;
     }
     const waiter = prefixQuotas.admitMeasured(measured, admitted);
@@ -284,7 +292,7 @@ export class MemberKv implements KvService {
     const { proposer, prefixQuotas, rewrites, reader } = this.#parts;
     const admitted = rewrites.admitTxn(request, new WriteWaiter(reader, call));
     if (admitted instanceof EtcdError) {
-      call.fail(admitted);
+      this.#parts.reclaimer.holdOrFail(admitted, request, call, this.#retryTxn);
       return;
     }
     const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, admitted) : admitted;

@@ -31,6 +31,7 @@ import { CommandKind, leaseGrantCost, leaseNeed } from "../../state/machine/inde
 import type { Access } from "../access/access.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
+import type { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -56,6 +57,7 @@ export interface LeaseServiceParts {
   readonly reads: Pick<Reads, "isLeadershipKnown" | "isFenced" | "confirm" | "wait">;
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
+  readonly reclaimer: SpaceReclaimer;
   readonly memory: MemoryGuard;
   readonly leaseIds: LeaseIdSource;
   readonly access: Access;
@@ -101,7 +103,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
     const { quota, memory, proposer, lessor, leaseIds, deadlines } = this.#parts;
     const refused = quota.refuse(leaseGrantCost()) ?? memory.refuse(call, leaseGrantCost());
     if (refused !== null) {
-      call.fail(refused);
+      this.#parts.reclaimer.holdOrFail(refused, request, call, this.leaseGrant.bind(this));
       return;
     }
     if (request.TTL > LEASE_TTL_SECONDS_MAX) {

@@ -59,6 +59,10 @@ export class AutoCompactor {
     this.#scheduleCheck(0);
   }
 
+  isEnabled(): boolean {
+    return this.#retention.mode !== "off";
+  }
+
   /** Changes the retention, which also applies to the existing history. */
   setRetention(retention: Retention): void {
     if (JSON.stringify(retention) === JSON.stringify(this.#retention)) return;

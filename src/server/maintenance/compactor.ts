@@ -73,6 +73,7 @@ export class Compactor {
   removedRows = 0;
   finishedSeconds = 0;
   #running = false;
+  #isHurried = false;
 
   constructor(parts: CompactorParts) {
     this.#parts = parts;
@@ -86,6 +87,7 @@ export class Compactor {
     const { store, clock, committer, background } = this.#parts;
     if (this.#running || !store.isCompacting()) return;
     this.#running = true;
+    this.#isHurried = false;
     this.#parts.logger.info("compact tree index", { revision: store.compactRevision() });
     this.#startedMs = clock.monotonicMs();
     this.#startIndexBytes = store.indexBytes();
@@ -95,6 +97,11 @@ export class Compactor {
     this.#pausedAtMs = this.#startedMs;
     this.#pausedAtRevision = store.revision();
     committer.commit(() => background.add(this.#task));
+  }
+
+  /** Finishes the current sweep without pauses, because writes are waiting for the space. */
+  hurry(): void {
+    this.#isHurried = true;
   }
 
   /** Returns a waiter that answers `call` once the rows are gone from disk. */
@@ -155,7 +162,7 @@ export class Compactor {
     if (isBatchDone) this.#batchRowsLeft = pace.batchRows;
     else if (!this.#shouldYieldToWrites()) return true;
     // A pause protects no puts while all of them are rejected, and only this sweep can end that.
-    if (memory.isFull()) return true;
+    if (this.#isHurried || memory.isFull()) return true;
     const shortPauseMs = Math.min(this.#batchMs * SHORT_PAUSE_FACTOR, BUSY_PAUSE_MS_MAX);
     const pauseMs = this.#beginPause(isBatchDone ? pace.restMs : shortPauseMs);
     clock.setTimer(pauseMs, () => background.add(this.#task));

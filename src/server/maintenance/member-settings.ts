@@ -29,6 +29,7 @@ export interface ChangingLimits {
   readonly requestBytesMax: number;
   readonly learnersMax: number;
   readonly slowApplyMs: number;
+  readonly compactsWhenFull: boolean;
   readonly autoDisarm: boolean;
 }
 

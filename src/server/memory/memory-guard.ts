@@ -216,6 +216,12 @@ export class MemoryGuard {
     return errMemoryFull;
   }
 
+  /** Returns whether the member rejects at least some writes. */
+  isShort(): boolean {
+    this.note();
+    return this.#pressure >= 1;
+  }
+
   /** Returns whether the member rejects all writes that need memory. */
   isFull(): boolean {
     this.note();

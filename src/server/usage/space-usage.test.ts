@@ -10,7 +10,7 @@ test("a slow sample does not push out those of the last hour", () => {
     clock,
     background: { add: (task: BackgroundTask) => tasks.push(task) } as never,
     store: {
-      beginSpaceSample: () => ({ step: () => true, result: () => [] }),
+      beginSpaceSample: () => ({ step: () => true, result: () => [], liveShare: () => 1 }),
       whenSettled: (callback: () => void) => callback(),
     } as never,
     inUseBytes: () => 1000,

@@ -27,6 +27,8 @@ interface Sizes {
 }
 
 export class SpaceUsage {
+  /** Estimated size of the database without its history, as of the latest sample. */
+  liveBytes = 0;
   readonly #parts: SpaceUsageParts;
   #prefixes: readonly PrefixSpace[] = [];
   #takenMs = Number.NEGATIVE_INFINITY;
@@ -83,6 +85,7 @@ export class SpaceUsage {
     const step = (): boolean => {
       if (!sample.step()) return true;
       this.#prefixes = sample.result();
+      this.liveBytes = Math.round(sample.liveShare() * this.#parts.inUseBytes());
       this.#takenMs = clock.monotonicMs();
       return false;
     };

@@ -55,3 +55,35 @@ test("from 80 % on the log names the largest prefixes, once for each step", () =
   expect(warnings()[0]!.fields).toMatchObject({ "largest-prefixes": ["/registry/events/ 100 %"] });
   world.stop();
 });
+
+test.each([
+  [{}, 1],
+  [{ compactsWhenFull: true }, 0],
+  [{ retention: { mode: "revision", revisions: 1000 } }, 0],
+])(
+  "at half of the quota, a member with %j warns %i times that nothing compacts",
+  (extra, count) => {
+    const world = new MemberWorld({ quotaBytes: 500_000, ...extra }).start();
+    const warnings = () =>
+      world.logger.lines.filter(({ message }) => message.endsWith("set compact-when-full true"));
+    fill(world, 150_000);
+    world.run(12_000);
+    expect(warnings()).toEqual([]);
+    fill(world, 150_000);
+    world.run(24_000);
+    expect(warnings()).toHaveLength(count);
+  },
+);
+
+test.each([
+  ["history", 1, false],
+  ["live data", 100, true],
+])("with --compact-when-full, %s near the quota", (_, keys, warns) => {
+  const world = new MemberWorld({ quotaBytes: 500_000, compactsWhenFull: true }).start();
+  for (let i = 0; world.member.state.storage.database.inUseBytes() < 420_000; i++) {
+    world.put(`key${i % keys}`, "e".repeat(10_000));
+    world.run();
+  }
+  world.run(30_000);
+  expect(world.logger.lines.some(({ message }) => WARNING.test(message))).toBe(warns);
+});

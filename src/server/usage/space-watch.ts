@@ -1,29 +1,23 @@
 /**
  * Watches the space quota. From 80 % on it logs warnings with the largest prefixes. With
  * --auto-disarm it disarms this member's alarm NOSPACE once there is room again, which operators of
- * etcd do by hand.
+ * etcd do by hand. At half of the quota, it warns if nothing compacts the history.
  */
-import {
-  AlarmRequestAlarmAction as Action,
-  AlarmType,
-  encodeAlarmRequest,
-} from "../../api/index.ts";
+import { AlarmType } from "../../api/index.ts";
 import { latin1Bytes, utf8Text } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
 import { type Clock, every, type Logger, type Timer } from "../../io/index.ts";
-import type { PrefixSpace } from "../../mvcc/index.ts";
-import { MEMBER_ITSELF } from "../../state/auth/index.ts";
+import type { PrefixSpace, Store } from "../../mvcc/index.ts";
 import type { Alarms } from "../../state/cluster/index.ts";
-import { CommandKind } from "../../state/machine/index.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
-import type { Proposer } from "../requests/proposer.ts";
 import type { SpaceUsage } from "./space-usage.ts";
 
 export interface SpaceWatchParts {
   readonly database: Database;
   readonly quota: QuotaGuard;
   readonly alarms: Alarms;
-  readonly proposer: Proposer;
+  readonly store: Store;
+  readonly hasRetention: () => boolean;
   readonly space: SpaceUsage;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -40,6 +34,9 @@ const STEP_PART = 0.05;
  * writes.
  */
 const ROOM_PART = 0.9;
+const UNCOMPACTED_PART = 0.5;
+/** A client that has compacted within this time is assumed to do so regularly. */
+const COMPACTION_AGE_MS_MAX = 3_600_000;
 const NAMED_MAX = 5;
 const REMEDY =
   "compact, delete keys, raise the quota, or set a quota on a prefix: cairn ctl quota set PREFIX SIZE";
@@ -50,6 +47,8 @@ export class SpaceWatch {
   /** Used fraction at which the next warning is due. */
   #nextWarning = WARNING_PART;
   #disarming = false;
+  #hasWarnedOfHistory = false;
+  #lastCompaction = { revision: 0, seenMs: Number.NEGATIVE_INFINITY };
 
   constructor(parts: SpaceWatchParts) {
     this.#parts = parts;
@@ -63,10 +62,20 @@ export class SpaceWatch {
     this.#timer?.cancel();
   }
 
+  /** Estimates the space that --compact-when-full can free. It is no reason for a warning. */
+  reclaimableBytes(): number {
+    const { database, quota, space } = this.#parts;
+    return quota.compactsWhenFull() ? Math.max(0, database.inUseBytes() - space.liveBytes) : 0;
+  }
+
   #look(): void {
     this.#parts.space.follow();
     const { database, quota, alarms, memberId, disarms } = this.#parts;
-    const part = database.inUseBytes() / quota.quotaBytes();
+    const usedPart = database.inUseBytes() / quota.quotaBytes();
+    this.#checkCompaction(usedPart);
+    // Near the quota, the estimate of the live data must be recent.
+    if (quota.compactsWhenFull() && usedPart >= WARNING_PART) this.#parts.space.read(() => {});
+    const part = usedPart - this.reclaimableBytes() / quota.quotaBytes();
     if (part >= this.#nextWarning) {
       this.#nextWarning = part + STEP_PART;
       this.#warn();
@@ -74,7 +83,25 @@ export class SpaceWatch {
       this.#nextWarning = Math.max(WARNING_PART, part + STEP_PART);
     }
     const isRaised = alarms.list(AlarmType.NOSPACE).some((alarm) => alarm.memberId === memberId);
-    if (disarms && isRaised && part < ROOM_PART && !this.#disarming) this.#disarm();
+    if (disarms && isRaised && usedPart < ROOM_PART && !this.#disarming) this.#disarm();
+  }
+
+  #checkCompaction(usedPart: number): void {
+    const { store, database, quota, hasRetention, clock, logger } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (store.compactRevision() > this.#lastCompaction.revision) {
+      this.#lastCompaction = { revision: store.compactRevision(), seenMs: nowMs };
+      this.#hasWarnedOfHistory = false;
+    }
+    if (usedPart < UNCOMPACTED_PART || this.#hasWarnedOfHistory) return;
+    if (quota.compactsWhenFull() || hasRetention()) return;
+    if (nowMs - this.#lastCompaction.seenMs < COMPACTION_AGE_MS_MAX) return;
+    this.#hasWarnedOfHistory = true;
+    logger.warn(
+      "the database has reached half of its space quota and nothing compacts its history, so " +
+        "writes will fail when it is full; run: cairn ctl config set compact-when-full true",
+      { "in-use-bytes": database.inUseBytes(), "quota-bytes": quota.quotaBytes() },
+    );
   }
 
   #warn(): void {
@@ -89,16 +116,11 @@ export class SpaceWatch {
   }
 
   #disarm(): void {
-    const { proposer, memberId, logger } = this.#parts;
-    logger.info("the database is below its space quota again; disarming NOSPACE alarm");
     this.#disarming = true;
-    const done = () => {
-      this.#disarming = false;
-    };
-    const request = { action: Action.DEACTIVATE, memberID: memberId, alarm: AlarmType.NOSPACE };
     // If the proposal is lost, it is repeated at the next look.
-    const waiter = { succeed: done, fail: done };
-    proposer.proposeAs(MEMBER_ITSELF, CommandKind.alarm, encodeAlarmRequest, request, waiter);
+    this.#parts.quota.disarmAlarm(this.#parts.memberId, () => {
+      this.#disarming = false;
+    });
   }
 }
 

@@ -94,6 +94,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     requestBytesMax: options.requestBytesMax,
     learnersMax: options.learnersMax,
     slowApplyMs: options.slowApplyMs,
+    compactsWhenFull: options.compactsWhenFull === true,
     autoDisarm: options.autoDisarm === true,
   };
   const appliedIndex = () => stateMachine.appliedIndex();

@@ -30,6 +30,7 @@ import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
 import { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
 import { QuotaGuard } from "../quotas/quota-guard.ts";
 import { RewriteGuard } from "../quotas/rewrite-guard.ts";
+import { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
 import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
@@ -82,6 +83,7 @@ export function buildServices(
   const { compactor, autoCompactor, leaseExpiry } = upkeep;
 
   const quota = new QuotaGuard({
+    store,
     database,
     alarms,
     proposer,
@@ -89,6 +91,9 @@ export function buildServices(
     memberId,
     get quotaBytes() {
       return limits.quotaBytes;
+    },
+    get compactsWhenFull() {
+      return limits.compactsWhenFull && !followsEtcd;
     },
   });
   const settings = new MemberSettings({
@@ -105,6 +110,25 @@ export function buildServices(
     },
   });
   parts.add(settings);
+  const reclaimer = new SpaceReclaimer({
+    store,
+    database,
+    committer,
+    compactor,
+    quota,
+    memory,
+    alarms,
+    proposer,
+    reads,
+    background,
+    hub,
+    clock,
+    logger,
+    isConnectedPeer: (id) => id !== memberId && !Number.isNaN(activeSinceMs(id)),
+    isInMemory: options.isInMemory === true,
+    timeoutMs,
+  });
+  parts.add(reclaimer);
   const prefixQuotas = new PrefixQuotaGuard({
     quotas: membership.prefixQuotas,
     store,
@@ -135,6 +159,7 @@ export function buildServices(
     proposer,
     headers,
     quota,
+    reclaimer,
     prefixQuotas,
     rewrites: new RewriteGuard({ store, quota, memory, access, leases: lessor }),
     memory,
@@ -179,6 +204,7 @@ export function buildServices(
     reads,
     headers,
     quota,
+    reclaimer,
     memory,
     transport,
     electionTimeoutMs,
@@ -388,21 +414,21 @@ export function buildServices(
     clock,
     inUseBytes: () => database.inUseBytes(),
   });
-  parts.add(
-    new SpaceWatch({
-      database,
-      quota,
-      alarms,
-      proposer,
-      space,
-      clock,
-      logger,
-      memberId,
-      get disarms() {
-        return limits.autoDisarm;
-      },
-    }),
-  );
+  const spaceWatch = new SpaceWatch({
+    database,
+    quota,
+    alarms,
+    store,
+    hasRetention: () => autoCompactor.isEnabled(),
+    space,
+    clock,
+    logger,
+    memberId,
+    get disarms() {
+      return limits.autoDisarm;
+    },
+  });
+  parts.add(spaceWatch);
   const load = new LoadHistory(instruments, clock);
   parts.add(load);
   const usage = new MemberUsage({
@@ -415,6 +441,8 @@ export function buildServices(
 
   return {
     settings,
+    reclaimer,
+    spaceWatch,
     prefixQuotas,
     membershipProposer,
     handOver,

@@ -98,6 +98,8 @@ export interface MemberOptions extends BootstrapOptions, LogTrimmerLimits {
   readonly memory: ProcessMemory;
   /** True if `disk` is in memory, so that files count against the memory limit. */
   readonly isInMemory?: boolean;
+  /** Compacts the history instead of rejecting a write that would exceed the quota. */
+  readonly compactsWhenFull?: boolean;
   /** Disarms the alarm NOSPACE once there is room again. */
   readonly autoDisarm?: boolean;
   readonly batchIntervalMs: number;

@@ -7,7 +7,7 @@ import type { MemberOptions } from "./member-options.ts";
 
 export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSample {
   const { store, storage, alarms, auth, membership, stateMachine, node } = parts.state;
-  const { quotaBytes, features } = options;
+  const { features } = options;
   const { counters } = stateMachine;
   const watch = parts.services.watch.statistics();
   return {
@@ -33,7 +33,10 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     divergedIds: parts.divergence.records.peers(),
     databaseRepairsTotal: (options.repairCount ?? 0) + parts.scrubber.metaRepairs,
     scrub: parts.scrubber,
-    quotaBytes,
+    quotaBytes: parts.limits.quotaBytes,
+    reclaimableBytes: parts.spaceWatch.reclaimableBytes(),
+    compactionsWhenFullTotal: parts.reclaimer.compactionCount,
+    compactedWhenFullSeconds: parts.reclaimer.compactedSeconds,
     memoryLimitBytes: parts.memory.limitBytes,
     isMemoryFull: parts.memory.isFull(),
     memoryRefusalsTotal: parts.memory.refusedCount,

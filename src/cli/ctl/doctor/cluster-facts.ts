@@ -229,6 +229,8 @@ export function reportOf(
     appliedIndex: status.raftAppliedIndex,
     inUseBytes: status.dbSizeInUse,
     quotaBytes: status.dbSizeQuota || number("etcd_server_quota_backend_bytes"),
+    reclaimableBytes: number("cairn_compact_when_full_reclaimable_bytes"),
+    compactedWhenFullSeconds: number("cairn_compact_when_full_last_timestamp_seconds"),
     prefixQuotas: [...limits].map(([prefix, limitBytes]) => ({
       prefix,
       limitBytes,

@@ -1,0 +1,161 @@
+import { expect, test } from "bun:test";
+import {
+  AlarmType,
+  decodeDeleteRangeRequest,
+  decodeLeaseGrantRequest,
+  decodePutRequest,
+  decodeTxnRequest,
+  encodeDeleteRangeRequest,
+  encodeLeaseGrantRequest,
+  encodePutRequest,
+  encodeTxnRequest,
+  errNoSpace,
+  errStopped,
+  errTimeout,
+  ProtoWriter,
+} from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
+
+const QUOTA_BYTES = 500_000;
+const VALUE = "v".repeat(20_000);
+const METHODS = {
+  put: ["kv", encodePutRequest, decodePutRequest],
+  txn: ["kv", encodeTxnRequest, decodeTxnRequest],
+  deleteRange: ["kv", encodeDeleteRangeRequest, decodeDeleteRangeRequest],
+  leaseGrant: ["lease", encodeLeaseGrantRequest, decodeLeaseGrantRequest],
+};
+
+const start = (extra = {}) =>
+  new MemberWorld({ quotaBytes: QUOTA_BYTES, compactsWhenFull: true, ...extra }).start();
+const hasAlarm = (world) => world.member.state.alarms.isActive(AlarmType.NOSPACE);
+
+/** Sends a request, and then overwrites its bytes, as the next read from a socket would. */
+function send(world, method, request) {
+  const [service, encode, decode] = METHODS[method];
+  const writer = new ProtoWriter(64);
+  encode(writer, request);
+  const bytes = writer.finish();
+  const call = newTestCall();
+  world.member.services[service][method](decode(bytes), call);
+  bytes.fill(0);
+  return call;
+}
+
+function errorOf(world, call) {
+  for (let round = 0; round < 1000 && !call.answered; round++) world.run(20);
+  expect(call.answered).toBe(true);
+  return call.error;
+}
+
+/** Writes until a write fails, and returns its error. */
+function fill(world, keyOf, value = VALUE) {
+  for (let i = 0; i < 200; i++) {
+    const error = errorOf(world, world.put(keyOf(i), value));
+    if (error !== null) return error;
+  }
+  return null;
+}
+
+const PUT = { key: utf8("key"), value: utf8(VALUE) };
+const REWRITE = { key: utf8("key"), ignore_value: true };
+
+test.each([
+  ["puts", "put", PUT],
+  ["transactions", "txn", { success: [{ request_put: PUT }] }],
+  ["puts with ignore_value", "put", REWRITE],
+  ["transactions with ignore_value", "txn", { success: [{ request_put: REWRITE }] }],
+])("history gives way to concurrent %s", (_, method, request) => {
+  const world = start();
+  const { store } = world.member.state;
+  errorOf(world, send(world, "put", PUT));
+  for (let round = 0; round < 25; round++) {
+    const calls = Array.from({ length: 4 }, () => send(world, method, request));
+    for (const call of calls) expect(errorOf(world, call)).toBeNull();
+  }
+  expect([store.revision(), store.keyCount(), world.get("key")]).toEqual([102, 1, VALUE]);
+  expect(store.revision() - store.compactRevision()).toBeGreaterThan(8);
+  const lines = world.logger.lines.filter(({ message }) => message.includes("--compact-when-full"));
+  expect(lines.length).toBeGreaterThan(3);
+  expect(world.member.parts.reclaimer.compactionCount).toBe(lines.length);
+});
+
+test("the first compaction comes at the quota, and keeps the newer half", () => {
+  const world = start();
+  const { store } = world.member.state;
+  while (store.compactRevision() < 0) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+  expect(store.revision() * VALUE.length).toBeGreaterThan(0.9 * QUOTA_BYTES);
+  expect(store.compactRevision()).toBe(Math.floor(store.revision() / 2));
+});
+
+test("live data raises the alarm, and a small deletion disarms it without a further write", () => {
+  const world = start();
+  expect(fill(world, (i) => `key${100 + i}`)).toBe(errNoSpace);
+  world.run(20_000);
+  expect(hasAlarm(world)).toBe(true);
+  expect(errorOf(world, world.put("other", VALUE))).toBe(errNoSpace);
+  send(world, "deleteRange", { key: utf8("key100"), range_end: utf8("key102") });
+  for (let round = 0; round < 10; round++) world.run();
+  expect(hasAlarm(world)).toBe(false);
+  expect(errorOf(world, world.put("other", VALUE))).toBeNull();
+});
+
+test("the tombstones of the latest revision do not keep an empty store full", () => {
+  const world = start();
+  expect(fill(world, (i) => `k${i}${VALUE}`, "")).toBe(errNoSpace);
+  errorOf(world, send(world, "deleteRange", { key: utf8("k"), range_end: utf8("l") }));
+  for (let i = 0; i < 10; i++) expect(errorOf(world, world.put(`new${i}`, VALUE))).toBeNull();
+});
+
+test("a store that history has filled accepts the first write after a start with the setting", () => {
+  const world = start({ compactsWhenFull: false });
+  expect(fill(world, () => "key")).toBe(errNoSpace);
+  world.run(20_000);
+  expect([hasAlarm(world), world.member.state.store.compactRevision()]).toEqual([true, -1]);
+  world.stop();
+  world.extra.compactsWhenFull = true;
+  world.start();
+  expect(errorOf(world, send(world, "leaseGrant", { TTL: 60 }))).toBeNull();
+  expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+});
+
+test("the alarm of a member that is gone is disarmed", () => {
+  const world = start();
+  world.member.state.alarms.activate(99n, AlarmType.NOSPACE);
+  expect(errorOf(world, send(world, "leaseGrant", { TTL: 60 }))).toBeNull();
+});
+
+test("a write that is larger than the quota costs no history and stops no other write", () => {
+  const world = start();
+  errorOf(world, world.put("key"));
+  expect(errorOf(world, world.put("key", "v".repeat(QUOTA_BYTES)))).toBe(errNoSpace);
+  expect(errorOf(world, world.put("key"))).toBeNull();
+  expect(world.member.state.store.compactRevision()).toBe(-1);
+});
+
+test("a waiting write ends at its timeout, or when the member stops", () => {
+  const world = start();
+  world.member.state.store.pinHistory();
+  expect(fill(world, () => "key")).toBe(errTimeout);
+  expect(hasAlarm(world)).toBe(false);
+  const call = world.put("key", VALUE);
+  world.stop();
+  expect(call.error).toBe(errStopped);
+});
+
+test("history also gives way when it fills the memory of an in-memory member", () => {
+  // The simulated process reaches its limit when the database has about 12 MB.
+  const memory = { residentBytes: () => 0, collect() {} };
+  const world = start({
+    quotaBytes: 2 ** 31,
+    isInMemory: true,
+    memoryLimitBytes: 128 << 20,
+    memory,
+  });
+  const { database } = world.member.state.storage;
+  memory.residentBytes = () => (92 << 20) + database.inUseBytes();
+  const value = "v".repeat(1_000_000);
+  for (let i = 0; i < 30; i++) expect(errorOf(world, world.put("key", value))).toBeNull();
+  expect(world.member.parts.reclaimer.compactionCount).toBeGreaterThan(0);
+});

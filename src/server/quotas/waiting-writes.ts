@@ -1,0 +1,103 @@
+/** Queue of the writes that wait for room. It is bounded by the request timeout and by the memory share of requests. */
+import {
+  type EtcdError,
+  errContextCanceled,
+  errRequestTooManyRequests,
+  errTimeout,
+  ReceivedWrite,
+  type TxnRequest,
+  type UnaryCall,
+} from "../../api/index.ts";
+import type { Clock } from "../../io/index.ts";
+import { isLargeTxn } from "../../state/machine/index.ts";
+import type { MemoryGuard } from "../memory/memory-guard.ts";
+import { keptMessage, messageBytes } from "../requests/kept-message.ts";
+
+interface WaitingWritesParts {
+  readonly clock: Clock;
+  readonly memory: Pick<MemoryGuard, "shares">;
+  readonly timeoutMs: number;
+}
+
+interface WaitingWrite {
+  readonly call: UnaryCall<never>;
+  /** Space that the write needs in the database. */
+  readonly costBytes: number;
+  readonly memoryBytes: number;
+  readonly deadlineMs: number;
+  readonly retry: () => void;
+}
+
+/** Memory of a waiting call without its request. */
+const CALL_BYTES = 4096;
+/** Maximum number of writes that are retried in one turn. */
+const RETRIES_MAX = 1000;
+
+export class WaitingWrites {
+  readonly #parts: WaitingWritesParts;
+  /** A write that has to wait again after a retry keeps its first deadline. */
+  readonly #deadlinesMs = new WeakMap<object, number>();
+  #writes: WaitingWrite[] = [];
+  #memoryBytes = 0;
+
+  constructor(parts: WaitingWritesParts) {
+    this.#parts = parts;
+  }
+
+  get count(): number {
+    return this.#writes.length;
+  }
+
+  largestCostBytes(): number {
+    return this.#writes.reduce((largest, { costBytes }) => Math.max(largest, costBytes), 0);
+  }
+
+  /** Adds a write, or fails it if the queue is full. */
+  add<Request extends object>(
+    request: Request,
+    call: UnaryCall<never>,
+    costBytes: number,
+    retry: (request: Request, call: UnaryCall<never>) => void,
+  ): void {
+    const { clock, memory, timeoutMs } = this.#parts;
+    if (this.#memoryBytes >= memory.shares.requestBytes) {
+      call.fail(errRequestTooManyRequests);
+      return;
+    }
+    const deadlineMs =
+      this.#deadlinesMs.get(call) ?? (call.arrivedMs ?? clock.monotonicMs()) + timeoutMs;
+    this.#deadlinesMs.set(call, deadlineMs);
+    const kept = ownsMemory(request) ? request : keptMessage(request);
+    call.keepRequest?.(kept);
+    const memoryBytes = CALL_BYTES + messageBytes(kept);
+    this.#memoryBytes += memoryBytes;
+    this.#writes.push({ call, costBytes, memoryBytes, deadlineMs, retry: () => retry(kept, call) });
+  }
+
+  /** Fails the writes that were canceled or have timed out, and lets `decide` judge the others, oldest first. */
+  settle(decide: (costBytes: number) => EtcdError | "retry" | "wait"): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    const writes = this.#writes;
+    this.#writes = [];
+    let retries = 0;
+    for (const write of writes) {
+      const expired = nowMs >= write.deadlineMs ? errTimeout : null;
+      const outcome = write.call.aborted
+        ? errContextCanceled
+        : (expired ?? decide(write.costBytes));
+      if (outcome === "wait" || (outcome === "retry" && retries++ >= RETRIES_MAX)) {
+        this.#writes.push(write);
+        continue;
+      }
+      this.#memoryBytes -= write.memoryBytes;
+      if (outcome === "retry") write.retry();
+      else write.call.fail(outcome);
+    }
+  }
+}
+
+/** A large transaction is decoded from memory of its own, and copying it would take too long for one turn. */
+function ownsMemory(request: object): boolean {
+  if (request instanceof ReceivedWrite) return false;
+  return "compare" in request && isLargeTxn(request as TxnRequest);
+}
