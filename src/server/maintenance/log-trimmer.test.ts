@@ -125,6 +125,15 @@ test("LogTrimmer removes segments only once the database and then the snapshot f
   expect(database.appliedIndex()).toBe(17);
 });
 
+test("LogTrimmer saves a postponed snapshot even if no further entry is applied", () => {
+  const { clock, trimmer, apply, files } = setup();
+  apply(10);
+  apply(10);
+  expect([files(), trimmer.isPending()]).toEqual([[10], true]);
+  clock.advance(1000);
+  expect([files(), trimmer.isPending()]).toEqual([[20, 10], false]);
+});
+
 test("LogTrimmer saves at most one snapshot a second under a flood", () => {
   const { clock, wal, apply } = setup({ catchupEntries: 0 });
   for (let i = 0; i < 50; i++) {

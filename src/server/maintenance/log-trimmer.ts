@@ -11,7 +11,7 @@
  * trimmed even if the file cannot be written, because on a full disk only that makes room.
  */
 import type { MemberInstruments } from "../../api/index.ts";
-import { type Clock, type Disk, DiskError, type Logger } from "../../io/index.ts";
+import { type Clock, type Disk, DiskError, type Logger, type Timer } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import {
   purgeSnapshotFiles,
@@ -67,6 +67,8 @@ export class LogTrimmer {
   #snapshotBytes = 0;
   #snapshotMs = -Infinity;
   #membersChanged = false;
+  /** Set while a snapshot is due but must wait for the end of the minimum interval. */
+  #timer: Timer | null = null;
   #busy = false;
   #stopped = false;
 
@@ -86,6 +88,11 @@ export class LogTrimmer {
   /** Called after entries were applied. */
   onApplied(): void {
     if (this.#busy || this.#stopped || !this.#isDue()) return;
+    const delayMs = this.#delayMs();
+    if (delayMs > 0) {
+      this.#timer ??= this.#parts.clock.setTimer(delayMs, this.#onTimer);
+      return;
+    }
     const { committer, applied, disk, snapshotDirectory, wal, clock } = this.#parts;
     const { instruments, logger, limits } = this.#parts;
     const isForced = this.#membersChanged;
@@ -113,8 +120,14 @@ export class LogTrimmer {
     });
   }
 
+  /** Returns whether a snapshot is being saved, or waits for the end of the minimum interval. */
+  isPending(): boolean {
+    return this.#busy || this.#timer !== null;
+  }
+
   stop(): void {
     this.#stopped = true;
+    this.#timer?.cancel();
   }
 
   /**
@@ -137,14 +150,28 @@ export class LogTrimmer {
     });
   }
 
+  readonly #onTimer = (): void => {
+    this.#timer = null;
+    this.onApplied();
+  };
+
   #isDue(): boolean {
     if (this.#membersChanged) return true;
-    const { clock, appliedIndex, limits, wal } = this.#parts;
+    const { appliedIndex, limits } = this.#parts;
     const entries = appliedIndex() - this.#snapshotIndex;
-    const bytes = wal.statistics().writtenBytes - this.#snapshotBytes;
-    if (entries > 0 && bytes >= (limits.bytesMax ?? Number.POSITIVE_INFINITY)) return true;
-    const isLong = entries >= limits.entriesPerSnapshot || bytes >= BYTES_PER_SNAPSHOT;
-    return isLong && clock.monotonicMs() - this.#snapshotMs >= INTERVAL_MS_MIN;
+    const bytesMax = Math.min(limits.bytesMax ?? BYTES_PER_SNAPSHOT, BYTES_PER_SNAPSHOT);
+    return entries >= limits.entriesPerSnapshot || (entries > 0 && this.#newBytes() >= bytesMax);
+  }
+
+  #delayMs(): number {
+    const { clock, limits } = this.#parts;
+    const isFull = this.#newBytes() >= (limits.bytesMax ?? Number.POSITIVE_INFINITY);
+    if (isFull || this.#membersChanged) return 0;
+    return Math.ceil(this.#snapshotMs + INTERVAL_MS_MIN - clock.monotonicMs());
+  }
+
+  #newBytes(): number {
+    return this.#parts.wal.statistics().writtenBytes - this.#snapshotBytes;
   }
 
   #saved(snapshot: RaftSnapshot, error: DiskError | null): void {
