@@ -56,17 +56,17 @@ test("a long timer wakes the process seldom, and a cancelled one never fires", (
 });
 
 test("the clock never goes back and is never ahead of real time", () => {
-  const step = fc.tuple(fc.constantFrom("advance", "stand", "timer", "stall"), fc.nat(3000));
+  const step = fc.tuple(fc.constantFrom("advance", "stand", "timer", "cancel"), fc.nat(3000));
   fc.assert(
     fc.property(fc.array(step), (steps) => {
-      let isStalled = false;
-      const { base, clock } = open(500, () => isStalled);
+      const { base, clock, timer } = open(500);
+      const timers = [timer];
       let lastMs = clock.monotonicMs();
       for (const [kind, ms] of steps) {
         if (kind === "advance") base.advance(ms);
         else if (kind === "stand") base.stand(ms);
-        else if (kind === "timer") clock.setTimer(ms, () => {});
-        else isStalled = !isStalled;
+        else if (kind === "timer") timers.push(clock.setTimer(ms, () => {}));
+        else timers[ms % timers.length].cancel();
         expect(clock.monotonicMs()).toBeWithin(lastMs, base.monotonicMs() + 1);
         lastMs = clock.monotonicMs();
       }

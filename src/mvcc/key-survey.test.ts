@@ -19,7 +19,7 @@ test("a search ends if the store was replaced by a smaller one", () => {
 test("a search pauses after few keys if they are long", () => {
   const store = Store.open({ database: openTestDatabase(), onChanges: () => {} });
   const transaction = store.beginTransaction();
-  for (let i = 0; i < 40; i++) transaction.put(utf8(`${i}`.padEnd(30_000)), utf8(""), 0n, false);
+  for (let i = 0; i < 40; i++) transaction.put(utf8(`${i}`.padEnd(30_000)), utf8(""), 0n);
   transaction.end();
   let id = 1;
   const found: number[] = [];

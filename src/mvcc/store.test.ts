@@ -392,7 +392,7 @@ test("history ends at the store's revision, even if the database has rows of a l
   const database = openTestDatabase();
   const store = Store.open({ database, onChanges: () => {} });
   const transaction = store.beginTransaction();
-  transaction.put(utf8("a"), utf8("1"), 0n, false);
+  transaction.put(utf8("a"), utf8("1"), 0n);
   transaction.end();
   database.appendRevision(3, 0, false, store.getRecord(utf8("a")));
   const revisions = [];

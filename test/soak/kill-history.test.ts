@@ -16,19 +16,23 @@ test("KillHistory accepts acknowledged, observed and lost writes", () => {
 });
 
 test("KillHistory notices a write that is gone, changed, moved, doubled or made up", () => {
-  const failing = (act: (history: KillHistory) => void) => {
+  const failing = (message: string, act: (history: KillHistory) => void) => {
     const history = new KillHistory();
     history.acknowledge(put("a", "1"), 2);
-    expect(() => act(history)).toThrow();
+    expect(() => act(history)).toThrow(message);
   };
-  failing((history) => history.check([], 1));
-  failing((history) => history.check([at(2, put("a", "0"))], 2));
-  failing((history) => history.check([at(3, put("a", "1"))], 3));
-  failing((history) => history.check([at(2, put("a", "1")), at(3, put("a", "1"))], 3));
-  failing((history) => history.check([at(2, put("a", "1")), at(3, put("x", "1"))], 3));
-  failing((history) => history.check([at(2, put("a", "1"))], 3));
-  failing((history) => history.acknowledge(put("b", "1"), 2));
-  failing((history) => {
+  failing("went back", (history) => history.check([], 1));
+  failing("was acknowledged", (history) => history.check([at(2, put("a", "0"))], 2));
+  failing("has a gap", (history) => history.check([at(3, put("a", "1"))], 3));
+  failing("nobody wrote", (history) =>
+    history.check([at(2, put("a", "1")), at(3, put("a", "1"))], 3),
+  );
+  failing("nobody wrote", (history) =>
+    history.check([at(2, put("a", "1")), at(3, put("x", "1"))], 3),
+  );
+  failing("the watch ends", (history) => history.check([at(2, put("a", "1"))], 3));
+  failing("two writes", (history) => history.acknowledge(put("b", "1"), 2));
+  failing("went back", (history) => {
     history.observe(at(3, put("c", "1")));
     history.check([at(2, put("a", "1"))], 2);
   });

@@ -183,7 +183,7 @@ test("a file that is no socket is not removed", async () => {
   const error = await startFixture({}, { url: `unix://${path}` }).catch(
     (reason: unknown) => reason,
   );
-  expect(error).toBeInstanceOf(Error);
+  expect(error.message).toContain("address already in use");
   expect(existsSync(path)).toBe(true);
 });
 
@@ -384,7 +384,7 @@ test("parseListenUrl", () => {
   });
   expect(parseListenUrl("unixs://name:0")).toEqual({ kind: "unix", tls: true, path: "name:0" });
   for (const bad of ["ftp://a:1", "http://a", "http://a:99999", "unix://", "http://a:1/path"]) {
-    expect(() => parseListenUrl(bad)).toThrow();
+    expect(() => parseListenUrl(bad)).toThrow("URL must be");
   }
 });
 

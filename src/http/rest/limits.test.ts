@@ -102,10 +102,10 @@ test("the sizes in a tree include nothing of an entry that is being applied", as
   world.put("k/a", "12345");
   world.run();
   const transaction = world.member.state.store.beginTransaction();
-  transaction.put(utf8("k/a"), utf8("1234567"), 0n, false);
+  transaction.put(utf8("k/a"), utf8("1234567"), 0n);
   const tree = send("GET /kv/?tree&stale").then((response) => response.json());
   await new Promise((resolve) => setImmediate(resolve));
-  transaction.put(utf8("k/b"), utf8("1234567"), 0n, false);
+  transaction.put(utf8("k/b"), utf8("1234567"), 0n);
   transaction.end();
   expect((await done(tree)).entries[0]).toMatchObject({ count: 1, bytes: 8 });
 });

@@ -81,7 +81,7 @@ test("BunDisk without syncs asks the system for none", async () => {
     const error = await new Promise((done) => file.sync(done));
     expect(error === null).toBe(withoutSync);
     if (withoutSync) file.syncNow();
-    else expect(() => file.syncNow()).toThrow();
+    else expect(() => file.syncNow()).toThrow("bad file descriptor");
   }
 });
 

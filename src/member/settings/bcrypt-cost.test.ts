@@ -10,5 +10,5 @@ test("a cost that bcrypt does not have is 10, with etcd's warning", async () => 
     new Array(3).fill("use default bcrypt cost instead of the invalid given cost"),
   );
   // The runtime throws at any other cost, in the middle of a request.
-  expect(() => new BunPasswordHasher().hash("a", 3, () => {})).toThrow();
+  expect(() => new BunPasswordHasher().hash("a", 3, () => {})).toThrow("between 4 and 31");
 });

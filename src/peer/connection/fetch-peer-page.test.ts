@@ -80,7 +80,7 @@ test("TLS: both ends verify each other", async () => {
   expect(named).toMatchObject({ status: 200 });
   const stranger = await identity("m3", await makeAuthority("another"));
   const refused = await fetchPeerPage(`https://127.0.0.1:${port}`, "/version", stranger, WAIT_MS);
-  expect(refused).toHaveProperty("error");
+  expect(refused.error).toContain("signed by unknown authority");
   const mixed = {
     ...(await identity("m4", await makeAuthority("third"))),
     trustedCaFile: server.trustedCaFile!,
@@ -98,7 +98,7 @@ test("TLS: both ends verify each other", async () => {
 test("TLS: a certificate for another host is refused", async () => {
   const port = await serve(await identity("member-1"), "127.0.0.2");
   const page = await fetchPeerPage(`https://127.0.0.2:${port}`, "/", await identity("m2"), WAIT_MS);
-  expect(page).toHaveProperty("error");
+  expect(page.error).toContain("not 127.0.0.2");
 });
 
 test("TLS: only allowed names are talked to", async () => {

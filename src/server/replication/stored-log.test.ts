@@ -10,7 +10,7 @@ const DIRECTORY = "/wal";
 /** Returns a log of 100 applied entries, of which a follower needs those after 10. */
 function withSlowFollower() {
   const clock = new SimClock();
-  const disk = new MemoryDisk(clock);
+  const disk = new MemoryDisk();
   const wal = WriteAheadLog.create({ disk, directory: DIRECTORY }, { memberId: 1n, clusterId: 1n });
   const entries = Array.from(
     { length: 100 },

@@ -72,7 +72,7 @@ test("SnapshotSender sends a mark that the file itself confirms, whatever is app
   copy.close();
   const image = DatabaseImage.open(fixture.disk, "copy") as DatabaseImage;
   expect([image.appliedIndex, image.appliedTerm]).toEqual([20, 4]);
-  while (!image.checkStep(1000));
+  while (!image.checkStep());
   expect(image.problems).toEqual([]);
   image.close();
   done(true);

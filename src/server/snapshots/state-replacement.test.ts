@@ -344,7 +344,7 @@ test("a snapshot overtakes an entry that is half applied and partly spilled", ()
   const { stateMachine, store, storage } = follower.state;
   while (store.isSettled()) {
     const nothing = () => {};
-    expect(withBudget(0, () => stateMachine.apply(deletion, 0, nothing, nothing))).toBe(false);
+    expect(withBudget(0, () => stateMachine.apply(deletion, nothing, nothing))).toBe(false);
   }
   storage.database.spill(() => {});
   let isCommitted = false;
