@@ -7,13 +7,12 @@ import type { JsonObject } from "../conformance/differential/plain.ts";
 import type { RandomSequence } from "../conformance/differential/random-sequence.ts";
 import { cairnCommand } from "./cairn-command.ts";
 import { ClusterMember } from "./cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "./cluster/cluster-processes.ts";
+import { ClusterProcesses, defaultTiming } from "./cluster/cluster-processes.ts";
 import { freePort } from "./cluster/ports.ts";
 import { referenceProgram } from "./reference.ts";
 
 export function startEtcd(size: number, flags: readonly string[] = []): Promise<ClusterProcesses> {
   return ClusterProcesses.start({
-    ...quickCluster,
     command: [referenceProgram("etcd")],
     size,
     flags: ["--bcrypt-cost=4", "--unsafe-no-fsync", ...flags],
@@ -39,8 +38,8 @@ export async function newFollower(
 
 /** The same timing as the cluster's, from which the shortest lease follows. */
 export const followerFlags: readonly string[] = [
-  ...["--heartbeat-interval", String(quickCluster.heartbeatMs)],
-  ...["--election-timeout", String(quickCluster.electionMs)],
+  ...["--heartbeat-interval", String(defaultTiming.heartbeatMs)],
+  ...["--election-timeout", String(defaultTiming.electionMs)],
 ];
 
 /** Random requests of all kinds. Refused ones are part of the history, too. */

@@ -5,7 +5,7 @@
 import { Client } from "../../src/client/index.ts";
 import { BunClock } from "../../src/io/bun/index.ts";
 import type { ClusterMember } from "./cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "./cluster/cluster-processes.ts";
+import { ClusterProcesses } from "./cluster/cluster-processes.ts";
 import { WriteProbe } from "./cluster/write-probe.ts";
 import { WAIT_MS } from "./limits.ts";
 
@@ -49,7 +49,7 @@ export class RollingUpgrade {
     command: readonly string[],
     flags: readonly string[] = [],
   ): Promise<RollingUpgrade> {
-    const cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3, flags });
+    const cluster = await ClusterProcesses.start({ command, size: 3, flags });
     const endpoints = cluster.members.map(({ endpoint }) => endpoint);
     const options = { clock: new BunClock(), endpoints };
     const hasUsers = await addRoot(new Client(options));

@@ -5,12 +5,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "./cluster/ports.ts";
-import { TEST_MS, WAIT_MS } from "./limits.ts";
-import { NO_METADATA_SERVICES } from "./no-metadata-services.ts";
+import { WAIT_MS } from "./limits.ts";
+import { MemberProcess } from "./member-process.ts";
 import { type MemberKind, serverCommand } from "./reference-etcd.ts";
 import { type Ended, runProgram } from "./run-program.ts";
 
 const made: string[] = [];
+const started: MemberProcess[] = [];
 
 export function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "cairn-server-"));
@@ -18,9 +19,11 @@ export function newDirectory(): string {
   return directory;
 }
 
-/** For afterAll. */
+/** For afterAll. Also kills the members that a failed test has left running. */
 export function removeServerDirectories(): void {
-  for (const directory of made.splice(0)) rmSync(directory, { recursive: true, force: true });
+  for (const member of started.splice(0)) member.signal("SIGKILL");
+  for (const directory of made.splice(0))
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
 }
 
 export async function run(
@@ -44,13 +47,7 @@ export async function memberFlags(): Promise<string[]> {
   ];
 }
 
-export interface Running {
-  readonly pid: number;
-  readonly directory: string;
-  log(): string;
-  signal(name: NodeJS.Signals): void;
-  readonly ended: Promise<{ code: number | null; signal: number | string | null }>;
-}
+export type Running = MemberProcess;
 
 const READY = /notified init daemon|failed to notify/;
 
@@ -63,46 +60,12 @@ export async function start(
 ): Promise<Running> {
   const directory = newDirectory();
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-  const child = Bun.spawn({
-    cmd: [...serverCommand("cairn"), ...args],
-    cwd: directory,
-    env: { PATH: process.env.PATH ?? "", ...NO_METADATA_SERVICES, ...environment },
-    stdin: "ignore",
-    stdout: "ignore",
-    stderr: "pipe",
-    // The tests of a file may share one member, so it must outlive any single wait.
-    timeout: TEST_MS,
-    killSignal: "SIGKILL",
-  });
-  let text = "";
-  const reader = child.stderr.getReader();
-  const decoder = new TextDecoder();
-  const more = async () => {
-    const { done, value } = await reader.read();
-    if (value !== undefined) text += decoder.decode(value, { stream: true });
-    return !done;
-  };
-  const deadline = setTimeout(() => child.kill("SIGKILL"), WAIT_MS);
-  try {
-    while (!awaited.test(text)) {
-      if (!(await more())) throw new Error(`the member ended: ${text}`);
-    }
-  } finally {
-    clearTimeout(deadline);
-  }
-  const rest = (async () => {
-    while (await more());
-  })();
-  return {
-    pid: child.pid,
-    directory,
-    log: () => text,
-    signal: (name) => child.kill(name),
-    ended: Promise.all([child.exited, rest]).then(() => ({
-      code: child.exitCode,
-      signal: child.signalCode,
-    })),
-  };
+  const command = [...serverCommand("cairn"), ...args];
+  const logPath = join(newDirectory(), "server.log");
+  const member = new MemberProcess({ command, directory, logPath, environment });
+  started.push(member);
+  await member.waitForLog(awaited);
+  return member;
 }
 
 export function messagesOf(log: string): string[] {

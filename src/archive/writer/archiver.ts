@@ -165,6 +165,12 @@ export class Archiver {
     return archived >= this.#options.source.committed() && this.isRestorable() === true;
   }
 
+  /** Returns whether the archive is caught up, and no base, merge or audit is in progress. */
+  isIdle(): boolean {
+    const isAudited = !isWriter(this.#options) || this.#maintenance.isCurrent !== null;
+    return this.isCaughtUp() && isAudited && !this.#maintenance.isRunning();
+  }
+
   /** Returns the age of the oldest write that the archive lacks; 0 if this member does not lead. */
   lagSeconds(): number {
     const { source, clock } = this.#options;

@@ -23,6 +23,7 @@ export function debugVariables(
       HeapInuse: heapUsedBytes,
       HeapSys: heapTotalBytes,
     },
+    pending_work: member.pendingWork(),
     "raft.status": raftStatus(member),
     settings: shownSettings(config),
   };

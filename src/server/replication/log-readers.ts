@@ -7,6 +7,8 @@ export interface LogReader {
    * as for members that come back.
    */
   readonly isPatient?: boolean;
+  /** Set for a reader that works in the background. Returns whether it has nothing left to do. */
+  isIdle?(): boolean;
 }
 
 /** Returns the last index that no reader needs. */

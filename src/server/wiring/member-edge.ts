@@ -68,6 +68,8 @@ export interface MemberEdge {
   disarm(type: number): Promise<void>;
   /** Returns true when all received entries are on disk and the committed ones in the database. */
   isSettled(): boolean;
+  /** Lists the background work that remains for the entries that this member knows to be committed. */
+  pendingWork(): string[];
   /** Returns true if the error is corruption of the database that the member has taken care of. */
   containCorruption(error: unknown): boolean;
   /** Ends the checkpoints of the key index, for a successor that takes the index from memory. */
@@ -77,6 +79,11 @@ export interface MemberEdge {
 export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts): MemberEdge {
   const { state, gate, usage, hashes, reads, proposer, loop, checkpointer, load } = parts;
   const { memberId, clusterId, database } = state.storage;
+  const isSettled = (): boolean =>
+    state.stateMachine.appliedIndex() === state.node.commit() &&
+    database.pendingWrites() === 0 &&
+    !database.isCommitting() &&
+    loop.diskStalledMs() === 0;
   return {
     memberId,
     clusterId,
@@ -114,11 +121,14 @@ export function edgeOf(options: MemberOptions, parts: BuiltParts & RestoreParts)
         const waiter = { succeed: () => resolve(), fail: reject };
         proposer.proposeAs(MEMBER_ITSELF, CommandKind.alarm, encodeAlarmRequest, request, waiter);
       }),
-    isSettled: () =>
-      state.stateMachine.appliedIndex() === state.node.commit() &&
-      database.pendingWrites() === 0 &&
-      !database.isCommitting() &&
-      loop.diskStalledMs() === 0,
+    isSettled,
+    pendingWork: () => {
+      const pending: string[] = [];
+      if (!isSettled()) pending.push("commit");
+      if (parts.logTrimmer.isPending()) pending.push("trim");
+      if (parts.logReaders.some((reader) => reader.isIdle?.() === false)) pending.push("archive");
+      return pending;
+    },
     containCorruption: (error) => parts.corruption.contain(error),
     endCheckpoints: () => checkpointer.end(),
   };

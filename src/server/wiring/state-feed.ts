@@ -84,6 +84,7 @@ export class StateFeed {
     const { wal } = this.#core.state.storage;
     this.#core.logReaders.push({
       isPatient: true,
+      isIdle: () => reader.isIdle?.() ?? true,
       neededAfter: () => {
         const isTooLong = wal.statistics().segmentCount > this.#segmentsMax;
         return isTooLong ? Number.POSITIVE_INFINITY : reader.neededAfter();

@@ -2,10 +2,11 @@
  * One or three members of etcd or of cairn for the comparison, as child processes in a folder of their own. Load goes
  * to the leader. Whatever happens, the processes end with this one.
  */
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Target } from "../../../src/cli/bench/load/connection-set.ts";
 import { type Authority, makeAuthority } from "../../support/certificates.ts";
+import { MemberProcess } from "../../support/member-process.ts";
 import { freePort, type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
 
 /** PEM texts, and the files in which members and child processes find them. */
@@ -29,23 +30,6 @@ const POLL_MS = 20;
 const HERTZ = 100;
 /** Room for every put of a run: neither program's quota is what is measured. */
 export const QUOTA_BYTES = 8 * 2 ** 30;
-
-const running = new Set<ReturnType<typeof Bun.spawn>>();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
-
-/** A child that ends with this process at the latest. */
-export function spawnChild(cmd: readonly string[], logPath?: string): ReturnType<typeof Bun.spawn> {
-  const log = logPath === undefined ? "ignore" : openSync(logPath, "a");
-  // Without `env` it would be the environment with which this process began.
-  const { env } = process;
-  const child = Bun.spawn({ cmd: [...cmd], env, stdin: "ignore", stdout: log, stderr: log });
-  if (typeof log === "number") closeSync(log);
-  running.add(child);
-  child.exited.finally(() => running.delete(child));
-  return child;
-}
 
 async function retry<Value>(attempt: () => Promise<Value>): Promise<Value> {
   const endMs = performance.now() + RETRY_LIMIT_MS;
@@ -79,8 +63,8 @@ export class Cluster {
   readonly kind: MemberKind;
   readonly directory: string;
   readonly certificates: Certificates | null;
-  readonly #children: ReturnType<typeof Bun.spawn>[] = [];
-  readonly #launchers: (() => ReturnType<typeof Bun.spawn>)[] = [];
+  readonly #children: MemberProcess[] = [];
+  readonly #launchers: (() => MemberProcess)[] = [];
   readonly #options: ClusterOptions;
   #ports: number[] = [];
   /** The value of --initial-cluster. */
@@ -201,7 +185,7 @@ export class Cluster {
       });
       return performance.now() - startMs;
     } finally {
-      learner.kill("SIGKILL");
+      learner.signal("SIGKILL");
       await learner.exited;
       const { ID } = added.member as unknown as { ID: string };
       await retry(() => this.post("/v3/cluster/member/remove", { ID }));
@@ -220,14 +204,14 @@ export class Cluster {
 
   /** Kills a member if it is still running, starts it again, and waits until all members serve. */
   async restart(at: number): Promise<void> {
-    this.#children[at]!.kill("SIGKILL");
+    this.#children[at]!.signal("SIGKILL");
     await this.#children[at]!.exited;
     this.#children[at] = this.#launchers[at]!();
     await this.findLeader();
   }
 
   async stop(): Promise<void> {
-    for (const child of this.#children) child.kill("SIGKILL");
+    for (const child of this.#children) child.signal("SIGKILL");
     await Promise.all(this.#children.map(({ exited }) => exited));
   }
 
@@ -254,7 +238,7 @@ export class Cluster {
     client: string,
     peer: string,
     clusterFlags: readonly string[],
-  ): ReturnType<typeof Bun.spawn> {
+  ): MemberProcess {
     const { wrapper = [], quotaBytes = QUOTA_BYTES } = this.#options;
     const flags = [
       ...["--name", name, "--data-dir", join(this.directory, name), "--log-level", "error"],
@@ -262,8 +246,12 @@ export class Cluster {
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
       ...["--quota-backend-bytes", String(quotaBytes), ...clusterFlags, ...this.#secureFlags()],
     ];
-    const log = join(this.directory, `${name}.log`);
-    return spawnChild([...wrapper, ...serverCommand(this.kind), ...flags], log);
+    return new MemberProcess({
+      command: [...wrapper, ...serverCommand(this.kind), ...flags],
+      directory: this.directory,
+      logPath: join(this.directory, `${name}.log`),
+      environment: process.env,
+    });
   }
 
   #secureFlags(): string[] {
@@ -280,7 +268,7 @@ export class Cluster {
     const endMs = performance.now() + START_LIMIT_MS;
     const scheme = this.certificates === null ? "http" : "https";
     while (performance.now() < endMs) {
-      if (this.#children.some(({ exitCode }) => exitCode !== null)) break;
+      if (this.#children.some(({ isRunning }) => !isRunning)) break;
       const states = this.#ports.map((port) =>
         this.#fetch(`${scheme}://127.0.0.1:${port}`, "/v3/maintenance/status", {
           method: "POST",

@@ -5,7 +5,7 @@ import { putSource } from "../../../src/cli/bench/load/request-source.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { referenceProgram } from "../../support/reference.ts";
-import { type Cluster, spawnChild } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
 import { checked, type Figures, KEY_PREFIX, ROUND_SECONDS } from "./load.ts";
 
 const RATE_PER_SECOND = 500;
@@ -42,7 +42,7 @@ function repeat(command: readonly string[], isOnce: boolean) {
   let isOver = false;
   const work = (async () => {
     do {
-      const code = await spawnChild(command).exited;
+      const code = await Bun.spawn(command, { stdout: "ignore", stderr: "ignore" }).exited;
       if (code !== 0) throw new Error(`${command.join(" ")} ended with ${code}`);
     } while (!isOver && !isOnce);
   })();

@@ -43,7 +43,7 @@ describeWithReference("differential: users by certificate", () => {
       const started = await startMember({ kind, flags, tls });
       members.push(started);
       // A server's name cannot be an address.
-      const member = { ...started, endpoint: `localhost:${started.ports.client}` };
+      const member = Object.assign(started, { endpoint: `localhost:${started.ports.client}` });
       const users = new AuthUsers(await Side.open(member, credentialsOf("root")));
       await users.prepare();
       for (const name of NAMES) {

@@ -178,9 +178,8 @@ describeLongWithReference("etcdctl with clusters", () => {
   });
 
   async function printedBy(kind: MemberKind, programs: readonly Program[]): Promise<Printed[][]> {
-    const options = { proxied: false, heartbeatMs: 100, electionMs: 1000 };
     const command = serverCommand(kind);
-    const cluster = await ClusterProcesses.start({ ...options, command, size: 3 });
+    const cluster = await ClusterProcesses.start({ command, size: 3 });
     clusters.push(cluster);
     await Bun.sleep(settleMilliseconds);
     const printed: Printed[][] = [];

@@ -1,7 +1,7 @@
 // A running API server shows the restored objects, although it serves lists from its cache.
 import { expect, test } from "bun:test";
 import { CertificateDirectory } from "../../support/certificates.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { LiveRestore, saveSnapshot } from "../../support/cluster/live-restore.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeWithProgram } from "../../support/other-program.ts";
@@ -16,7 +16,7 @@ describeWithProgram(API_SERVER, "conda-forge's kubernetes-server", API_SERVER, (
     "shows the restored objects without a restart",
     async () => {
       const command = serverCommand("cairn");
-      const cluster = await ClusterProcesses.start({ command, size: 1, ...quickCluster });
+      const cluster = await ClusterProcesses.start({ command, size: 1 });
       const { endpoint } = cluster.members[0]!;
       const files = new CertificateDirectory();
       let api: ApiServer | undefined;

@@ -22,6 +22,7 @@ import {
   removeServerDirectories,
   start,
 } from "../../support/server-process.ts";
+import { settle } from "../../support/settle.ts";
 import { until } from "../../support/until.ts";
 
 afterAll(removeServerDirectories);
@@ -58,9 +59,7 @@ test("a member that lost its machine comes back from its archive, as of any mome
   const { endpoint, member } = await startMember(join(place, "first"), ...archiveFlags);
   for (const value of ["1", "2", "3"]) await etcdctl(endpoint, "put", "key", value);
   await etcdctl(endpoint, "put", "last", "one");
-  const list = async () => (await run(...cairnCommand("archive"), "list", archive)).stdout;
-  // The log alone can be restored, but the test corrupts the base later, so it waits for one.
-  while (!/ to 5 +\| +[1-9]/.test(await list()));
+  await settle(endpoint);
   member.signal("SIGKILL");
   await member.ended;
   rmSync(join(place, "first"), { recursive: true });
@@ -83,7 +82,8 @@ test("a member that lost its machine comes back from its archive, as of any mome
   expect(await etcdctl(third.endpoint, "get", "", "--prefix")).toBe("key\n2\n");
   expect(await etcdctl(third.endpoint, "get", "key", "--rev=2")).toBe("key\n1\n");
   // The second one has the same ids as the first, and goes on in a timeline of its own.
-  while (readdirSync(join(place, "archive", "timelines")).length < 2) await Bun.sleep(50);
+  await settle(second.endpoint);
+  expect(readdirSync(join(place, "archive", "timelines"))).toHaveLength(2);
   for (const each of [second, third]) {
     each.member.signal("SIGTERM");
     await each.member.ended;
@@ -122,8 +122,7 @@ test("a member with an empty disk goes on from the archive, and the one before e
   const flags = [`--archive=file://${join(place, "archive")}`, "--archive-interval=200ms"];
   const first = await startMember(join(place, "first"), ...flags);
   await etcdctl(first.endpoint, "put", "key", "1");
-  const base = () => run(...cairnCommand("archive"), "list", flags[0]!.split("=")[1]!);
-  while (!/ to 2 /.test((await base()).stdout));
+  await settle(first.endpoint);
   const second = await startMember(join(place, "second"), ...flags);
   expect(await etcdctl(second.endpoint, "get", "key")).toBe("key\n1\n");
   // The first one learns of it before its next write if it was idle for long enough, or else right after it.

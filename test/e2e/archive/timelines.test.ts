@@ -1,6 +1,6 @@
 // Operators roll back, promote and lose members, with the real programs.
 import { afterAll, expect } from "bun:test";
-import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
@@ -13,6 +13,7 @@ import {
   removeServerDirectories,
   start,
 } from "../../support/server-process.ts";
+import { settle } from "../../support/settle.ts";
 import { until } from "../../support/until.ts";
 
 afterAll(removeServerDirectories);
@@ -390,7 +391,7 @@ longTest("the only timeline of an archive is listed as current", async () => {
   const place = newDirectory();
   const archive = `file://${place}/archive`;
   const member = await startMember(`--archive=${archive}`, `--data-dir=${place}/data`);
-  await until(() => existsSync(`${place}/archive/current/0000000000000001`));
+  await settle(member.url);
   await member.stop();
   const [timeline] = readdirSync(`${place}/archive/timelines`);
   expect((await run("archive", "list", archive)).stdout).toContain(

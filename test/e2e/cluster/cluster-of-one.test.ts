@@ -6,11 +6,7 @@ import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import {
-  type ClusterOptions,
-  ClusterProcesses,
-  quickCluster,
-} from "../../support/cluster/cluster-processes.ts";
+import { type ClusterOptions, ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong, describeLongWithReference } from "../../support/long-test.ts";
 import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
@@ -38,7 +34,7 @@ describeLong("a cluster of cairn", () => {
 async function startOf(
   kind: MemberKind,
   size: number,
-  options: Omit<ClusterOptions, "command" | "size"> = quickCluster,
+  options: Omit<ClusterOptions, "command" | "size"> = {},
 ): Promise<ClusterProcesses> {
   cluster = await ClusterProcesses.start({ ...options, command: serverCommand(kind), size });
   return cluster;
@@ -115,7 +111,7 @@ async function keepsTail(): Promise<void> {
   // The leader stays one for as long as it takes to write both.
   // Otherwise a member is only taken in once the others have been connected for five seconds.
   const flags = ["--strict-reconfig-check=false"];
-  const three = await startOf("cairn", 3, { ...quickCluster, electionMs: 5000, flags });
+  const three = await startOf("cairn", 3, { flags });
   const leader = await three.waitForLeader();
   await put(three, "before");
   for (const follower of three.othersOf(leader)) follower.pause();

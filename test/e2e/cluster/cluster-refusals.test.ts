@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong, describeLongWithReference } from "../../support/long-test.ts";
 import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
@@ -32,7 +32,7 @@ describeLongWithReference("cairn refuses a cluster of etcd", () => {
     "that it was added to, and leaves nothing behind",
     async () => {
       const command = serverCommand("etcd");
-      const cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 2 });
+      const cluster = await ClusterProcesses.start({ command, size: 2 });
       try {
         const { place } = await cluster.make();
         const added = new ClusterMember(place, serverCommand("cairn"));
@@ -57,7 +57,7 @@ function refusals(kind: MemberKind): void {
 
   beforeAll(async () => {
     const command = serverCommand(kind);
-    cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3 });
+    cluster = await ClusterProcesses.start({ command, size: 3 });
   }, TEST_MS);
   afterAll(async () => {
     await cluster?.remove();

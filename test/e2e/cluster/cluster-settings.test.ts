@@ -5,7 +5,7 @@ import { GrpcClient, method } from "../../conformance/differential/grpc-client.t
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { runProgram } from "../../support/run-program.ts";
@@ -19,7 +19,7 @@ describeLong("settings of a cluster", () => {
   beforeAll(async () => {
     const flags = ["--unsafe-no-fsync"];
     const command = cairnCommand("server");
-    cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3, flags });
+    cluster = await ClusterProcesses.start({ command, size: 3, flags });
   }, TEST_MS);
 
   afterAll(() => cluster?.remove());

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 
@@ -13,7 +13,7 @@ describeLong("members that are added and replaced", () => {
   beforeAll(async () => {
     const flags = ["--unsafe-no-fsync", "--auto-promote", "--strict-reconfig-check=false"];
     const command = cairnCommand("server");
-    cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 1, flags });
+    cluster = await ClusterProcesses.start({ command, size: 1, flags });
   }, TEST_MS);
 
   afterAll(async () => {

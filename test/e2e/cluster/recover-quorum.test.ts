@@ -20,23 +20,12 @@ async function found(isManaged, hasArchive) {
   cluster.start(...cluster.founders);
   await cluster.waitUntilReady(...cluster.founders);
   await write(cluster.founders[0]);
-  if (hasArchive) await waitForArchive();
+  if (hasArchive) await cluster.processes.settle();
   return cluster.founders;
 }
 
 function write(member) {
   return cluster.processes.wait("a write", () => cluster.write(member));
-}
-
-/** Waits until a restore of the current timeline has every acknowledged write. */
-function waitForArchive() {
-  let attempt = 0;
-  return cluster.processes.wait("the writes in the archive", async () => {
-    const path = join(cluster.processes.directory, `${cluster.writes.size}-${attempt++}.db`);
-    await cluster.run("util", ["restore", "--from", cluster.archive, "--to-snapshot", path]);
-    const keys = (await cluster.run("util", ["get", path, "k", "--prefix"])).text.split("\n");
-    return [...cluster.writes.values()].every((key) => keys.includes(key));
-  });
 }
 
 /** Starts a member that cannot become ready. */
@@ -70,9 +59,8 @@ async function expectRecovered(survivor) {
 /** Waits for the first mark, which follows the first base. */
 async function currentMarks() {
   const directory = join(cluster.processes.directory, "archive", "current");
-  const list = () => (existsSync(directory) ? readdirSync(directory) : []).filter(isMark);
-  await cluster.processes.wait("a current timeline", async () => list().length > 0);
-  return list();
+  await cluster.processes.settle();
+  return readdirSync(directory).filter(isMark);
 }
 
 describe.each([
@@ -117,7 +105,6 @@ describe.each([
       await survivor.kill();
       cluster.start(survivor);
       await expectRejoin(survivor, lost);
-      await waitForArchive();
       expect(await currentMarks()).toEqual(marks);
     },
     TEST_MS,
@@ -130,7 +117,7 @@ describe.each([
       const marks = await currentMarks();
       await survivor.kill();
       await write(lost[0]);
-      await waitForArchive();
+      await cluster.processes.settle();
       await Promise.all(lost.map((member) => member.kill()));
       await restart(survivor);
       expect(await recover(survivor)).toEqual({
@@ -149,7 +136,6 @@ describe.each([
       await survivor.kill();
       cluster.start(survivor);
       await expectRejoin(survivor, lost);
-      await waitForArchive();
       expect(await currentMarks()).toEqual(marks);
     },
     TEST_MS,
@@ -179,7 +165,7 @@ longTest(
     const [survivor, ...lost] = await found(false, true);
     await survivor.kill();
     await write(lost[0]);
-    await waitForArchive();
+    await cluster.processes.settle();
     await Promise.all(lost.map((member) => member.kill()));
     const archive = join(cluster.processes.directory, "archive");
     renameSync(archive, `${archive}.away`);
@@ -204,7 +190,7 @@ longTest(
     const [survivor, ...lost] = await found(false, true);
     await survivor.kill();
     await write(lost[0]);
-    await waitForArchive();
+    await cluster.processes.settle();
     await Promise.all(lost.map((member) => member.kill()));
     const inside = join(survivor.dataDirectory, "member/wal");
     const outside = join(cluster.processes.directory, "wal");

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLongWithReference } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -21,7 +21,7 @@ describeLongWithReference("a rolling change from etcd to cairn", () => {
     "is rejected at the first member, can be rolled back, and succeeds for all at once",
     async () => {
       const command = serverCommand("etcd");
-      const cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3 });
+      const cluster = await ClusterProcesses.start({ command, size: 3 });
       try {
         const { members } = cluster;
         const first = members[2];

@@ -6,7 +6,7 @@ import { chmodSync, mkdirSync, openSync, truncateSync, writeFileSync, writeSync 
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -61,7 +61,6 @@ longTest(
   async () => {
     const flags = ["--unsafe-no-fsync", "--quota-backend-bytes=4000000"];
     cluster = await ClusterProcesses.start({
-      ...quickCluster,
       command: serverCommand("cairn"),
       size: 3,
       flags,
@@ -136,7 +135,7 @@ longTest(
   async () => {
     await cluster?.remove();
     const command = serverCommand("cairn");
-    cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3 });
+    cluster = await ClusterProcesses.start({ command, size: 3 });
     const [first, , third] = cluster.members;
     await third!.terminate();
     const archive = join(cluster.directory, "archive");

@@ -9,9 +9,9 @@ import { cairnCommand } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
+import { MemberProcess } from "../../support/member-process.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
-import { until } from "../../support/until.ts";
 
 const EMULATED = process.env.CAIRN_PLATFORM_COMMAND?.split(" ");
 const READY = "ready to serve client requests";
@@ -25,8 +25,8 @@ afterAll(removeServerDirectories);
 
 async function startMember(dataDirectory, flags = [], environment = {}) {
   const url = `http://127.0.0.1:${await freePort()}`;
-  const child = Bun.spawn({
-    cmd: [
+  const member = new MemberProcess({
+    command: [
       ...commandOf("server"),
       dataDirectory === null ? "--in-memory" : `--data-dir=${dataDirectory}`,
       `--listen-client-urls=${url}`,
@@ -34,39 +34,20 @@ async function startMember(dataDirectory, flags = [], environment = {}) {
       `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
       ...flags,
     ],
-    env: { ...process.env, ...environment },
-    stdin: "ignore",
-    stdout: "ignore",
-    stderr: "pipe",
+    directory: process.cwd(),
+    logPath: join(newDirectory(), "server.log"),
+    environment: { ...process.env, ...environment },
   });
-  let hasEnded = false;
-  const member = {
+  running.push(member);
+  return Object.assign(member, {
     url,
-    log: "",
-    exited: child.exited,
-    async logs(...texts) {
-      const isLogged = () => texts.some((text) => member.log.includes(text));
-      await until(() => hasEnded || isLogged());
-      if (!isLogged()) throw new Error(`the member ended without "${texts[0]}": ${member.log}`);
-    },
-    async serves() {
-      await member.logs("serving client traffic");
-    },
-    async kill() {
-      child.kill("SIGKILL");
-      await child.exited;
-    },
+    logs: (...texts) => member.waitForLog(new RegExp(texts.join("|"))),
+    serves: () => member.waitForLog(/serving client traffic/),
     async put(key) {
       expect((await fetch(`${url}/kv/${key}`, { method: "PUT", body: key })).ok).toBe(true);
     },
     get: async (key) => (await fetch(`${url}/kv/${key}`)).text(),
-  };
-  void (async () => {
-    for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) member.log += text;
-    hasEnded = true;
-  })();
-  running.push(member);
-  return member;
+  });
 }
 
 async function succeed(role, ...words) {
@@ -83,7 +64,7 @@ test("a second member waits for the data directory, and has every write after th
   const second = await startMember(data);
   await second.logs(WAITING, READY);
   await first.put("meanwhile");
-  expect(second.log).not.toContain(READY);
+  expect(second.log()).not.toContain(READY);
   await first.kill();
   await second.serves();
   expect([await second.get("before"), await second.get("meanwhile")]).toEqual([
@@ -109,8 +90,8 @@ longTest(
     const second = await startMember(join(directory, "data"), flags);
     await second.logs(WAITING, READY);
     // A member logs this line when it opens the archive.
-    expect(first.log).toContain("encrypting the archive");
-    expect(second.log).not.toContain("encrypting the archive");
+    expect(first.log()).toContain("encrypting the archive");
+    expect(second.log()).not.toContain("encrypting the archive");
     await second.kill();
     await first.kill();
     const restored = await startMember(join(directory, "empty"), flags);
@@ -182,7 +163,7 @@ test.skipIf(!canPreload)("without the C library, only a member in memory starts"
     }`);
   const onDisk = await startMember(newDirectory(), [], environment);
   await onDisk.logs("cannot lock the data directory", READY);
-  expect(onDisk.log).toContain("the C library cannot be loaded");
+  expect(onDisk.log()).toContain("the C library cannot be loaded");
   expect(await onDisk.exited).toBe(1);
   const inMemory = await startMember(null, [], environment);
   await inMemory.serves();

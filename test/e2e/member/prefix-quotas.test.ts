@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
@@ -20,7 +20,7 @@ describeLong("quotas of prefixes", () => {
     const command = cairnCommand("server");
     // A member that is added late gets a snapshot, as the log does not reach back.
     const flags = ["--unsafe-no-fsync", "--snapshot-count=5", "--snapshot-catchup-entries=2"];
-    cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3, flags });
+    cluster = await ClusterProcesses.start({ command, size: 3, flags });
   }, TEST_MS);
 
   afterAll(async () => {

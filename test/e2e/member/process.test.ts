@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
+import { MemberProcess } from "../../support/member-process.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort, type Member, memberFlags, startMember } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
@@ -240,20 +241,16 @@ describe.skipIf(!cairnExists())("the server process", () => {
         const name = flags[index]!.slice(2).toUpperCase().replaceAll("-", "_");
         environment[`ETCD_${name}`] = flags[index + 1]!;
       }
-      const child = Bun.spawn(cairnCommand("server"), {
-        cwd: repositoryDirectory,
-        env: environment,
-        stdin: "ignore",
-        stdout: "ignore",
-        stderr: "pipe",
-      });
+      const logPath = join(directory, "server.log");
+      const command = cairnCommand("server");
+      const child = new MemberProcess({ command, directory, logPath, environment });
       try {
         await until(() => isServing(ports.client));
         expect(existsSync(join(data, "member", "snap", "db"))).toBe(true);
       } finally {
-        child.kill("SIGTERM");
+        await child.stop();
       }
-      const log = await new Response(child.stderr).text();
+      const log = child.log();
       expect(log).toContain("recognized and used environment variable");
       expect(log).toContain("unrecognized environment variable");
       expect(log).toContain("ETCD_NOSUCH_SETTING");
@@ -279,30 +276,20 @@ describe.skipIf(!cairnExists())("the server process", () => {
     async () => {
       const first = await start();
       const ports = { client: await freePort(), peer: await freePort() };
-      const logged: string[] = [];
-      const second = Bun.spawn(
-        [...cairnCommand("server"), ...memberFlags({ kind: "cairn" }, ports, first.dataDirectory)],
-        { cwd: repositoryDirectory, env: { PATH: path }, stdout: "ignore", stderr: "pipe" },
-      );
-      let ended = false;
-      second.exited.then(() => {
-        ended = true;
-      });
+      const directory = newDirectory();
+      const flags = memberFlags({ kind: "cairn" }, ports, first.dataDirectory);
+      const command = [...cairnCommand("server"), ...flags];
+      const second = new MemberProcess({ command, directory, logPath: join(directory, "log") });
       try {
-        const reading = collect(second.stderr, logged);
-        await until(() => ended || logged.join("").includes("starting an etcd server"));
+        await second.waitForLog(/waiting for another process to release the db file/);
         const body = JSON.stringify({ key: "a2V5", value: "djE=" });
         const answer = await fetch(`${first.url}/v3/kv/put`, { method: "POST", body });
         expect(answer.status).toBe(200);
         expect(await isServing(ports.client)).toBe(false);
         await first.kill();
-        // etcd waits for the lock and takes over; giving up with an error is right too.
-        await until(async () => ended || (await isServing(ports.client)));
-        if (ended) expect(second.exitCode).not.toBe(0);
-        second.kill("SIGKILL");
-        await reading;
+        await second.waitFor("the takeover", () => isServing(ports.client));
       } finally {
-        second.kill("SIGKILL");
+        await second.kill();
       }
     },
     TEST_MS,
@@ -339,8 +326,4 @@ async function isServing(port: number): Promise<boolean> {
   } catch {
     return false;
   }
-}
-
-async function collect(stream: ReadableStream<Uint8Array>, into: string[]): Promise<void> {
-  for await (const bytes of stream) into.push(new TextDecoder().decode(bytes));
 }

@@ -5,7 +5,7 @@ import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -26,7 +26,6 @@ async function fullLeader() {
     command: serverCommand("cairn"),
     size: 3,
     flags,
-    ...quickCluster,
   });
   await cluster.ask(method("KV", "Put"), { key: "account", value: "balance=1000" });
   for (let n = 0; n < 180; n++)
@@ -48,7 +47,7 @@ describeLong("a nearly full member", () => {
       const member = await fullLeader();
       await member.terminate();
       restartWithLimit(member);
-      await cluster.waitHealthy();
+      await cluster.settle();
       const path = join(member.dataDirectory, "member", "snap", "db");
       const at = readFileSync(path).lastIndexOf("balance=1000");
       const file = openSync(path, "r+");
@@ -69,13 +68,8 @@ describeLong("a nearly full member", () => {
       // The next leader has never sent entries to this member, so it keeps none for it.
       const member = await fullLeader();
       await member.terminate();
-      const leader = await cluster.waitForLeader();
-      const trimCount = () => leader.log().split("saved snapshot to disk").length;
-      const trimsBefore = trimCount();
-      await cluster.wait("a trimmed log", async () => {
-        await leader.client.unary(method("KV", "DeleteRange"), { key: "none" });
-        return trimCount() >= trimsBefore + 3;
-      });
+      for (let n = 0; n < 30; n++) await cluster.ask(method("KV", "DeleteRange"), { key: "none" });
+      await cluster.settle();
       restartWithLimit(member);
       await cluster.wait("the start", async () =>
         /closed etcd server.*ready to serve client/s.test(member.log()),

@@ -11,7 +11,7 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -32,7 +32,6 @@ async function startCluster(flags: readonly string[]): Promise<ClusterProcesses>
     command: serverCommand("cairn"),
     size: 3,
     flags,
-    ...quickCluster,
   });
   return cluster;
 }

@@ -7,7 +7,7 @@ import { method } from "../../conformance/differential/grpc-client.ts";
 import { type CairnRole, cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -73,15 +73,16 @@ async function restore(member: ClusterMember, path: string): Promise<void> {
 async function startCluster(): Promise<[ClusterMember, ClusterMember, ClusterMember]> {
   const flags = ["--snapshot-catchup-entries=5"];
   const command = serverCommand("cairn");
-  cluster = await ClusterProcesses.start({ command, size: 3, flags, ...quickCluster });
+  cluster = await ClusterProcesses.start({ command, size: 3, flags });
   return cluster.members as [ClusterMember, ClusterMember, ClusterMember];
 }
 
-/** Writes a key, and waits until it is in the database files of these members. */
-async function commit(key: string, members: ClusterMember[]): Promise<void> {
-  await cluster.ask(PUT, { key, value: "v" });
-  await cluster.commitDatabases(members);
-  for (const member of members) expect(readFileSync(pathOf(member)).includes(key)).toBe(true);
+const numbered = (prefix, length) => Array.from({ length }, (_, n) => `${prefix}-${n}`);
+
+/** Writes keys, and waits until they are in the database files of these members. */
+async function commit(keys: string | string[], members: ClusterMember[]): Promise<void> {
+  for (const key of [keys].flat()) await cluster.ask(PUT, { key, value: "v" });
+  await cluster.settle(members);
 }
 
 const stop = (members: ClusterMember[]) => Promise.all(members.map((each) => each.kill()));
@@ -115,9 +116,9 @@ describeLong("diverged members", () => {
     async () => {
       const [one, two, odd] = await startCluster();
       await fork(async () => {
-        for (let n = 0; n < 3; n++) await commit(`original-${n}`, [odd]);
+        await commit(numbered("original", 3), [odd]);
       });
-      for (let n = 0; n < 12; n++) await commit(`fork-${n}-`, [one, two]);
+      await commit(numbered("fork", 12), [one, two]);
       writeFileSync(pathOf(odd), readFileSync(pathOf(odd)).fill(0xff, 0, 8192));
       odd.spawn(cluster.flagsOf("new"));
       await cluster.wait("a repair", async () =>
@@ -161,9 +162,9 @@ describeLong("diverged members", () => {
     async (_name, writeCount) => {
       const [one, two, odd] = await startCluster();
       await fork(async () => {
-        for (let n = 0; n < 3; n++) await commit(`original-${n}`, [odd]);
+        await commit(numbered("original", 3), [odd]);
       });
-      for (let n = 0; n < writeCount; n++) await commit(`fork-${n}-`, [one, two]);
+      await commit(numbered("fork", writeCount), [one, two]);
 
       odd.spawn(cluster.flagsOf("new"));
       await Promise.all([waitForCount(one, 1), waitForCount(two, 1), waitForCount(odd, 2)]);

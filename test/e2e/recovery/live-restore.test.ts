@@ -4,21 +4,19 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
-import { cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { LiveRestore, saveSnapshot, send } from "../../support/cluster/live-restore.ts";
-import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
+import { TEST_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
-import { runProgram } from "../../support/run-program.ts";
 
 let cluster: ClusterProcesses;
 afterEach(() => cluster?.remove());
 
 async function start(size: number, flags: string[] = []): Promise<void> {
   const command = serverCommand("cairn");
-  cluster = await ClusterProcesses.start({ command, size, flags, ...quickCluster });
+  cluster = await ClusterProcesses.start({ command, size, flags });
 }
 
 const endpoints = () => cluster.members.filter((m) => m.isRunning).map((m) => m.endpoint);
@@ -107,7 +105,7 @@ longTest("a member that was down or joins later receives a snapshot", async () =
 
 longTest("a member that learns of a restore from a snapshot cancels its watches", async () => {
   const command = serverCommand("cairn");
-  cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3, proxied: true });
+  cluster = await ClusterProcesses.start({ command, size: 3, proxied: true });
   const snapshot = await snapshotAndChange();
   const leader = await cluster.waitForLeader();
   const [absent] = cluster.othersOf(leader);
@@ -142,7 +140,7 @@ longTest("an abandoned or invalid upload changes nothing and leaves no files", a
   await run.until("ready");
   await run.abandon();
   await expect(run.commit()).rejects.toThrow(/abandoned/);
-  await expect(restore(new Uint8Array(100_000))).rejects.toThrow();
+  await expect(restore(new Uint8Array(100_000))).rejects.toThrow("is not a valid database");
   expect(await get("a")).toBe("new");
   for (const { dataDirectory } of cluster.members) {
     const names = readdirSync(join(dataDirectory, "member", "snap"));
@@ -170,7 +168,7 @@ longTest("a lock waiter whose key is dropped does not get the lock", async () =>
   const waiter = lock(2).catch((error) => error);
   await cluster.wait("the waiter", async () => (await get("lock/2")) !== null);
   await restore(snapshot);
-  expect(await waiter).toBeInstanceOf(Error);
+  expect((await waiter).message).toContain("mutex: session is expired");
 });
 
 longTest("--await-restore rejects keys until the restore, and not after a restart", async () => {
@@ -191,21 +189,16 @@ longTest("a restore from the cluster's own archive is undone by another", async 
   try {
     await start(3, [`--archive=file://${archive}`, "--archive-interval=100ms"]);
     // Only states after the first base can be restored.
-    const cmd = [...cairnCommand("archive"), "test-restore", `file://${archive}`];
-    await cluster.wait(
-      "a base",
-      async () => (await runProgram({ cmd, limitMs: WAIT_MS })).code === 0,
-    );
+    await cluster.settle();
     const archived = async (key: string, value: string): Promise<number> => {
       const { revision } = await put(key, value);
+      await cluster.settle();
       return revision;
     };
     const goTo = async (revision: number): Promise<void> => {
       const run = new LiveRestore(endpoints());
-      await cluster.wait(`revision ${revision} in the archive`, async () => {
-        await run.begin(`revision=${revision}`);
-        return run.until("ready").then(Boolean, () => false);
-      });
+      await run.begin(`revision=${revision}`);
+      await run.until("ready");
       expect((await run.commit()).warnings).toEqual([]);
     };
     const before = await archived("a", "old");

@@ -9,6 +9,7 @@ import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeWithReference, referenceProgram } from "../../support/reference.ts";
 import { type Member, type MemberKind, startMember } from "../../support/reference-etcd.ts";
+import { settle } from "../../support/settle.ts";
 import { until } from "../../support/until.ts";
 
 const ODD = "\udcff\n";
@@ -75,20 +76,14 @@ describeWithReference("the past of keys", () => {
       const ctl = async (...args: string[]) => (await runOurs({ args }, member.endpoint)).stdout;
       for (const value of ["1", "2", "3"]) await ctl("put", "a", value);
       await ctl("compaction", "4");
-      let history = "";
-      await until(async () => {
-        history = await ctl("history", "a", "--oneline", place);
-        return history.includes("created");
-      });
+      await settle(member.url);
+      const history = await ctl("history", "a", "--oneline", place);
       expect(history.replaceAll(TIMES, "")).toBe(
         "4 changed SIZE\n3 changed SIZE\n2 created SIZE\n",
       );
       expect(await ctl("get", "a", "--at=3")).toBe("a\n2\n");
       const timeline = `--timeline=${readdirSync(join(directory, "all/timelines"))[0]}`;
-      // A named timeline is read from the archive alone, which may not have the latest change yet.
-      const archived = () => ctl("history", "a", "--oneline", timeline);
-      await until(async () => (await archived()).startsWith("4 "));
-      expect(await archived()).toBe(history);
+      expect(await ctl("history", "a", "--oneline", timeline)).toBe(history);
 
       // A cluster that went back to etcd keeps its id, and so finds its past.
       const snapshot = join(directory, "snapshot.db");

@@ -8,7 +8,7 @@ import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
@@ -101,7 +101,6 @@ describeLong("cairn util repair", () => {
     cluster = await ClusterProcesses.start({
       command: serverCommand("cairn"),
       size: 3,
-      ...quickCluster,
       flags: ["--snapshot-count=100", "--snapshot-catchup-entries=20"],
     });
     await write(150);

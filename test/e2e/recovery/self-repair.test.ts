@@ -20,7 +20,7 @@ import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong } from "../../support/long-test.ts";
@@ -43,12 +43,12 @@ const pathOf = (member: ClusterMember) => join(member.dataDirectory, "member", "
 /** Starts a cluster, and waits until the balance is in a page that no member has in its cache. */
 async function start(size: number, flags: readonly string[]): Promise<void> {
   const command = serverCommand("cairn");
-  cluster = await ClusterProcesses.start({ command, size, flags, ...quickCluster });
+  cluster = await ClusterProcesses.start({ command, size, flags });
   const fill = (n: number) => cluster.ask(PUT, { key: `filler-${n}`, value: "x".repeat(40_000) });
   await fill(0);
   await cluster.ask(PUT, { key: "account", value: BALANCE });
   for (let n = 1; n < 40; n++) await fill(n);
-  await cluster.commitDatabases();
+  await cluster.settle();
 }
 
 function flipAt(member: ClusterMember, positions: readonly number[], path = pathOf(member)): void {
@@ -222,7 +222,7 @@ describeLong("a member with a flipped bit", () => {
         await intact!.terminate();
         for (let n = 0; n < 100; n++) await cluster.ask(PUT, { key: `later-${n}`, value: "v" });
         const corrupt = [leader, second!];
-        await cluster.commitDatabases(corrupt);
+        await cluster.settle(corrupt);
         for (const member of corrupt) flipBalance(member);
         await cluster.wait("the detection", async () =>
           corrupt.every((member) => member.log().includes("found corruption")),
@@ -440,10 +440,6 @@ describeLong("a member that no peer can repair", () => {
     const directory = join(newDirectory(), "archive");
     const archive = `file://${directory}`;
     await start(size, [NO_SCRUB, `--archive=${archive}`, ...flags]);
-    const cmd = [...cairnCommand("archive"), "list", archive];
-    await cluster.wait("a base", async () =>
-      / to \d+ +\| +[1-9]/.test((await runProgram({ cmd, limitMs: TEST_MS })).stdout),
-    );
     return directory;
   }
 

@@ -6,7 +6,7 @@ import { GrpcClient, method } from "../../conformance/differential/grpc-client.t
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { okOf } from "../../conformance/differential/side.ts";
 import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 
 const LOGINS = 50;
@@ -18,7 +18,7 @@ describe.skipIf(!cairnExists())("users of a cluster", () => {
   beforeAll(async () => {
     const flags = ["--bcrypt-cost=4", "--unsafe-no-fsync"];
     const command = cairnCommand("server");
-    cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3, flags });
+    cluster = await ClusterProcesses.start({ command, size: 3, flags });
     clients = cluster.members.map(({ endpoint }) => new GrpcClient(endpoint));
     await root("UserAdd", { name: "root", password: "root" });
     await root("UserGrantRole", { user: "root", role: "root" });

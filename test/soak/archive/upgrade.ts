@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { kvMethods } from "../../support/cluster/kv-wire.ts";
 import { WAIT_MS } from "../../support/limits.ts";
 import { releasedProgram } from "../../support/released-program.ts";
@@ -123,7 +123,7 @@ async function run(name: string, size: number, flags: string[], steps: [number, 
   const directory = join(newDirectory(), "archive");
   const all = [`--archive=file://${directory}`, ...flags];
   const command = VERSIONS.old("server");
-  const cluster = await ClusterProcesses.start({ ...quickCluster, command, size, flags: all });
+  const cluster = await ClusterProcesses.start({ command, size, flags: all });
   const writer = new Writer(cluster.members);
   const stop = async (member: ClusterMember): Promise<void> => {
     await member.terminate();

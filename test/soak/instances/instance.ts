@@ -1,8 +1,8 @@
 /** A process of the compiled binary, with the flags of deploy/cloud and a directory in place of the bucket. */
-import { openSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "../../support/cluster/ports.ts";
-import { NO_METADATA_SERVICES } from "../../support/no-metadata-services.ts";
+import { MemberProcess } from "../../support/member-process.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 
@@ -13,7 +13,7 @@ const COMMAND: string[] = Bun.YAML.parse(SERVICE).spec.template.spec.containers[
 
 export class Instance {
   readonly name: string;
-  readonly process: Bun.Subprocess;
+  readonly process: MemberProcess;
   /** Whether the script has sent it a signal that ends it. */
   isEnding = false;
   /** Whether it has responded to a request, even with an error. */
@@ -21,7 +21,6 @@ export class Instance {
   /** Time at which the latest write that it has acknowledged was sent. */
   servedMs = 0;
   readonly #url: string;
-  readonly #logPath: string;
 
   static async start(directory: string, name: string): Promise<Instance> {
     return new Instance(directory, name, `127.0.0.1:${await freePort()}`);
@@ -30,23 +29,22 @@ export class Instance {
   private constructor(directory: string, name: string, address: string) {
     this.name = name;
     this.#url = `http://${address}`;
-    this.#logPath = join(directory, `${name}.log`);
     const flags = COMMAND.slice(1).map((flag) =>
       flag.replace(/gs:.*/, `file://${directory}/archive`).replace("0.0.0.0:2379", address),
     );
-    this.process = Bun.spawn([...serverCommand("cairn"), ...flags, "--listen-peer-urls="], {
-      cwd: directory,
-      env: { PATH: process.env.PATH, ...NO_METADATA_SERVICES },
-      stdio: ["ignore", "ignore", openSync(this.#logPath, "w")],
+    this.process = new MemberProcess({
+      command: [...serverCommand("cairn"), ...flags, "--listen-peer-urls="],
+      directory,
+      logPath: join(directory, `${name}.log`),
     });
   }
 
   get isUp(): boolean {
-    return this.process.exitCode === null && this.process.signalCode === null;
+    return this.process.isRunning;
   }
 
   log(): string {
-    return readFileSync(this.#logPath, "utf8");
+    return this.process.log();
   }
 
   /** Returns the body of a successful response, or null. */

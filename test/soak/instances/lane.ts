@@ -84,10 +84,10 @@ export class Lane {
 
   /** A long freeze lasts until another instance serves. */
   async #freeze(instance: Instance, isLong: boolean): Promise<void> {
-    instance.process.kill("SIGSTOP");
+    instance.process.signal("SIGSTOP");
     if (isLong) await this.#measure("long freeze");
     else await Bun.sleep(this.#random.below(8000));
-    instance.process.kill("SIGCONT");
+    instance.process.signal("SIGCONT");
     const resumedMs = Date.now();
     if (!isLong) this.#record("end of a freeze", (await this.#awaitWrite()) - resumedMs);
   }
@@ -125,7 +125,7 @@ export class Lane {
 
   async #end(instance: Instance, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     instance.isEnding = true;
-    instance.process.kill(signal);
+    instance.process.signal(signal);
     await this.#until(() => !instance.isUp);
   }
 

@@ -4,12 +4,12 @@
 // Invariants: a signal goes to the process this object started, by its id; every wait ends by a condition or by its
 // time limit; the log of all runs of the member is one file beside its data.
 
-import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { GrpcClient, method } from "../../conformance/differential/grpc-client.ts";
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { WAIT_MS } from "../limits.ts";
-import { NO_METADATA_SERVICES } from "../no-metadata-services.ts";
+import { type ExitStatus, isHealthy, MemberProcess } from "../member-process.ts";
 
 const logTailCharacters = 3000;
 const statusMilliseconds = 5000;
@@ -31,16 +31,11 @@ export interface MemberStatus {
   readonly appliedIndex: number;
 }
 
-const running = new Set<ReturnType<typeof Bun.spawn>>();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
-
 export class ClusterMember {
   readonly place: MemberPlace;
   /** Program and first words of the next start: another version, for instance. */
   command: readonly string[];
-  #child: ReturnType<typeof Bun.spawn> | null = null;
+  #child: MemberProcess | null = null;
   #paused = false;
   #client: GrpcClient | null = null;
 
@@ -71,10 +66,7 @@ export class ClusterMember {
 
   /** null while no process runs. */
   get pid(): number | null {
-    const child = this.#child;
-    return child === null || child.exitCode !== null || child.signalCode !== null
-      ? null
-      : child.pid;
+    return this.#child?.isRunning ? this.#child.pid : null;
   }
 
   get isRunning(): boolean {
@@ -86,10 +78,8 @@ export class ClusterMember {
   }
 
   /** Of the last process: its code, or null with the signal's name. */
-  get ended(): { code: number | null; signal: string | number | null } | null {
-    const child = this.#child;
-    if (child === null || this.isRunning) return null;
-    return { code: child.exitCode, signal: child.signalCode };
+  get ended(): ExitStatus | null {
+    return this.#child?.exitStatus ?? null;
   }
 
   /** For calls of tests and faults, never for recorded load. */
@@ -102,9 +92,8 @@ export class ClusterMember {
     if (this.isRunning) throw new Error(`${this.name} runs already`);
     const { clientPort, peerPort, directory } = this.place;
     const clientUrl = `http://127.0.0.1:${clientPort}`;
-    const log = openSync(this.logPath, "a");
-    this.#child = Bun.spawn({
-      cmd: [
+    this.#child = new MemberProcess({
+      command: [
         ...this.command,
         ...["--name", this.name],
         ...(flags.includes("--in-memory") ? [] : ["--data-dir", this.dataDirectory]),
@@ -113,40 +102,32 @@ export class ClusterMember {
         ...["--initial-advertise-peer-urls", this.advertisedPeerUrl],
         ...flags,
       ],
-      cwd: directory,
-      env: { PATH: process.env.PATH ?? "", ...NO_METADATA_SERVICES },
-      stdin: "ignore",
-      stdout: log,
-      stderr: log,
+      directory,
+      logPath: this.logPath,
     });
-    closeSync(log);
-    const child = this.#child;
-    running.add(child);
-    child.exited.then(() => running.delete(child));
     this.#paused = false;
   }
 
   async kill(): Promise<void> {
-    await this.#end("SIGKILL");
+    await this.#child?.kill();
+    this.#paused = false;
   }
 
   /** SIGTERM, and SIGKILL when that takes too long: false then. */
   async terminate(limitMs = WAIT_MS): Promise<boolean> {
     this.resume();
-    const timer = setTimeout(() => this.#child?.kill("SIGKILL"), limitMs);
-    await this.#end("SIGTERM");
-    clearTimeout(timer);
-    return this.#child?.signalCode !== "SIGKILL";
+    await this.#child?.stop(limitMs);
+    return this.ended?.signal !== "SIGKILL";
   }
 
   pause(): void {
     if (!this.isRunning) return;
-    this.#child?.kill("SIGSTOP");
+    this.#child?.signal("SIGSTOP");
     this.#paused = true;
   }
 
   resume(): void {
-    if (this.isRunning) this.#child?.kill("SIGCONT");
+    this.#child?.signal("SIGCONT");
     this.#paused = false;
   }
 
@@ -169,16 +150,7 @@ export class ClusterMember {
   }
 
   async isHealthy(): Promise<boolean> {
-    if (!this.isRunning || this.#paused) return false;
-    try {
-      const answer = await fetch(`http://${this.endpoint}/health`, {
-        signal: AbortSignal.timeout(10_000),
-        keepalive: false,
-      });
-      return answer.status === 200 && (await answer.text()).includes('"health":"true"');
-    } catch {
-      return false;
-    }
+    return this.isRunning && !this.#paused && (await isHealthy(`http://${this.endpoint}`));
   }
 
   /** null when it does not answer. */
@@ -212,14 +184,6 @@ export class ClusterMember {
   close(): void {
     this.#client?.close();
     this.#client = null;
-  }
-
-  async #end(signal: NodeJS.Signals): Promise<void> {
-    const child = this.#child;
-    if (child === null) return;
-    if (this.isRunning) child.kill(signal);
-    await child.exited;
-    this.#paused = false;
   }
 }
 

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { type Method, method } from "../../conformance/differential/grpc-client.ts";
 import type { Json, JsonObject } from "../../conformance/differential/plain.ts";
 import { WAIT_MS } from "../limits.ts";
+import { settle } from "../settle.ts";
 import { ClusterMember, type MemberStatus } from "./cluster-member.ts";
 import { LinkProxy } from "./link-proxy.ts";
 import { Links } from "./links.ts";
@@ -22,25 +23,27 @@ export interface ClusterOptions {
   readonly command: readonly string[];
   readonly size: number;
   /** Connections between members pass through proxies of ours. */
-  readonly proxied: boolean;
+  readonly proxied?: boolean;
   /** The proxies do not look up which member dials, which is slow on a busy machine. `links` has no effect then. */
   readonly ignoresLinks?: boolean;
-  readonly heartbeatMs: number;
-  readonly electionMs: number;
+  readonly heartbeatMs?: number;
+  readonly electionMs?: number;
   /** For every member, after those this file sets. */
   readonly flags?: readonly string[];
   /** Each member on a small file system of its own, where this process may mount one. */
   readonly smallDisks?: boolean;
 }
 
-/** Without proxies. Members that elect sooner than a second lose their leaders on a busy machine. */
-export const quickCluster = { proxied: false, heartbeatMs: 100, electionMs: 1000 };
+/** The election timeout is long, so that a busy machine causes no election that a test has not asked for. */
+export const defaultTiming = { heartbeatMs: 100, electionMs: 5000 };
+/** For tests that wait for an election timeout or for a short lease, and that tolerate a change of the leader. */
+export const quickCluster = { electionMs: 1000 };
 
 const pollMilliseconds = 20;
 const token = "cluster-of-processes";
 
 export class ClusterProcesses {
-  readonly options: ClusterOptions;
+  readonly options: ClusterOptions & typeof defaultTiming;
   readonly directory = mkdtempSync(join(tmpdir(), "cairn-cluster-"));
   readonly links = new Links();
   readonly members: ClusterMember[] = [];
@@ -49,7 +52,7 @@ export class ClusterProcesses {
   #made = 0;
 
   constructor(options: ClusterOptions) {
-    this.options = options;
+    this.options = { ...defaultTiming, ...options };
   }
 
   /** Makes the members, starts them and waits until all are healthy. */
@@ -162,15 +165,9 @@ export class ClusterProcesses {
     });
   }
 
-  /** Waits until all acknowledged writes are committed to the database files of these members. */
-  async commitDatabases(members: readonly ClusterMember[] = this.members): Promise<void> {
-    for (const { client, name } of members) {
-      await this.wait(`a commit on ${name}`, async () => {
-        // After the linearizable read the member has applied the writes, and it commits them before it hashes.
-        if (!("ok" in (await client.unary(method("KV", "Range"), { key: "none" })))) return false;
-        return "ok" in (await client.unary(method("Maintenance", "HashKV"), {}));
-      });
-    }
+  /** Waits for the background work of these members, or of all that run. */
+  settle(members = this.members.filter(({ isRunning }) => isRunning)): Promise<void> {
+    return settle(...members.map(({ endpoint }) => `http://${endpoint}`));
   }
 
   async wait(what: string, condition: () => Promise<boolean>): Promise<void> {
