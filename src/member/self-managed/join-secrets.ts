@@ -1,5 +1,6 @@
 /** Reads the join secrets of a member. */
 import { readFileSync } from "node:fs";
+import { plainUtf8 } from "../../base/plain-utf8.ts";
 import { JOIN_SECRETS_MAX, type JoinSecrets } from "../../peer/index.ts";
 import { StartProblem } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
@@ -21,7 +22,7 @@ export function joinSecrets(config: Config): JoinSecrets | undefined {
 
 function readSecretFile(path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return plainUtf8(readFileSync(path)).toString();
   } catch (error) {
     throw new StartProblem(`cannot read --join-secret-file: ${(error as Error).message}`);
   }

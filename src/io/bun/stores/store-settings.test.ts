@@ -73,7 +73,12 @@ test("AWS settings come from the environment, and then from the profile", async 
   const resolve = async (variables) => {
     const environment = { ...files, ...variables };
     const profile = await readAwsProfile(environment);
-    const { region } = s3Settings(parseBucketAddress("s3://bucket"), "", environment, profile);
+    const { region } = s3Settings(
+      parseBucketAddress("s3://bucket"),
+      "",
+      environment,
+      profile.location,
+    );
     const { credentials } = await fetchAwsCredentials(environment, profile, region);
     return [region, ...Object.values(credentials)];
   };
@@ -125,7 +130,7 @@ test.each([
   ],
 ])("with the profile %j, the bucket is at %s", async (settings, url) => {
   const profile = await profileOf(`[default]\n${settings}`);
-  expect(s3Settings(parseBucketAddress("s3://bucket"), "", {}, profile).bucketUrl).toBe(
+  expect(s3Settings(parseBucketAddress("s3://bucket"), "", {}, profile.location).bucketUrl).toBe(
     `https://${url}`,
   );
 });

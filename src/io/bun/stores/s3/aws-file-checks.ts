@@ -1,10 +1,5 @@
 /** Finds the lines of the files in ~/.aws for which AWS's library would choose another identity than AWS's CLI. */
-import {
-  type AwsFile,
-  type AwsSettings,
-  type IdentityLine,
-  INHERITED_SECTION,
-} from "./aws-file.ts";
+import { type AwsFile, type AwsSettings, INHERITED_SECTION, type SettingLine } from "./aws-file.ts";
 
 export interface ParsedFile extends AwsFile {
   /** What the library has read. */
@@ -67,7 +62,7 @@ function checkSections(profile: string, file: ParsedFile): string | null {
 }
 
 /** Explains why the library has read something other than the line's value. Returns null if it only cut a comment. */
-function checkValue(line: IdentityLine, parsed: string | undefined): string | null {
+function checkValue(line: SettingLine, parsed: string | undefined): string | null {
   const { key, value } = line;
   if (
     parsed !== undefined &&
@@ -95,7 +90,7 @@ function rivalOfKeys(
   return areInConfig ? PREFERRED_KEYS.find((key) => settings[key]) : undefined;
 }
 
-function outsideProfile({ place, key, section }: IdentityLine): string {
+function outsideProfile({ place, key, section }: SettingLine): string {
   const where = section === null ? "has no valid section header" : `is in [${section}]`;
   return `${place}: ${key} ${where}; move it into the section of a profile, such as [default]`;
 }

@@ -8,6 +8,7 @@ import { RecordingLogger } from "../../../testing/recording-logger.ts";
 import { openObjectStore } from "../open-object-store.ts";
 import { awsCredentialSource, fetchAwsCredentials } from "./aws-credentials.ts";
 import { readAwsProfile } from "./aws-profile.ts";
+import { s3Settings } from "./s3-settings.ts";
 
 const ROOT = mkdtempSync(join(tmpdir(), "cairn-aws-"));
 afterAll(() => rmSync(ROOT, { recursive: true, force: true }));
@@ -175,4 +176,49 @@ test("the source is logged once, even if it fails", async () => {
   const store = openObjectStore("s3://bucket", "http://127.0.0.1:1", environment, "", logger);
   for (const name of ["a", "b"]) await expect(store.read(name)).rejects.toThrow("is missing");
   expect(logger.lines).toMatchObject([{ fields: { source: "profile", profile: "default" } }]);
+});
+
+const ENDPOINT = "endpoint_url = http://127.0.0.1:1\n";
+const LOCATION = `${ENDPOINT}region = north ; comment\n`;
+const indented = (lines: string) => lines.replace(/^(?=.)/gm, "  ");
+
+async function settingsOf(config: string | Buffer, flag = "") {
+  const environment = environmentOf({ config, AWS_ACCESS_KEY_ID: "a" });
+  const { location } = await readAwsProfile(environment);
+  return s3Settings({ bucket: "b", parameters: {} }, flag, environment, location);
+}
+
+test.each([
+  ["after an empty setting", `[default]\n${indented(`cli_pager =\n${LOCATION}`)}`],
+  ["after a block", `[default]\n${indented(`s3 =\n  addressing_style = path\n${LOCATION}`)}`],
+  ["with colons", `[default]\n${LOCATION.replaceAll(" =", ":")}`],
+  ["in a second section", `[default]\noutput = json\n[profile default]\n${LOCATION}`],
+  ["in [DEFAULT]", `[default]\nregion = north\n[DEFAULT]\nregion = south\n${ENDPOINT}`],
+  ["in UTF-16", Buffer.from(`\ufeff[default]\n${LOCATION}`, "utf16le")],
+  ["with an s3 block", `[default]\nregion = north\ns3 =\n  ${ENDPOINT}`],
+  [
+    "with a services section",
+    `[default]\nregion = north\nservices: a\n[services "a"]\ns3:\n  ${ENDPOINT}sts =\n  endpoint_url = x`,
+  ],
+])("the endpoint and the region are read %s", async (_name, config) => {
+  expect(await settingsOf(config)).toMatchObject({
+    region: "north",
+    bucketUrl: "http://127.0.0.1:1/b",
+  });
+});
+
+test.each([
+  ["config:2: there is no section [services a]", "[default]\nservices = a"],
+  ["config:2: endpoint_url cannot be parsed", `[default]\n${ENDPOINT.replace("=", "=\n")}`],
+  ["config:2: endpoint_url cannot be parsed", `[default]\n${ENDPOINT.replace("=", "")}`],
+  ["config:2: endpoint_url has no valid section header", `[default\n${ENDPOINT}`],
+  ["config:4: endpoint_url contradicts", `[default]\n${ENDPOINT}[default]\nendpoint_url = x`],
+])("%j is an error, unless a flag sets the endpoint", async (message, config) => {
+  expect(await settingsOf(config)).toContain(message);
+  expect(await settingsOf(config, "http://127.0.0.1:2")).toHaveProperty("bucketUrl");
+});
+
+test("the endpoints of other profiles and services are ignored", async () => {
+  const config = `[default]\nsts =\n  ${ENDPOINT}[profile a]\n${ENDPOINT}[profile b\n${ENDPOINT}`;
+  expect((await settingsOf(config)).bucketUrl).toEndWith("amazonaws.com");
 });

@@ -12,13 +12,13 @@ import {
   withWholeKeys,
 } from "./aws-file.ts";
 import { findMisreading } from "./aws-file-checks.ts";
+import { type AwsLocation, locationOf } from "./aws-location.ts";
 
 export interface AwsProfile {
   readonly name: string;
   readonly files: { readonly filepath: string; readonly configFilepath: string };
   readonly settings: AwsSettings;
-  /** Settings of the `services` section that the profile names. */
-  readonly services: AwsSettings;
+  readonly location: AwsLocation;
   readonly hasIdentity: boolean;
   /** Whether the credentials may come from a `credential_process`. */
   readonly runsCommand: boolean;
@@ -89,9 +89,9 @@ export async function readAwsProfile(environment: Environment): Promise<AwsProfi
   } else if (name !== "default" && Object.keys(settings).length === 0) {
     reject("the profile does not exist");
   }
-  const services = configFile[`services.${settings.services}`] ?? {};
+  const location = locationOf(section, config, credentials);
   const runsCommand = hasIdentity && lines.some(({ key }) => key === "credential_process");
-  return { name, files, settings, services, hasIdentity, runsCommand };
+  return { name, files, settings, location, hasIdentity, runsCommand };
 }
 
 /** Expands `~` and variables as AWS's CLI does. A unit file or a pod's specification passes them on unexpanded. */

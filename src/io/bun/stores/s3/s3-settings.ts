@@ -5,7 +5,7 @@ import {
   type Environment,
   parseEndpoint,
 } from "../bucket-address.ts";
-import type { AwsProfile } from "./aws-profile.ts";
+import type { AwsLocation } from "./aws-location.ts";
 
 /** Domains of the partitions by the prefix of their regions. GovCloud uses the default domain. */
 const DOMAINS = [
@@ -32,10 +32,7 @@ export function s3Settings(
   { bucket, parameters }: BucketAddress,
   endpointFlag: string,
   environment: Environment,
-  { settings, services }: Pick<AwsProfile, "settings" | "services"> = {
-    settings: {},
-    services: {},
-  },
+  { settings, endpoint: ofProfile }: AwsLocation = { settings: {}, endpoint: undefined },
 ): S3Settings | string {
   if (bucket.endsWith("--x-s3")) return "directory buckets (S3 Express One Zone) are not supported";
   const isOn = (name: string): boolean =>
@@ -46,17 +43,15 @@ export function s3Settings(
     environment.AWS_DEFAULT_REGION ||
     settings.region ||
     "us-east-1";
-  const configured =
-    environment.AWS_ENDPOINT_URL_S3 ||
-    environment.AWS_ENDPOINT_URL ||
-    services["s3.endpoint_url"] ||
-    settings.endpoint_url;
+  const configured = environment.AWS_ENDPOINT_URL_S3 || environment.AWS_ENDPOINT_URL || ofProfile;
   const custom =
     endpointFlag ||
     (!isOn("ignore_configured_endpoint_urls") && configured) ||
     // Release 0.2.0 accepted these two variables of the runtime's S3 client.
     environment.S3_ENDPOINT ||
     environment.AWS_ENDPOINT;
+  if (custom instanceof Error)
+    return `cannot use the endpoint of the AWS profile: ${custom.message}`;
   if (!custom && !/^[\w-]+$/.test(region)) return `"${region}" is not an AWS region`;
   const [, domain] = DOMAINS.find(([prefix]) => region.startsWith(prefix))!;
   const service = `s3${isOn("use_fips_endpoint") ? "-fips" : ""}${isOn("use_dualstack_endpoint") ? ".dualstack" : ""}`;

@@ -28,7 +28,7 @@ export function openS3Store(
   return new BucketStore<AwsCredentials>(address, {
     fetchCredentials: async () => {
       const profile = await readAwsProfile(environment);
-      const resolved = settings ?? s3Settings(address, endpointFlag, environment, profile);
+      const resolved = settings ?? s3Settings(address, endpointFlag, environment, profile.location);
       if (typeof resolved === "string") throw new ObjectStoreError(resolved);
       settings = resolved;
       // A file that is being rewritten must not lead to another identity.
