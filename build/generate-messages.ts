@@ -161,6 +161,8 @@ function emitTypes(message: Message): string {
   if (name === "ResponseHeader") {
     loose.push("  /** Both ids already encoded as fields 1 and 2; replaces them. */");
     loose.push("  idBytes?: Uint8Array | undefined;");
+    loose.push("  /** The leader's ID already encoded as field 5; replaces it. */");
+    loose.push("  leaderBytes?: Uint8Array | undefined;");
   }
   return (
     `export interface ${name} {\n${strict.join("\n")}\n}\n` +
@@ -216,6 +218,9 @@ function emitEncoder(message: Message): string {
   const lines = [...message.fieldsArray].sort((a, b) => a.id - b.id).map(emitWrite);
   if (name === "ResponseHeader") {
     const ids = lines.splice(0, 2);
+    lines.push(
+      `  if (message.leaderBytes !== undefined) writer.raw(message.leaderBytes);\n  else {\n${lines.pop()}  }\n`,
+    );
     lines.unshift(
       `  if (message.idBytes !== undefined) writer.raw(message.idBytes);\n  else {\n${ids.join("")}  }\n`,
     );

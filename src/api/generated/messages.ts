@@ -309,14 +309,18 @@ export interface ResponseHeader {
   member_id: bigint;
   revision: number;
   raft_term: number;
+  leader_id: bigint;
 }
 export interface ResponseHeaderInit {
   cluster_id?: bigint | undefined;
   member_id?: bigint | undefined;
   revision?: number | undefined;
   raft_term?: number | undefined;
+  leader_id?: bigint | undefined;
   /** Both ids already encoded as fields 1 and 2; replaces them. */
   idBytes?: Uint8Array | undefined;
+  /** The leader's ID already encoded as field 5; replaces it. */
+  leaderBytes?: Uint8Array | undefined;
 }
 function readResponseHeader(end: number): ResponseHeader {
   const message: ResponseHeader = {
@@ -324,6 +328,7 @@ function readResponseHeader(end: number): ResponseHeader {
     member_id: 0n,
     revision: 0,
     raft_term: 0,
+    leader_id: 0n,
   };
   while (reader.position < end) {
     const tag = reader.tag(end);
@@ -332,6 +337,7 @@ function readResponseHeader(end: number): ResponseHeader {
       case 16: message.member_id = reader.bigUint64(end); break;
       case 24: message.revision = reader.int64(end); break;
       case 32: message.raft_term = reader.uint64(end); break;
+      case 40: message.leader_id = reader.bigUint64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -349,6 +355,10 @@ export function encodeResponseHeader(writer: ProtoWriter, message: ResponseHeade
   }
   if (message.revision !== undefined && message.revision !== 0) { writer.varint32(24); writer.int64(message.revision); }
   if (message.raft_term !== undefined && message.raft_term !== 0) { writer.varint32(32); writer.int64(message.raft_term); }
+  if (message.leaderBytes !== undefined) writer.raw(message.leaderBytes);
+  else {
+  if (message.leader_id !== undefined && message.leader_id !== 0n) { writer.varint32(40); writer.bigInt64(message.leader_id); }
+  }
 }
 
 export interface RangeRequest {

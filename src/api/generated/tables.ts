@@ -38,6 +38,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "member_id", number: 2, type: "big:uint64", repeated: false },
     { name: "revision", number: 3, type: "int64", repeated: false },
     { name: "raft_term", number: 4, type: "uint64", repeated: false },
+    { name: "leader_id", number: 5, type: "big:uint64", repeated: false },
   ],
   RangeRequest: [
     { name: "key", number: 1, type: "bytes", repeated: false },

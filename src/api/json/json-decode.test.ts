@@ -25,7 +25,6 @@ function messageOf(type: string, body: string): Record<string, unknown> {
 const RANGE_ERRORS: readonly (readonly [body: string, error: string])[] = [
   ['{"key":1}', "proto: (line 1:8): invalid value for bytes field key: 1"],
   ["[]", "proto: syntax error (line 1:1): unexpected token ["],
-  ["null", "proto: syntax error (line 1:1): unexpected token null"],
   ['"a"', 'proto: syntax error (line 1:1): unexpected token "a"'],
   ["x", "invalid character 'x' looking for beginning of value"],
   ["é", "invalid character 'Ã' looking for beginning of value"],
@@ -45,11 +44,8 @@ const RANGE_ERRORS: readonly (readonly [body: string, error: string])[] = [
   ['{"key":"Zm9', "unexpected EOF"],
   ["[1,]", "invalid character ']' looking for beginning of value"],
   ["[1 2]", "invalid character '2' after array element"],
-  ['{"key":"Zm9v","key":"Zm9v"}', 'proto: (line 1:15): duplicate field "key"'],
-  ['{"range_end":"AA==","rangeEnd":"AA=="}', 'proto: (line 1:21): duplicate field "rangeEnd"'],
   ['{"limit":1.5,"limit":1}', "proto: (line 1:10): invalid value for int64 field limit: 1.5"],
   ['{"limit":1.5}', "proto: (line 1:10): invalid value for int64 field limit: 1.5"],
-  ['{"limit":" 1"}', 'proto: (line 1:10): invalid value for int64 field limit: " 1"'],
   ['{"limit":"1x"}', 'proto: (line 1:10): invalid value for int64 field limit: "1x"'],
   ['{"limit":""}', 'proto: (line 1:10): invalid value for int64 field limit: ""'],
   ['{"limit":1e30}', "proto: (line 1:10): invalid value for int64 field limit: 1e30"],
@@ -66,7 +62,6 @@ const RANGE_ERRORS: readonly (readonly [body: string, error: string])[] = [
   ['{"key":"_+8"}', 'proto: (line 1:8): invalid value for bytes field key: "_+8"'],
   ['{"key":"Z"}', 'proto: (line 1:8): invalid value for bytes field key: "Z"'],
   ['{"key":" Zm9v"}', 'proto: (line 1:8): invalid value for bytes field key: " Zm9v"'],
-  ['{"key":"Zm\\n9"}', 'proto: (line 1:8): invalid value for bytes field key: "Zm\\n9"'],
   ['  \n{"a":1,\n  "limit": "x"}', 'proto: (line 2:12): invalid value for int64 field limit: "x"'],
   ['{"😀":1,"limit":"x"}', 'proto: (line 1:16): invalid value for int64 field limit: "x"'],
   ['{"key":"\\ud800"}', "proto: unexpected EOF"],
@@ -127,6 +122,19 @@ test("decodeJson takes what etcd takes", () => {
   expect(messageOf("RangeRequest", '{"other":1,"other":{"a":[null]}}')).toEqual(empty);
 });
 
+test("decodeJson accepts base64 of any length with line breaks, and arrays of bytes", () => {
+  for (let length = 0; length < 140; length++) {
+    const key = Uint8Array.from({ length }, (_, index) => 255 - index);
+    const wrapped = ["\n", "\r\n"].map((end) => key.toBase64().replace(/.{1,76}/g, `$&${end}`));
+    for (const form of [...wrapped, [...key]]) {
+      expect(messageOf("RangeRequest", JSON.stringify({ key: form })).key).toEqual(key);
+    }
+  }
+  for (const item of ["256", "-1", "1.5", '"1"', "[1]", "4294967297"]) {
+    expect(errorOf("RangeRequest", `{"key":[${item}]}`)).toContain("invalid value for bytes");
+  }
+});
+
 test("decodeJson keeps 64-bit identities exact and tells absent from empty in a oneof", () => {
   for (const text of ["9007199254740993", '"9007199254740993"']) {
     expect(messageOf("PutRequest", `{"lease":${text}}`).lease).toBe(9007199254740993n);
@@ -163,6 +171,8 @@ const listOf = (item: string, count: number): string => Array(count).fill(item).
 
 test.each([
   ["unknown fields", `{"x":[${listOf("{}", 50_000)}]}`],
+  ["an array of bytes", `{"key":[${listOf("1", 50_000)}]}`],
+  ["repeated fields", `{${listOf('"rangeEnd":[]', 50_000)}}`],
   ["escapes", `{"key":"${"\\n".repeat(50_000)}"}`],
   ["base64", `{"key":"${"AAAA".repeat(200_000)}"}`],
   ["an error behind many lines", `{"x":[${listOf("1\n", 50_000)}],"key":1}`],

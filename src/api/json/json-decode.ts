@@ -7,7 +7,7 @@ import { EtcdError, GrpcCode } from "../errors.ts";
 import { emptyMessage, shapeOf } from "../message-shape.ts";
 import type { RequestMeter } from "../request-meter.ts";
 import { explainIssue, position } from "./json-explain.ts";
-import { Issue, readMessage } from "./json-message.ts";
+import { Issue, readRequest } from "./json-message.ts";
 import { JsonStringError, JsonText, JsonTextError } from "./json-text.ts";
 
 // protobuf's Go library writes one of two kinds of spaces here, depending on the build. This is
@@ -51,7 +51,7 @@ export function* decodeJsonText(
   if (json.skipSpace()) return emptyMessage(shapeOf(type));
   const start = json.at;
   try {
-    return yield* readMessage(json, type, meter);
+    return yield* readRequest(json, type, meter);
   } catch (error) {
     if (error instanceof EtcdError) return error;
     if (!(error instanceof Issue)) return yield* explainSyntax(error, text, start);

@@ -207,18 +207,25 @@ function htmlSafeText(text: string): string {
   );
 }
 
-/** Encodes an error as a body. */
+/** Encodes an error as a body. etcd 3.4 and 3.5 repeat the message in `error`, which their clients read. */
 export function encodeJsonError(
   code: number,
   message: string,
   details?: readonly object[],
 ): string {
-  const text = message === "" ? "" : `, "message":${plainText(message)}`;
+  const quoted = plainText(message);
+  const text = message === "" ? "" : `, "message":${quoted}, "error":${quoted}`;
   return `{"code":${code}${text}${details ? `, "details":${JSON.stringify(details)}` : ""}}`;
 }
 
-/** Encodes the line that ends a stream with an error. */
-export function encodeJsonErrorLine(code: number, message: string): string {
+/** Encodes the line that ends a stream with an error. The last three fields are those of etcd 3.4 and 3.5. */
+export function encodeJsonErrorLine(
+  code: number,
+  message: string,
+  status: number,
+  statusText: string,
+): string {
   const text = message === "" ? "" : `,"message":${htmlSafeText(message)}`;
-  return `{"error":{"code":${code}${text}}}\n`;
+  const legacy = `"grpc_code":${code},"http_code":${status},"http_status":"${statusText}"`;
+  return `{"error":{"code":${code}${text},${legacy}}}\n`;
 }

@@ -18,8 +18,6 @@ export function* explainIssue(
   const where = yield* position(text, start, at);
   const token = yield* tokenAt(text, at);
   switch (kind) {
-    case "duplicate":
-      return `${where}: duplicate field ${token}`;
     case "oneof":
       return `${where}: error parsing ${token}, oneof etcdserverpb.${owner}.${row!.oneof} is already set`;
     case "value":

@@ -11,6 +11,7 @@ import {
   base64Bytes,
   enumNumber,
   INVALID,
+  type Invalid,
   integerBig,
   integerNumber,
   integerRange,
@@ -19,10 +20,9 @@ import { type JsonScalar, type JsonText, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "
 
 /**
  * `value`: a scalar that does not fit its field. `token`: no object where a message belongs, or no
- * array where a list belongs. `duplicate`: a field that comes twice. `oneof`: a second field of one
- * oneof.
+ * array where a list belongs. `oneof`: a second field of one oneof.
  */
-type IssueKind = "value" | "token" | "duplicate" | "oneof";
+type IssueKind = "value" | "token" | "oneof";
 
 /** Error of a request that is valid JSON up to this point. json-explain.ts formats it. */
 export class Issue extends Error {
@@ -46,11 +46,18 @@ export class Issue extends Error {
 
 const LETTER_N = 0x6e;
 
+/** Like `readMessage`, but accepts null for an empty request, as etcd 3.4 and 3.5 do. */
+export function* readRequest(json: JsonText, type: string, meter: RequestMeter): Steps<AnyMessage> {
+  if (json.peek() !== LETTER_N) return yield* readMessage(json, type, meter);
+  json.scalar();
+  return emptyMessage(shapeOf(type));
+}
+
 /**
  * Throws an Issue, the errors of JsonText, and those of the meter. `outerItems` is the number of items
  * that the enclosing lists have so far.
  */
-export function* readMessage(
+function* readMessage(
   json: JsonText,
   type: string,
   meter: RequestMeter,
@@ -59,26 +66,30 @@ export function* readMessage(
   if (json.peek() !== OPEN_OBJECT) throw new Issue("token", json.at, type);
   const shape = shapeOf(type);
   const message = emptyMessage(shape);
-  const seen: ShapeField[] = [];
-  let hasOneof = false;
+  // As in etcd 3.4 and 3.5, a field's last value counts, but its camel case name overrides the other one.
+  const setByCamelName: ShapeField[] = [];
+  let oneofField: ShapeField | null = null;
   for (let hasMore = json.enter(); hasMore; hasMore = json.nextMember()) {
     if (json.charge()) yield;
     json.skipSpace();
     const nameAt = json.at;
-    const field = shape.byName.get(yield* json.name());
-    if (field === undefined) {
+    const name = yield* json.name();
+    const field = shape.byName.get(name);
+    if (field === undefined || (name === field.row.name && setByCamelName.includes(field))) {
       yield* json.skip();
       continue;
     }
     const { row } = field;
-    if (seen.includes(field)) throw new Issue("duplicate", nameAt, type, row);
-    seen.push(field);
+    if (name !== row.name && !setByCamelName.includes(field)) setByCamelName.push(field);
     if (json.peek() === LETTER_N) {
       json.scalar();
+      message[row.name] = row.repeated ? [] : field.empty;
       continue;
     }
-    if (row.oneof !== undefined && hasOneof) throw new Issue("oneof", nameAt, type, row);
-    hasOneof ||= row.oneof !== undefined;
+    if (row.oneof !== undefined) {
+      oneofField ??= field;
+      if (oneofField !== field) throw new Issue("oneof", nameAt, type, row);
+    }
     if (row.repeated) message[row.name] = yield* readList(json, type, field, meter, outerItems);
     else message[row.name] = (yield* readItem(json, type, field, meter, outerItems)) ?? field.empty;
   }
@@ -119,9 +130,30 @@ function* readItem(
   if (code === QUOTE) {
     const text = yield* json.string();
     item = field.kind === "bytes" ? yield* base64Bytes(text) : converted(field, text);
-  } else if (code !== OPEN_OBJECT && code !== OPEN_ARRAY) item = converted(field, json.scalar());
+  } else if (code === OPEN_ARRAY && field.kind === "bytes") item = yield* readByteArray(json);
+  else if (code !== OPEN_OBJECT && code !== OPEN_ARRAY) item = converted(field, json.scalar());
   if (item === INVALID) throw new Issue("value", at, owner, field.row);
   return item;
+}
+
+/** Reads bytes from an array of numbers, which etcd 3.4 and 3.5 accept in place of base64. */
+function* readByteArray(json: JsonText): Steps<Uint8Array | Invalid> {
+  let bytes = new Uint8Array(64);
+  let length = 0;
+  for (let hasMore = json.enter(); hasMore; hasMore = json.nextElement()) {
+    if (json.charge()) yield;
+    const code = json.peek();
+    if (code === QUOTE || code === OPEN_OBJECT || code === OPEN_ARRAY) return INVALID;
+    const byte = json.scalar();
+    if (typeof byte !== "number" || byte !== (byte & 0xff)) return INVALID;
+    if (length === bytes.length) {
+      const larger = new Uint8Array(2 * length);
+      larger.set(bytes);
+      bytes = larger;
+    }
+    bytes[length++] = byte;
+  }
+  return bytes.slice(0, length);
 }
 
 function converted({ kind, detail, row }: ShapeField, value: JsonScalar | string): unknown {

@@ -76,9 +76,8 @@ function smallInteger(value: unknown): number | null {
 function largeInteger(value: unknown): bigint | Invalid {
   const text = value instanceof NumberText ? value.text : value;
   if (typeof text !== "string" || text.length > NUMBER_LENGTH_MAX) return INVALID;
-  const parts = NUMBER_PREFIX.exec(text);
-  // Spaces around the number are an error, although other characters after it are ignored.
-  if (parts === null || text !== text.trim()) return INVALID;
+  const parts = NUMBER_PREFIX.exec(text.trim());
+  if (parts === null) return INVALID;
   const [, sign, whole, fraction, exponent] = parts;
   const digits = integerDigits(whole!, (fraction ?? "").replace(/0+$/, ""), exponent ?? "0");
   return digits === null ? INVALID : BigInt(`${sign}${digits}`.replace(/^-0$/, "0"));
@@ -103,11 +102,10 @@ function integerDigits(whole: string, fraction: string, exponentText: string): s
 /** Decodes base64 like Go, which ignores line breaks and left-over bits. */
 export function* base64Bytes(value: string): Steps<Uint8Array | Invalid> {
   const url = value.includes("-") || value.includes("_");
-  const padded = value.length % 4 === 0;
   const hasBreaks = value.includes("\n") || value.includes("\r");
   const text = hasBreaks ? yield* withoutLineBreaks(value) : value;
-  const digits = padded ? unpadded(text) : text;
-  if (digits === null || digits.length % 4 === 1) return INVALID;
+  const digits = text.length % 4 === 0 ? unpadded(text) : text;
+  if (digits.length % 4 === 1) return INVALID;
   const bytes = new Uint8Array(Math.floor((digits.length * 3) / 4));
   for (let at = 0; at < digits.length; at += BASE64_PART_LENGTH) {
     const part = digits.slice(at, at + BASE64_PART_LENGTH);
@@ -134,8 +132,7 @@ const BASE64_PART_LENGTH = 16 * 1024;
 const STANDARD_DIGITS = /^[A-Za-z0-9+/]*$/;
 const URL_DIGITS = /^[A-Za-z0-9_-]*$/;
 
-function unpadded(text: string): string | null {
-  if (text.length % 4 !== 0) return null;
+function unpadded(text: string): string {
   if (text.endsWith("==")) return text.slice(0, -2);
   return text.endsWith("=") ? text.slice(0, -1) : text;
 }

@@ -46,7 +46,10 @@ export function messageEntries(type: string, message: unknown): [string, JsonTex
   const fields = MESSAGE_FIELDS[type];
   assert(fields !== undefined, `the fields of type ${type} are unknown`);
   const values = message as Readonly<Record<string, unknown>>;
-  return fields.map((field) => fieldEntry(field, values[field.name]));
+  // The output is that of etcdctl 3.5 or 3.7, which do not know this field of the header.
+  return fields
+    .filter(({ name }) => name !== "leader_id")
+    .map((field) => fieldEntry(field, values[field.name]));
 }
 
 function fieldEntry(field: FieldRow, value: unknown): [string, JsonText | undefined] {

@@ -33,21 +33,26 @@ test("unary calls answer with etcd's status, headers and bytes", async () => {
 test("errors carry code and message, and the status of the code", async () => {
   const { post, fetch } = testApplication();
   const cases: readonly (readonly [string, string, number, string])[] = [
-    ["/v3/kv/put", "", 400, '{"code":3, "message":"etcdserver: key is not provided"}'],
-    ["/v3/kv/put", "{", 400, '{"code":3, "message":"unexpected EOF"}'],
+    [
+      "/v3/kv/put",
+      "",
+      400,
+      '{"code":3, "message":"etcdserver: key is not provided", "error":"etcdserver: key is not provided"}',
+    ],
+    ["/v3/kv/put", "{", 400, '{"code":3, "message":"unexpected EOF", "error":"unexpected EOF"}'],
     [
       "/v3/kv/put",
       '{"key":"!!"}',
       400,
-      '{"code":3, "message":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\""}',
+      '{"code":3, "message":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\"", "error":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\""}',
     ],
-    ["/v3/nothing", "{}", 404, '{"code":5, "message":"Not Found"}'],
-    ["/v3/kv/range/", "{}", 404, '{"code":5, "message":"Not Found"}'],
+    ["/v3/nothing", "{}", 404, '{"code":5, "message":"Not Found", "error":"Not Found"}'],
+    ["/v3/kv/range/", "{}", 404, '{"code":5, "message":"Not Found", "error":"Not Found"}'],
     [
       "/v3/kv/txn",
       "x",
       400,
-      `{"code":3, "message":"invalid character 'x' looking for beginning of value"}`,
+      `{"code":3, "message":"invalid character 'x' looking for beginning of value", "error":"invalid character 'x' looking for beginning of value"}`,
     ],
   ];
   for (const [path, body, status, text] of cases) {
@@ -56,7 +61,10 @@ test("errors carry code and message, and the status of the code", async () => {
   for (const method of ["GET", "PUT", "DELETE", "HEAD"]) {
     const response = await fetch("/v3/kv/put", { method });
     expect(response.status).toBe(501);
-    const text = method === "HEAD" ? "" : '{"code":12, "message":"Method Not Allowed"}';
+    const text =
+      method === "HEAD"
+        ? ""
+        : '{"code":12, "message":"Method Not Allowed", "error":"Method Not Allowed"}';
     expect(await response.text()).toBe(text);
   }
 });
@@ -92,12 +100,15 @@ test("deadlines end calls that wait, and tell the service", async () => {
   fake.held[0]!.onAbort(() => aborted++);
   expect(fake.held[0]!.context.deadlineMs).toBe(1500);
   clock.advance(500);
-  expect(await waiting).toEqual([504, '{"code":4, "message":"context deadline exceeded"}']);
+  expect(await waiting).toEqual([
+    504,
+    '{"code":4, "message":"context deadline exceeded", "error":"context deadline exceeded"}',
+  ]);
   expect([aborted, fake.held[0]!.aborted, clock.pendingCount]).toEqual([1, true, 0]);
   fake.held[0]!.succeed({});
   expect(await post("/v3/kv/put", "{}", timeout("x"))).toEqual([
     400,
-    '{"code":3, "message":"invalid grpc-timeout: x"}',
+    '{"code":3, "message":"invalid grpc-timeout: x", "error":"invalid grpc-timeout: x"}',
   ]);
   const answered = post("/v3/kv/compaction", "{}", timeout("1H"));
   await until(() => fake.held.length === 2);
@@ -125,7 +136,7 @@ test("messages over the limit are refused, whatever their spelling", async () =>
   expect((await post("/v3/kv/put", body(990)))[0]).toBe(200);
   expect(await post("/v3/kv/put", body(1200))).toEqual([
     429,
-    '{"code":8, "message":"grpc: received message larger than max (1206 vs. 1000)"}',
+    '{"code":8, "message":"grpc: received message larger than max (1206 vs. 1000)", "error":"grpc: received message larger than max (1206 vs. 1000)"}',
   ]);
   const endless = new ReadableStream<Uint8Array>({
     pull: (controller) => controller.enqueue(Buffer.alloc(500, " ")),
@@ -144,7 +155,10 @@ test("a body has five minutes to arrive, however it dribbles", async () => {
   // Each body has a timer, and the responsive clock has its probe.
   await until(() => clock.pendingCount === 3);
   clock.advance(5 * 60_000);
-  const late = [504, '{"code":4, "message":"context deadline exceeded"}'] as const;
+  const late = [
+    504,
+    '{"code":4, "message":"context deadline exceeded", "error":"context deadline exceeded"}',
+  ] as const;
   expect([await dribbling, await announced] as unknown).toEqual([late, late]);
   expect([fake.store.size, clock.pendingCount]).toEqual([0, 0]);
 });

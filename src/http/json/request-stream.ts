@@ -1,7 +1,7 @@
 /**
  * Reads the requests of a bidirectional call: JSON objects one after the other in a body that may
- * stay open. As in etcd, an object that is no request ends the stream without a message. While the
- * service has paused, nothing more is read.
+ * stay open. As in etcd 3.4 and 3.5, an invalid first request fails the call, and a later one only ends
+ * the requests. While the service has paused, nothing more is read.
  */
 import {
   EtcdError,
@@ -39,6 +39,7 @@ export class JsonRequestStream implements RequestStream<unknown> {
   #paused = false;
   #resumed: (() => void) | null = null;
   #stopped = false;
+  #isFirst = true;
   #reader: { cancel(): Promise<void> } | null = null;
 
   constructor(requestType: string, parts: RequestStreamParts) {
@@ -106,8 +107,10 @@ export class JsonRequestStream implements RequestStream<unknown> {
       for (const text of await run(this.#splitter.pushBytes(part))) {
         const request = await run(this.#decode(text));
         if (this.#paused) await new Promise<void>((resolve) => (this.#resumed = resolve));
-        if (request === errMemoryLimit) refuse(errMemoryLimit);
-        if (this.#stopped || request instanceof EtcdError) return false;
+        const isError = request instanceof EtcdError;
+        if (isError && (this.#isFirst || request === errMemoryLimit)) refuse(request);
+        if (this.#stopped || isError) return false;
+        this.#isFirst = false;
         counter.receive();
         this.#messageListener?.(request);
       }

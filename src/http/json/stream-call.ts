@@ -14,12 +14,7 @@ import {
   PieceReader,
   type StreamCall,
 } from "../../api/index.ts";
-import {
-  encodeJsonErrorLine,
-  encodeJsonLine,
-  measureJsonLine,
-  type Section,
-} from "../../api/json/index.ts";
+import { encodeJsonLine, measureJsonLine, type Section } from "../../api/json/index.ts";
 import { assert } from "../../base/assert.ts";
 import type { Steps } from "../../base/budget.ts";
 import { utf8 } from "../../base/bytes.ts";
@@ -29,7 +24,7 @@ import type { ResponseMemory } from "../fetch/response-memory.ts";
 import { nextPart } from "../fetch/streamed-response.ts";
 import type { MethodCounter } from "./call-counters.ts";
 import { CallEnd } from "./call-end.ts";
-import { httpStatus, JSON_CONTENT_TYPE } from "./http-status.ts";
+import { errorLine, httpStatus, JSON_CONTENT_TYPE } from "./http-status.ts";
 import { asOneChunk, UNMEASURED_BYTES_MAX } from "./message-chunks.ts";
 
 export interface StreamLimits {
@@ -161,7 +156,7 @@ export class JsonStreamCall implements StreamCall<unknown> {
     if (this.#controller === null) {
       this.#open(httpStatus(error.code), { "Content-Type": JSON_CONTENT_TYPE });
     }
-    this.#finish(this.#isShutDown ? "" : encodeJsonErrorLine(error.code, error.message));
+    this.#finish(this.#isShutDown ? "" : errorLine(error));
   }
 
   onDrain(listener: () => void): void {
@@ -212,12 +207,12 @@ export class JsonStreamCall implements StreamCall<unknown> {
 
   #openForResults(): void {
     const { clock, heartbeatMs } = this.#parts;
-    const headers = {
+    this.#open(200, {
       "Content-Type": JSON_CONTENT_TYPE,
       "Grpc-Metadata-Content-Type": "application/grpc",
-    };
-    // The additional header tells nginx not to buffer the response.
-    this.#open(200, heartbeatMs === 0 ? headers : { ...headers, "X-Accel-Buffering": "no" });
+      // Without this header, nginx keeps the end of a message in its buffer.
+      "X-Accel-Buffering": "no",
+    });
     if (heartbeatMs === 0) return;
     // The first heartbeat tells the client that it can rely on the others.
     this.#beat();

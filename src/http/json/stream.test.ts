@@ -33,6 +33,13 @@ async function openWatch(app: TestApplication, init: RequestInit = {}) {
   return { body, response, held: app.fake.streams.at(-1) as HeldStream };
 }
 
+const NO_LEADER =
+  '{"error":{"code":14,"message":"etcdserver: no leader",' +
+  '"grpc_code":14,"http_code":503,"http_status":"Service Unavailable"}}';
+const TIMEOUT =
+  '{"error":{"code":4,"message":"context deadline exceeded",' +
+  '"grpc_code":4,"http_code":504,"http_status":"Gateway Timeout"}}';
+
 test("a watch delivers requests as they come and one line per chunk", async () => {
   const app = testApplication();
   const { body, response, held } = await openWatch(app);
@@ -59,21 +66,16 @@ test("a watch delivers requests as they come and one line per chunk", async () =
   body.close();
   await until(() => held.ended);
   held.call.fail(errNoLeader);
-  expect(decoder.decode((await reader.read()).value)).toBe(
-    '{"error":{"code":14,"message":"etcdserver: no leader"}}\n',
-  );
+  expect(decoder.decode((await reader.read()).value)).toBe(`${NO_LEADER}\n`);
   expect((await reader.read()).done).toBe(true);
 });
 
 test("an error before the first result sets the status", async () => {
   const app = testApplication();
   app.fake.streamError = errNoLeader;
-  expect(await app.post("/v3/watch", "{}")).toEqual([
-    503,
-    '{"error":{"code":14,"message":"etcdserver: no leader"}}\n',
-  ]);
+  expect(await app.post("/v3/watch", "{}")).toEqual([503, `${NO_LEADER}\n`]);
   expect((await app.post("/v3/maintenance/snapshot", "[")).join(" ")).toBe(
-    '400 {"code":3, "message":"unexpected EOF"}',
+    '400 {"code":3, "message":"unexpected EOF", "error":"unexpected EOF"}',
   );
 });
 
@@ -145,17 +147,14 @@ test("deadlines of streams", async () => {
   const silent = await openWatch(app, { headers });
   app.clock.advance(1000);
   const answer = await silent.response;
-  expect([answer.status, await answer.text()]).toEqual([
-    504,
-    '{"error":{"code":4,"message":"context deadline exceeded"}}\n',
-  ]);
+  expect([answer.status, await answer.text()]).toEqual([504, `${TIMEOUT}\n`]);
   expect(silent.held.call.aborted).toBe(true);
   const told = await openWatch(app, { headers });
   const { call } = app.fake.streams[1]!;
   call.send({ created: true });
   app.clock.advance(1000);
   const lines = (await (await told.response).text()).split("\n");
-  expect(lines[1]).toBe('{"error":{"code":4,"message":"context deadline exceeded"}}');
+  expect(lines[1]).toBe(TIMEOUT);
 });
 
 test("a paused service gets no more requests until it resumes", async () => {
@@ -184,7 +183,7 @@ test("the parts of a result become one line, and an error after a part starts a 
   expect((await (await response).text()).split("\n")).toEqual([
     '{"result":{"watch_id":"1","events":[{"kv":{"key":"YQ=="}},{"kv":{"key":"Yg=="}},{"kv":{"key":"Yw=="}}]}}',
     '{"result":{"events":[{"kv":{"key":"ZA=="}}',
-    '{"error":{"code":14,"message":"etcdserver: no leader"}}',
+    NO_LEADER,
     "",
   ]);
 });

@@ -68,8 +68,12 @@ test("a unary call is answered after one message, errors too", async () => {
   const { app, port } = await serve();
   for (const [path, message, answer] of [
     ["/v3/kv/put", KEY, /^{"header":.*}$/],
-    ["/v3beta/kv/put", "{}", /^{"code":3, "message":"etcdserver: key is not provided"}$/],
-    ["/v3/nothing", "{}", /^{"code":5, "message":"Not Found"}$/],
+    [
+      "/v3beta/kv/put",
+      "{}",
+      /^{"code":3, "message":"etcdserver: key is not provided", "error":"etcdserver: key is not provided"}$/,
+    ],
+    ["/v3/nothing", "{}", /^{"code":5, "message":"Not Found", "error":"Not Found"}$/],
   ] as const) {
     const { client, heard, closed } = await open(port, path);
     client.send(message);

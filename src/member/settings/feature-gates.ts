@@ -55,6 +55,7 @@ export const GATES: readonly Gate[] = [
   gate("PriorityRequest", "ALPHA", false, "Revoke leases even when the member is overloaded."),
   gate("TxnModeWriteWithSharedBuffer", "BETA", true, ""),
   gate("FastLeaseKeepAlive", "BETA", true, ""),
+  gate("NonBlockingDefrag", "BETA", true, ""),
 ];
 
 const GROUPS: ReadonlyMap<string, string> = new Map([

@@ -37,7 +37,12 @@ function setup(keys: number, valueBytes = 1, requestBytesMax = 1 << 20) {
   const store = openTestStore(openTestDatabase());
   const name = (i: number) => `k${String(i).padStart(4, "0")}`;
   for (let i = 0; i < keys; i++) putKey(store, name(i), "v".repeat(valueBytes));
-  const headers = new HeaderFactory(1n, 2n, () => 3);
+  const headers = new HeaderFactory(
+    1n,
+    2n,
+    () => 3,
+    () => 0n,
+  );
   const start = (request: RangeRequest, window = 1000) => {
     const stream = new TestStream<RangeStreamResponseInit>(window);
     startRangeStream(

@@ -1,40 +1,41 @@
-/** Makes response headers: cluster, member, revision and term. */
+/** Makes response headers: cluster, member, revision, term and leader. */
 import { encodeResponseHeader, ProtoWriter, type ResponseHeaderInit } from "../../api/index.ts";
 
 export class HeaderFactory {
-  readonly #clusterId: bigint;
-  readonly #memberId: bigint;
-  readonly #idBytes: Uint8Array;
   readonly #term: () => number;
-  /** The last header, reused while revision and term stay the same, as between reads. */
+  readonly #leader: () => bigint;
+  /** The last header, reused while its fields stay the same, as between reads. */
   #last: ResponseHeaderInit;
 
-  constructor(clusterId: bigint, memberId: bigint, term: () => number) {
-    this.#clusterId = clusterId;
-    this.#memberId = memberId;
+  constructor(clusterId: bigint, memberId: bigint, term: () => number, leader: () => bigint) {
     this.#term = term;
-    const writer = new ProtoWriter(32);
-    encodeResponseHeader(writer, { cluster_id: clusterId, member_id: memberId });
-    this.#idBytes = writer.finish();
-    this.#last = this.#make(0, 0);
+    this.#leader = leader;
+    const idBytes = encodeFields({ cluster_id: clusterId, member_id: memberId });
+    this.#last = { cluster_id: clusterId, member_id: memberId, idBytes };
   }
 
+  /** Returns a header. The IDs are encoded only when they change, and copied into every response. */
   header(revision: number): ResponseHeaderInit {
     const term = this.#term();
+    const leader = this.#leader();
     const last = this.#last;
-    if (last.revision === revision && last.raft_term === term) return last;
-    this.#last = this.#make(revision, term);
-    return this.#last;
-  }
-
-  /** Makes a header. Both ids are encoded only once and copied into every response. */
-  #make(revision: number, term: number): ResponseHeaderInit {
-    return {
-      cluster_id: this.#clusterId,
-      member_id: this.#memberId,
+    const isSameLeader = last.leader_id === leader;
+    if (last.revision === revision && last.raft_term === term && isSameLeader) return last;
+    this.#last = {
+      cluster_id: last.cluster_id,
+      member_id: last.member_id,
       revision,
       raft_term: term,
-      idBytes: this.#idBytes,
+      leader_id: leader,
+      idBytes: last.idBytes,
+      leaderBytes: isSameLeader ? last.leaderBytes : encodeFields({ leader_id: leader }),
     };
+    return this.#last;
   }
+}
+
+function encodeFields(fields: ResponseHeaderInit): Uint8Array {
+  const writer = new ProtoWriter(32);
+  encodeResponseHeader(writer, fields);
+  return writer.finish();
 }

@@ -58,7 +58,12 @@ function setup() {
     } as unknown as RaftLoop,
     stateMachine: { appliedIndex: () => state.applied } as unknown as StateMachine,
     queue,
-    headers: new HeaderFactory(5n, 6n, () => 3),
+    headers: new HeaderFactory(
+      5n,
+      6n,
+      () => 3,
+      () => 0n,
+    ),
     requestBytesMax: 100,
     prefersRevocations: true,
     knownCommands: {

@@ -100,7 +100,12 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const appliedIndex = () => stateMachine.appliedIndex();
   const activeSinceMs = (member: bigint) => transport.activeSinceMs(member);
   const wake = () => loop.wake();
-  const headers = new HeaderFactory(clusterId, memberId, () => node.term());
+  const headers = new HeaderFactory(
+    clusterId,
+    memberId,
+    () => node.term(),
+    () => node.leader(),
+  );
   const { memoryLimitBytes: limitBytes, readMemoryLimit: readLimit } = options;
   const isInMemory = options.isInMemory === true;
   const memory = new MemoryGuard({

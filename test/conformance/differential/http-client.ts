@@ -110,8 +110,14 @@ function bodyOf(text: string): Json {
 
 /** An object as a list of pairs would lose readability; the order is kept in a field of its own. */
 function ordered(line: string): Json {
-  const value = JSON.parse(line) as Json;
+  const value = JSON.parse(line, withoutAddedField) as Json;
   return { value, order: orderOf(value) };
+}
+
+/** Omits the fields that Debian's etcd 3.5 lacks. json-legacy.test.ts checks them. */
+function withoutAddedField(this: JsonObject, name: string, value: Json): Json | undefined {
+  const isAdded = ["leader_id", "grpc_code", "http_code", "http_status"].includes(name);
+  return isAdded || (name === "error" && value === this.message) ? undefined : value;
 }
 
 /** The names of fields in the order they come, nested ones in brackets. */

@@ -52,7 +52,6 @@ const routeCases: Cases = {
       ["/v3/kv/range", `{"key":"${key}"} `],
       ["/v3/kv/range", `{"key":"${key}"}{"key":"${key}"}`],
       ["/v3/kv/range", `{"key":"${key}"} trailing`],
-      ["/v3/kv/range", `{"key":"${key}","key":"${key}"}`],
     );
   },
   "bodies that are wrong": async (side) => {
@@ -60,7 +59,6 @@ const routeCases: Cases = {
       "",
       "{",
       "[]",
-      "null",
       "1",
       '"text"',
       "{}",

@@ -39,6 +39,40 @@ export const newerDivergences: readonly Divergence[] = [
       "Accepted, and either mapped to their new names or ignored. The member logs what it did with each flag",
   },
   {
+    id: "additions-of-3.8",
+    section: "latest",
+    topic: "`leader_id` in response headers, and the feature gate `NonBlockingDefrag`",
+    etcd: "Unknown before etcd 3.8",
+    cairn:
+      "The field names the leader that the member knows. The gate is accepted and has no effect",
+  },
+  {
+    id: "legacy-gateway-errors",
+    section: "latest",
+    topic: "Errors of the JSON gateway",
+    etcd: "Have `code` and `message`",
+    cairn:
+      "Also have the fields of etcd 3.4 and 3.5: `error`, or in a stream `grpc_code`, `http_code` and " +
+      "`http_status`. An invalid first request of a stream is reported as an error",
+  },
+  {
+    id: "legacy-gateway-requests",
+    section: "latest",
+    topic:
+      "JSON with a field that appears twice, line breaks in base64, bytes as an array of numbers, " +
+      "spaces around a quoted number, or `null` as the body",
+    etcd: "Rejected",
+    cairn: "Accepted, as in etcd 3.4 and 3.5",
+  },
+  {
+    id: "ambiguous-json",
+    section: "newer",
+    topic:
+      'JSON with two fields of one `oneof`, invalid Unicode, or the string `"null"` for a number',
+    etcd: "Accepted, except by Debian's build",
+    cairn: "Rejected",
+  },
+  {
     id: "cors-origin-forms",
     section: "latest",
     topic:

@@ -27,7 +27,8 @@ export function plain(value: unknown): Json {
   if (typeof value === "object") {
     const result: JsonObject = {};
     for (const [name, item] of Object.entries(value)) result[name] = plain(item);
-    return result;
+    // The references are older than etcd 3.8, so their clients do not know this field.
+    return without(result, "leader_id");
   }
   if (typeof value === "bigint") return value.toString();
   return value as Json;

@@ -13,6 +13,7 @@ const header = {
   member_id: MEMBER_ID,
   revision: 15,
   raft_term: 2,
+  leader_id: MEMBER_ID,
 };
 const endpoint = "127.0.0.1:2379";
 
