@@ -34,7 +34,7 @@ If you run the executable under the name of one of etcd's programs, it acts as t
 
 const SERVER =
   "Runs a member. [configuration.md](configuration.md) lists its flags. The following subcommands run a " +
-  "[proxy](../guides/proxies.md) instead.";
+  "[proxy](../guides/tools.md#proxies) instead.";
 
 const CONTROL =
   "Each global flag can also be set by an environment variable, such as `ETCDCTL_ENDPOINTS` for `--endpoints`. " +

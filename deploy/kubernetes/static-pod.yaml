@@ -1,6 +1,6 @@
 # The member of a control plane that kubeadm made: /etc/kubernetes/manifests/etcd.yaml with cairn's image.
 # Your own file with another `image` is enough; this one also takes away rights that the member does not need.
-# NODE_NAME and NODE_ADDRESS are this node's. docs/guides/migrating-from-etcd.md says how to change over.
+# NODE_NAME and NODE_ADDRESS are this node's. docs/guides/control-planes.md says how to change over.
 apiVersion: v1
 kind: Pod
 metadata:

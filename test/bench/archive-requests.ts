@@ -1,4 +1,4 @@
-// Counts the requests that members send to MinIO, for the cost table of docs/guides/archive.md and for cold starts. It needs
+// Counts the requests that members send to MinIO, for the cost table of docs/benchmarks.md and for cold starts. It needs
 // `minio` on the path:
 //
 //   bun test/bench/archive-requests.ts cost [SECONDS] [WORKLOAD...]

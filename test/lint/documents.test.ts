@@ -2,13 +2,13 @@
 
 import { expect, test } from "bun:test";
 import { posix } from "node:path";
+import manifest from "../../package.json" with { type: "json" };
 import { trackedTextFiles } from "./source-files.ts";
 
 const files = trackedTextFiles();
 const paths = new Set(files.map(({ path }) => path));
 const names = new Set([...paths].map((path) => posix.basename(path)));
-/** The changelog tells of earlier versions. */
-const documents = files.filter(({ path }) => path.endsWith(".md") && path !== "CHANGELOG.md");
+const documents = files.filter(({ path }) => path.endsWith(".md"));
 
 /** The anchors of a document's headings, as GitHub makes them. */
 function anchorsOf(text: string): string[] {
@@ -41,5 +41,43 @@ test("every link of a document leads to a file and a heading", () => {
       if ((found === undefined && !isFolder) || !isThere) wrong.push(`${path}: ${link}`);
     }
   }
+  expect(wrong).toEqual([]);
+});
+
+/** Pages that the messages, alerts and configuration files of released versions name. */
+const RELEASED_LINKS = [
+  "docs/configuration.md",
+  "docs/corruption.md",
+  "docs/moving.md",
+  "docs/operating.md",
+  "docs/guides/backup-and-restore.md",
+  "docs/guides/corruption.md#two-histories",
+  "docs/guides/disaster-recovery.md",
+  "docs/guides/migrating-from-etcd.md",
+  "docs/guides/recovery.md#replace-a-lost-member",
+  "docs/guides/self-managing.md",
+  "docs/reference/configuration.md",
+];
+
+test("every page that the source or a released version names exists", () => {
+  const named = files
+    .filter(({ path }) => /^(src|deploy)\//.test(path) && !path.endsWith(".md"))
+    .flatMap(({ text }) => text.match(/(?<![\w/])docs\/[\w/-]+\.md(#[\w-]+)?/g) ?? []);
+  const wrong = [...RELEASED_LINKS, ...named].filter((link) => {
+    const [file, anchor] = link.split("#");
+    const page = documents.find(({ path }) => path === file);
+    return page === undefined || (anchor !== undefined && !anchorsOf(page.text).includes(anchor));
+  });
+  expect(wrong).toEqual([]);
+});
+
+test("of the pages for users, only the changelog and the upgrade guide name old releases", () => {
+  const wrong = documents
+    .filter(({ path }) => /^(README|deploy\/|docs\/(?!internals\/|guides\/upgrading))/.test(path))
+    .flatMap(({ path, text }) =>
+      (text.match(/(?<![\d.])0\.\d+\.\d+(?!\.?\d)/g) ?? [])
+        .filter((version) => version !== manifest.version)
+        .map((version) => `${path}: ${version}`),
+    );
   expect(wrong).toEqual([]);
 });

@@ -238,7 +238,7 @@ const features = [
     "scrub-interval",
     "duration",
     "1h0m0s",
-    "Interval between background verifications of the entire database file; 0 disables them.",
+    "cairn: interval between background verifications of the entire database file; 0 disables them.",
   ),
   row(
     "compact-hash-check-time",

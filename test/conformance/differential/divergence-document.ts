@@ -11,7 +11,12 @@ const OPENING = `# Where cairn differs from etcd
 
 cairn behaves like etcd 3.7, except for the deliberate differences on this page. The differential tests send the same
 requests to cairn and to etcd 3.5, and fail on any difference that is not listed here. Most of what this page says about
-etcd 3.5 also applies to later versions.
+etcd 3.5 also applies to later versions. These differences are outside those tests:
+
+- cairn and etcd members cannot vote in one cluster, and etcd needs an [export](../guides/migrating-from-etcd.md#roll-back-to-etcd) of cairn's data directory.
+- A write that was applied can [fail with \`DATA_LOSS\`](limits.md#applied-writes-whose-response-fails) if its response cannot be sent.
+- Logins are [delayed after wrong passwords](../guides/security.md#security-model).
+- \`--bootstrap-defrag-threshold-megabytes\` only logs the free space, and some other [settings](configuration.md) have no effect.
 `;
 
 /** Details that do not fit into a table cell, by the section that they follow. */

@@ -67,7 +67,6 @@ export const settingDivergences: readonly Divergence[] = [
     section: "settings",
     topic: "`HTTPS_PROXY` and `HTTP_PROXY`",
     etcd: "Also apply to peers, discovery and `grpc-proxy`",
-    cairn:
-      "Apply only to [`cairn ctl`](../guides/command-line.md#connect-through-an-http-proxy) and the archive",
+    cairn: "Apply only to [`cairn ctl`](../guides/tools.md) and the archive",
   },
 ];

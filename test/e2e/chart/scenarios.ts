@@ -100,9 +100,6 @@ function scenariosOf(cluster: Cluster) {
     async "the chart installs without values"() {
       const commands = pages.take(PAGE, "helm install cairn");
       assert.equal(pages.take("README.md", "helm install"), commands);
-      const tutorial = "docs/getting-started/kubernetes.md";
-      assert.equal(pages.take(tutorial, "helm install"), commands);
-      assert.equal(pages.take(tutorial, "kubectl exec"), pages.take(PAGE, "kubectl exec cairn-0"));
       await shell(commands);
       const [, pod, words] = /^kubectl exec (\S+) -- etcdctl (.*)$/.exec(
         pages.take(PAGE, "kubectl exec cairn-0"),

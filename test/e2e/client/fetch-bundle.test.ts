@@ -6,7 +6,7 @@ import { join } from "node:path";
 import * as sockets from "../../../src/client/public/index.ts";
 import { installPackage } from "./edge-runtimes.ts";
 
-/** docs/guides/client.md states the size. */
+/** docs/benchmarks.md states the size. */
 const COMPRESSED_BYTES_MAX = 34_000;
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-fetch-"));

@@ -69,7 +69,7 @@ test("a new cluster gets a configuration that a member understands", () => {
   const settings = machine.settings();
   expect(settings.ETCD_INITIAL_CLUSTER).toBe("m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380");
   expect(settings.ETCD_LISTEN_PEER_URLS).toBe("http://10.0.0.2:2380");
-  // docs/guides/maintenance.md asks there whether a member that was restarted is ready.
+  // deploy/README.md asks there whether a member that was restarted is ready.
   expect(settings.ETCD_LISTEN_METRICS_URLS).toBe("http://127.0.0.1:2381");
   const given = noGivenFlags();
   expect(readEnvironment(settings, { given, names: new Set<string>(), help: false })).toBeNull();

@@ -188,7 +188,7 @@ describeLong("a cluster of three members", () => {
     expect(dataOf("m1")).toEqual(["member", expect.stringMatching(/^member\.old-/)]);
     for (const host of ["m2", "m3"]) {
       const flags = [`--peer-urls=${peerUrls[host]}`, "--promote"];
-      // This is the pipeline of docs/reference/timelines.md.
+      // These are the steps of docs/reference/offline-recovery.md.
       const add = ctlCommand("m1", "member", "add", host, ...flags).join(" ");
       const install = `ssh -o ConnectTimeout=10 root@${host} '${INSTALL.join(" ")} && cat'`;
       const pipeline = `set -o pipefail; ${add} | tee lines | ${install}`;

@@ -1,7 +1,7 @@
-/** Steps for the pages that developers read: the client, HTTP, embedding, transfer, concepts, examples and internals. */
+/** Steps for the pages that developers read: the quick start, the concepts, the client and HTTP. */
 import type { Pages } from "./page-steps.ts";
 
-const ONE_MEMBER = `etcd --data-dir /tmp/m 2>/tmp/log &
+export const ONE_MEMBER = `etcd --data-dir /tmp/m 2>/tmp/log &
 until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`;
 
 const BUILT = "the test suite builds the executable before it runs";
@@ -17,6 +17,12 @@ export const DEVELOPER_PAGES: Pages = {
       "cairn ctl history": { says: /^\/app\/color\nred$/m },
       "cairn ctl watch": { until: /blue/ },
       "cairn ctl lock": { says: /^I have the lock$/m },
+      // The reader has stopped the watch, and has taken longer than the archive's interval.
+      "cairn ctl del": {
+        before: `kill -9 %cairn\\ ctl
+until cairn archive test-restore "file://$PWD/default.archive" --revision 4; do sleep 0.2; done`,
+        says: /^\/app\/color\nblue\n\/app\/size\n42$/m,
+      },
     },
   },
   "docs/concepts/data-model.md": {
@@ -56,17 +62,6 @@ export const DEVELOPER_PAGES: Pages = {
       },
     },
   },
-  "docs/concepts/quorum.md": {
-    steps: {
-      "kill $m2": { says: /^red$/m },
-      "cairn ctl put color blue": {
-        before: "while kill -0 $m2 2>/dev/null; do sleep 0.1; done",
-        with: { "cairn ctl": "ETCDCTL_COMMAND_TIMEOUT=1s cairn ctl", blue: "blue || true" },
-        says: /^Error: /m,
-      },
-      "start 2": { says: /^OK$/m },
-    },
-  },
   "docs/guides/client.md": {
     steps: {
       "npm install": { elsewhere: PACKAGES },
@@ -75,15 +70,12 @@ export const DEVELOPER_PAGES: Pages = {
   },
   "docs/guides/http.md": {
     before: ONE_MEMBER,
-    steps: { "curl -N": { until: /^id: / } },
-  },
-  "docs/guides/transfer.md": {
-    before: ONE_MEMBER,
     steps: {
-      "cairn ctl put /app/color": { says: /^moved 1 key/m },
-      "cairn ctl export": { says: /^imported 2 keys/m },
-      "cairn ctl search": { says: /^\/app\/color/m },
-      "curl -X POST": { says: /(?:"applied":true.*){3}/s },
+      "curl -N": { until: /^id: / },
+      "curl -X POST 'localhost:2379/copy": {
+        before: "etcdctl put /app/size 42",
+        says: /(?:"applied":true.*){3}/s,
+      },
     },
   },
 };

@@ -1,14 +1,17 @@
 /** How the command blocks of the pages are run: one after the other, as they stand, but for those that are named here. */
-import { ARCHIVE, ARCHIVE_PAGES, BUCKET } from "./archive-steps.ts";
 import type { CommandBlock } from "./command-blocks.ts";
-import { DEVELOPER_PAGES } from "./developer-steps.ts";
+import { DEVELOPER_PAGES, ONE_MEMBER } from "./developer-steps.ts";
 import { ENGINES, type Pages, type Step } from "./page-steps.ts";
-import { SELF_MANAGING_PAGES } from "./self-managing-steps.ts";
 
 const { systemd, kubernetes, chart } = ENGINES;
 const containers = "needs a container engine";
 const archives = "needs a bucket; `test/e2e/archive` has stores of its own";
+const platforms =
+  "needs an account; `test/e2e/deploy/deploy.test.ts` runs the commands of the files";
 const packages = "`npm run packages` does the same";
+/** The archive that the pages name, and the directory that stands in for it. */
+const BUCKET = "s3://my-bucket/etcd-prod";
+const ARCHIVE = "file:///mnt/etcd-prod";
 /** Both hosts of the page stand for the member that the test has started. */
 const PROXIED = { "m1.example:2379": "127.0.0.1:12379", "m2.example:2379": "127.0.0.1:12379" };
 const SERVES = { until: /ready to serve client requests/ };
@@ -31,7 +34,7 @@ for m in m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3; do
   echo $! >>/tmp/pids
 done`;
 
-/** The same members, and the variables of maintenance.md that connect the tools to them. */
+/** The same members, and the variables of that page that connect the tools to them. */
 const CONNECTED_CLUSTER = `${THREE_MEMBERS}
 export ETCDCTL_ENDPOINTS=https://10.0.0.1:2379,https://10.0.0.2:2379,https://10.0.0.3:2379
 export ETCDCTL_CACERT=certs/ca.crt ETCDCTL_CERT=certs/client-root.crt ETCDCTL_KEY=certs/client-root.key
@@ -87,8 +90,6 @@ const OPERATOR_PAGES: Pages = {
     steps: {
       "npm start": { until: /listens on/ },
       "helm install": { elsewhere: chart },
-      // In this terminal the member of the first block has a number, too.
-      "kill %3": { with: { "%3": "%+" }, says: /^hello$/m },
     },
   },
   "build/release/archive-readme.md": {
@@ -98,6 +99,7 @@ const OPERATOR_PAGES: Pages = {
     steps: {
       "for m in m2": { elsewhere: systemd },
       "deploy/systemd/install.sh": { elsewhere: systemd },
+      "export ETCDCTL_ENDPOINTS": { before: `rm -r certs${THREE_MEMBERS}` },
       "docker load": { elsewhere: containers },
       // The first block has made an authority.
       "namespace=default": { with: { "./cairn cert init": "true" } },
@@ -115,17 +117,27 @@ mkdir /tmp/ssl`,
       "cairn ctl endpoint status": { says: /"certificate for members" : "20/ },
     },
   },
-  "docs/guides/clusters.md": {
-    // Otherwise a cluster takes no member in its first five seconds.
-    before: "export ETCD_STRICT_RECONFIG_CHECK=false",
+  "deploy/cloud/README.md": {
+    steps: {
+      "cd deploy/cloud/cloudflare": { elsewhere: platforms },
+      "gcloud ": { elsewhere: platforms },
+      "fly ": { elsewhere: platforms },
+      "kubectl ": { elsewhere: platforms },
+      "sudo cp deploy/systemd/etcd-on-demand": { elsewhere: systemd },
+    },
   },
-  "docs/guides/capacity.md": {
+  "docs/guides/control-planes.md": {
     before: `etcd --data-dir /tmp/m --advertise-client-urls http://10.0.0.1:2379 \\
   --listen-client-urls http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379 2>/tmp/log &
 until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
     steps: {
+      "ctr ": { elsewhere: kubernetes },
+      "mv /etc/kubernetes": { elsewhere: kubernetes },
+      "cp /etc/kubernetes": { elsewhere: kubernetes },
+      "export ETCDCTL_CACERT": { before: MEMBER_WITH_CERTIFICATES },
       // The quota limits the search to one node.
       "cairn bench kubernetes": {
+        before: "unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY",
         with: {
           "kubernetes --": "kubernetes --duration 200ms --quota-backend-bytes 1500000 --",
           "--nodes 1000 --duration 20m --compact-interval 5m": "--nodes 1",
@@ -134,22 +146,18 @@ until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
       },
     },
   },
-  "docs/guides/proxies.md": {
-    before: MEMBER_WITH_CERTIFICATES,
+  "docs/guides/tools.md": {
+    before: ONE_MEMBER,
     steps: {
-      "etcd gateway": { with: PROXIED, until: /ready to proxy/ },
+      "cairn ctl put /app/color": { says: /^moved 1 key/m },
+      "cairn ctl export": { says: /^imported 2 keys/m },
+      "cairn ctl search": { says: /^\/app\/color/m },
+      "etcd gateway": { before: MEMBER_WITH_CERTIFICATES, with: PROXIED, until: /ready to proxy/ },
       "cairn cert issue server proxy": { with: PROXIED, until: /gRPC proxy/ },
     },
   },
-  "docs/guides/corruption.md": {
+  "deploy/helm/cairn/README.md": {
     steps: {
-      "cairn util repair": { elsewhere: systemd },
-      "export ETCDCTL_ENDPOINTS": { elsewhere: systemd },
-    },
-  },
-  "docs/getting-started/kubernetes.md": {
-    steps: {
-      "npm ": { elsewhere: packages },
       "helm ": { elsewhere: chart },
       "kubectl ": { elsewhere: chart },
       "mkdir -m 700 chart-ca": { before: CHART_SECRETS, says: /client-app\.crt: OK/ },
@@ -180,9 +188,6 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
     needsReference: true,
     steps: {
       systemctl: { elsewhere: systemd },
-      "ctr ": { elsewhere: kubernetes },
-      "mv /etc/kubernetes": { elsewhere: kubernetes },
-      "cp /etc/kubernetes": { elsewhere: kubernetes },
       "cairn util release-etcd-files": {
         before: "kill $!; wait; member dist; etcdctl get greeting",
       },
@@ -202,8 +207,18 @@ until curl -sf localhost:2379/health >/dev/null; do sleep 0.1; done`,
       "cairn follow": { before: KEY_IS_MIRRORED, until: SERVES.until },
     },
   },
-  "docs/guides/maintenance.md": { before: THREE_MEMBERS },
-  "docs/guides/backup-and-restore.md": { before: CONNECTED_CLUSTER },
+  "docs/reference/limits.md": { before: ONE_MEMBER },
+  "docs/guides/backup-and-restore.md": {
+    steps: {
+      "etcd --archive": { with: { [BUCKET]: ARCHIVE }, until: SERVES.until },
+      "cairn archive list": {
+        before: "etcdctl put greeting hello; kill %etcd; wait",
+        with: { [BUCKET]: ARCHIVE },
+      },
+      "(umask 077": { with: { [BUCKET]: ARCHIVE, "/etc/etcd": "/tmp" }, until: SERVES.until },
+      "mkdir -p /mnt/backup": { before: CONNECTED_CLUSTER },
+    },
+  },
   "docs/guides/recovery.md": {
     before: `export ETCD_ARCHIVE=${ARCHIVE}\n${CONNECTED_CLUSTER}`,
     steps: {
@@ -230,6 +245,8 @@ etcdctl del /app/ --prefix`,
       "deploy/systemd/install.sh": { elsewhere: systemd },
       "cairn ctl member replace": { elsewhere: systemd },
       "mkdir -p /etc/etcd": { elsewhere: systemd },
+      "cairn util repair": { elsewhere: systemd },
+      "export ETCDCTL_ENDPOINTS": { elsewhere: systemd },
       "cairn ctl restore --from": {
         before: EMPTY_CLUSTER_AFTER_LOSS,
         with: { [BUCKET]: `${ARCHIVE} --yes` },
@@ -242,7 +259,7 @@ etcdctl del /app/ --prefix`,
       },
     },
   },
-  "docs/reference/timelines.md": {
+  "docs/reference/offline-recovery.md": {
     before: `${CONNECTED_CLUSTER}\nETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db`,
     steps: {
       "cairn archive list s3:": { elsewhere: archives },
@@ -250,7 +267,6 @@ etcdctl del /app/ --prefix`,
       "deploy/systemd/recover.sh restore --at": { elsewhere: "test/e2e/deploy/recover.test.ts" },
       "deploy/systemd/": { elsewhere: systemd },
       "cairn ctl member add": { elsewhere: systemd },
-      "set -o pipefail": { elsewhere: "test/e2e/deploy/recover.test.ts" },
     },
   },
   "docs/guides/upgrading.md": {
@@ -267,9 +283,14 @@ etcdctl del /app/ --prefix`,
       "etcdctl user add root": { answers: ["1", "1"] },
       "etcdctl user add ann": { answers: ["2", "2"] },
       "etcdctl --user ann": { answers: ["2"] },
-      "export ETCDCTL_CACERT": { before: MEMBER_WITH_CERTIFICATES },
       // The member was started with this certificate.
-      "cairn cert issue client root": { with: { "cairn cert issue client root": "true" } },
+      "cairn cert issue client root": {
+        before: `${MEMBER_WITH_CERTIFICATES}
+for words in 'user add root:1' 'user grant-role root root' 'auth enable'; do
+  echo $words | xargs etcdctl --cacert certs/ca.crt --cert certs/client-root.crt --key certs/client-root.key
+done`,
+        with: { "cairn cert issue client root": "true" },
+      },
       "etcdctl user passwd root": { answers: ["3", "3"] },
     },
   },
@@ -278,8 +299,6 @@ etcdctl del /app/ --prefix`,
 export const PAGES: Pages = {
   ...OPERATOR_PAGES,
   ...DEVELOPER_PAGES,
-  ...ARCHIVE_PAGES,
-  ...SELF_MANAGING_PAGES,
 };
 
 export function stepOf({ page, text }: CommandBlock): Step {

@@ -59,7 +59,7 @@ function fillWorkFolder(work: string): void {
   const dist = join(work, "dist");
   mkdirSync(dist, { recursive: true });
   // The store of a member that was started here is the user's.
-  const left = ["dist", "default.etcd"];
+  const left = ["dist", "default.etcd", "default.archive"];
   for (const name of readdirSync(repositoryDirectory)) {
     if (!left.includes(name)) symlinkSync(join(repositoryDirectory, name), join(work, name));
   }

@@ -13,7 +13,7 @@ import { nodes, startKubernetes, stopKubernetes } from "./nodes.ts";
 import { unpackedRelease } from "./release.ts";
 
 const DEPLOY = "deploy/README.md";
-const MOVING = "docs/guides/migrating-from-etcd.md";
+const CONTROL_PLANES = "docs/guides/control-planes.md";
 const checks = new Checks();
 const pages = new Pages(
   allCommandBlocks().filter((block) => stepOf(block).elsewhere === ENGINES.kubernetes),
@@ -25,9 +25,9 @@ const API_SERVES = "until kubectl get --raw /readyz >/dev/null 2>&1; do sleep 1;
 function controlPlane(): void {
   checks.check("kubeadm's etcd becomes cairn: its own manifest with another image", () => {
     control.do("kubectl create configmap kept --from-literal=a=b");
-    for (const node of nodes) node.do(pages.take(MOVING, "ctr -n k8s.io images import"));
-    control.do(pages.take(MOVING, "mv /etc/kubernetes"));
-    control.do(pages.take(MOVING, "cp /etc/kubernetes"));
+    for (const node of nodes) node.do(pages.take(CONTROL_PLANES, "ctr -n k8s.io images import"));
+    control.do(pages.take(CONTROL_PLANES, "mv /etc/kubernetes"));
+    control.do(pages.take(CONTROL_PLANES, "cp /etc/kubernetes"));
     control.do(`until pgrep -f 'etcd.*--data-dir' >/dev/null; do sleep 1; done; ${API_SERVES}`);
     control.do("kubectl get configmap kept -o jsonpath={.data.a} | grep b");
     // The kubelet tells of its own pod some seconds later.

@@ -13,9 +13,8 @@ import { referenceProgram } from "../../support/reference.ts";
 import { Checks, Machine, Pages, prepareDebian, runOrThrow } from "./machines.ts";
 import { unpackedRelease } from "./release.ts";
 
-const MAINTENANCE = "docs/guides/maintenance.md";
 const RECOVERY = "docs/guides/recovery.md";
-const TIMELINES = "docs/reference/timelines.md";
+const OFFLINE = "docs/reference/offline-recovery.md";
 const MIGRATING = "docs/guides/migrating-from-etcd.md";
 const DEPLOY = "deploy/README.md";
 const READY = "until curl -sf http://127.0.0.1:2381/readyz >/dev/null; do sleep 0.2; done";
@@ -58,8 +57,8 @@ function install(): void {
   checks.check("the installer's last line asks whether the member serves", () => {
     third.do(`${READY}; ${said.trim().split("\n").at(-1)}`);
   });
-  checks.check("the variables of maintenance.md find all members", () => {
-    const variables = pages.take(MAINTENANCE, "export ETCDCTL_ENDPOINTS");
+  checks.check("the variables of deploy/README.md find all members", () => {
+    const variables = pages.take(DEPLOY, "export ETCDCTL_ENDPOINTS");
     first.do(variables, folderOf(first));
     first.profile = variables.replaceAll("certs/", "/opt/release/certs/").replace(/\n.*$/, "");
   });
@@ -137,27 +136,26 @@ function upgrade(): void {
 }
 
 function repair(): void {
-  const page = "docs/guides/corruption.md";
   checks.check("a damaged database is repaired from the others", () => {
     third.do("systemctl stop etcd; ssh m1 tar -c -C release certs | tar -x");
     third.do("dd if=/dev/zero of=/var/lib/etcd/member/snap/db bs=4096 seek=2 count=3 conv=notrunc");
     third.profile = first.profile.replaceAll("/opt/release/", "/opt/");
-    const [look, mend] = pages.take(page, "cairn util repair").split("\n");
+    const [look, mend] = pages.take(RECOVERY, "cairn util repair").split("\n");
     if (third.try(look!).code !== 1) throw new Error("the damage is not seen");
     third.do(`${mend}; systemctl start etcd || ${REASON}`);
   });
   checks.check("a member is replaced by itself, with the others' history", () => {
     third.do("systemctl stop etcd");
-    third.do(pages.take(page, "export ETCDCTL_ENDPOINTS"));
+    third.do(pages.take(RECOVERY, "export ETCDCTL_ENDPOINTS"));
     third.do(`systemctl start etcd || ${REASON}`);
   });
 }
 
 function restore(): void {
-  checks.check("a restore as timelines.md says", () => {
+  checks.check("a restore as offline-recovery.md says", () => {
     const save = "ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl snapshot save etcd.db";
     first.do(`etcdctl put restored yes; ${save}; etcdctl put later no`);
-    const command = pages.take(TIMELINES, "deploy/systemd/recover.sh restore --snapshot", {
+    const command = pages.take(OFFLINE, "deploy/systemd/recover.sh restore --snapshot", {
       "etcd.db": "/opt/etcd.db",
     });
     first.do(`echo yes | ${command}`, folderOf(first));
@@ -228,7 +226,7 @@ function runOnDemand(): void {
       "AWS_REGION=eu-central-1\nAWS_ACCESS_KEY_ID=\nAWS_SECRET_ACCESS_KEY=\n": "",
     };
     fourth.do("systemctl stop etcd; install -d -o etcd /srv/archive");
-    fourth.do(pages.take("docs/guides/archive.md", "sudo cp", own), "/opt/release");
+    fourth.do(pages.take("deploy/cloud/README.md", "sudo cp", own), "/opt/release");
     fourth.do(`etcdctl put greeting hello; ${asleep}; etcdctl get greeting | grep hello`);
     fourth.do(`${asleep}; rm -r /var/lib/etcd-on-demand/*; etcdctl get greeting | grep hello`);
     fourth.do(`${asleep}; systemctl disable --now etcd-on-demand.socket; systemctl start etcd`);
@@ -265,15 +263,15 @@ function goOnAlone(): void {
     first.do("etcdctl put survived yes");
     for (const machine of [second, fourth]) machine.do("systemctl stop etcd");
     first.do(
-      `echo yes | ${pages.take(TIMELINES, "deploy/systemd/recover.sh force")}`,
+      `echo yes | ${pages.take(OFFLINE, "deploy/systemd/recover.sh force")}`,
       folderOf(first),
     );
     first.do("etcdctl get survived | grep yes");
-    const add = pages.take(TIMELINES, "cairn ctl member add");
+    const add = pages.take(OFFLINE, "cairn ctl member add");
     const printed = first.do(
       `(${add}) >add.log 2>&1 & until grep -q STATE add.log; do sleep 0.2; done; cat add.log`,
     );
-    const install = pages.take(TIMELINES, "deploy/systemd/install.sh --join --move-old-data");
+    const install = pages.take(OFFLINE, "deploy/systemd/install.sh --join --move-old-data");
     second.do(`${install} <<'END'\n${printed}END`, "/opt/new");
     first.do("until grep -q 'one of its voters' add.log; do sleep 0.2; done");
     // The flag is gone, so a restart keeps the second member.

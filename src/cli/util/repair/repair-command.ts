@@ -19,7 +19,7 @@ Corrupt files are kept as *.damaged-TIME. If the command is interrupted, run it 
 If a repair might be unsafe, the command changes nothing and prints the reason. A single-member cluster has no peers
 to repair from, so restore a snapshot instead.
 
-Pages written by etcd, or by cairn before 0.3.0, have no checksum. Corruption in such a page shows up only when members
+Pages written by etcd, or by early cairn releases, have no checksum. Corruption in such a page shows only when members
 are compared (the CORRUPT alarm, or etcdctl endpoint hashkv). In that case, use --replace=database to replace the
 database even though it looks intact, and then run: etcdctl alarm disarm.
 
