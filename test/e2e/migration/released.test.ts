@@ -1,7 +1,7 @@
 // What releases stored opens whole. The directories are in test/support/fixtures/released, with a README.
 
 import { afterAll, describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
@@ -70,6 +70,27 @@ const CHECKS = {
       ...archiveFlags(directory),
     );
     expect(content).toEqual(expected("archive-content"));
+  },
+
+  async restored(directory, expected) {
+    const flags = [
+      `--initial-advertise-peer-urls=${ARCHIVED_PEER_URL}`,
+      `--initial-cluster=m1=${ARCHIVED_PEER_URL}`,
+    ];
+    // Each member gets its own archive, so that the second one reads only what the release wrote.
+    cpSync(join(directory, "archive"), join(directory, "copy"), { recursive: true });
+    const read = (data, archive) =>
+      readStore(
+        ...flags,
+        `--data-dir=${directory}/${data}`,
+        `--archive=file://${directory}/${archive}`,
+      );
+    const content = expected("restored-content");
+    expect(await read("disk/m1", "archive")).toEqual(content);
+    // After a kill, a restore from the archive skips more revisions the older the archive is.
+    const { keys, leases, revision } = await read("empty", "copy");
+    expect([keys, leases]).toEqual([content.keys, content.leases]);
+    expect(revision).toBeGreaterThan(content.revision);
   },
 
   async asleep(directory, expected) {
