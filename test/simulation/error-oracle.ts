@@ -1,5 +1,6 @@
 /** Checks that a member has a reason for each error that it returns to a client. */
 import {
+  AlarmType,
   type EtcdError,
   errAuthOldRevision,
   errDeadlineExceeded,
@@ -32,6 +33,25 @@ export function authState({ member }: SimMember): string {
   return `${auth.revision()} ${auth.isEnabled()}`;
 }
 
+/** More than the largest simulated request adds to a database. */
+const REQUEST_BYTES_MAX = 16_000;
+
+function isFull({ member }: SimMember): boolean {
+  const inUseBytes = member!.state.storage.database.inUseBytes();
+  return inUseBytes + REQUEST_BYTES_MAX >= member!.options.quotaBytes;
+}
+
+/** Called when a member raises NOSPACE. The alarm outlasts a compaction, and applies to all members. */
+export function noteDatabaseSize(simulated: SimMember): void {
+  if (isFull(simulated)) simulated.oracles.hasBeenFull = true;
+}
+
+/** Returns whether a member may reject a write for lack of space. */
+export function isOutOfSpace(simulated: SimMember): boolean {
+  const hasAlarm = simulated.member!.state.alarms.isActive(AlarmType.NOSPACE);
+  return isFull(simulated) || (hasAlarm && simulated.oracles.hasBeenFull);
+}
+
 /** Called in the member's process when it returns the error. */
 export function checkError(
   member: SimMember,
@@ -53,7 +73,7 @@ function isJustified(
   const member = simulated.member!;
   switch (error) {
     case errNoSpace:
-      return Number.isFinite(member.options.quotaBytes);
+      return isOutOfSpace(simulated);
     case errNotSupportedForLearner:
       return !member.node.raft.configuration.voters.includes(member.memberId);
     case errNoLeader:

@@ -18,6 +18,8 @@ import { isAtRest, rowsFingerprint, stateFingerprint, TextHash } from "./state-f
 const FINGERPRINT_INTERVAL = 16;
 
 export class MemberOracles {
+  /** Whether a member has raised NOSPACE with a database at its quota. */
+  hasBeenFull = false;
   readonly #world: SimWorld;
   readonly #recorder: Recorder;
   readonly #leases: LeaseOracle;

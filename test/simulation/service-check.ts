@@ -5,6 +5,7 @@
 import { type EtcdError, errNoSpace, type Services } from "../../src/api/index.ts";
 import type { KvRequest } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
+import { isOutOfSpace } from "./error-oracle.ts";
 import { keepAlive } from "./lease-oracle.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
 import type { Recorder } from "./recorder.ts";
@@ -172,7 +173,7 @@ export class ServiceCheck {
   #demand(member: SimMember, what: string, send: Send): object | null {
     const { response, error } = this.#call(member, what, send);
     if (error === null) return response;
-    if (error === errNoSpace && Number.isFinite(member.member!.options.quotaBytes)) return null;
+    if (error === errNoSpace && isOutOfSpace(member)) return null;
     const message = `${member.name} rejects ${what} although the cluster is healthy: ${error.message}`;
     this.#parts.recorder.report({ rule: "no-service", message });
     return null;

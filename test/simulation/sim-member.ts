@@ -9,6 +9,7 @@ import { silentLogger } from "../../src/io/index.ts";
 import type { MemberOptions, RemoteCluster } from "../../src/server/index.ts";
 import { Member, StartProblem } from "../../src/server/index.ts";
 import { NO_MEMORY, TEST_AUTH } from "../../src/server/testing/stand-ins.ts";
+import { noteDatabaseSize } from "./error-oracle.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
 import type { SimArchive } from "./sim-archive.ts";
@@ -125,6 +126,10 @@ export class SimMember {
     this.process = new SimProcess(parts.world, name);
     this.process.onEnd = (end) => this.#ended(end);
     this.disk = this.#newDisk();
+  }
+
+  get oracles(): MemberOracles {
+    return this.#parts.oracles;
   }
 
   get peerUrl(): string {
@@ -254,7 +259,12 @@ export class SimMember {
       disk: this.disk,
       clock: process,
       random: process.random(),
-      logger: silentLogger,
+      logger: {
+        ...silentLogger,
+        warn: (message) => {
+          if (message.includes("raising NOSPACE")) noteDatabaseSize(this);
+        },
+      },
       transport,
       onDiskFailure: (error) => {
         throw new ProcessExit(`disk ${error.code}: ${error.message}`);

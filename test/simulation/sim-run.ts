@@ -12,6 +12,7 @@ import { SameState } from "./checkers/same-state.ts";
 import type { Violation } from "./checkers/violations.ts";
 import { checkWatch } from "./checkers/watch-checks.ts";
 import { ClientCall } from "./client-call.ts";
+import { isOutOfSpace } from "./error-oracle.ts";
 import { LeaseOracle } from "./lease-oracle.ts";
 import { MemberOracles } from "./member-oracles.ts";
 import { Recorder } from "./recorder.ts";
@@ -322,7 +323,7 @@ class SimRun {
     const leader = this.#cluster.leader()!;
     let isFull = false;
     const call = new ClientCall((response, error) => {
-      isFull = error === errNoSpace && Number.isFinite(this.#profile.settings.quotaBytes);
+      isFull = error === errNoSpace && isOutOfSpace(leader);
       if (isFull) return;
       if (error !== null) {
         recorder.report({ rule: "liveness", message: `the last write: ${error.message}` });
