@@ -19,6 +19,7 @@ jobs:
       matrix:
         command:
           - npm test
+          - .ci/delay-archive && npm test -- --phase=processes
           - npm run sim -- --seeds 5000 --seed "$CAIRN_SEED"
           - npx bun test/simulation/archive/main.ts --seeds 10000 --seed "$CAIRN_SEED"
           - npm run sim:managed -- --seeds 5000 --seed "$CAIRN_SEED"
