@@ -23,12 +23,12 @@ let directory: string;
 const proxies: Bun.Subprocess[] = [];
 
 /** Starts nginx in front of the cluster, and returns its URL. */
-function startNginx(configuration: string): Promise<string> {
+function startNginx(configuration: string, urls = cluster.urls): Promise<string> {
   return onFreePorts(1, async ([port]) => {
     const prefix = mkdtempSync(join(directory, "nginx-"));
     const site = configuration
       .replace("127.0.0.1:8379", `127.0.0.1:${port}`)
-      .replace(/10\.0\.0\.(\d):2379/g, (_, n) => new URL(cluster.urls[n - 1]!).host);
+      .replace(/10\.0\.0\.(\d):2379/g, (_, n) => new URL(urls[n - 1]!).host);
     const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
       (name) => `${name}_temp_path ${name};`,
     );
@@ -101,6 +101,13 @@ async function checkPlainRequests(url: string): Promise<void> {
   ]);
 }
 
+/** Sends a request often enough to reach every member, and returns the distinct statuses. */
+async function statusesOf(url: string, init: RequestInit = {}): Promise<number[]> {
+  const statuses = new Set<number>();
+  for (const _ of TURNS) statuses.add((await fetch(url, init)).status);
+  return [...statuses].sort();
+}
+
 describeLong("a cluster behind one URL", () =>
   describeWithProgram("nginx", "Debian's package nginx", "with nginx", () => {
     beforeAll(async () => {
@@ -140,6 +147,65 @@ describeLong("a cluster behind one URL", () =>
       expect((await thawed.get("hits"))!.value).toBe(`${TURNS.length}`);
       const versions = (await Array.fromAsync(thawed.list("plain/"))).map(({ version }) => version);
       expect(versions).toEqual(TURNS.map(() => 1));
+    });
+
+    test("safe requests move past a member without a quorum, and others are sent once", async () => {
+      using cutOff = Bun.serve({
+        hostname: "127.0.0.1",
+        port: 0,
+        fetch: ({ method }) => new Response("", { status: method === "GET" ? 503 : 504 }),
+      });
+      const urls = [cluster.urls[0], cutOff.url, cluster.urls[1]];
+      const putAll = async (headers) =>
+        statusesOf(`${await startNginx(SHIPPED, urls)}/kv/cut`, { method: "PUT", headers });
+      expect(await putAll({ "Idempotency-Key": "cut" })).toEqual([200]);
+      expect(await putAll({})).toEqual([200, 504]);
+      expect(await statusesOf(`${await startNginx(SHIPPED, urls)}/kv/cut`)).toEqual([200]);
+    });
+
+    test("requests succeed at once after all members have failed", async () => {
+      let status = 200;
+      using member = Bun.serve({
+        hostname: "127.0.0.1",
+        port: 0,
+        fetch: () => new Response("", { status }),
+      });
+      const url = await startNginx(SHIPPED, [member.url, member.url, member.url]);
+      for (status of [503, 200]) expect(await statusesOf(`${url}/kv/a`)).toEqual([status]);
+    });
+
+    test("a write without a key goes to another member only if it was not sent", async () => {
+      const socket = { data: (each) => void each.terminate() };
+      using broken = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
+      const urls = [cluster.urls[0], `http://127.0.0.1:${broken.port}`, cluster.urls[1]];
+      const put = { method: "PUT", body: "v".repeat(50_000) };
+      expect(await statusesOf(`${await startNginx(SHIPPED, urls)}/kv/sent`, put)).toEqual([
+        200, 502,
+      ]);
+      const url = await startNginx(SHIPPED, urls);
+      broken.stop();
+      expect((await fetch(`${url}/kv/unsent`, put)).status).toBe(200);
+      expect(await (await fetch(`${url}/kv/unsent`)).text()).toBe(put.body);
+    });
+
+    test("a watch on the JSON gateway gets a large event whole", async () => {
+      await using kv = cluster.connect({ timeout: "1m" });
+      const { revision } = await kv.put("large", "v".repeat(20_000));
+      const body = JSON.stringify({
+        create_request: { key: btoa("large"), start_revision: revision },
+      });
+      for (const configuration of [SHIPPED, DEFAULTS]) {
+        const response = await fetch(`${await startNginx(configuration)}/v3/watch`, {
+          method: "POST",
+          body,
+        });
+        let text = "";
+        for await (const chunk of response.body) {
+          text += Buffer.from(chunk);
+          if (text.split("\n").length > 2) break;
+        }
+        expect(JSON.parse(text.split("\n")[1]).result.events).toHaveLength(1);
+      }
     });
 
     test("the shipped configuration forwards WebSockets, large values and encoded names", async () => {
