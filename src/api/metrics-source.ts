@@ -30,6 +30,8 @@ export interface MemberSample {
   readonly diskStallsTotal: number;
   /** Age of the oldest unfinished sync of the log. */
   readonly diskStalledSeconds: number;
+  /** Free space for the database or for the log, whichever is less; undefined if it is unknown. */
+  readonly diskFreeBytes: number | undefined;
   /** Description of corruption in the database file, or null. */
   readonly corruption: string | null;
   /** Members whose history differs from this member's. */

@@ -15,6 +15,7 @@ export {
 export type { Disk, DiskFile, OpenOptions } from "./disk.ts";
 export { DiskError } from "./disk.ts";
 export { GraceClock } from "./grace-clock.ts";
+export { leastFreeBytes } from "./least-free-bytes.ts";
 export type { LogFields, Logger, MakeFields } from "./logger.ts";
 export { silentLogger } from "./logger.ts";
 export { MemoryDisk } from "./memory-disk.ts";

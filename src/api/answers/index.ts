@@ -21,4 +21,6 @@ export {
   type MemberStatus,
   management,
   memberStatus,
+  type PeerProblem,
+  peerProblem,
 } from "./member-status.ts";

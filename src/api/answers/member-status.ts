@@ -58,6 +58,20 @@ export const management = z.strictObject({
 
 export type Management = z.output<typeof management>;
 
+export const peerProblem = z.strictObject({
+  memberId: z.string(),
+  error: z
+    .string()
+    .check(z.describe("Why the latest connection failed. Empty for this member itself.")),
+  moved: z
+    .optional(
+      z.object({ registeredUrls: z.array(z.string()), advertisedUrls: z.array(z.string()) }),
+    )
+    .check(z.describe("Present if the member advertises none of its registered peer URLs.")),
+});
+
+export type PeerProblem = z.output<typeof peerProblem>;
+
 export const memberStatus = z.strictObject({
   clusterId: z.string(),
   memberId: z.string(),
@@ -79,6 +93,13 @@ export const memberStatus = z.strictObject({
   isRoot: z
     .boolean()
     .check(z.describe("True if the user has the root role or if authentication is disabled.")),
+  peerProblems: z
+    .array(peerProblem)
+    .check(
+      z.describe(
+        "Members that cannot be reached at their peer URLs. Requires a login, like `otherMembers`.",
+      ),
+    ),
   otherMembers: z
     .array(z.strictObject({ name: z.string(), endpoint: z.string() }))
     .check(z.describe("Empty for anonymous requests while authentication is enabled.")),

@@ -86,6 +86,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => s.diskStalledSeconds,
   ],
   [
+    "cairn_disk_free_bytes",
+    "gauge",
+    "Free disk space for the database or for the write-ahead log, whichever is less. Absent with --in-memory.",
+    (s) => s.diskFreeBytes,
+  ],
+  [
     "cairn_database_corrupt",
     "gauge",
     "Whether this member's database file is known to be corrupt.",

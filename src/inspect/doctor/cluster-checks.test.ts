@@ -95,6 +95,12 @@ const conflict = (kind: string) => ({
   archiveConflict: { kind, description: "it is outdated", remedy: "Use the archive" },
 });
 
+const failing = (id: number, ids: string[], error: string, leader = 2n): MemberFacts => {
+  const peerProblems = ids.map((memberId) => ({ memberId, error }));
+  return member(id, { report: { ...REPORT, leader, peerProblems } });
+};
+const WRONG_SECRET = "it has a different join secret";
+
 /** The problem, and for each expected finding its check, description and remedy. */
 const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, remedy: RegExp][]][] =
   [
@@ -279,7 +285,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "no space",
       { alarms: [{ memberID: 2n, alarm: AlarmType.NOSPACE }] },
-      [["alarms", /rejects writes.*m2/, /alarm disarm/]],
+      [["alarms", /rejects writes.*m2/, /below its quota again.*alarm disarm/]],
     ],
     [
       "different data",
@@ -384,8 +390,55 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
           member(i + 1, { report: { ...REPORT, divergedIds } }),
         ),
       },
-      [["divergence", /one history on m1, m2 and another on m3\.$/, /Choose the side to keep/]],
+      [["divergence", /one history on m1, m2 and another on m3\. /, /Choose the side to keep/]],
     ],
+    [
+      "there are three histories",
+      {
+        members: [1, 2, 3].map((id) => {
+          const divergedIds = [1n, 2n, 3n].filter((other) => other !== BigInt(id));
+          return member(id, {
+            report: { ...REPORT, leader: 0n, divergedIds, keys: id, revision: 10 * id },
+          });
+        }),
+      },
+      [
+        [
+          "divergence",
+          /m1 has 1 key at revision 10\..*m2 has 2 keys at revision 20\..*m3 has 3 keys/,
+          /save the keys/,
+        ],
+      ],
+    ],
+    [
+      "a member has another join secret",
+      {
+        members: [
+          failing(1, ["3"], WRONG_SECRET),
+          failing(2, ["3"], WRONG_SECRET),
+          failing(3, ["1", "2"], WRONG_SECRET, 0n),
+        ],
+      },
+      [["peers", /^m1, m2 cannot connect to m3: .*join secret/, /same secret/]],
+    ],
+    [
+      "a join secret has cost the quorum",
+      {
+        hasQuorum: false,
+        members: [failing(1, ["3"], WRONG_SECRET, 0n), member(2, down), member(3, down)],
+      },
+      [
+        ["quorum", /lost quorum/, /^Fix the connections to m3\.$/],
+        ["peers", /join secret/, /same secret/],
+        ["members", /m2 does not respond/, /Restart it/],
+      ],
+    ],
+    [
+      "a disk is almost full",
+      report({ diskFreeBytes: 2e6 }),
+      [["room", /disk of m3 has only 2\.0 MB/, /Enlarge the disk/]],
+    ],
+    ["a small disk has room for a small database", report({ diskFreeBytes: 5e8 }), []],
     [
       "a slow disk",
       report({ syncSeconds: 0.256 }),

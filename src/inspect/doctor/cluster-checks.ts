@@ -9,7 +9,8 @@ import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, each, nameOf, namesOf, reporting } from "./member-check.ts";
 import { oneCluster } from "./one-cluster.ts";
-import { oneHistory } from "./one-history.ts";
+import { hasDiverged, oneHistory } from "./one-history.ts";
+import { hasPeerFinding, peers } from "./peer-checks.ts";
 import { access, certificates } from "./security-checks.ts";
 import {
   emptyMemberFinding,
@@ -22,6 +23,8 @@ import { certificateRemedy } from "./unreachable.ts";
 
 const LAG_ENTRIES = 5000;
 const SPACE_PART = 0.8;
+/** Free space that the write-ahead log needs for a few more segments. The alert CairnDiskAlmostFull uses the same. */
+const LOG_RESERVE_BYTES = 256e6;
 const SYNC_SECONDS = 0.1;
 const CLOCK_MS = 2000;
 const FILES_PART = 0.8;
@@ -52,12 +55,18 @@ function isSilent({ report, isLearner }: MemberFacts, facts: ClusterFacts): bool
   return report === null && !(isLearner && isSelfManaged(facts));
 }
 
+/** Returns whether another check has found why this member is not taking part in the cluster. */
+function hasKnownCause(member: MemberFacts, facts: ClusterFacts): boolean {
+  return hasPeerFinding(member, facts) || hasDiverged(member, facts);
+}
+
 const members: ClusterCheck = {
   name: "members",
   question: "Does every member respond?",
   look: (facts) =>
     facts.members
       .filter((member) => member.problem !== null || isSilent(member, facts))
+      .filter((member) => !hasKnownCause(member, facts))
       .map((member) => {
         const id = hexId(member.id);
         if (member.problem === null) {
@@ -177,6 +186,13 @@ const quorum: ClusterCheck = {
           "members are permanently lost, follow the manual's procedure for recovering from quorum loss.";
         return [{ severity: "fault", what, remedy }];
       }
+      const fixable = voters(facts).filter(
+        (each) => !isRunning(each, facts) && hasPeerFinding(each, facts),
+      );
+      if (alive + fixable.length >= needed) {
+        const what = `The cluster has lost quorum and rejects writes. ${shortfallText(alive, all)}`;
+        return [{ severity: "fault", what, remedy: `Fix the connections to ${namesOf(fixable)}.` }];
+      }
       return [lostQuorumFinding(alive, all, survivorOf(facts))];
     }
     if (facts.hasQuorum === false && !knowsLeader) {
@@ -220,20 +236,28 @@ export function cutOffFinding(subject: string): Finding {
   return { severity: "fault", what, remedy };
 }
 
-const leader = each("leader", "Can every member reach the leader?", (report, name, facts) => {
-  if (report.leader === 0n) {
-    // The finding about the lost quorum already explains this.
-    const isQuorumLost = facts.hasQuorum === false && runningVoterCount(facts) < quorumSize(facts);
-    if (isQuorumLost && reporting(facts).every((other) => other.report.leader === 0n)) return null;
-    return { ...cutOffFinding(name), what: `${name} has no leader, so it cannot serve writes.` };
-  }
-  // A leader that is down and a lost quorum have findings of their own.
-  const isExplained =
-    facts.downIds?.includes(report.leader) || runningVoterCount(facts) < quorumSize(facts);
-  return report.isCutOff && !isExplained ? cutOffFinding(name) : null;
-});
+const leader = each(
+  "leader",
+  "Can every member reach the leader?",
+  (report, name, facts, member) => {
+    if (hasKnownCause(member, facts)) return null;
+    if (report.leader === 0n) {
+      // The finding about the lost quorum already explains this.
+      const isQuorumLost =
+        facts.hasQuorum === false && runningVoterCount(facts) < quorumSize(facts);
+      if (isQuorumLost && reporting(facts).every((other) => other.report.leader === 0n))
+        return null;
+      return { ...cutOffFinding(name), what: `${name} has no leader, so it cannot serve writes.` };
+    }
+    // A leader that is down and a lost quorum have findings of their own.
+    const isExplained =
+      facts.downIds?.includes(report.leader) || runningVoterCount(facts) < quorumSize(facts);
+    return report.isCutOff && !isExplained ? cutOffFinding(name) : null;
+  },
+);
 
-const lag = each("lag", "Is every member up to date?", ({ appliedIndex }, name, facts) => {
+const lag = each("lag", "Is every member up to date?", ({ appliedIndex }, name, facts, member) => {
+  if (hasKnownCause(member, facts)) return null;
   const newest = Math.max(...reporting(facts).map(({ report }) => report.appliedIndex));
   const behind = newest - appliedIndex;
   if (behind < LAG_ENTRIES) return null;
@@ -266,6 +290,11 @@ const learners: ClusterCheck = {
       ),
 };
 
+/** etcd's quota counts the size of the file, which the bytes in use do not show. */
+function hasRoom(facts: ClusterFacts): boolean {
+  return !facts.isOfEtcd && !reporting(facts).some(({ report }) => isSpaceScarce(report));
+}
+
 const alarms: ClusterCheck = {
   name: "alarms",
   question: "Is an alarm active?",
@@ -273,6 +302,11 @@ const alarms: ClusterCheck = {
     facts.alarms.map(({ alarm, memberID }) => {
       const member = facts.members.find(({ id }) => id === memberID);
       const name = member === undefined ? hexId(memberID) : nameOf(member);
+      if (alarm === AlarmType.NOSPACE && member?.report && hasRoom(facts)) {
+        const what = `The cluster rejects writes, because the NOSPACE alarm of ${name} is still raised.`;
+        const remedy = "The database is below its quota again, so run: cairn ctl alarm disarm";
+        return { severity: "fault", what, remedy };
+      }
       if (alarm === AlarmType.NOSPACE) {
         const what = `The cluster rejects writes, because ${name} has exceeded its space quota.`;
         const remedy =
@@ -395,6 +429,18 @@ const disk = each("disk", "Is the disk of the write-ahead log fast enough?", (re
   return { severity: "risk", what, remedy };
 });
 
+const room = each("room", "Does every disk have enough free space?", (report, name) => {
+  const { diskFreeBytes, inUseBytes } = report;
+  const neededBytes = LOG_RESERVE_BYTES + inUseBytes;
+  if (diskFreeBytes === undefined || diskFreeBytes >= neededBytes) return null;
+  const what =
+    `The disk of ${name} has only ${byteSizeText(diskFreeBytes)} of free space, but should have ` +
+    `${byteSizeText(neededBytes)} for the log and a second copy of the database. A member exits when its disk is full.`;
+  const remedy =
+    "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
+  return { severity: "risk", what, remedy };
+});
+
 const network = each(
   "network",
   "Is the network between the members fast enough?",
@@ -472,6 +518,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   alarms,
   memory,
   oneCluster,
+  peers,
   members,
   selfManagement,
   size,
@@ -479,6 +526,7 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   lag,
   learners,
   corruption,
+  room,
   space,
   quotas,
   history,

@@ -1,5 +1,5 @@
 /** Facts that the checks look at. */
-import type { Management } from "../../api/answers/index.ts";
+import type { Management, PeerProblem } from "../../api/answers/index.ts";
 import type { AlarmMember, Expiry, SpaceUse } from "../../api/index.ts";
 
 export interface PrefixUse {
@@ -51,6 +51,10 @@ export interface MemberReport {
   readonly corruption: string | null;
   /** Members whose history differs from its own. */
   readonly divergedIds: readonly bigint[];
+  /** Absent if the member does not report them. */
+  readonly peerProblems?: readonly PeerProblem[] | undefined;
+  /** Absent if the member has no disk or does not report it. */
+  readonly diskFreeBytes?: number | undefined;
   /** Since when the disk of the log has finished no sync. */
   readonly stalledSeconds: number;
   /** 99th percentile of the log's sync latency, or 0 if there have been too few syncs. */

@@ -18,14 +18,19 @@ export const namesOf = (members: readonly MemberFacts[]) => members.map(nameOf).
 export function each(
   name: string,
   question: string,
-  look: (report: MemberReport, memberName: string, facts: ClusterFacts) => Finding | null,
+  look: (
+    report: MemberReport,
+    memberName: string,
+    facts: ClusterFacts,
+    member: MemberFacts,
+  ) => Finding | null,
 ): ClusterCheck {
   return {
     name,
     question,
     look: (facts) =>
       reporting(facts).flatMap((member) => {
-        const finding = look(member.report, nameOf(member), facts);
+        const finding = look(member.report, nameOf(member), facts, member);
         return finding === null ? [] : [finding];
       }),
   };

@@ -20,6 +20,7 @@ import { readGates } from "../settings/feature-gates.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { localAddressOf } from "../settings/local-address.ts";
 import { peerFetch } from "./peer-page.ts";
+import { warnIfMoved } from "./peer-problems.ts";
 import type { FindPeers } from "./peer-side.ts";
 
 export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
@@ -34,10 +35,12 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
     transport,
     settings: {},
     beforeTakeover: (cluster) => checkEtcdPeers(cluster, config, log.named("peer")),
-    opened: (member) =>
+    opened: (member) => {
       transport.identify(member.memberId, member.clusterId, () =>
         member.state.membership.neededRelease.get(),
-      ),
+      );
+      warnIfMoved(member.state.membership, member.memberId, config, log.named("peer"));
+    },
     identify: (memberId, clusterId) => transport.identify(memberId, clusterId),
     meet: async (member) => {
       // A new cluster is in term 1 until its first election.

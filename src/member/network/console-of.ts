@@ -28,7 +28,7 @@ export function consoleOf(
 }
 
 /** Returns true if only this machine can reach the address. */
-function isLocal(text: string): boolean {
+export function isLocal(text: string): boolean {
   const url = parseFlagUrl(text);
   return !("failure" in url) && (url.scheme.startsWith("unix") || LOOPBACK.test(url.host));
 }

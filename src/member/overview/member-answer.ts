@@ -3,7 +3,7 @@
  * add to them.
  */
 import * as z from "zod/mini";
-import { management } from "../../api/answers/index.ts";
+import { management, peerProblem } from "../../api/answers/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { MemberReport } from "../../inspect/doctor/index.ts";
 import { JSON_ID, jsonText } from "../data/json-ids.ts";
@@ -47,6 +47,8 @@ const FORM = z.object({
     isMemoryFull: z._default(z.boolean(), false),
     corruption: z._default(z.nullable(z.string()), null),
     divergedIds: z._default(z.array(JSON_ID), []),
+    peerProblems: z.optional(z.array(z.object(peerProblem.shape))),
+    diskFreeBytes: z.optional(z.number()),
     stalledSeconds: z.number(),
     syncSeconds: z.number(),
     roundTripSeconds: z.number(),

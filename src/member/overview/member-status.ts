@@ -4,6 +4,7 @@ import { ALARM_NAMES } from "../../api/index.ts";
 import type { TopCaller } from "../../http/index.ts";
 import { hexId, type Member } from "../../state/cluster/index.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
+import { peerProblemsOf } from "../network/peer-problems.ts";
 import { managementOf } from "./management-of.ts";
 
 /** Returns whether this member knows a leader to which it cannot send requests. */
@@ -24,7 +25,8 @@ export function readMemberStatus(
     id === memberId || !Number.isNaN(transport.activeSinceMs(id));
   const user = access.isOn() ? access.userName(context) || null : null;
   // Like MemberList, the addresses of members require a login.
-  const listed = access.isOn() && user === null ? [] : members;
+  const isAnonymous = access.isOn() && user === null;
+  const listed = isAnonymous ? [] : members;
   const alarms = state.alarms.list().map(({ type }) => ALARM_NAMES.get(type) ?? String(type));
   return {
     clusterId: hexId(member.clusterId),
@@ -41,6 +43,7 @@ export function readMemberStatus(
     management: managementOf({ member, config }) ?? undefined,
     user,
     isRoot: !access.isOn() || access.refuse(context, "root") === null,
+    peerProblems: isAnonymous ? [] : peerProblemsOf({ member, config, transport }),
     otherMembers: listed
       .filter(({ id, clientUrls }) => id !== memberId && clientUrls.length > 0)
       .map(({ name, clientUrls }) => ({ name, endpoint: clientUrls[0]! })),

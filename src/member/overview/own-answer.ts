@@ -6,6 +6,7 @@ import { processSample } from "../../io/bun/index.ts";
 import { peerSamples } from "../monitoring/peer-samples.ts";
 import { archiveDigest } from "../monitoring/shown-settings.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
+import { peerProblemsOf } from "../network/peer-problems.ts";
 import { expiriesOf, hasUnusableTlsFiles } from "../network/prepare-tls.ts";
 import { managementOf } from "./management-of.ts";
 import type { MemberAnswer } from "./member-answer.ts";
@@ -55,6 +56,8 @@ export function ownAnswer(
       isMemoryFull: sample.isMemoryFull,
       corruption: sample.corruption,
       divergedIds: [...sample.divergedIds],
+      peerProblems: peerProblemsOf({ member, config, transport }),
+      diskFreeBytes: sample.diskFreeBytes,
       stalledSeconds: sample.diskStalledSeconds,
       ...latenciesOf(walFsyncSeconds, roundTrips),
       heartbeatMs: config["heartbeat-interval"],

@@ -6,7 +6,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { concatBytes, EMPTY_BYTES, utf8 } from "../../base/bytes.ts";
 import type { Clock } from "../../io/index.ts";
-import { type Field, parseResponseHead, responseHead } from "../wire/http-head.ts";
+import { type Field, NOT_A_MEMBER, parseResponseHead, responseHead } from "../wire/http-head.ts";
 import type { PeerSocket } from "./peer-socket.ts";
 
 export interface JoinSecrets {
@@ -74,7 +74,11 @@ export class SecretExchange {
     this.#isDone =
       isOptional || secrets.some((each) => isEqual(proof, prove(each, "receiver", this.#nonces)));
     if (this.#isDone) return rest;
-    return this.#hasProved ? "it has a different join secret" : "it has no join secret";
+    if (this.#hasProved) return "it has a different join secret";
+    // A proxy responds like this while its member is down.
+    if (head.status === 502 || head.status === 504) return `HTTP status ${head.status}`;
+    const isForeign = head.status === 404 && !head.headers.has("x-server-from");
+    return isForeign ? NOT_A_MEMBER : "it has no join secret";
   }
 }
 

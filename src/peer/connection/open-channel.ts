@@ -11,7 +11,12 @@ import {
   PEER_PATH,
   releaseProblem,
 } from "../wire/hello.ts";
-import { parseResponseHead, type ResponseHead, requestHead } from "../wire/http-head.ts";
+import {
+  NOT_A_MEMBER,
+  parseResponseHead,
+  type ResponseHead,
+  requestHead,
+} from "../wire/http-head.ts";
 import { type LeaseSettings, parseLeaseSettings } from "../wire/lease-settings.ts";
 import { type JoinSecrets, SecretExchange } from "./join-secret.ts";
 import {
@@ -160,8 +165,9 @@ function refused(
     head.status === 410 &&
     field("x-etcd-cluster-id") === hello.clusterId.toString(16) &&
     field("x-server-from") === hello.to.toString(16);
-  // Any other server answers 404 to an unknown path, for example a member of the real etcd.
-  const cause = head.status === 404 ? "the remote endpoint is not a cairn member: " : "";
+  // Other servers, such as etcd, do not know the path, or ignore the upgrade.
+  const isForeign = (head.status === 404 || head.status < 400) && field("x-server-from") === "";
+  const cause = isForeign ? `${NOT_A_MEMBER}: ` : "";
   const reason = `${url}: ${cause}${head.status} ${body}`;
   return new ChannelFailure(reason, isRemoved ? "removed" : "refused");
 }

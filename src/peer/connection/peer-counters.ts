@@ -24,6 +24,9 @@ export class PeerCounters {
 export interface PeerStatistics {
   readonly member: bigint;
   readonly isActive: boolean;
+  /** See `PeerLink`. */
+  readonly dialError: string | null;
+  readonly advertisedUrls: readonly string[];
   readonly activeSinceMs: number;
   readonly roundTripMs: number;
   readonly queuedMessages: number;

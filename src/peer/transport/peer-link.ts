@@ -40,6 +40,10 @@ export class PeerLink implements ConnectionOwner {
   readonly requests: OutstandingRequests;
   /** Reason why a leader must not rely on this member for its lease (see port.ts), or null. */
   leaseObstacle: string | null = NEVER_MET;
+  /** Why the latest dial failed; null if it succeeded. */
+  dialError: string | null = null;
+  /** URLs that the member advertises on its own connection to this one; empty without such a connection. */
+  advertisedUrls: readonly string[] = [];
   readonly #services: PeerServices;
   readonly #logger: Logger;
   readonly #backoff: Backoff;
@@ -124,6 +128,7 @@ export class PeerLink implements ConnectionOwner {
 
   /** The member's own connection to this one has ended. */
   incomingLost(): void {
+    this.advertisedUrls = [];
     if (this.#connection !== null) return;
     this.#beginOutage();
     if (this.#dialing === null) this.#retryLater("broken");
@@ -276,6 +281,7 @@ export class PeerLink implements ConnectionOwner {
     const { head, serverVersion, lease, url } = channel;
     this.noteLease(lease);
     this.#outage = null;
+    this.dialError = null;
     this.#loggedReasons.clear();
     this.#countedBytes = { sent: 0, received: 0 };
     this.#activeSinceMs = this.#services.options.clock.monotonicMs();
@@ -298,6 +304,7 @@ export class PeerLink implements ConnectionOwner {
   }
 
   #failed(failure: ChannelFailure): void {
+    this.dialError = failure.reason;
     const logged = this.#loggedReasons;
     if (!logged.has(failure.reason) && logged.size < LOGGED_REASONS_MAX) {
       logged.add(failure.reason);

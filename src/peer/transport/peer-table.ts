@@ -69,6 +69,8 @@ export class PeerTable {
       .map((link) => ({
         member: link.member,
         isActive: link.isActive,
+        dialError: link.dialError,
+        advertisedUrls: link.advertisedUrls,
         activeSinceMs: link.activeSinceMs,
         roundTripMs: link.roundTripMs,
         queuedMessages: link.queuedMessages,

@@ -316,6 +316,7 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
 
   welcome(member: bigint, peerUrls: readonly string[], lease: LeaseSettings | null): boolean {
     const link = this.#table.get(member) ?? this.#table.learn(member, peerUrls);
+    if (link !== null && peerUrls.length > 0) link.advertisedUrls = peerUrls;
     link?.noteLease(lease);
     link?.reachable();
     return link !== null;

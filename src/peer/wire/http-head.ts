@@ -44,3 +44,5 @@ export function parseResponseHead(bytes: Uint8Array): ResponseHead | string | nu
   }
   return { status: Number(status[1]), headers, bodyOffset: end + 4 };
 }
+
+export const NOT_A_MEMBER = "the remote endpoint is not a cairn member";

@@ -1,7 +1,9 @@
 /** Collects a member's current numbers for /metrics. */
 import { ALARM_NAMES, type MemberSample } from "../../api/index.ts";
 import { utf8Text } from "../../base/bytes.ts";
+import { memberPaths } from "../../base/member-paths.ts";
 import { ETCD_VERSION } from "../../base/version.ts";
+import { leastFreeBytes } from "../../io/index.ts";
 import type { BuiltParts } from "./build-services.ts";
 import type { MemberOptions } from "./member-options.ts";
 
@@ -9,6 +11,10 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
   const { store, storage, alarms, auth, membership, stateMachine, node } = parts.state;
   const { features } = options;
   const { counters } = stateMachine;
+  const { snapshotDirectory, walDirectory } = memberPaths(
+    options.dataDirectory,
+    options.walDirectory,
+  );
   const watch = parts.services.watch.statistics();
   return {
     memberId: storage.memberId,
@@ -29,6 +35,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     snapshotAppliesInProgress: parts.loop.installing,
     diskStallsTotal: parts.diskWatch.stalls,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
+    diskFreeBytes: leastFreeBytes(options.disk, [snapshotDirectory, walDirectory]),
     corruption: parts.corruption.rejection?.message ?? null,
     divergedIds: parts.divergence.records.peers(),
     databaseRepairsTotal: (options.repairCount ?? 0) + parts.scrubber.metaRepairs,

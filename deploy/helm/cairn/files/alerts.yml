@@ -78,6 +78,15 @@ groups:
           summary: A disk has stalled and is not completing fsync calls.
           description: 'Cluster {{ $labels.job }}: the disk of {{ $labels.instance }} stalled for longer than the election timeout. Check the kernel log on that machine.'
 
+      - alert: CairnDiskAlmostFull
+        expr: cairn_disk_free_bytes{job=~".*(etcd|cairn).*"} < 256e6 + etcd_mvcc_db_total_size_in_use_in_bytes
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A disk lacks room for the log and a second copy of the database.
+          description: 'Cluster {{ $labels.job }}: {{ $labels.instance }} has {{ $value | humanize }}B of free disk space, and exits when there is none. Enlarge the disk, or remove other files from it.'
+
       - alert: CairnDatabaseCorrupt
         expr: cairn_database_corrupt{job=~".*(etcd|cairn).*"} == 1 or increase(cairn_database_repairs_total{job=~".*(etcd|cairn).*"}[1h]) > 0
         labels:

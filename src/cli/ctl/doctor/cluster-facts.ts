@@ -187,12 +187,20 @@ async function answersOf(
     }
     const clockAheadMs = aheadMs(page, session.context.clock.wallMs());
     const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
-    const management = managementOf(await memberPage(session, endpoint, "/status"));
+    const own = memberStatusOf(await memberPage(session, endpoint, "/status"));
+    const management = own && (own.management ?? null);
     const report = reportOf(status, metrics, settingsOf(vars));
     const version = versionOf(status.version, await memberPage(session, endpoint, "/version"));
     return {
       problem: null,
-      report: { ...report, version, clockAheadMs, isCutOff, management },
+      report: {
+        ...report,
+        version,
+        clockAheadMs,
+        isCutOff,
+        management,
+        peerProblems: own?.peerProblems,
+      },
       isOfEtcd,
     };
   } catch (error) {
@@ -242,6 +250,7 @@ export function reportOf(
     isMemoryFull: number("cairn_memory_full") === 1,
     corruption: status.errors.find((text) => text.includes("corrupt database file")) ?? null,
     divergedIds: divergedIdsOf(status.errors),
+    diskFreeBytes: metrics.value("cairn_disk_free_bytes") ?? undefined,
     stalledSeconds: number("cairn_disk_stalled_seconds"),
     ...latenciesOf(metrics.histograms(SYNCS)[0], metrics.histograms(ROUND_TRIPS)),
     heartbeatMs: Number(settings["heartbeat-interval"] ?? 100),
@@ -280,9 +289,9 @@ export function versionOf(apiVersion: string, { text }: Pick<MemberPage, "text">
   return release === undefined ? apiVersion : `${apiVersion} (cairn ${release})`;
 }
 
-function managementOf({ status, text }: MemberPage): MemberReport["management"] {
+function memberStatusOf({ status, text }: MemberPage): MemberStatus | undefined {
   if (status !== 200 || !text.includes('"connectedVoters"')) return undefined;
-  return (JSON.parse(text) as MemberStatus).management ?? null;
+  return JSON.parse(text) as MemberStatus;
 }
 
 function settingsOf({ status, text }: MemberPage): Record<string, unknown> {

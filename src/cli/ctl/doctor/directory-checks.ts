@@ -1,9 +1,9 @@
 /** Checks of `doctor` for the data directory of a stopped member. */
-import { statfsSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import type { Check, Finding } from "../../../inspect/doctor/index.ts";
-import type { Disk } from "../../../io/index.ts";
+import { type Disk, leastFreeBytes } from "../../../io/index.ts";
 import type { MissingWrites } from "../../../server/index.ts";
 import { byteSizeText } from "../../output/index.ts";
 import { holdDatabase } from "../../util/repair/hold-database.ts";
@@ -14,7 +14,7 @@ import { RepairProblem } from "../../util/repair/repair-problem.ts";
 export interface DirectoryFacts {
   readonly paths: MemberPaths;
   readonly mode: number;
-  readonly freeBytes: number;
+  readonly freeBytes: number | undefined;
   readonly hasUnfinishedRepair: boolean;
   /** Reason why the files are not readable as those of a member, or null. */
   readonly problem: string | null;
@@ -39,13 +39,12 @@ export function directoryFacts(
   walDirectory: string,
 ): DirectoryFacts {
   const paths = memberPaths(dataDirectory, walDirectory);
-  const { bavail, bsize } = statfsSync(dataDirectory);
   const { snapshotDirectory } = paths;
   const names = disk.exists(snapshotDirectory) ? disk.list(snapshotDirectory) : [];
   const common = {
     paths,
     mode: statSync(dataDirectory).mode & 0o777,
-    freeBytes: bavail * bsize,
+    freeBytes: leastFreeBytes(disk, [dataDirectory, paths.snapshotDirectory, paths.walDirectory]),
     hasUnfinishedRepair: hasPlan(disk, dataDirectory),
     brokenFiles: names.filter((name) => name.endsWith(".broken")),
   };
@@ -144,7 +143,7 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
     name: "room",
     question: "Does the disk have enough free space?",
     look: ({ freeBytes }) =>
-      freeBytes >= FREE_BYTES
+      freeBytes === undefined || freeBytes >= FREE_BYTES
         ? []
         : [
             {

@@ -1,0 +1,103 @@
+/** Explains failed connections between members from the errors that the members report. */
+import type { PeerProblem } from "../../api/answers/index.ts";
+import { hexId } from "../../base/hex-id.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
+import type { Finding } from "./finding.ts";
+import { type ClusterCheck, nameOf, namesOf, reporting } from "./member-check.ts";
+import { emptyMemberFinding } from "./self-managed-checks.ts";
+
+const CORRECT_URL = "correct its address: cairn ctl member update ID --peer-urls=URL";
+
+/** Errors that show that something responds at the peer URL. A plain restart or an empty disk would not fix them. */
+const REMEDIES: readonly (readonly [error: RegExp, remedy: string])[] = [
+  [
+    /not a cairn member|the response is not HTTP/,
+    "If that member still runs etcd, start cairn on its data directory instead, because the two cannot " +
+      `form a cluster. Otherwise, stop the program that uses its port, or ${CORRECT_URL}`,
+  ],
+  [
+    /join secret/,
+    "Give all members the same secret in --join-secret-file or ETCD_JOIN_SECRET, and restart " +
+      "the member whose secret you changed. Keep its data.",
+  ],
+  [
+    /(cluster|member) ID mismatch/,
+    `Another member responds at that URL. Check that the member runs with its own --data-dir, or ${CORRECT_URL}`,
+  ],
+  [/incompatible/, "Upgrade the member with the older release. Keep its data."],
+  [
+    /certificate/,
+    "Check the peer certificates and the trusted CAs of both sides: cairn cert show FILE. " +
+      "Members load corrected files without a restart.",
+  ],
+];
+
+interface Failure {
+  readonly from: MemberFacts;
+  readonly to: MemberFacts;
+  readonly problem: PeerProblem;
+  readonly remedy: string;
+}
+
+export const peers: ClusterCheck = {
+  name: "peers",
+  question: "Can the members connect to each other's peer URLs?",
+  look: (facts) => [...Map.groupBy(failuresOf(facts), ({ to }) => to.id).values()].map(findingOf),
+};
+
+/** Returns whether the check `peers` explains why this member is cut off, so that other checks need not guess. */
+export function hasPeerFinding({ id }: MemberFacts, facts: ClusterFacts): boolean {
+  return failuresOf(facts).some(
+    ({ from, to }) => from.id !== to.id && (from.id === id || to.id === id),
+  );
+}
+
+function failuresOf(facts: ClusterFacts): Failure[] {
+  const failures = reporting(facts).flatMap((from) =>
+    (from.report.peerProblems ?? []).flatMap((problem): Failure[] => {
+      const to = facts.members.find(({ id }) => hexId(id) === problem.memberId);
+      if (to === undefined || emptyMemberFinding(to, facts) !== null) return [];
+      const remedy = remedyOf(problem, facts);
+      return remedy === undefined ? [] : [{ from, to, problem, remedy }];
+    }),
+  );
+  // If two members reject each other, the one without a leader is the one to fix.
+  const hasLeader = ({ report }: MemberFacts): boolean => Boolean(report?.leader);
+  const isMutual = ({ from, to }: Failure): boolean =>
+    failures.some((other) => other.from.id === to.id && other.to.id === from.id);
+  return failures.filter((each) => hasLeader(each.from) || !hasLeader(each.to) || !isMutual(each));
+}
+
+function remedyOf(
+  { memberId, error, moved }: PeerProblem,
+  facts: ClusterFacts,
+): string | undefined {
+  if (moved === undefined) return REMEDIES.find(([pattern]) => pattern.test(error))?.[1];
+  const update = `cairn ctl member update ${memberId} --peer-urls=${shellWord(moved.advertisedUrls.join())}`;
+  return reporting(facts).some(({ report }) => report.leader !== 0n)
+    ? `If the member has moved, keep its data, and run: ${update}`
+    : `Make the registered URL lead to the member until the cluster has a quorum again. Then run: ${update}`;
+}
+
+/** Describes the failures to reach one member. */
+function findingOf(failures: readonly Failure[]): Finding {
+  const { to, problem, remedy } = failures.find((each) => each.problem.moved) ?? failures[0]!;
+  const { moved, error } = problem;
+  const others = failures.map(({ from }) => from).filter(({ id }) => id !== to.id);
+  const cause =
+    moved === undefined
+      ? error
+      : `it advertises ${moved.advertisedUrls.join()}, but is registered with ${moved.registeredUrls.join()}`;
+  return others.length > 0
+    ? {
+        severity: "fault",
+        what: `${namesOf(others)} cannot connect to ${nameOf(to)}: ${cause}.`,
+        remedy,
+      }
+    : {
+        severity: "risk",
+        what: `Peers may be unable to connect to ${nameOf(to)}: ${cause}.`,
+        remedy,
+      };
+}

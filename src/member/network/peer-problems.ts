@@ -1,0 +1,71 @@
+/** Reports why members cannot be reached at the peer URLs with which they are registered. */
+import type { PeerProblem } from "../../api/answers/index.ts";
+import type { Logger } from "../../io/index.ts";
+import { SocketPeerTransport } from "../../peer/index.ts";
+import { hexId, type Membership } from "../../state/cluster/index.ts";
+import type { Config } from "../settings/flag-table.ts";
+import { isLocal } from "./console-of.ts";
+import type { EdgeParts } from "./edge-parts.ts";
+
+/** A member with data may be started without the --initial-* flags, and then advertises this URL. */
+const DEFAULT_PEER_URL = "http://localhost:2380";
+/** An error may quote the response of any server. */
+const ERROR_LENGTH_MAX = 300;
+
+export function peerProblemsOf({
+  member,
+  config,
+  transport,
+}: Pick<EdgeParts, "member" | "config" | "transport">): PeerProblem[] {
+  if (!(transport instanceof SocketPeerTransport)) return [];
+  const { membership } = member.state;
+  const peers = transport.statistics();
+  const problems = peers.flatMap(({ member: id, dialError, advertisedUrls }): PeerProblem[] => {
+    if (dialError === null) return [];
+    const error = dialError.slice(0, ERROR_LENGTH_MAX);
+    return [{ memberId: hexId(id), error, moved: moveOf(membership, id, advertisedUrls) }];
+  });
+  // A connection from a peer shows that the registered URL works, whatever the flags say.
+  const isReached = peers.some(({ advertisedUrls }) => advertisedUrls.length > 0);
+  const moved = isReached ? undefined : ownMove(membership, member.memberId, config);
+  if (moved !== undefined) problems.push({ memberId: hexId(member.memberId), error: "", moved });
+  return problems;
+}
+
+/** The URL is not updated automatically, because a copy of the data directory could then take the member's place. */
+export function warnIfMoved(
+  membership: Membership,
+  id: bigint,
+  config: Config,
+  logger: Logger,
+): void {
+  const moved = ownMove(membership, id, config);
+  if (moved === undefined) return;
+  logger.warn("this member is registered with other peer URLs than it advertises", {
+    "registered-peer-urls": moved.registeredUrls,
+    "advertised-peer-urls": moved.advertisedUrls,
+    remedy: `if it has moved, run: cairn ctl member update ${hexId(id)} --peer-urls=${moved.advertisedUrls.join()}`,
+  });
+}
+
+function ownMove(membership: Membership, id: bigint, config: Config): PeerProblem["moved"] {
+  const advertised = config["initial-advertise-peer-urls"];
+  // A local member that has never had a peer, such as an embedded one, may use another port at each start.
+  const hasHadPeers = membership.count() > 1 || membership.removedIds().length > 0;
+  if (!hasHadPeers && advertised.every(isLocal)) return undefined;
+  const moved = moveOf(membership, id, advertised);
+  const isListening = moved?.registeredUrls.some((url) => config["listen-peer-urls"].includes(url));
+  return isListening ? undefined : moved;
+}
+
+function moveOf(
+  membership: Membership,
+  id: bigint,
+  advertised: readonly string[],
+): PeerProblem["moved"] {
+  const registered = membership.member(id)?.peerUrls;
+  if (registered === undefined || advertised.every((url) => url === DEFAULT_PEER_URL))
+    return undefined;
+  if (advertised.some((url) => registered.includes(url))) return undefined;
+  return { registeredUrls: [...registered], advertisedUrls: [...advertised] };
+}
