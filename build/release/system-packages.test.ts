@@ -1,7 +1,15 @@
 // The packages for Debian and Fedora, of a small release.
 
 import { afterAll, expect, test } from "bun:test";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeSystemPackages } from "./system-packages.ts";
@@ -54,3 +62,21 @@ test.skipIf(Bun.which("rpmbuild") === null)(
     expect(filesOf("rpm", "-qlp", "cairn-kv-1.2.3.x86_64.rpm").sort()).toEqual(FILES);
   },
 );
+
+test.each([
+  [["configure", ""], false, true],
+  [["1"], false, true],
+  [["configure", "0.4.0"], false, false],
+  [["2"], false, false],
+  [["1"], true, false],
+])("after-install.sh %j with data: %p turns on compact-when-full: %p", (args, hasData, isOn) => {
+  const root = mkdtempSync(join(outDirectory, "root-"));
+  mkdirSync(join(root, "etc/etcd"), { recursive: true });
+  if (hasData) mkdirSync(join(root, "var/lib/etcd/member"), { recursive: true });
+  const conf = join(root, "etc/etcd/etcd.conf");
+  writeFileSync(conf, "ETCD_NAME=default");
+  const script = readFileSync(join(import.meta.dir, "packages/after-install.sh"), "utf8");
+  const confined = `getent() { :; }\n${script.replace(/\/(etc|var|run)\//g, `${root}$&`)}`;
+  expect(Bun.spawnSync(["sh", "-c", confined, "sh", ...args]).exitCode).toBe(0);
+  expect(readFileSync(conf, "utf8").includes("\nETCD_COMPACT_WHEN_FULL=true\n")).toBe(isOn);
+});

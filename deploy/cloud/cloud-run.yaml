@@ -41,7 +41,7 @@ spec:
             - --quota-backend-bytes=268435456
             - --memory-limit=900M
             - --auto-compaction-retention=1m
-            - --auto-disarm
+            - --compact-when-full
           ports:
             # gRPC needs HTTP/2 as far as the member.
             - { name: h2c, containerPort: 2379 }

@@ -49,7 +49,7 @@ spec:
             - --quota-backend-bytes=268435456
             - --memory-limit=900M
             - --auto-compaction-retention=1m
-            - --auto-disarm
+            - --compact-when-full
           envFrom:
             - secretRef: { name: cairn-archive }
           securityContext:

@@ -84,6 +84,7 @@ spec:
             - --initial-cluster=cairn-0=https://cairn-0.cairn-peers.$(NAMESPACE).svc:2380,cairn-1=https://cairn-1.cairn-peers.$(NAMESPACE).svc:2380,cairn-2=https://cairn-2.cairn-peers.$(NAMESPACE).svc:2380
             - --initial-cluster-token=$(NAMESPACE)/cairn
             - --listen-metrics-urls=http://0.0.0.0:2381
+            - --compact-when-full
             - --client-cert-auth
             - --trusted-ca-file=/tls/ca.crt
             - --cert-file=/tls/server.crt

@@ -135,6 +135,7 @@ settings() {
   echo "ETCD_INITIAL_CLUSTER=$cluster"
   echo "ETCD_INITIAL_CLUSTER_STATE=$state"
   echo "ETCD_INITIAL_CLUSTER_TOKEN=cairn"
+  [ -e "$conf" ] || echo "ETCD_COMPACT_WHEN_FULL=true"
   # An empty machine with a copy of these settings must not replace this member.
   echo "ETCD_ARCHIVE_TAKEOVER=false"
   [ "$secure" = yes ] || return 0
@@ -256,6 +257,8 @@ if [ $is_new = yes ]; then
       [ -z "$owner" ] || chown "$owner" "$target"
     done
   fi
+  [ "$join" = no ] || [ -e "$conf" ] ||
+    say "this member compacts the cluster's oldest history when the quota is reached. To keep all history, run: cairn ctl config set compact-when-full false"
   write_settings "$(settings)"
   [ "$join" = no ] || [ -n "$(setting ETCD_ARCHIVE)" ] ||
     say "ETCD_ARCHIVE is not set. If the other members have an archive, copy its settings to /etc/etcd/etcd.conf and restart this member"

@@ -19,7 +19,7 @@ clusterToken: ""
 
 # Maximum size of the database, in Mi or Gi.
 quota: 2Gi
-# How much history automatic compaction keeps. "0" turns it off.
+# How much history automatic compaction keeps. With "0", history is compacted only when the quota is reached.
 compactionRetention: 1h
 # Without limits.memory, the limit is the quota plus 512Mi.
 resources:

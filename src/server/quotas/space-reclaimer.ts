@@ -25,7 +25,6 @@ import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import type { Alarms } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
-import type { Compactor } from "../maintenance/compactor.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -36,7 +35,7 @@ export interface SpaceReclaimerParts {
   readonly store: Store;
   readonly database: Database;
   readonly committer: DatabaseCommitter;
-  readonly compactor: Compactor;
+  readonly compactor: { hurry(): void };
   readonly quota: QuotaGuard;
   readonly memory: MemoryGuard;
   readonly alarms: Alarms;
@@ -182,7 +181,7 @@ export class SpaceReclaimer {
     return store.revision() > this.#exhaustedRevision || quota.hasRoom(this.#disarmBytes);
   }
 
-  /** Returns the member ID of an alarm that this member must disarm: its own, or that of a member that is down or gone. */
+  /** Returns the owner of an alarm that this member must disarm: its own, or that of a member that is down or gone. */
   #ownAlarm(): bigint | undefined {
     const { alarms, isConnectedPeer } = this.#parts;
     // A migration from etcd raises both alarms to stop all writes.

@@ -105,6 +105,7 @@ describeWithProgram("helm", "conda-forge", "with Helm", () =>
         "--client-cert-auth",
         "--peer-client-cert-auth",
         "--auto-compaction-retention=1h",
+        "--compact-when-full",
         `--quota-backend-bytes=${2 ** 31}`,
       ]);
       expect(resources.limits.memory).toBe("2560Mi");

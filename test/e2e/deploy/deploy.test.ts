@@ -91,7 +91,7 @@ test.each(Object.entries(WITHOUT_DISK))("the limits of %s fit each other", (_fil
   expect(config["memory-limit"]).toBeWithin(1, memoryBytes);
   expect(config["quota-backend-bytes"]).toBeWithin(1, memoryBytes / 4 + 1);
   expect(config["auto-compaction-retention"]).toBe("1m");
-  expect([config["archive-sync"], config["auto-disarm"]]).toEqual([true, true]);
+  expect([config["archive-sync"], config["compact-when-full"]]).toEqual([true, true]);
   // A replaced instance fails the other checks, and must not be restarted.
   expect(container.livenessProbe?.httpGet.path ?? "/livez").toBe("/livez");
 });

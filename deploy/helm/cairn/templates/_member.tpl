@@ -12,6 +12,9 @@
 - --quota-backend-bytes={{ include "cairn.quotaBytes" . }}
 - --auto-compaction-retention={{ .Values.compactionRetention }}
 - --auto-disarm
+{{- if not (regexMatch "^v?0\\.4\\." .Values.image.tag) }}
+- --compact-when-full
+{{- end }}
 {{- if .Values.tls.clients }}
 - --cert-file=/tls/server/tls.crt
 - --key-file=/tls/server/tls.key
