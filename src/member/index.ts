@@ -4,5 +4,4 @@ export type { FindPeers, PeerSide } from "./network/peer-side.ts";
 export { tlsFilesOf } from "./options-of-config.ts";
 export type { MemberHost, RunningMember } from "./running-member.ts";
 export { stopAfterArchiving, UnarchivedWrites } from "./running-member.ts";
-export { ListenerProblem } from "./start-member.ts";
-export { startMember } from "./supervisor.ts";
+export { ListenerProblem, startMember } from "./system-platform.ts";

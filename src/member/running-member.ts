@@ -6,6 +6,7 @@
 import { assert } from "../base/assert.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
+import type { Timer } from "../io/index.ts";
 import type { FetchedState, Member } from "../server/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
@@ -152,7 +153,7 @@ export class RunningMember {
   archive: RunningArchive | null = null;
   /** Whether the member has become ready and opened its client ports. */
   isServingClients = false;
-  #removal: ReturnType<typeof setTimeout> | undefined;
+  #removal: Timer | undefined;
   #isRemoved = false;
   /** Whether anything but a restart in this process has stopped the member. */
   isStopRequested = false;
@@ -210,9 +211,9 @@ export class RunningMember {
     const { metrics } = this.#listeners;
     this.#listeners = { ...this.#listeners, metrics: [] };
     for (const listener of metrics) void listener.stop(LAST_CALLS_MS);
-    this.#removal = setTimeout(
-      () => void this.stop().then(() => this.#host.stopped()),
+    this.#removal = this.member.options.clock.setTimer(
       removedGraceMs(this.#config["election-timeout"]),
+      () => void this.stop().then(() => this.#host.stopped()),
     );
   }
 
@@ -272,7 +273,7 @@ export class RunningMember {
   }
 
   #stopOnce(graceMs: number): Promise<void> {
-    clearTimeout(this.#removal);
+    this.#removal?.cancel();
     this.#stopped ??= this.#stop(graceMs);
     return this.#stopped;
   }

@@ -1,46 +1,23 @@
-/**
- * The steps of one start, which `supervisor.ts` runs: checks, storage, log, services, listeners, in
- * this order. Only this file connects the server with the real clock, disk and network.
- */
+/** The steps of one start, which `supervisor.ts` runs in order: the plan, storage, log, services and listeners. */
 import { byteSizeText } from "../base/byte-size.ts";
 import { memberPaths } from "../base/member-paths.ts";
-import type { Listener } from "../http/index.ts";
-import { BunClock, openFilesMax } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import type { LogFields } from "../io/index.ts";
-import {
-  Member,
-  type MemberEdge,
-  type MemberOptions,
-  StartProblem,
-  waitForDatabase,
-} from "../server/index.ts";
+import { Member, type MemberEdge, type MemberOptions, waitForDatabase } from "../server/index.ts";
 import type { MemberArchive } from "./archive/archive-member.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
-import { initialPeerProblem } from "./cluster/initial-cluster.ts";
-import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
-import { retryingLookup } from "./cluster/resolved-url.ts";
-import { prepareDataDirectory } from "./data/data-directory.ts";
+import { liftFence } from "./archive/lift-fence.ts";
 import { PlannedStart } from "./data/follow-plan.ts";
-import { readMarkers } from "./data/markers.ts";
+import { clearMarker, readMarkers } from "./data/markers.ts";
 import type { MemberLocks } from "./data/member-locks.ts";
-import { openTracing } from "./monitoring/open-tracing.ts";
-import { startFields } from "./monitoring/start-fields.ts";
-import { makeEdges, makeListeners } from "./network/listeners.ts";
-import type { FindPeers, PeerSide } from "./network/peer-side.ts";
-import { expiriesOf, type PreparedTls, prepareTls } from "./network/prepare-tls.ts";
-import { memberOptions } from "./options-of-config.ts";
+import type { MemberListener } from "./network/listeners.ts";
+import type { Environment } from "./platform.ts";
+import { fenceTimeline } from "./recovery/fence-timeline.ts";
+import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import { type MemberHost, RunningMember } from "./running-member.ts";
-import { warnOfPlatform } from "./runtime/platform-warning.ts";
 import type { ManagedStart } from "./self-managed/managed-start.ts";
-import { checkBinds } from "./settings/bind-check.ts";
-import { ConfigProblem } from "./settings/config-problem.ts";
 import type { Config } from "./settings/flag-table.ts";
 import { isSecureUrl } from "./settings/urls.ts";
-
-/** File descriptors reserved for the member itself; clients get the rest. The number is etcd's. */
-const RESERVED_DESCRIPTORS = 150;
 
 /**
  * Time after which a member that is not ready opens its client ports. Otherwise a supervisor that
@@ -49,94 +26,60 @@ const RESERVED_DESCRIPTORS = 150;
  */
 const EARLY_OPENING_MS = 3000;
 
-/** Problem of the process or its certificates that keeps the member from listening. */
-export class ListenerProblem extends StartProblem {
-  override name = "ListenerProblem";
-  readonly logLine: string;
-  readonly fields: LogFields;
-
-  constructor(logLine: string, fields: LogFields) {
-    super(`${logLine}: ${JSON.stringify(fields)}`);
-    this.logLine = logLine;
-    this.fields = fields;
-  }
-}
-
 /** A start whose settings are checked. */
-export interface Start extends PreparedTls {
+export interface Start extends Environment {
   readonly host: MemberHost;
-  readonly peers: PeerSide;
-  readonly options: MemberOptions;
   /** Null without --self-managed. */
   readonly managed: ManagedStart | null;
   /** Null without --archive, and for a follower of etcd. */
   readonly archive: MemberArchive | null;
   readonly planned: PlannedStart;
-  readonly connectionsMax: number;
+  /** Whether the files are those of a follower of etcd, although the member no longer runs as one. */
+  readonly wasFollower: boolean;
 }
 
-/** Adds the discovered members to the settings, and finishes a cutover from etcd that was interrupted. */
-export async function completeConfig(given: Config, log: RootLogger): Promise<Config> {
-  const config = unlessProblem(await withDiscoveredMembers(given, log));
-  const { followsEtcd, isCutOver } = readMarkers(config["data-dir"]);
-  return followsEtcd && isCutOver ? { ...config, "force-new-cluster": true } : config;
-}
-
-/** Checks the settings, finds the peers, and connects the start plan with what it needs. */
+/** Connects the start plan with what it needs. `recovery` is the one that the previous member has accepted. */
 export async function prepareStart(
-  given: Config,
+  environment: Environment,
   host: MemberHost,
-  findPeers: FindPeers,
   locks: MemberLocks,
-  onRemoved: () => void,
+  recovery: AcceptedRecovery | undefined,
 ): Promise<Start> {
   const { log } = host;
-  const connectionsMax = clientConnectionsMax();
-  await checkStart(given, log, host.sockets ?? []);
-  const prepared = prepareTls(given, new BunClock(), log);
-  if ("failure" in prepared) {
-    throw new ListenerProblem("listener failed", { error: prepared.failure });
-  }
-  const { config, certificates } = prepared;
-  const managing = config["self-managed"] ? await import("./self-managed/managed-start.ts") : null;
-  const managed = managing && new managing.ManagedStart(prepared, host);
-  const ownPeers = await findPeers(config, certificates.peer, log);
-  const peers = managed?.answerSurveys(ownPeers) ?? ownPeers;
-  const plain = unlessProblem(
-    memberOptions(config, log, peers.remoteCluster, {
-      transport: peers.transport,
-      onDiskFailure: host.fail,
-      onRemoved,
-    }),
-  );
+  const { config, peers, surveys, options: plain } = environment;
+  const managed =
+    surveys &&
+    new (await import("./self-managed/managed-start.ts")).ManagedStart(config, host, surveys);
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
   const guarded = { ...plain, disk: locks.guard(plain.disk, paths) };
-  log.info("starting an etcd server", startFields(config, guarded));
-  warnOfPlatform(process.platform, log);
   const options = managed?.manage(guarded) ?? guarded;
   // A follower's log is etcd's, and its flags do not name the cluster that it will become.
   const isFollower = peers.settings.followsEtcd === true;
   if (isFollower && config.archive !== "") log.info("archiving begins after the cutover");
   const archiving =
     config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
-  const archive = archiving && new archiving.MemberArchive(config, options, host);
-  const isMisplaced = !isFollower && readMarkers(config["data-dir"]).followsEtcd;
+  const archive = archiving && new archiving.MemberArchive(environment, options, host);
+  const wasFollower = !isFollower && readMarkers(config["data-dir"], options.disk).followsEtcd;
   const planned = new PlannedStart(options, {
-    followerDirectory: isMisplaced ? config["data-dir"] : undefined,
+    followerDirectory: wasFollower ? config["data-dir"] : undefined,
+    recovery: recovery && {
+      fence: recovery.target === null ? "none" : "pending",
+      restores: recovery.restores,
+      revisionBump: recovery.revisionBump,
+    },
+    fenceTimeline: async () => fenceTimeline(await archive!.open(), options, recovery!),
     waitForFiles: () => waitForDatabase(options, paths),
     beforeConversion: peers.beforeTakeover,
     openEntrance: () => managed!.openEntrance(guarded, () => archive?.open()),
     closeEntrance: () => managed?.closeEntrance(),
     openArchive: () => archive?.beginTakeover(),
   });
-  return { config, certificates, host, peers, options, managed, archive, planned, connectionsMax };
+  return { ...environment, host, options, managed, archive, planned, wasFollower };
 }
 
 /** Starts an opened member. Returns true when it serves clients or was replaced, and false if it is stopping. */
-export async function serve(
-  { config, host, peers, archive }: Start,
-  running: RunningMember,
-): Promise<boolean> {
+export async function serve(start: Start, running: RunningMember): Promise<boolean> {
+  const { config, host, peers, archive } = start;
   const { log } = host;
   const { member, listeners } = running;
   // Listen for peers first, because a member needs them to become ready. Serve probes as well, or
@@ -147,7 +90,7 @@ export async function serve(
   for (const listener of listeners.client) listener.openEarly(EARLY_OPENING_MS);
   await peers.meet?.(member.edge);
   running.archive = archive?.attach(running) ?? null;
-  const isReady = await becomeReady(peers, running);
+  const isReady = await becomeReady(start, running);
   if (running.isStopping) return false;
   unmarkArchived(member.options);
   // Clients are admitted only now: the log is replayed and this member's own entries are applied.
@@ -161,12 +104,19 @@ export async function serve(
 }
 
 /** Returns false if another instance replaces the member first. It must still respond to probes then. */
-function becomeReady(peers: PeerSide, { member, archive }: RunningMember): Promise<boolean> {
+function becomeReady(
+  { peers, managed, options, wasFollower }: Start,
+  { member, archive }: RunningMember,
+): Promise<boolean> {
   const start = async (): Promise<boolean> => {
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
-    await peers.ready(member.edge);
+    await peers.ready?.(member.edge);
+    if (wasFollower) {
+      await liftFence(member.edge);
+      clearMarker(options.dataDirectory, "followsEtcd", options.disk);
+    }
     await archive?.begin();
-    await peers.admit?.();
+    await managed?.admit();
     return true;
   };
   return archive === null ? start() : Promise.race([start(), archive.replaced.then(() => false)]);
@@ -174,28 +124,17 @@ function becomeReady(peers: PeerSide, { member, archive }: RunningMember): Promi
 
 /** Opens the member's files and builds its listeners. Nothing runs yet. */
 export function openMember(
-  { config, certificates, host, peers, connectionsMax }: Start,
+  { config, host, peers, managed, createListeners }: Start,
   options: MemberOptions,
 ): RunningMember {
   const { log } = host;
-  const { clock } = options;
-  const expiries = () => expiriesOf(certificates);
-  const member = new Member({ ...options, ...peers.settings, expiries });
+  const member = new Member({ ...options, ...peers.settings });
   log.info("bootstrap successfully");
   sayFreeSpace(config["bootstrap-defrag-threshold-megabytes"], member.edge, log);
-  const tracing = openTracing(config, clock, log, host.traceAttributes);
-  const edges = makeEdges({
-    ...host,
-    config,
-    member: member.edge,
-    transport: options.transport,
-    certificates,
-    clock,
-    tracing,
+  const { listeners, tracing } = createListeners(member, {
     isServingClients: (): boolean => running.isServingClients,
+    respondToSurvey: (request) => managed!.respond(request),
   });
-  const ownParts = { clock, log, connectionsMax, sockets: host.sockets ?? [] };
-  const listeners = makeListeners(config, member.edge, peers, edges, ownParts);
   const running = new RunningMember(config, host, { member, listeners, tracing });
   peers.opened(member.edge, () => {
     const served = Promise.withResolvers<void>();
@@ -226,34 +165,6 @@ function sayFreeSpace(thresholdMegabytes: number, member: MemberEdge, log: RootL
   });
 }
 
-/** Returns the number of connections that the process has file descriptors for. */
-function clientConnectionsMax(): number {
-  const limit = openFilesMax() ?? Number.POSITIVE_INFINITY;
-  if (limit > RESERVED_DESCRIPTORS) return limit - RESERVED_DESCRIPTORS;
-  throw new ListenerProblem("file descriptor limit of etcd process is too low; please set higher", {
-    limit,
-    "recommended-limit": RESERVED_DESCRIPTORS,
-  });
-}
-
-async function checkStart(
-  config: Config,
-  log: RootLogger,
-  sockets: readonly number[],
-): Promise<void> {
-  log.info("configuring peer listeners", { "listen-peer-urls": config["listen-peer-urls"] });
-  log.info("configuring client listeners", { "listen-client-urls": config["listen-client-urls"] });
-  unlessProblem(await initialPeerProblem(config, retryingLookup(new BunClock(), log)));
-  unlessProblem(await checkBinds(config, sockets.length));
-  if (config["in-memory"]) return;
-  unlessProblem(prepareDataDirectory(config["data-dir"], log, config["initial-cluster-state"]));
-}
-
-function unlessProblem<T>(result: T | ConfigProblem): T {
-  if (result instanceof ConfigProblem) throw new StartProblem(result.message);
-  return result;
-}
-
 function announceListeners(config: Config, memberId: bigint, log: RootLogger): void {
   log.info("now serving peer/client/metrics", {
     "local-member-id": memberId,
@@ -269,7 +180,7 @@ function announceListeners(config: Config, memberId: bigint, log: RootLogger): v
   for (const address of config["listen-metrics-urls"]) log.info("serving metrics", { address });
 }
 
-function announce(config: Config, listeners: readonly Listener[], log: RootLogger): void {
+function announce(config: Config, listeners: readonly MemberListener[], log: RootLogger): void {
   log.info("ready to serve client requests");
   const apart = config["listen-client-http-urls"];
   const traffic = apart.length === 0 ? "grpc+http" : "grpc";

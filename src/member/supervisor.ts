@@ -2,52 +2,27 @@
  * The loop that runs the members of one process, one after the other. Each member ends by returning an `Ending`. The
  * loop then stops it, changes its files as the ending requires, and starts the next one.
  */
+import { memberPaths } from "../base/member-paths.ts";
 import { takeOnce } from "../base/once.ts";
 import { isCorruption } from "../database/index.ts";
-import { BunClock } from "../io/bun/index.ts";
 import { type ProcessMemory, pause } from "../io/index.ts";
 import type { MemberOptions } from "../server/index.ts";
 import type { PlannedStart } from "./data/follow-plan.ts";
+import { readMarkers } from "./data/markers.ts";
 import { MemberLocks } from "./data/member-locks.ts";
 import { NO_REPAIRS, SelfRepair } from "./data/self-repair.ts";
-import { membersOfCairn } from "./network/cairn-peers.ts";
-import type { FindPeers } from "./network/peer-side.ts";
+import type { Platform } from "./platform.ts";
 import { attachRecovery } from "./recovery/attach-recovery.ts";
-import { prepareRecovery } from "./recovery/prepare-recovery.ts";
 import { RecoveryFiles } from "./recovery/recovery-files.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import { attachRestores } from "./restore/attach-restores.ts";
 import type { Ending, MemberHost, RunningMember } from "./running-member.ts";
 import type { Config } from "./settings/flag-table.ts";
-import { completeConfig, openMember, prepareStart, type Start, serve } from "./start-member.ts";
+import { openMember, prepareStart, type Start, serve } from "./start-member.ts";
 
-/**
- * Starts a member, and restarts it whenever it needs that. Resolves when it first serves clients, or with null if it
- * was stopped before. Later errors go to `host.fail`. After an error (StartProblem, or that of a file), files may still
- * be open, so the process or worker must end. `findPeers` is absent for a member of a cluster of cairns.
- */
-export async function startMember(
-  given: Config,
-  host: MemberHost,
-  findPeers?: FindPeers,
-): Promise<RunningMember | null> {
-  const config = findPeers === undefined ? await completeConfig(given, host.log) : given;
-  return new Promise((resolve, reject) => {
-    let onError: (error: Error) => void = reject;
-    const supervisor = new Supervisor(host, findPeers ?? membersOfCairn, (running) => {
-      onError = host.fail;
-      resolve(running);
-    });
-    supervisor.run(config).then(
-      () => resolve(null),
-      (error: Error) => onError(error),
-    );
-  });
-}
-
-class Supervisor {
+export class Supervisor {
   readonly #host: MemberHost;
-  #findPeers: FindPeers;
+  readonly #platform: Platform;
   readonly #onServing: (running: RunningMember) => void;
   readonly #locks = new MemberLocks();
   #repairs = NO_REPAIRS;
@@ -62,24 +37,27 @@ class Supervisor {
   /** The member that was opened last. The host sends it any request to stop, even after it was retired. */
   #latest: RunningMember | null = null;
 
-  constructor(host: MemberHost, findPeers: FindPeers, onServing: (running: RunningMember) => void) {
+  constructor(host: MemberHost, platform: Platform, onServing: (running: RunningMember) => void) {
     this.#host = host;
-    this.#findPeers = findPeers;
+    this.#platform = platform;
     this.#onServing = onServing;
   }
 
   /** Resolves when a member has stopped and no other follows it. */
   async run(given: Config): Promise<void> {
+    const { clock, disk } = this.#platform;
+    // A cutover from etcd may have been interrupted.
+    const { followsEtcd, isCutOver } = readMarkers(given["data-dir"], disk);
+    let isForced = given["force-new-cluster"] || (followsEtcd && isCutOver);
     try {
-      for (let config = given; ; ) {
-        const ending = await this.#runOnce(config);
+      for (let ending: Ending["kind"] | null = null; ; ) {
+        ending = await this.#runOnce({ ...given, "force-new-cluster": isForced }, ending);
         if (ending === "stop") return;
-        const isForced = ending === "recover" || ending === "cut-over";
-        config = { ...given, "force-new-cluster": isForced };
+        isForced = forcesNewCluster(ending);
         // A cutover keeps the state in memory, and its clients are waiting.
         if (ending === "cut-over") continue;
         // The previous member can be collected only once its callbacks have left the stack.
-        await pause(new BunClock(), 1);
+        await pause(clock, 1);
         this.#memory!.collect();
       }
     } catch (error) {
@@ -91,12 +69,13 @@ class Supervisor {
   }
 
   /** Runs one member, and leaves its files ready for the next. Nothing refers to the member afterwards. */
-  async #runOnce(config: Config): Promise<Ending["kind"]> {
+  async #runOnce(config: Config, previous: Ending["kind"] | null): Promise<Ending["kind"]> {
     const host = this.#host;
     const locks = this.#locks;
-    const previous = this.#latest;
+    const previousMember = this.#latest;
     const onRemoved = (): void => this.#latest!.onRemoved();
-    const start = await prepareStart(config, host, this.#findPeers, locks, onRemoved);
+    const environment = await this.#platform.prepare({ config, previous, onRemoved });
+    const start = await prepareStart(environment, host, locks, this.#recovery);
     const { options, peers, managed } = start;
     this.#memory = options.memory;
     // A member in memory would lose its log with the restart.
@@ -104,7 +83,7 @@ class Supervisor {
     const repair = canRepair ? new SelfRepair(start, locks, this.#repairs) : null;
     const ending = await this.#runMember(start, repair);
     this.#recovery = ending.kind === "recover" ? ending.recovery : undefined;
-    const running = this.#latest === previous ? null : this.#latest;
+    const running = this.#latest === previousMember ? null : this.#latest;
     if (ending.kind === "stop") {
       await running?.stop();
       return "stop";
@@ -119,11 +98,9 @@ class Supervisor {
     locks.hold();
     if (ending.kind === "cut-over") {
       this.#cutover = ending.served;
-      this.#findPeers = membersOfCairn;
       this.#takeEarlier = takeOnce(await running!.retireWithState());
-      return this.#isStopRequested() ? "stop" : ending.kind;
-    }
-    await running?.retire();
+    } else await running?.retire();
+    locks.relockDatabase(options.disk, memberPaths(options.dataDirectory, options.walDirectory));
     // The files in memory must not reach the next member, which has a disk of its own.
     if (ending.kind === "take-over") locks.release();
     if (ending.kind === "leave") {
@@ -135,7 +112,7 @@ class Supervisor {
     }
     if (this.#isStopRequested()) return "stop";
     // The host's sockets are closed now, and only a new process gets them again. It would not know of a recovery.
-    if (running === null || !hasSockets(host) || ending.kind === "recover") return ending.kind;
+    if (running === null || !hasSockets(host) || forcesNewCluster(ending.kind)) return ending.kind;
     host.stopped();
     return "stop";
   }
@@ -144,30 +121,21 @@ class Supervisor {
   async #runMember(start: Start, repair: SelfRepair | null): Promise<Ending> {
     const { config, host, options, planned, archive } = start;
     let running: RunningMember;
-    const recovery = this.#recovery;
     try {
-      if (recovery && !(await prepareRecovery(recovery, options, () => archive!.open()))) {
-        return { kind: "retry" };
-      }
       const opening = await planned.run();
-      if (opening.kind === "leave") return opening;
-      const { entered, archived } = opening;
-      // A member that has fenced its peers off continues their timeline.
-      const fenced = recovery?.target ? { mustFork: false } : {};
-      if (archived !== null) archive!.finishTakeover({ ...archived, ...fenced });
+      if (opening.kind !== "open") return opening;
+      if (opening.archived !== null) archive!.finishTakeover(opening.archived);
       if (this.#isStopRequested()) return { kind: "stop" };
       const canRestart = repair !== null && !hasSockets(host);
       // A member that finds corruption while it opens its files closes them again.
       this.#locks.hold();
       running = openMember(start, {
         ...options,
-        ...entered,
-        takeEarlier: this.#takeEarlier ?? entered.takeEarlier ?? archived?.takeEarlier,
+        ...opening.options,
+        takeEarlier: this.#takeEarlier ?? opening.options.takeEarlier,
         onCorruption: repair?.onCorruption,
         onSnapshotTooLarge: canRestart ? () => running.end({ kind: "load-snapshot" }) : undefined,
         repairCount: this.#repairs.count + this.#metaRepairs,
-        // The takeover of a restore has already skipped to the announced revision.
-        revisionBump: recovery?.restores ? 0 : recovery?.revisionBump,
       });
     } catch (error) {
       return recover(planned, error, repair);
@@ -213,6 +181,10 @@ async function recover(
   if (kind === "set-aside") return { kind: "leave", reason };
   if (kind !== "repair" || !isCorruption(error)) throw error;
   return repair!.fetchForUnopened(error).catch((next) => recover(planned, next, null));
+}
+
+function forcesNewCluster(ending: Ending["kind"]): boolean {
+  return ending === "recover" || ending === "cut-over";
 }
 
 /** Returns whether the client sockets come from outside, so that they cannot be opened again once they are closed. */

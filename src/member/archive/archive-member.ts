@@ -1,7 +1,8 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 import type { ArchiveFiles } from "../../archive/index.ts";
-import { type MemberOptions, StartProblem } from "../../server/index.ts";
+import type { MemberOptions } from "../../server/index.ts";
 import { type ArchivedStart, Takeover } from "../data/take-over.ts";
+import type { Environment } from "../platform.ts";
 import {
   type MemberHost,
   type RunningArchive,
@@ -14,7 +15,7 @@ import { type ArchiveMount, readArchiveMount } from "./archive-mount.ts";
 import { attachArchiver } from "./attach-archiver.ts";
 import { hasPossibleBacklog, markArchived } from "./backlog-file.ts";
 import { comparePlaces } from "./compare-places.ts";
-import { type OpenedArchive, openArchiveAt } from "./open-archive.ts";
+import type { OpenedArchive } from "./open-archive.ts";
 import { canRestoreCopy, removeCopy, restoreCopy } from "./restore-copy.ts";
 
 /** Time without a client after which a stop counts as scaling to zero, unless --idle-exit is shorter. */
@@ -25,6 +26,7 @@ const OBJECTS_PER_MERGE = 1000;
 
 /** The archive of one start. */
 export class MemberArchive {
+  readonly #environment: Environment;
   readonly #config: Config;
   readonly #options: MemberOptions;
   readonly #host: MemberHost;
@@ -33,9 +35,10 @@ export class MemberArchive {
   #mayHaveBacklog = false;
   #start: ArchivedStart | undefined;
 
-  constructor(config: Config, options: MemberOptions, host: MemberHost) {
+  constructor(environment: Environment, options: MemberOptions, host: MemberHost) {
     this.#host = host;
-    this.#config = config;
+    this.#environment = environment;
+    this.#config = environment.config;
     this.#options = options;
   }
 
@@ -47,13 +50,10 @@ export class MemberArchive {
   /** Opens the archive unless this start has already done so. Throws StartProblem. */
   async open(): Promise<ArchiveFiles> {
     const config = this.#config;
-    const { clock, logger, disk, dataDirectory } = this.#options;
+    const { disk, dataDirectory } = this.#options;
     this.#mount = await readArchiveMount(disk, `${dataDirectory}/member`, config.archive);
-    const opened =
-      this.#opened ?? (await openArchiveAt(config, clock, logger, this.#mount.expected));
-    if (typeof opened === "string") throw new StartProblem(opened);
-    this.#opened = opened;
-    return opened.files;
+    this.#opened ??= await this.#environment.openArchive(this.#mount.expected);
+    return this.#opened.files;
   }
 
   /** Prepares to bring back from the archive what this member has lost. */
@@ -103,7 +103,7 @@ export class MemberArchive {
       syncDelayMs: config["archive-sync-delay"],
       confirmsReads: config["archive-sync-reads"],
       retentionMs: config["archive-retention"],
-      objectsPerMerge: OBJECTS_PER_MERGE,
+      objectsPerMerge: this.#environment.objectsPerMerge ?? OBJECTS_PER_MERGE,
       memoryLimitBytes,
       proofIntervalMs: canRestore ? config["archive-restore-test-interval"] : 0,
       restoreCopy: (timeline, state, signal) =>

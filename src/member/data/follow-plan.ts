@@ -9,13 +9,15 @@ import {
   StartProblem,
   takeOverEtcd,
 } from "../../server/index.ts";
-import type { Leave } from "../running-member.ts";
+import type { Ending } from "../running-member.ts";
 import type { Entered, Entrance } from "../self-managed/enter-cluster.ts";
 import { type LocalFacts, planStart, type StartFacts, type StartPlan } from "./plan-start.ts";
 import type { ArchivedStart, Takeover } from "./take-over.ts";
 
 /** The code behind the entrance and the archive is loaded only by the members that need it. */
-export interface StartPorts extends Pick<LocalFacts, "followerDirectory"> {
+export interface StartPorts extends Pick<LocalFacts, "followerDirectory" | "recovery"> {
+  /** Takes over the timeline that the recovery continues. Returns whether that has succeeded. */
+  readonly fenceTimeline?: () => Promise<boolean>;
   /** Waits until no other process uses the data directory. */
   readonly waitForFiles?: () => void;
   readonly beforeConversion?: ((cluster: EtcdCluster) => Promise<void>) | undefined;
@@ -28,7 +30,8 @@ export interface StartPorts extends Pick<LocalFacts, "followerDirectory"> {
 /** How a member is opened. */
 export interface Opening {
   readonly kind: "open";
-  readonly entered: Entered;
+  /** Options that the plan adds to those of the settings. */
+  readonly options: Entered & Pick<MemberOptions, "revisionBump">;
   /** Null without an archive. */
   readonly archived: ArchivedStart | null;
 }
@@ -47,12 +50,13 @@ export class PlannedStart {
     this.#local = {
       isSelfManaged: options.isSelfManaged === true,
       isForced: options.forceNewCluster === true,
+      recovery: ports.recovery,
       followerDirectory: ports.followerDirectory,
     };
   }
 
-  /** Returns how the member is opened, or why a self-managed one must set its files aside. Throws StartProblem. */
-  async run(): Promise<Opening | Leave> {
+  /** Returns how the member is opened, or why this start ends without opening it. Throws StartProblem. */
+  async run(): Promise<Opening | Ending> {
     try {
       for (let facts: StartFacts = this.#local; ; ) {
         const plan = planStart(facts);
@@ -66,11 +70,12 @@ export class PlannedStart {
         }
         if (kind === "reject") throw new StartProblem(reason);
         if (kind === "set-aside") return { kind: "leave", reason };
+        if (kind === "retry") return { kind };
         if (typeof facts.archiveUrl === "string") {
           const result = await this.#takeover!.carryOut(plan, facts);
-          if (result !== null && "instance" in result) return this.#open(result);
+          if (result !== null && "instance" in result) return this.#open(plan, result);
           facts = result ?? this.#readFiles();
-        } else if (kind === "restart" || kind === "join") return this.#open(null);
+        } else if (kind === "restart" || kind === "join") return this.#open(plan, null);
         else facts = await this.#carryOut(plan);
       }
     } finally {
@@ -89,6 +94,11 @@ export class PlannedStart {
   /** Carries out an action that comes before the archive has a say. Returns the facts for the next plan. */
   async #carryOut(plan: StartPlan): Promise<StartFacts> {
     const ports = this.#ports;
+    if (plan.kind === "fence") {
+      const fence = (await ports.fenceTimeline!()) ? "done" : "failed";
+      this.#local = { ...this.#local, recovery: { ...ports.recovery!, fence } };
+      return this.#local;
+    }
     if (plan.kind === "convert") {
       await takeOverEtcd(this.#options, ports.beforeConversion);
       return this.#readFiles();
@@ -124,7 +134,8 @@ export class PlannedStart {
     await this.#ports.closeEntrance?.();
   }
 
-  #open(archived: ArchivedStart | null): Opening {
-    return { kind: "open", entered: this.#entered, archived };
+  #open({ revisionBump }: StartPlan, archived: ArchivedStart | null): Opening {
+    const takeEarlier = this.#entered.takeEarlier ?? archived?.takeEarlier;
+    return { kind: "open", options: { ...this.#entered, takeEarlier, revisionBump }, archived };
   }
 }

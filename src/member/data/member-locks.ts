@@ -38,6 +38,17 @@ export class MemberLocks {
     this.#isHeld = true;
   }
 
+  /**
+   * Locks the database of a closed member on the guarded `disk`. A snapshot or a restored image was opened under
+   * another name, so its lock has ended with the member. The lock of the log keeps other members out in between.
+   */
+  relockDatabase(disk: Disk, { databasePath }: MemberPaths): void {
+    if (!disk.exists(databasePath)) return;
+    const file = disk.open(databasePath);
+    file.tryLock();
+    file.close();
+  }
+
   /** Closes the files that nobody has borrowed. The others are closed when they are returned. */
   release(): void {
     this.#isHeld = false;

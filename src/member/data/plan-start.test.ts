@@ -36,6 +36,12 @@ const failed = (kind, more = {}) => ({
   failure: { kind, message: "cause" },
   ...more,
 });
+const recovered = (fence, restores = false) => ({
+  ...alone,
+  database: { ...database, memberCount: 3 },
+  isForced: true,
+  recovery: { fence, restores, revisionBump: 9 },
+});
 
 const inspect = (fact) => ({ kind: "inspect", fact });
 const reject = (text) => ({ kind: "reject", reason: expect.stringContaining(text) });
@@ -141,6 +147,18 @@ test.each([
   ["was replaced and is forced", replaced({ isForced: true }), restore("own")],
   ["would take the cluster back", replaced({ isForced: true, archivedIds: [1n] }), reject("by B")],
   ["leaves a grown successor", replaced({ isForced: true, archivedIds: [1n, 3n] }), FORK],
+
+  ["has accepted a recovery", { ...recovered("pending"), ...local }, { kind: "fence" }],
+  ["could not fence its peers off", recovered("failed"), { kind: "retry" }],
+  ["has crashed during the fence", failed("other", recovered("pending")), reject("cause")],
+  ["has fenced its peers off", recovered("done"), { mustFork: false, revisionBump: 9 }],
+  ["has recovered from the archive", recovered("done", true), { mustFork: false, revisionBump: 0 }],
+  ["recovers without a fence", recovered("none"), { mustFork: true, revisionBump: 9 }],
+  [
+    "is overtaken after its fence",
+    { ...recovered("done"), ...compared("ahead", { archivedIds: [1n, 3n] }) },
+    RESTART,
+  ],
 
   ["has stopped cleanly", { ...alone, stopRecord: "stop" }, { kind: "resume" }],
   ["has resumed", { ...woken, laterWake: null }, inspect("comparison")],

@@ -13,6 +13,8 @@ export interface LocalFacts {
   readonly isSelfManaged: boolean;
   /** Whether the member starts with --force-new-cluster. */
   readonly isForced: boolean;
+  /** The quorum recovery that this start carries out. It implies `isForced`. */
+  readonly recovery?: RecoveryProgress | undefined;
   /** The data directory, if it belongs to a follower of etcd although the member does not run as one. */
   readonly followerDirectory?: string | undefined;
   readonly hasLog?: boolean;
@@ -27,6 +29,14 @@ export interface LocalFacts {
     readonly kind: "repairable" | "removed" | "other";
     readonly message: string;
   };
+}
+
+export interface RecoveryProgress {
+  /** State of the takeover that fences the removed members off the timeline; "none" if no timeline is continued. */
+  readonly fence: "none" | "pending" | "done" | "failed";
+  /** Whether that takeover replaces the member's data with the archive's. */
+  readonly restores: boolean;
+  readonly revisionBump: number;
 }
 
 export interface ArchiveFacts extends LocalFacts {
@@ -78,9 +88,19 @@ export type ArchiveFact = "database" | "comparison" | "timelines" | "current";
 type RequestedFact = "files" | "peers" | "archive" | ArchiveFact;
 
 /** The start plans again after each action, until the member can be opened or must end. */
-export type StartPlan = { readonly reason: string } & (
+export type StartPlan = {
+  readonly reason: string;
+  /** Amount by which the revision is raised if the member is opened after this action. */
+  readonly revisionBump?: number;
+} & (
   | { readonly kind: "inspect"; readonly fact: RequestedFact }
-  | { readonly kind: "restart"; readonly hasPeers: boolean; readonly idleMs: number }
+  | {
+      readonly kind: "restart";
+      readonly hasPeers: boolean;
+      readonly mustFork: boolean;
+      readonly idleMs: number;
+    }
+  | { readonly kind: "fence" | "retry" }
   | { readonly kind: "restore" | "fork"; readonly timeline: string }
   | { readonly kind: "enter"; readonly step: Step }
   | { readonly kind: "convert" | "resume" | "found" | "join" | "repair" | "set-aside" | "reject" }
@@ -95,6 +115,19 @@ const STEP_REASONS: Record<Exclude<Step["kind"], "wait">, string> = {
 };
 
 export function planStart(facts: StartFacts): StartPlan {
+  const { recovery, failure } = facts;
+  if (recovery === undefined || failure !== undefined) return planData(facts);
+  if (recovery.fence === "pending") {
+    return { kind: "fence", reason: "the recovery continues the timeline of the archive" };
+  }
+  if (recovery.fence === "failed") {
+    return { kind: "retry", reason: "the recovery could not take over the archive" };
+  }
+  // The takeover of a restore has already skipped to the announced revision.
+  return { ...planData(facts), revisionBump: recovery.restores ? 0 : recovery.revisionBump };
+}
+
+function planData(facts: StartFacts): StartPlan {
   const { followerDirectory, hasLog, observation, failure } = facts;
   const mustEnter = facts.isSelfManaged && !hasLog && !facts.hasEntered;
   if (failure !== undefined) {
@@ -159,9 +192,12 @@ function planReplaced(facts: ArchiveFacts, { takenOver, timeline }: StoredEpoch)
 function planWithLog(facts: ArchiveFacts): StartPlan {
   const { archiveUrl, epoch, database, comparison, current, archivedIds } = facts;
   if (database === undefined) return inspect("database");
+  // A survivor that has fenced its peers off continues their timeline.
+  const hasFenced = facts.recovery?.fence === "done";
   // One member cannot take over a cluster of several. A self-managed one grows faster than its database is written.
   if (database.memberCount > 1 || database.mayHaveGrown) {
-    return { kind: "restart", hasPeers: true, idleMs: 0, reason: "the member has peers" };
+    const mustFork = facts.isForced && !hasFenced;
+    return { kind: "restart", hasPeers: true, mustFork, idleMs: 0, reason: "the member has peers" };
   }
   if (comparison === undefined) return inspect("comparison");
   if (epoch === null || comparison === null) return restart("no timeline contradicts the disk");
@@ -201,7 +237,8 @@ function planWithLog(facts: ArchiveFacts): StartPlan {
   // a rollback, the only member may be one that this member has since removed.
   const hasRemoved = !isRolledBack && archivedIds?.some((id) => database.removedIds.includes(id));
   const isForcedOut = facts.isForced && (archivedIds?.length ?? 0) > 1;
-  return hasRemoved || isForcedOut ? fork(timeline) : restore(facts, timeline, reason);
+  if (!hasRemoved && !isForcedOut) return restore(facts, timeline, reason);
+  return hasFenced ? restart("the recovery has taken over the timeline") : fork(timeline);
 }
 
 function planWithoutLog(facts: ArchiveFacts): StartPlan {
@@ -257,7 +294,7 @@ function fork(timeline: string): StartPlan {
 }
 
 function restart(reason: string, idleMs = 0): StartPlan {
-  return { kind: "restart", hasPeers: false, idleMs, reason };
+  return { kind: "restart", hasPeers: false, mustFork: false, idleMs, reason };
 }
 
 function inspect(fact: RequestedFact): StartPlan {

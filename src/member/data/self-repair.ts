@@ -39,7 +39,6 @@ import {
   WalDamage,
   type WalReport,
 } from "../../wal/index.ts";
-import { fetchMemberList } from "../cluster/remote-cluster.ts";
 import type { Ending, RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
 import type { MemberLocks } from "./member-locks.ts";
@@ -80,9 +79,6 @@ export class SelfRepair {
   readonly #paths: MemberPaths;
   readonly #startMs: number;
   readonly #found = Promise.withResolvers<Corruption>();
-
-  /** Requests the list of members over HTTP. The simulation replaces it. */
-  listMembers: typeof fetchMemberList = fetchMemberList;
 
   constructor(start: Start, locks: MemberLocks, history: RepairHistory) {
     const { dataDirectory, walDirectory, clock } = start.options;
@@ -327,10 +323,10 @@ export class SelfRepair {
     clusterId: bigint,
     attempts: number,
   ): Promise<readonly ClusterMember[] | null> {
-    const { config, host, options } = this.#parts;
+    const { config, options, listMembers } = this.#parts;
     if (parseInitialCluster(config["initial-cluster"]).size < 2) return [];
     for (let attempt = 0; attempt < attempts; attempt++) {
-      const remote = await this.listMembers(config, host.log);
+      const remote = await listMembers();
       if (remote !== undefined) return remote.clusterId === clusterId ? remote.members : [];
       await pause(options.clock, 1000);
     }

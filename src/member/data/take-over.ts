@@ -127,7 +127,7 @@ export class Takeover {
           epoch: own,
           needsArchive: isSynced,
           hasPeers: true,
-          mustFork: facts.isForced,
+          mustFork: plan.mustFork,
         };
       case "fork": {
         const { reason, timeline } = plan;

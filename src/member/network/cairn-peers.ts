@@ -8,12 +8,10 @@ import type { RootLogger } from "../../io/bun/log/index.ts";
 import { PEER_LIMITS, PEER_PATH, SocketPeerTransport } from "../../peer/index.ts";
 import { logShare, StartProblem } from "../../server/index.ts";
 import type { CertificateReload } from "../../tls/index.ts";
-import { liftFence } from "../archive/lift-fence.ts";
 import { meetingOf, meetOthers, removeBeginning } from "../cluster/first-meeting.ts";
 import { dialTimeoutMs } from "../cluster/peer-timeouts.ts";
 import { runningCluster } from "../cluster/prepare-cluster.ts";
 import { checkEtcdPeers } from "../cluster/running-etcd.ts";
-import { clearMarker, readMarkers } from "../data/markers.ts";
 import { memoryLimitOf } from "../runtime/memory-limit.ts";
 import { joinSecrets } from "../self-managed/join-secrets.ts";
 import { readGates } from "../settings/feature-gates.ts";
@@ -24,8 +22,6 @@ import { warnIfMoved } from "./peer-problems.ts";
 import type { FindPeers } from "./peer-side.ts";
 
 export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
-  const dataDirectory = config["data-dir"];
-  const isFirstAlone = readMarkers(dataDirectory).followsEtcd;
   // The ID of a self-managed member is random, so no peer can know it from an earlier run.
   const isManaged = config["self-managed"];
   const remoteCluster = isManaged ? undefined : await runningCluster(config, log);
@@ -51,11 +47,6 @@ export const membersOfCairn: FindPeers = async (config, peerTls, log) => {
         if (error instanceof StartProblem && member.state.storage.isNew) removeBeginning(config);
         throw error;
       }
-    },
-    ready: async (member) => {
-      if (!isFirstAlone) return;
-      await liftFence(member);
-      clearMarker(dataDirectory, "followsEtcd");
     },
     listen: (member, clientFetch) => ({
       fetch: peerFetch(member, clientFetch),

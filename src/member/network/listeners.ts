@@ -107,12 +107,17 @@ function messageBytesMaxOf(member: MemberEdge): number {
   return member.requestBytesMax() + GRPC_OVERHEAD_BYTES;
 }
 
+export type MemberListener = Pick<
+  Listener,
+  "address" | "idleMs" | "openEarly" | "start" | "stop" | "refuseClients"
+>;
+
 export interface MemberListeners {
-  readonly peer: readonly Listener[];
+  readonly peer: readonly MemberListener[];
   /** Listeners for probes and metrics only. They answer even if the member has no leader. */
-  readonly metrics: readonly Listener[];
+  readonly metrics: readonly MemberListener[];
   /** Listeners for clients, including those for HTTP only. */
-  readonly client: readonly Listener[];
+  readonly client: readonly MemberListener[];
 }
 
 /** Process-wide resources that the listeners use. */

@@ -33,9 +33,7 @@ export interface PeerSide {
    */
   meet?(member: MemberEdge): Promise<void>;
   /** Called when the member is ready. Clients are admitted once the promise resolves. */
-  ready(member: MemberEdge): Promise<void>;
-  /** Called last before clients are admitted, which waits for the promise. */
-  admit?(): Promise<void>;
+  ready?(member: MemberEdge): Promise<void>;
   /** Returns the handlers of the peer URLs. */
   listen(member: MemberEdge, clientFetch: FetchHandler): Pick<ListenerOptions, "fetch" | "upgrade">;
 }

@@ -6,7 +6,7 @@ import { watchRequests } from "./watch-requests.ts";
 
 /** Ends the member once it has accepted a request. */
 export function attachRecovery(
-  { config, host, peers, managed, archive }: Start,
+  { config, host, peers, managed, archive, hasQuorum }: Start,
   running: RunningMember,
 ): void {
   if (config["in-memory"] || peers.settings?.followsEtcd === true) return;
@@ -16,6 +16,7 @@ export function attachRecovery(
     archive: archive?.files ?? null,
     archiveIntervalMs: config["archive-interval"],
     isStopping: () => running.isStopping,
-    checkPeers: (isPreview) => managed?.checkPeers(isPreview) ?? checkManualPeers(config, member),
+    checkPeers: (isPreview) =>
+      managed?.checkPeers(isPreview) ?? checkManualPeers(hasQuorum, member),
   }).then((recovery) => recovery && running.end({ kind: "recover", recovery }), host.fail);
 }

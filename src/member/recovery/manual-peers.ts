@@ -10,17 +10,21 @@ const TIMEOUT_MS = 12_000;
 /** Alarms do not keep a cluster from having a quorum. */
 const HEALTH_PATH = "/health?exclude=NOSPACE&exclude=CORRUPT";
 
+/** Returns whether the member at a peer URL reports that it is healthy, which requires a quorum. */
+export async function probeQuorum(config: Config, url: string): Promise<boolean> {
+  const page = await fetchPeerPage(url, HEALTH_PATH, tlsFilesOf(config, "peer"), TIMEOUT_MS);
+  return !("error" in page) && page.body.includes('"health":"true"');
+}
+
 /** Returns why a peer forbids the recovery of the quorum, or null. */
 export async function checkManualPeers(
-  config: Config,
+  hasQuorum: (peerUrl: string) => Promise<boolean>,
   { state, memberId }: Member,
 ): Promise<string | null> {
-  const tlsFiles = tlsFilesOf(config, "peer");
   const others = state.membership.members().filter(({ id }) => id !== memberId);
   const checks = others.flatMap(({ id, name, peerUrls }) =>
     peerUrls.map(async (url) => {
-      const page = await fetchPeerPage(url, HEALTH_PATH, tlsFiles, TIMEOUT_MS);
-      if ("error" in page || !page.body.includes('"health":"true"')) return null;
+      if (!(await hasQuorum(url))) return null;
       return `${name || hexId(id)} (${url}) has a quorum, so only this member is cut off`;
     }),
   );

@@ -1,55 +1,38 @@
 /** Connects one start of a self-managed member with the listeners and the process around it. */
 import type { ArchiveFiles } from "../../archive/index.ts";
-import {
-  type FetchHandler,
-  Listener,
-  type ListenerOptions,
-  sizedResponse,
-} from "../../http/index.ts";
-import { BunClock } from "../../io/bun/index.ts";
-import { Background } from "../../io/index.ts";
+import type { PeerState } from "../../self-managed/index.ts";
 import type { MemberOptions } from "../../server/index.ts";
-import { PEER_CONNECTIONS_MAX, peerHeaderTimeoutMs, peerHostsOf } from "../network/listeners.ts";
-import type { PeerSide } from "../network/peer-side.ts";
-import type { PreparedTls } from "../network/prepare-tls.ts";
+import type { MemberListener } from "../network/listeners.ts";
+import type { SurveyNetwork } from "../platform.ts";
 import type { Leave, MemberHost, RunningMember } from "../running-member.ts";
+import type { Config } from "../settings/flag-table.ts";
 import { Entrance } from "./enter-cluster.ts";
 import { ManagedMember } from "./managed-member.ts";
 import { MemberFiles } from "./member-files.ts";
-import type { PeerFinder } from "./survey.ts";
-import { socketFinder, surveyHandler } from "./survey-sockets.ts";
+import type { SurveyRequest } from "./survey.ts";
 import { ArchiveWaker } from "./wake.ts";
 
 export class ManagedStart {
-  readonly #prepared: PreparedTls;
+  readonly #config: Config;
   readonly #host: MemberHost;
-  readonly #finder: PeerFinder;
+  readonly #surveys: SurveyNetwork;
   /** Set by `watch`, before the listeners of the member open. */
   #managed: ManagedMember | null = null;
-  #listeners: Listener[] = [];
+  #listeners: MemberListener[] = [];
 
-  constructor(prepared: PreparedTls, host: MemberHost) {
-    this.#prepared = prepared;
+  constructor(config: Config, host: MemberHost, surveys: SurveyNetwork) {
+    this.#config = config;
     this.#host = host;
-    this.#finder = socketFinder(prepared.config);
+    this.#surveys = surveys;
   }
 
-  /** Returns a peer side that also answers surveys, and admits clients only to a voter. */
-  answerSurveys(peers: PeerSide): PeerSide {
-    return {
-      ...peers,
-      admit: () => this.#managed!.admit(),
-      listen: (member, clientFetch) => {
-        const handlers = peers.listen(member, clientFetch);
-        const upgrade = surveyHandler(
-          this.#prepared.config,
-          new BunClock(),
-          (request) => this.#managed!.respond(request),
-          handlers.upgrade,
-        );
-        return { ...handlers, upgrade };
-      },
-    };
+  respond(request: SurveyRequest): PeerState {
+    return this.#managed!.respond(request);
+  }
+
+  /** Resolves once the member is a voter, because only a voter admits clients. */
+  admit(): Promise<void> {
+    return this.#managed!.admit();
   }
 
   /** Returns the options to open the member with. */
@@ -74,7 +57,7 @@ export class ManagedStart {
   watch(running: RunningMember, archive: ArchiveFiles | null): Promise<Leave> {
     this.#managed = new ManagedMember({
       member: running.member,
-      finder: this.#finder,
+      finder: this.#surveys.finder,
       archive,
       isStopping: () => running.isStopping,
       onLeaving: () => running.onLeaving(),
@@ -96,53 +79,17 @@ export class ManagedStart {
     const archive = await openArchive();
     const entrance = new Entrance({
       options,
-      finder: this.#finder,
+      finder: this.#surveys.finder,
       waker: archive === undefined ? null : new ArchiveWaker(archive, options),
-      mayWakeAfterCrash: this.#prepared.config["wake-after-crash"],
-      forbidsBootstrap: this.#prepared.config["forbid-bootstrap"],
+      mayWakeAfterCrash: this.#config["wake-after-crash"],
+      forbidsBootstrap: this.#config["forbid-bootstrap"],
     });
-    this.#listeners = this.#listenersOf(entrance, options);
+    this.#listeners = this.#surveys.createListeners(entrance);
     await Promise.all(this.#listeners.map((listener) => listener.start()));
     return entrance;
   }
 
   async closeEntrance(): Promise<void> {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.stop(0)));
-  }
-
-  /** The client URLs stay closed, so that clients turn to other members at once. */
-  #listenersOf(entrance: Entrance, { clock }: MemberOptions): Listener[] {
-    const { config, certificates } = this.#prepared;
-    const fetch: FetchHandler = (_request, { target }) =>
-      /^\/livez\b/.test(target)
-        ? sizedResponse("ok\n", 200, {})
-        : sizedResponse(`this member has no data: ${entrance.activity}\n`, 503, {});
-    const background = new Background(clock);
-    const open = (
-      url: string,
-      side: "client" | "peer",
-      extra: Partial<ListenerOptions>,
-    ): Listener =>
-      new Listener({
-        url,
-        clock,
-        fetch,
-        background,
-        logger: this.#host.log.named("http/listener"),
-        reusePort: config["socket-reuse-port"],
-        connectionsMax: PEER_CONNECTIONS_MAX,
-        headerTimeoutMs: peerHeaderTimeoutMs(config),
-        ...(certificates[side] === undefined ? {} : { tls: certificates[side] }),
-        ...extra,
-      });
-    const peer = {
-      name: "peer",
-      upgrade: surveyHandler(config, clock, (request) => entrance.respond(request)),
-      memberHosts: () => peerHostsOf(config, null),
-    };
-    return [
-      ...config["listen-peer-urls"].map((url) => open(url, "peer", peer)),
-      ...config["listen-metrics-urls"].map((url) => open(url, "client", {})),
-    ];
   }
 }

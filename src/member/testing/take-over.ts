@@ -12,6 +12,6 @@ export async function takeOver(
 ): Promise<ArchivedStart> {
   const openArchive = async () => new Takeover(archive, options, isSynced, allowsTakeover);
   const opening = await new PlannedStart(options, { openArchive }).run();
-  if (opening.kind === "leave") throw new Error(opening.reason);
+  if (opening.kind !== "open") throw new Error(`the start ended with "${opening.kind}"`);
   return opening.archived!;
 }

@@ -45,7 +45,13 @@ export class Fleet {
   }
 
   /** Starts an instance with a copy of `disk`, or with an empty disk. */
-  start(disk: Disk | null, memberName = "m1", isArchived = true, isForced = false): Instance {
+  start(
+    disk: Disk | null,
+    memberName = "m1",
+    isArchived = true,
+    isForced = false,
+    predecessor?: Instance,
+  ): Instance {
     const { stage, bucket, ledger, deployment } = this.#parts;
     const name = `${this.#name}${this.instances.length + 1}`;
     stage.world.note(`${name} starts as ${memberName} ${disk === null ? "without" : "with"} data`);
@@ -60,10 +66,11 @@ export class Fleet {
       isInMemory: disk === null && this.#parts.isInMemory,
       hasPeer: this.#network !== null && this.running.some(({ member }) => member !== null),
       network: this.#network,
+      predecessor,
+      createSuccessor: () => this.start(null, memberName, true, false, instance),
     });
     this.instances.push(instance);
     void this.clients.attach(instance);
-    void instance.ended.then(() => instance.isReturning && this.start(null));
     this.onStart(instance);
     return instance;
   }

@@ -6,7 +6,7 @@ import { findEnd, readCurrent } from "../../../src/archive/index.ts";
 import { runSteps } from "../../../src/base/budget.ts";
 import { LogReader } from "../../../src/wal/index.ts";
 import { ClientCall } from "../client-call.ts";
-import { DATA_DIRECTORY } from "./instance.ts";
+import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { runScenario } from "./scenario.ts";
 import { DAY_MS, HOUR_MS } from "./stage.ts";
 

@@ -40,7 +40,7 @@ async function read(
 async function expectReturn(run: Scenario, old: Instance, limitMs: number): Promise<void> {
   const fromMs = run.stage.nowMs;
   await read(run, [old], limitMs);
-  expect(old.isReturning).toBe(true);
+  expect(old.successor).not.toBeNull();
   const restarted = run.fleet.instances.at(-1)!;
   await restarted.ready;
   expect((await run.fleet.clients.scan(restarted))?.size).toBe(2);
@@ -64,7 +64,7 @@ test("the request that reveals the takeover is enough to return, even if the sto
     expect(old.isReplaced).toBe(false);
     expect(await run.fleet.clients.scan(old)).toBeNull();
     await run.quiet(1000);
-    expect(old.isReturning).toBe(true);
+    expect(old.successor).not.toBeNull();
   }));
 
 test.each([false, true])("one of two replaced instances returns (the first dies: %p)", (dies) =>

@@ -3,9 +3,9 @@ import { equalBytes, utf8 } from "../../../src/base/bytes.ts";
 import { memberPaths } from "../../../src/base/member-paths.ts";
 import { type Disk, DiskError, type DiskFile } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
-import { DATA_DIRECTORY } from "../archive/instance.ts";
 import { type Stage, scaled } from "../archive/stage.ts";
 import type { Instance } from "../managed/instance.ts";
+import { DATA_DIRECTORY } from "../supervised-member.ts";
 
 export const PATHS = memberPaths(DATA_DIRECTORY, "");
 export const FAULT_KINDS = [
@@ -70,7 +70,7 @@ export class BadDisk {
     if (this.#random.chance(0.5)) this.#dropCache();
     disk.open = (path, options) => {
       const file = open(path, options);
-      if (instance.isUp && roleOf(path) !== null) this.#wrap(file);
+      if (instance.latest.isUp && roleOf(path) !== null) this.#wrap(file);
       return file;
     };
   }

@@ -59,7 +59,7 @@ test.each([1, 3])("a read that fails once does not end a cluster of %d", (founde
       await site.stage.sleep(3000);
     },
   });
-  expect(counts.get("ended: repaired")).toBe(founderCount);
+  expect(counts.get("restarted: repair")).toBe(founderCount);
 });
 
 test("a running single member that has lost a page of its last commit heals from its log", () => {
@@ -73,7 +73,7 @@ test("a running single member that has lost a page of its last commit heals from
       await site.stage.sleep(3000);
     },
   });
-  expect(counts.get("ended: repaired")).toBe(1);
+  expect(counts.get("restarted: repair")).toBe(1);
 });
 
 test("a database is no source if the faults end during a commit that has lost a page", () => {
@@ -108,7 +108,7 @@ test("the scrub of an idle member rewrites its lost meta pages", () => {
       instance!.kill();
     },
   });
-  expect(counts.has("ended: repaired")).toBe(false);
+  expect(counts.has("restarted: repair")).toBe(false);
 });
 
 test("members that cannot read their member lists turn to the archive", () => {
@@ -122,7 +122,7 @@ test("members that cannot read their member lists turn to the archive", () => {
       }
     },
   });
-  expect(counts.get("ended: repaired")).toBe(3);
+  expect(counts.get("restarted: repair")).toBe(3);
 });
 
 test("members that have stored no timeline repair themselves from that of their cluster", () => {
@@ -138,7 +138,7 @@ test("members that have stored no timeline repair themselves from that of their 
       }
     },
   });
-  expect(counts.get("ended: repaired")).toBe(3);
+  expect(counts.get("restarted: repair")).toBe(3);
 });
 
 test("members that cannot open their databases do not wait for each other", () => {
@@ -155,7 +155,7 @@ test("members that cannot open their databases do not wait for each other", () =
       await site.stage.sleep(2000);
       site.heal();
       await site.stage.sleep(3000);
-      expect(site.stage.counts.get("ended: repaired")).toBe(2);
+      expect(site.stage.counts.get("restarted: repair")).toBe(2);
     },
   });
 });
@@ -186,5 +186,5 @@ test("a member is repaired if its database does not know that its peers have sta
       );
     },
   });
-  expect(counts.get("ended: repaired")).toBe(1);
+  expect(counts.get("restarted: repair")).toBe(1);
 });

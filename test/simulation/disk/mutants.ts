@@ -3,6 +3,7 @@ import type { Incident } from "../incidents.ts";
 
 const FETCH = "server/corruption/fetch-database.ts";
 const REPAIR = "member/data/self-repair.ts";
+const SUPERVISOR = "member/supervisor.ts";
 
 type Mutant = [
   name: string,
@@ -85,6 +86,22 @@ const MUTANTS: readonly Mutant[] = [
     "archive/writer/maintenance.ts",
     " && !isCorruption(error)",
     "",
+  ],
+  [
+    "the supervisor does not install the copy of a repair",
+    "flipped-bit",
+    "not-healed",
+    SUPERVISOR,
+    'ending.kind === "repair" &&',
+    "false &&",
+  ],
+  [
+    "the supervisor ignores the corruption of a running member",
+    "flipped-bit",
+    "not-healed",
+    SUPERVISOR,
+    "Promise.race([ended, repair.corruption])",
+    "ended",
   ],
 ];
 

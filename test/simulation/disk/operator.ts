@@ -80,8 +80,9 @@ export class Operator {
     for (const [machine, disk] of this.#disks) {
       disk.onDamage = (kind) => stage.world.after(0, () => this.#noteDamage(machine, kind));
     }
-    site.onStart = (instance) => {
+    site.onStart = (instance, isNewProcess) => {
       this.#aware.delete(instance.machine);
+      if (!isNewProcess) return;
       this.#disks.get(instance.machine)!.attach(instance);
       this.#copies.watchMember(instance);
     };

@@ -21,8 +21,8 @@ export function runDiskSeed(options: StageRunOptions, scenario?: Scenario): Stag
       archiveIntervalMs: 200,
       dns: "exact",
       scrubIntervalMs: random.pick([300, 2000]),
+      flags: { "self-managed": !random.chance(0.8) },
       overrides: {
-        ...(random.chance(0.8) && { isSelfManaged: false, initialClusterState: "new" }),
         batchIntervalMs: random.pick([20, 100, 300]),
         pageCacheBytes: random.pick([16 << 10, 1 << 20]),
         entriesPerSnapshot: 8,

@@ -22,7 +22,7 @@ test("no member needs a repair after restores to a time, to a revision and back"
   const run = runLifecycleSeed({ seed: testSeed, focus: "archive" }, rounds);
   expectNoViolation(run);
   for (const source of sources) expect(run.counts.get(`restored: ${source}`)).toBe(1);
-  expect(run.counts.has("ended: repaired")).toBe(false);
+  expect(run.counts.has("restarted: repair")).toBe(false);
 });
 
 test("restores, repairs, sleeps and faults leave every member with an allowed state", () => {

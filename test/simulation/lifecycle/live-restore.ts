@@ -3,7 +3,6 @@ import { decodeKeyValue, EtcdError, type RestoreMoment } from "../../../src/api/
 import { latin1Text } from "../../../src/base/bytes.ts";
 import { openTestDatabase } from "../../../src/database/testing/open-test-database.ts";
 import { FaultDisk } from "../../../src/io/testing/fault-disk.ts";
-import { restorePorts } from "../../../src/member/restore/restore-ports.ts";
 import type { Instance } from "../managed/instance.ts";
 import { DATABASE_PATH } from "./corruption.ts";
 import type { Attempt, History } from "./history.ts";
@@ -49,7 +48,6 @@ export async function restoreLive(
   const { stage } = site;
   const member = instance.member!;
   const { restores } = member.edge;
-  restores.openPorts = async () => restorePorts(member, site.bucket?.filesOf(process) ?? null);
   let lastError = "the member does not respond";
   const request = (action) => {
     const response = new Promise((resolve, reject) => {

@@ -13,6 +13,7 @@ const EXCHANGE = "server/restore/image-exchange.ts";
 const PLAN = "member/recovery/plan-recovery.ts";
 const REQUESTS = "member/recovery/watch-requests.ts";
 const SURVIVOR = "member/recovery/survivor-archive.ts";
+const SUPERVISOR = "member/supervisor.ts";
 
 const APPLIER_TEST = "src/server/restore/restore-applier.test.ts";
 const SCENARIOS = "test/simulation/lifecycle/lifecycle.test.ts";
@@ -89,6 +90,21 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     "every takeover of the timeline fails",
     "recovery",
     edit(SURVIVOR, "latest.last.index === end.last.index && latest.epoch === end.epoch", "false"),
+  ],
+  [
+    "the supervisor forgets an accepted recovery",
+    "recovery",
+    edit(SUPERVISOR, "host, locks, this.#recovery)", "host, locks, undefined)"),
+  ],
+  [
+    "the supervisor does not install the copy of a repair",
+    "volumes",
+    edit(SUPERVISOR, 'ending.kind === "repair" &&', "false &&"),
+  ],
+  [
+    "a restored database is unlocked between two members",
+    "volumes-recovery",
+    edit(SUPERVISOR, "locks.relockDatabase(", "void ("),
   ],
 ];
 

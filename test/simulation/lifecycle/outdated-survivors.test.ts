@@ -7,10 +7,10 @@ import { RECOVERY_REJECTED } from "../../../src/base/member-paths.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { writeEpoch } from "../../../src/member/archive/epoch-file.ts";
 import { Bucket } from "../archive/bucket.ts";
-import { DATA_DIRECTORY } from "../archive/instance.ts";
 import type { Stage } from "../archive/stage.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
 import { type Machine, Site } from "../managed/site.ts";
+import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { History } from "./history.ts";
 
 const MEMBER_DIRECTORY = `${DATA_DIRECTORY}/member`;

@@ -132,6 +132,7 @@ export class Ledger {
     const { machine, site, disk } = removed;
     const hasData =
       machine.disk === disk &&
+      removed.successor === null &&
       listContents(disk, "/data/member/wal").some((name) => name.endsWith(".wal"));
     const isWanted = site.machines.indexOf(machine) < this.sizeMin;
     if (hasData && isWanted && machine.diskChangedMs < nowMs - APPLICATION_MS) {

@@ -11,9 +11,9 @@ import { quorumOf } from "../../../src/self-managed/index.ts";
 import { CLUSTER_SIZE } from "../../../src/state/cluster/index.ts";
 import { Bucket } from "../archive/bucket.ts";
 import { copyDirectory } from "../archive/disks.ts";
-import { DATA_DIRECTORY } from "../archive/instance.ts";
 import { type Stage, scaled } from "../archive/stage.ts";
 import { SimDisk } from "../sim-disk.ts";
+import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { Faults } from "./faults.ts";
 import type { Instance } from "./instance.ts";
 import { Ledger } from "./ledger.ts";
@@ -28,6 +28,7 @@ const FENCE_MS = 20_000;
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 2000;
 const SLOW_CONNECTIONS = "founding and replacement with slow connections";
+const OUTAGE_DURING_SLEEP = "archive outage during a sleep";
 
 export class Operator {
   readonly #stage: Stage;
@@ -62,6 +63,10 @@ export class Operator {
     void this.#load();
     if (this.#onlyAction === SLOW_CONNECTIONS) {
       for (const machine of this.#site.machines) this.#site.connectDelays.set(machine, 10_000);
+    }
+    if (this.#onlyAction === OUTAGE_DURING_SLEEP) {
+      for (const machine of this.#site.machines)
+        machine.flags = { "shutdown-grace-period": 30_000 };
     }
     if (this.#onlyAction === undefined) await this.#found();
     else this.#deploy();
@@ -127,7 +132,7 @@ export class Operator {
       ["replacement beside a member that ignores surveys", () => this.#replaceBesideSilentMember()],
       ["application from a replaced process", () => this.#applyFromElsewhere()],
       ["second founding during a partition", () => this.#foundRival()],
-      ["archive outage during a sleep", () => this.#sleepDuringOutage()],
+      [OUTAGE_DURING_SLEEP, () => this.#sleepDuringOutage()],
       ["recovery beside a learner", () => this.#recoverBesideLearner()],
       ["recovery on two members at once", () => this.#recoverTwice(false)],
       ["recovery while another member restarts for its own", () => this.#recoverTwice(true)],
@@ -181,7 +186,6 @@ export class Operator {
   async #sleepDuringOutage(): Promise<void> {
     const site = this.#site;
     await this.#awaitBase();
-    site.graceMs = 28_000;
     site.bucket!.disturb("rejecting", 20_000, null);
     await this.#ledger.write(site.leader()!);
     await this.#stopAll();
@@ -243,9 +247,11 @@ export class Operator {
     }
     await this.#stage.sleep(20_000);
     const survivors = [first!.instance!, second!.instance!];
-    for (const survivor of survivors) {
+    if (isDuringRestart) {
       // The first member stays down, as if its restart took a long time.
-      if (isDuringRestart) first!.isDeployed = false;
+      site.onStart = ({ machine, process }) => machine === first && process.pause();
+    }
+    for (const survivor of survivors) {
       // The request has no expiry time, like those of release 0.3.0.
       survivor.disk.open(`${DATA_DIRECTORY}/member/${RECOVERY_REQUEST}`, { create: true }).close();
       if (isDuringRestart) await this.#until(() => !survivors[0]!.isUp);

@@ -4,8 +4,8 @@ import { expect, test } from "bun:test";
 import { hexId } from "../../../src/base/hex-id.ts";
 import { writeLastRestore } from "../../../src/database/index.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
-import { DATA_DIRECTORY } from "../archive/instance.ts";
 import { expectNoViolation, runOnStage } from "../archive/stage-run.ts";
+import { DATA_DIRECTORY } from "../supervised-member.ts";
 import { peerUrlOf, Site } from "./site.ts";
 
 const SETTLE_MS = 6000;
@@ -89,7 +89,7 @@ test("the original cluster does not yield to a later one", () => {
 
 test("a recovered cluster does not yield", () => {
   withTwoClusters(3, async ({ site, memberAt, returnDisks, restart, stopped }) => {
-    site.machines[0].isRecovering = true;
+    site.machines[0].flags = { "force-new-cluster": true };
     await Promise.all([restart(0), returnDisks(1, 2)]);
     expect(memberAt(0).edge.manager.otherCluster()).toBeDefined();
     expect(stopped()).toEqual([]);

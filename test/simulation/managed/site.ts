@@ -1,4 +1,4 @@
-/** The machines of a deployment, with their network, their DNS name and the supervisor that restarts members. */
+/** The machines of a deployment, with their network, their DNS name and the service manager that restarts processes. */
 import type { Disk } from "../../../src/io/index.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import {
@@ -6,8 +6,9 @@ import {
   QUERY_TIMEOUT_MS,
   type SurveyRequest,
 } from "../../../src/member/self-managed/survey.ts";
+import type { Config } from "../../../src/member/settings/index.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
-import type { MemberOptions } from "../../../src/server/index.ts";
+import type { MemberOptions, RemoteCluster } from "../../../src/server/index.ts";
 import type { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
 import { SimNetwork } from "../sim-network.ts";
@@ -24,6 +25,8 @@ export interface Profile {
   /** Absent if the members do not scrub their databases. */
   readonly scrubIntervalMs?: number;
   readonly archiveIntervalMs?: number;
+  /** Replaces flags of all members. */
+  readonly flags?: Partial<Config>;
   /** Replaces options of all members. */
   readonly overrides?: Partial<MemberOptions>;
 }
@@ -33,15 +36,13 @@ export interface Machine {
   /** Null for an empty disk. */
   disk: Disk | null;
   instance: Instance | null;
-  /** Whether the supervisor keeps a member running here. */
+  /** Whether the service manager keeps a member running here. */
   isDeployed: boolean;
-  /** The supervisor waits until this time. */
+  /** The service manager waits until this time. */
   downUntilMs: number;
   diskChangedMs: number;
-  /** Whether the next start continues as a cluster of one. */
-  isRecovering: boolean;
-  /** The recovery that the next start carries out. */
-  recovery?: object;
+  /** Replaces flags of the processes on this machine. */
+  flags: Partial<Config>;
 }
 
 export function peerUrlOf(name: string): string {
@@ -64,10 +65,8 @@ export class Site {
   isDnsFaulty = false;
   mayWakeAfterCrash = false;
   ignoredClusters: readonly string[] = [];
-  /** Time for which a stopping member may try to archive its writes. */
-  graceMs = 7000;
-  /** Called with each process before it starts. */
-  onStart: (instance: Instance) => void = () => {};
+  /** Called with each instance before it starts. */
+  onStart: (instance: Instance, isNewProcess: boolean) => void = () => {};
   /** Called when a member has found corruption in its database. */
   onCorruption: (machine: Machine) => void = () => {};
   /** Returns whether a member may report this error and exit. */
@@ -87,7 +86,7 @@ export class Site {
       instance: null,
       isDeployed: false,
       downUntilMs: 0,
-      isRecovering: false,
+      flags: {},
       diskChangedMs: Number.NEGATIVE_INFINITY,
     }));
   }
@@ -103,6 +102,13 @@ export class Site {
   leader(): Instance | undefined {
     const leaders = this.instances().filter(({ member }) => member?.node.isLeader());
     return leaders.sort((one, other) => other.member!.node.term() - one.member!.node.term())[0];
+  }
+
+  /** Returns the member list that a peer serves, or undefined if no member runs. */
+  remoteCluster(): RemoteCluster | undefined {
+    const peers = [...this.serving(), ...this.instances()];
+    const member = peers.find((each) => each.member !== null && !each.isStopping)?.member;
+    return member && { clusterId: member.clusterId, members: member.state.membership.members() };
   }
 
   deploy(machine: Machine, delayMs = this.#random.below(300)): void {
@@ -190,7 +196,7 @@ export class Site {
       stage.world.after(connectMs + delayMs + extraMs, () => {
         const { instance } = peer;
         if (instance === null) respond(null);
-        else instance.process.input(0, () => respond(instance.respond(request)));
+        else instance.process.input(0, () => respond(instance.latest.respond(request)));
       });
     });
   }

@@ -5,15 +5,14 @@ import { RecoveryFiles } from "./recovery-files.ts";
 import type { AcceptedRecovery } from "./watch-requests.ts";
 
 /** Returns false if the recovery has failed. The member then starts again with its previous peers. */
-export async function prepareRecovery(
-  recovery: AcceptedRecovery,
+export async function fenceTimeline(
+  archive: ArchiveFiles,
   options: MemberOptions,
-  openArchive: () => Promise<ArchiveFiles>,
+  recovery: AcceptedRecovery,
 ): Promise<boolean> {
-  if (recovery.target === null) return true;
   const { takeTimeline } = await import("./survivor-archive.ts");
   const files = new RecoveryFiles(options);
-  const reason = await takeTimeline(await openArchive(), options, recovery.target, recovery);
+  const reason = await takeTimeline(archive, options, recovery.target!, recovery);
   if (reason !== null) {
     options.logger.warn("failed to recover the quorum", { reason });
     files.fail(reason);

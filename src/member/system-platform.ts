@@ -1,0 +1,159 @@
+/** Runs the supervisor with the operating system's clock, disk and network. */
+import { BunClock, BunDisk, openFilesMax } from "../io/bun/index.ts";
+import type { RootLogger } from "../io/bun/log/index.ts";
+import type { LogFields } from "../io/index.ts";
+import { StartProblem } from "../server/index.ts";
+import { initialPeerProblem } from "./cluster/initial-cluster.ts";
+import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
+import { fetchMemberList } from "./cluster/remote-cluster.ts";
+import { retryingLookup } from "./cluster/resolved-url.ts";
+import { prepareDataDirectory } from "./data/data-directory.ts";
+import { openTracing } from "./monitoring/open-tracing.ts";
+import { startFields } from "./monitoring/start-fields.ts";
+import { membersOfCairn } from "./network/cairn-peers.ts";
+import { makeEdges, makeListeners } from "./network/listeners.ts";
+import type { FindPeers } from "./network/peer-side.ts";
+import { expiriesOf, prepareTls } from "./network/prepare-tls.ts";
+import { memberOptions } from "./options-of-config.ts";
+import type { Environment, Platform, StartRequest } from "./platform.ts";
+import { probeQuorum } from "./recovery/manual-peers.ts";
+import type { MemberHost, RunningMember } from "./running-member.ts";
+import { warnOfPlatform } from "./runtime/platform-warning.ts";
+import { checkBinds } from "./settings/bind-check.ts";
+import { ConfigProblem } from "./settings/config-problem.ts";
+import type { Config } from "./settings/flag-table.ts";
+import { Supervisor } from "./supervisor.ts";
+
+/** File descriptors reserved for the member itself; clients get the rest. The number is etcd's. */
+const RESERVED_DESCRIPTORS = 150;
+
+/** Problem of the process or its certificates that keeps the member from listening. */
+export class ListenerProblem extends StartProblem {
+  override name = "ListenerProblem";
+  readonly logLine: string;
+  readonly fields: LogFields;
+
+  constructor(logLine: string, fields: LogFields) {
+    super(`${logLine}: ${JSON.stringify(fields)}`);
+    this.logLine = logLine;
+    this.fields = fields;
+  }
+}
+
+/**
+ * Starts a member, and restarts it whenever it needs that. Resolves when it first serves clients, or with null if it
+ * was stopped before. Later errors go to `host.fail`. After an error (StartProblem, or that of a file), files may still
+ * be open, so the process or worker must end. `findPeers` is absent for a member of a cluster of cairns.
+ */
+export async function startMember(
+  given: Config,
+  host: MemberHost,
+  findPeers?: FindPeers,
+): Promise<RunningMember | null> {
+  const config =
+    findPeers === undefined ? unlessProblem(await withDiscoveredMembers(given, host.log)) : given;
+  let currentPeers = findPeers ?? membersOfCairn;
+  const platform: Platform = {
+    clock: new BunClock(),
+    disk: new BunDisk(),
+    prepare: (request) => {
+      if (request.previous === "cut-over") currentPeers = membersOfCairn;
+      return createEnvironment(request, host, currentPeers);
+    },
+  };
+  return new Promise((resolve, reject) => {
+    let onError: (error: Error) => void = reject;
+    const supervisor = new Supervisor(host, platform, (running) => {
+      onError = host.fail;
+      resolve(running);
+    });
+    supervisor.run(config).then(
+      () => resolve(null),
+      (error: Error) => onError(error),
+    );
+  });
+}
+
+async function createEnvironment(
+  { config: given, onRemoved }: StartRequest,
+  host: MemberHost,
+  findPeers: FindPeers,
+): Promise<Environment> {
+  const { log, sockets = [] } = host;
+  const connectionsMax = clientConnectionsMax();
+  await checkStart(given, log, sockets);
+  const prepared = prepareTls(given, new BunClock(), log);
+  if ("failure" in prepared) {
+    throw new ListenerProblem("listener failed", { error: prepared.failure });
+  }
+  const { config, certificates } = prepared;
+  const managing = config["self-managed"]
+    ? await import("./self-managed/survey-listeners.ts")
+    : null;
+  const surveys = managing && new managing.SurveyListeners(prepared, log);
+  const peers = await findPeers(config, certificates.peer, log);
+  const { transport } = peers;
+  const hooks = { transport, onDiskFailure: host.fail, onRemoved };
+  const options = unlessProblem(memberOptions(config, log, peers.remoteCluster, hooks));
+  const { clock, logger } = options;
+  log.info("starting an etcd server", startFields(config, options));
+  warnOfPlatform(process.platform, log);
+  return {
+    config,
+    options: { ...options, expiries: () => expiriesOf(certificates) },
+    peers,
+    surveys,
+    createListeners: ({ edge }, { isServingClients, respondToSurvey }) => {
+      const tracing = openTracing(config, clock, log, host.traceAttributes);
+      const edges = makeEdges({
+        ...host,
+        config,
+        member: edge,
+        transport,
+        certificates,
+        clock,
+        tracing,
+        isServingClients,
+      });
+      const peerSide = surveys?.withSurveys(peers, respondToSurvey) ?? peers;
+      const ownParts = { clock, log, connectionsMax, sockets };
+      return { listeners: makeListeners(config, edge, peerSide, edges, ownParts), tracing };
+    },
+    openArchive: async (expectedMountPoint) => {
+      const { openArchiveAt } = await import("./archive/open-archive.ts");
+      const opened = await openArchiveAt(config, clock, logger, expectedMountPoint);
+      if (typeof opened === "string") throw new StartProblem(opened);
+      return opened;
+    },
+    listMembers: () => fetchMemberList(config, log),
+    hasQuorum: (peerUrl) => probeQuorum(config, peerUrl),
+  };
+}
+
+/** Returns the number of connections that the process has file descriptors for. */
+function clientConnectionsMax(): number {
+  const limit = openFilesMax() ?? Number.POSITIVE_INFINITY;
+  if (limit > RESERVED_DESCRIPTORS) return limit - RESERVED_DESCRIPTORS;
+  throw new ListenerProblem("file descriptor limit of etcd process is too low; please set higher", {
+    limit,
+    "recommended-limit": RESERVED_DESCRIPTORS,
+  });
+}
+
+async function checkStart(
+  config: Config,
+  log: RootLogger,
+  sockets: readonly number[],
+): Promise<void> {
+  log.info("configuring peer listeners", { "listen-peer-urls": config["listen-peer-urls"] });
+  log.info("configuring client listeners", { "listen-client-urls": config["listen-client-urls"] });
+  unlessProblem(await initialPeerProblem(config, retryingLookup(new BunClock(), log)));
+  unlessProblem(await checkBinds(config, sockets.length));
+  if (config["in-memory"]) return;
+  unlessProblem(prepareDataDirectory(config["data-dir"], log, config["initial-cluster-state"]));
+}
+
+function unlessProblem<T>(result: T | ConfigProblem): T {
+  if (result instanceof ConfigProblem) throw new StartProblem(result.message);
+  return result;
+}
