@@ -11,6 +11,8 @@ export type RestoreAction =
       /** The size of a database that the client will upload, or a point in the cluster's archive. */
       readonly source: { readonly sizeBytes: number } | RestoreMoment;
       readonly keepLeases: boolean;
+      /** A dry run only produces the preview. It cannot be committed, and never replaces another restore. */
+      readonly isDryRun?: boolean;
     }
   | {
       readonly action: "upload";
@@ -22,7 +24,7 @@ export type RestoreAction =
       readonly action: "commit";
       readonly id: string;
       readonly withUsers: boolean;
-      /** Lowest revision that the cluster may have after the restore. */
+      /** Lowest revision that the cluster and its keys may have after the restore. */
       readonly minRevision?: number;
     }
   | { readonly action: "status" | "abandon"; readonly id: string };
@@ -42,6 +44,9 @@ export const RESTORE_PHASES = [
 /** The part of an image's summary that the server uses. */
 export interface ImageFacts {
   readonly sourceRevision: number;
+  /** Range of the mod revisions that the keys have in the image. It is empty if there are no keys. */
+  readonly firstRevision: number;
+  readonly lastRevision: number;
   readonly sizeBytes: number;
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { decodeKeyValue } from "../../api/index.ts";
 import { readLastRestore } from "../../database/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { RestoreFixture } from "../testing/restore-fixture.ts";
@@ -48,7 +49,7 @@ test("a restore replaces the keys, drops the leases and keeps the cluster", asyn
   const entry = cluster.restore();
   const { store, lessor, auth, membership, database } = cluster.machine;
   expect(cluster.keys()).toEqual({ "added\n": "1", changed: "old", same: "1" });
-  expect([store.revision(), store.compactRevision()]).toEqual([1_000_000_008, 1_000_000_008]);
+  expect([store.revision(), store.compactRevision()]).toEqual([1_000_000_012, 1_000_000_012]);
   expect([store.isCompacting(), lessor.count(), auth.userNames()]).toEqual([false, 0, ["bob"]]);
   expect(Buffer.from(database.get("cluster", Buffer.from("cairnSettings"))).toString()).toContain(
     "1000000",
@@ -67,6 +68,20 @@ test("a restore replaces the keys, drops the leases and keeps the cluster", asyn
   cluster.machine.open();
   expect(cluster.machine.state()).toEqual(before);
   expect(cluster.keys().same).toBe("2");
+});
+
+test("restored keys get new mod revisions in order, and keep their create revisions and versions", async () => {
+  const cluster = live();
+  for (const first of [1_000_000_008, 2_000_000_012]) {
+    await cluster.prepare(source());
+    cluster.restore();
+    const kvs = cluster.machine.records(0).map((hex) => decodeKeyValue(Buffer.from(hex, "hex")));
+    expect(kvs).toMatchObject([
+      { mod_revision: first + 2, create_revision: 7, version: 1 },
+      { mod_revision: first + 1, create_revision: 3, version: 2 },
+      { mod_revision: first, create_revision: 2, version: 1 },
+    ]);
+  }
 });
 
 test("users and leases are restored on request", async () => {

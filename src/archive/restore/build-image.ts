@@ -1,15 +1,26 @@
 /** Builds the image of a restore (state/machine/restore-image.ts) from a database of cairn or etcd. */
-import { decodeLease, ProtoError } from "../../api/index.ts";
+import { decodeLease, type ImageFacts, ProtoError } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { OWN_RELEASE } from "../../base/releases.ts";
 import { Database, DatabaseImage, isCorruption, latestRevision } from "../../database/index.ts";
 import { type Disk, type DiskError, type Pacing, paced } from "../../io/index.ts";
-import { isBareRevision, REVISION_LIMIT, RecordReader, StoreLoader } from "../../mvcc/index.ts";
+import {
+  encodeRecord,
+  isBareRevision,
+  REVISION_LIMIT,
+  RecordReader,
+  StoreLoader,
+} from "../../mvcc/index.ts";
 import { AuthStore } from "../../state/auth/index.ts";
 import { neededRelease } from "../../state/cluster/index.ts";
 import { leaseKey } from "../../state/lease/index.ts";
-import { AUTH_BUCKETS, type ImageSummary, sealImage } from "../../state/machine/index.ts";
+import {
+  AUTH_BUCKETS,
+  type ImageSummary,
+  revisionAfterRestore,
+  sealImage,
+} from "../../state/machine/index.ts";
 
 const PAGE_CACHE_BYTES = 4 << 20;
 const COMMIT_BYTES = 4 << 20;
@@ -32,15 +43,17 @@ export interface ImageOptions {
   readonly path: string;
   /** Keeps all of the source's leases and their keys. Otherwise only those with a deadline are kept. */
   readonly keepLeases: boolean;
+  /** Current revision of the cluster that is restored. */
+  readonly clusterRevision: number;
+  /** Lowest mod revision for a restored key, because clients may have seen the revisions of another cluster. */
+  readonly minRevision: number;
   readonly hashSeed?: number;
   /** Called before each slice of work. It may throw to abandon the image. */
   readonly onProgress?: (step: "verify" | "index" | "copy") => void;
 }
 
 /** Writes a durable image, or removes the file and throws InvalidSource, NewerFormat or DiskError. */
-export async function buildImage(
-  options: ImageOptions,
-): Promise<ImageSummary & { readonly sizeBytes: number }> {
+export async function buildImage(options: ImageOptions): Promise<ImageSummary & ImageFacts> {
   const { disk, sourcePath, path } = options;
   const builder = new ImageBuilder(options);
   if (disk.exists(path)) disk.remove(path);
@@ -61,6 +74,7 @@ class ImageBuilder {
   readonly #opened: Database[] = [];
   /** Rejects the commit that is running. */
   #onFailure: (error: DiskError) => void = () => {};
+  #lastRevision = 0;
   #keys = 0;
   #droppedKeys = 0;
   #leases = 0;
@@ -81,8 +95,15 @@ class ImageBuilder {
     }
   }
 
-  async build(): Promise<ImageSummary & { readonly sizeBytes: number }> {
-    const { sourcePath, path, keepLeases, hashSeed = 0 } = this.#options;
+  async build(): Promise<ImageSummary & ImageFacts> {
+    const {
+      sourcePath,
+      path,
+      keepLeases,
+      clusterRevision,
+      minRevision,
+      hashSeed = 0,
+    } = this.#options;
     const source = await this.#open(sourcePath, true);
     const { newestCommand, version } = neededRelease(source);
     if (newestCommand > OWN_RELEASE.newestCommand) {
@@ -95,6 +116,8 @@ class ImageBuilder {
     const index = new StoreLoader({ database: source, hashSeed });
     await this.#repeat("index", () => index.step());
     const image = await this.#open(path, false);
+    const firstRevision = revisionAfterRestore(clusterRevision, { sourceRevision, minRevision });
+    this.#lastRevision = firstRevision - 1;
     await this.#copy(image, this.#copyKeys(source, index, image));
     index.discard();
     await this.#copy(image, this.#copyLeasesAndUsers(source, image));
@@ -113,7 +136,7 @@ class ImageBuilder {
     await this.#commit(image);
     const sizeBytes = image.sizeBytes();
     for (const database of this.#opened.splice(0)) database.close();
-    return { ...summary, sizeBytes };
+    return { ...summary, sizeBytes, firstRevision, lastRevision: this.#lastRevision };
   }
 
   async abandon(reason: Error): Promise<void> {
@@ -136,9 +159,13 @@ class ImageBuilder {
     return this.#opened.at(-1)!;
   }
 
-  /** Copies the latest row of each key that exists. The rows keep their revisions. */
+  /**
+   * Copies the latest row of each key that exists. Clients identify a value by its mod revision, so the rows get
+   * revisions that were never issued. Their order is preserved, and keys that shared a revision still share one.
+   */
   *#copyKeys(source: Database, index: StoreLoader, image: Database): Steps<void> {
     const reader = new RecordReader();
+    let copiedRevision = 0;
     for (const rows = source.scanRows(0); rows.next(); ) {
       const row = rows.value();
       if (!rows.tombstone && !isBareRevision(row) && reader.read(row)) {
@@ -147,7 +174,12 @@ class ImageBuilder {
         if (isLatest && reader.lease !== 0n && !this.#isKept(source, reader.lease))
           this.#droppedKeys++;
         else if (isLatest) {
-          image.appendRevision(rows.main, rows.sub, false, row.slice());
+          if (rows.main !== copiedRevision) this.#lastRevision++;
+          copiedRevision = rows.main;
+          const { create, version, lease, valueStart, valueEnd } = reader;
+          const mod = this.#lastRevision;
+          const record = encodeRecord(key, create, mod, version, row, lease, valueStart, valueEnd);
+          image.appendRevision(mod, rows.sub, false, record);
           this.#keys++;
         }
       }

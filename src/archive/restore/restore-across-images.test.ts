@@ -55,9 +55,9 @@ test("a replay loads the image at its entry, and earlier states stay restorable"
   expect(await keysAt({ kind: "time", wallMs: beforeMs })).toEqual(["before"]);
   expect(await keysAt({ kind: "revision", revision: 2 })).toEqual(["before"]);
   expect((await replay({ kind: "revision", revision: 1000 })).caveat).toContain("skipped");
-  const undone = await replay({ kind: "revision", revision: 1_000_000_001 });
+  const undone = await replay({ kind: "revision", revision: 1_000_000_003 });
   expect([undone.keys(), undone.caveat]).toEqual([{ before: "" }, null]);
-  expect(await keysAt({ kind: "revision", revision: 1_000_000_002 })).toEqual(["restored"]);
+  expect(await keysAt({ kind: "revision", revision: 1_000_000_004 })).toEqual(["restored"]);
   expect(await keysAt({ kind: "newest" })).toEqual(["after", "restored"]);
   expect(await verify()).toEqual([]);
 });
@@ -78,7 +78,7 @@ test("retention keeps images for as long as a replay can reach their entries", a
   await cluster.writeBase();
   await prune();
   expect(await store.list("images/")).toHaveLength(4);
-  expect(await keysAt({ kind: "revision", revision: 1_000_000_002 })).toEqual(["restored"]);
+  expect(await keysAt({ kind: "revision", revision: 1_000_000_004 })).toEqual(["restored"]);
   await log.advance(2 * DAY_MS);
   await prune();
   expect(await store.list("images/")).toEqual([]);

@@ -6,6 +6,7 @@ import {
   encodeDeleteRangeRequest,
   encodeLeaseGrantRequest,
   encodePutRequest,
+  type ImageFacts,
 } from "../../api/index.ts";
 import { budget, runSteps } from "../../base/budget.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
@@ -19,7 +20,7 @@ import {
   encodeCommand,
   encodeRestoreRequest,
   previewRestore,
-  readImageSummary,
+  requestForImage,
 } from "../../state/machine/index.ts";
 import { commandOf, MachineFixture } from "../../state/machine/testing/machine-fixture.ts";
 import { buildImage } from "../restore/build-image.ts";
@@ -30,6 +31,7 @@ export class RestoreFixture {
   /** ID of the prepared image. */
   id = "";
   #images = 0;
+  #facts: ImageFacts | null = null;
 
   constructor(disk: FaultDisk = new FaultDisk(), machine = new MachineFixture(disk)) {
     this.disk = disk;
@@ -80,7 +82,15 @@ export class RestoreFixture {
     file.close();
     this.id = String(++this.#images).padStart(16, "0");
     const pacing = { nextTurn: async () => {} };
-    const building = buildImage({ disk, pacing, sourcePath: "source", path: "image", keepLeases });
+    const building = buildImage({
+      disk,
+      pacing,
+      sourcePath: "source",
+      path: "image",
+      keepLeases,
+      clusterRevision: this.machine.store.revision(),
+      minRevision: 0,
+    });
     let isBuilding = true;
     const stop = () => {
       isBuilding = false;
@@ -90,6 +100,7 @@ export class RestoreFixture {
       await setImmediate();
       while (disk.step());
     }
+    this.#facts = await building;
     return building;
   }
 
@@ -106,8 +117,7 @@ export class RestoreFixture {
     const { image, loader } = this.#load();
     const leases = lessor.loaderOf(image);
     while (!leases.step() || !loader.leaseStep((key, id) => leases.attach(key, id))) budget.renew();
-    const { sourceRevision } = readImageSummary(image);
-    const request = encodeRestoreRequest({ id: this.id, sourceRevision, withUsers });
+    const request = encodeRestoreRequest(requestForImage(this.id, this.#facts!, withUsers));
     const entry = this.#entry(encodeCommand(CommandKind.restore, 1, 1, "", 0, request));
     loader.raiseTo(adoptImage(image, database, entry, machine.restoreAt(entry)!).revision);
     image.commitNow();

@@ -51,6 +51,10 @@ export const restoreOperations: readonly Operation[] = [
       time: optional(wholeNumber, "Time in the cluster's archive, in milliseconds since 1970."),
       revision: optional(wholeNumber, "Revision in the cluster's archive."),
       "keep-leases": optional(flag, "Restore the leases and their keys."),
+      "dry-run": optional(
+        flag,
+        "Only prepare the preview, and fail if another restore is pending.",
+      ),
     }),
     run(call) {
       const { size, time, revision } = call.query;
@@ -61,7 +65,8 @@ export const restoreOperations: readonly Operation[] = [
       const moment = time === undefined ? { revision: revision! } : { wallMs: time };
       const source = size === undefined ? moment : { sizeBytes: size };
       const keepLeases = call.query["keep-leases"] !== undefined;
-      return respond(call, { action: "begin", source, keepLeases });
+      const isDryRun = call.query["dry-run"] !== undefined;
+      return respond(call, { action: "begin", source, keepLeases, isDryRun });
     },
   }),
   operation({

@@ -108,6 +108,12 @@ export class ImageExchange {
     }
   }
 
+  /** Returns the ID of another member's restore whose image is arriving or waiting for its entry, or "". */
+  incomingId(): string {
+    const download = this.#download;
+    return download?.error === null && !this.#parts.hasEnded(download.id) ? download.id : "";
+  }
+
   discard(member: bigint, id: string): void {
     void this.#request(member, "restore-discard", id);
   }

@@ -27,21 +27,23 @@ async function propose(world: MemberWorld, restore: RestoreRequest): Promise<str
 
 test("a power cut at any step of a restore leaves the old state or the restored one", async () => {
   const outcomes = new Set<string>();
-  for (let operations = 0, isDone = false; !isDone; operations++) {
+  // The first cut comes before the entry is written, because a write that was not synced may survive.
+  for (let operations = -1, isDone = false; !isDone; operations++) {
     const { world, id } = await prepare();
     const { disk, clock } = world;
     const { restores } = world.member.edge;
+    const confirmed = restores.request({ action: "commit", id, withUsers: false });
     disk.crashAfter = disk.operationCount + operations;
-    await restores.request({ action: "commit", id, withUsers: false });
+    await confirmed;
     try {
-      await world.settle();
+      if (operations >= 0) await world.settle();
       isDone = disk.operationCount < disk.crashAfter;
     } catch (error) {
       if (disk.operationCount < disk.crashAfter) throw error;
     }
     await setImmediate();
     clock.forgetAll();
-    disk.crash(operations);
+    disk.crash(operations + 1);
     world.start();
     await world.settle();
     const value = world.get("a");

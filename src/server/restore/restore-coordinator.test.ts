@@ -48,3 +48,14 @@ test("the outcome of a restore is known without reading pages, which may be corr
   expect((await request(world, { action: "status", id })).phase).toBe("done");
   expect(get).not.toHaveBeenCalled();
 });
+
+test("a dry run neither replaces a pending restore nor can be committed", async () => {
+  const { world, id } = await prepare();
+  const dryRun = { ...BEGIN, isDryRun: true };
+  await expect(request(world, dryRun)).rejects.toThrow(`restore ${id} is in progress`);
+  await request(world, { action: "commit", id, withUsers: false });
+  expect(world.get("a")).toBe("old");
+  const preview = await request(world, dryRun);
+  const commit = request(world, { action: "commit", id: preview.id, withUsers: false });
+  await expect(commit).rejects.toThrow("a dry run cannot be committed");
+});

@@ -141,9 +141,9 @@ export class RestoreCoordinator {
 
   async #begin(request: Extract<RestoreAction, { action: "begin" }>): Promise<RestoreStatus> {
     const { state, random, knownCommands, catchUp, quotaBytes, logger } = this.#parts;
-    const beginCount = ++this.#beginCount;
+    const { source, isDryRun = false } = request;
+    const beginCount = isDryRun ? this.#beginCount : ++this.#beginCount;
     const ports = await this.openPorts?.();
-    const { source } = request;
     if (ports === undefined) throw precondition("this member cannot begin a restore");
     if (!("sizeBytes" in source)) {
       if (ports.archive === null) throw precondition("the member was started without --archive");
@@ -157,8 +157,8 @@ export class RestoreCoordinator {
     if (this.#isStopped) throw errStopped;
     // The client of a slow request may have given up and sent another one.
     if (beginCount !== this.#beginCount) throw precondition(REPLACED);
-    if (this.#run?.isCommitting === true) {
-      const active = this.#run.status.id;
+    const active = this.#activeId() || this.#exchange.incomingId();
+    if (isDryRun ? active !== "" : this.#run?.isCommitting === true) {
       throw precondition(
         `restore ${active} is in progress; wait for it, or abandon it with DELETE /restore/${active}`,
       );

@@ -6,6 +6,8 @@ export type BuildImage = (request: {
   readonly sourcePath: string;
   readonly path: string;
   readonly keepLeases: boolean;
+  readonly clusterRevision: number;
+  readonly minRevision: number;
   /** Called in each slice of the work. Throws to abort. */
   readonly onProgress: () => void;
 }) => Promise<ImageFacts>;

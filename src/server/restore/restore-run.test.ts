@@ -1,4 +1,6 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { decodeKeyValue } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { RESTORE_REVISION_MAX } from "../../state/machine/index.ts";
 import { prepare, request } from "./testing/prepared-restore.ts";
 
@@ -14,7 +16,9 @@ test.each([5, 7e9])(
     const { store } = world.member.state;
     const before = store.revision();
     await request(world, { action: "commit", id, withUsers: false, minRevision });
-    expect(store.revision()).toBe(Math.max(before + 1e9, minRevision));
+    const { mod_revision } = decodeKeyValue(store.recordAt(utf8("a"), store.revision()));
+    expect(mod_revision).toBe(Math.max(before + 1e9, minRevision));
+    expect(store.revision()).toBe(mod_revision + 2);
     expect(gaps).toEqual([store.revision() - before]);
   },
 );
@@ -26,4 +30,22 @@ test("a minimum revision above the limit is rejected, and changes nothing", asyn
   await expect(commit).rejects.toThrow("must not exceed");
   expect((await request(world, { action: "status", id })).phase).toBe("ready");
   expect(world.get("a")).toBe("new");
+});
+
+test("a restore fails if the cluster has reached the revisions of its keys", async () => {
+  const { world, id } = await prepare();
+  const revision = spyOn(world.member.state.store, "revision").mockReturnValue(1e9 + 3);
+  await request(world, { action: "commit", id, withUsers: false });
+  revision.mockRestore();
+  expect((await request(world, { action: "status", id })).error).toContain("since the preview");
+  expect(world.get("a")).toBe("new");
+});
+
+test("a restore cancels another one whose proposal may be in flight", async () => {
+  const { world, id } = await prepare();
+  const other = "f".repeat(32);
+  world.disk.open(world.member.parts.restoreImages.path(other), { create: true }).close();
+  await request(world, { action: "commit", id, withUsers: false });
+  expect(world.member.state.membership.restores.hasEnded(other)).toBe(true);
+  expect(world.get("a")).toBe("old");
 });

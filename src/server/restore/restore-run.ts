@@ -6,16 +6,18 @@ import { EtcdError, GrpcCode, type RestoreAction, type RestoreStatus } from "../
 import { byteSizeText } from "../../base/byte-size.ts";
 import { type Clock, type Disk, DiskError, type Logger, type Pacing } from "../../io/index.ts";
 import {
+  encodeRestoreCancellation,
   encodeRestoreRequest,
   previewRestore,
   RESTORE_REVISION_MAX,
   type ReplicatedState,
+  requestForImage,
   revisionAfterRestore,
 } from "../../state/machine/index.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
 import type { ImageExchange } from "./image-exchange.ts";
-import { type RestoreImages, runChecked } from "./restore-images.ts";
+import { type LoadedImage, type RestoreImages, runChecked } from "./restore-images.ts";
 import type { RestorePorts } from "./restore-ports.ts";
 
 /** The archive keeps an image without an entry for an hour after it was stored. */
@@ -49,16 +51,19 @@ export class RestoreRun {
   readonly status: RestoreStatus;
   readonly #parts: RestoreRunParts;
   readonly #keepLeases: boolean;
+  readonly #isDryRun: boolean;
   readonly #sourcePath: string;
   #recipients: readonly bigint[] = [];
+  #isConfirmed = false;
   #isProposed = false;
   #isInArchive = false;
   /** True while a phase is running, which then removes the files itself if the restore fails. */
   #isWorking = false;
 
-  constructor(parts: RestoreRunParts, id: string, { source, keepLeases }: Begin) {
+  constructor(parts: RestoreRunParts, id: string, { source, keepLeases, isDryRun = false }: Begin) {
     this.#parts = parts;
     this.#keepLeases = keepLeases;
+    this.#isDryRun = isDryRun;
     this.#sourcePath = parts.images.partPath(`${id}-source`);
     const hasArchive = parts.ports.archive !== null;
     const totalBytes = "sizeBytes" in source ? source.sizeBytes : 0;
@@ -78,8 +83,7 @@ export class RestoreRun {
 
   /** True from the operator's confirmation on. The restore then ends without any further request. */
   get isCommitting(): boolean {
-    const { phase } = this.status;
-    return phase === "distributing" || phase === "archiving" || phase === "committing";
+    return this.#isConfirmed && this.isActive;
   }
 
   /** Adds the next chunk of the source. A chunk that is sent again is ignored. Throws EtcdError. */
@@ -118,11 +122,16 @@ export class RestoreRun {
       const message = `the minimum revision must not exceed ${RESTORE_REVISION_MAX}`;
       throw new EtcdError(GrpcCode.InvalidArgument, message);
     }
+    if (this.#isDryRun) {
+      throw new EtcdError(GrpcCode.FailedPrecondition, "a dry run cannot be committed");
+    }
+    if (this.#isConfirmed || !this.isActive) return;
     const { phase } = this.status;
-    if (phase === "uploading" || phase === "building" || phase === "verifying") {
+    if (phase !== "ready") {
       throw new EtcdError(GrpcCode.FailedPrecondition, `the restore is still ${phase}`);
     }
-    if (phase === "ready") void this.#work(() => this.#commit(withUsers, minRevision));
+    this.#isConfirmed = true;
+    void this.#work(() => this.#commit(withUsers, minRevision));
   }
 
   /** Ends the restore, and returns false if it is too late for that. */
@@ -134,17 +143,19 @@ export class RestoreRun {
     return true;
   }
 
-  async #prepare(): Promise<void> {
-    const { images, ports, state, pacing, quotaBytes } = this.#parts;
+  async #buildImage(minRevision: number): Promise<LoadedImage> {
+    const { images, ports, state, quotaBytes } = this.#parts;
     const { id } = this.status;
     this.#enter("building");
+    images.remove(id);
     const summary = await ports.buildImage({
       sourcePath: this.#sourcePath,
       path: images.partPath(id),
       keepLeases: this.#keepLeases,
+      clusterRevision: state.store.revision(),
+      minRevision,
       onProgress: this.#check,
     });
-    images.remove(`${id}-source`);
     if (summary.sizeBytes > quotaBytes()) {
       throw new Error(
         `the restored database has ${byteSizeText(summary.sizeBytes)}, ` +
@@ -152,13 +163,19 @@ export class RestoreRun {
       );
     }
     this.#enter("verifying");
-    const image = await images.stage(id, this.#check);
+    this.status.summary = summary;
+    return images.stage(id, this.#check);
+  }
+
+  async #prepare(): Promise<void> {
+    const { images, state, pacing } = this.#parts;
+    const { id } = this.status;
+    const image = await this.#buildImage(0);
     const comparison = previewRestore(state, image.database, image.loading.rows);
-    const preview = await runChecked(pacing, comparison, () => {
+    this.status.preview = await runChecked(pacing, comparison, () => {
       this.#check();
       if (images.loaded(id) !== image) throw new Error("another restore has begun");
     });
-    Object.assign(this.status, { summary, preview });
     this.#enter("ready");
   }
 
@@ -166,8 +183,10 @@ export class RestoreRun {
     const { images, ports, clock, state, catchUp, propose, archiveWarnings } = this.#parts;
     const { status } = this;
     const { id } = status;
-    const { sourceRevision } = status.summary!;
-    const request = { id, sourceRevision, withUsers, minRevision };
+    // The minimum only arrives with the confirmation, because a client derives it from the preview.
+    if (minRevision > status.summary!.firstRevision) await this.#buildImage(minRevision);
+    images.remove(`${id}-source`);
+    const request = requestForImage(id, status.summary!, withUsers);
     const sizeBytes = images.fileBytes(id);
     await this.#distribute(sizeBytes);
     const archivingMs = clock.monotonicMs();
@@ -183,7 +202,7 @@ export class RestoreRun {
       // Other members may have connected meanwhile.
       await this.#distribute(sizeBytes);
     }
-    if (!(await catchUp())) throw new Error("the cluster has no leader");
+    await this.#checkRevisionsUnused();
     if (clock.monotonicMs() - archivingMs > ARCHIVED_AGE_MS_MAX) {
       throw new Error("storing the image in the archive took more than 30 minutes");
     }
@@ -196,13 +215,28 @@ export class RestoreRun {
     if (last?.id !== id) {
       throw new Error(
         state.membership.restores.hasEnded(id)
-          ? "a member that could not reach the coordinating member has canceled the restore"
+          ? "another restore, or a member that could not reach the coordinating member, has canceled the restore"
           : `the restore was proposed, and may still be applied: ${failure?.message}`,
       );
     }
     status.warnings.push(...(await archiveWarnings()));
     status.revision = last.revision;
     this.#enter("done");
+  }
+
+  /** Another restore may have chosen the same revisions for its keys, and its proposal may still be in flight. */
+  async #checkRevisionsUnused(): Promise<void> {
+    const { images, state, catchUp, propose } = this.#parts;
+    for (const other of images.ids()) {
+      if (other === this.status.id || state.membership.restores.hasEnded(other)) continue;
+      this.#check();
+      const failure = await propose(encodeRestoreCancellation(other));
+      if (failure !== null) throw failure;
+    }
+    if (!(await catchUp())) throw new Error("the cluster has no leader");
+    if (state.store.revision() >= this.status.summary!.firstRevision) {
+      throw new Error("the cluster has been restored or recovered since the preview");
+    }
   }
 
   async #distribute(sizeBytes: number): Promise<void> {

@@ -64,7 +64,6 @@ export {
   AUTH_BUCKETS,
   adoptImage,
   type ImageSummary,
-  readImageSummary,
   sealImage,
 } from "./restore-image.ts";
 export { previewRestore, type RestorePreview } from "./restore-preview.ts";
@@ -75,6 +74,7 @@ export {
   RESTORE_MARGIN_REVISIONS,
   RESTORE_REVISION_MAX,
   type RestoreRequest,
+  requestForImage,
   restoreRequestOf,
   revisionAfterRestore,
 } from "./restore-request.ts";

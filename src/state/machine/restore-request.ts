@@ -2,6 +2,7 @@
  * The request of a restore entry, encoded as the CBOR array [id, source revision, with users, minimum revision].
  * The array [id] cancels that restore instead, so that the members can remove its image.
  */
+import type { ImageFacts } from "../../api/index.ts";
 import { CborError, decodeCbor, encodeCbor } from "../../base/cbor.ts";
 import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { REVISION_LIMIT } from "../../mvcc/index.ts";
@@ -21,7 +22,7 @@ export interface RestoreRequest {
   readonly sourceRevision: number;
   /** Whether the image's users, roles and authentication status replace those of the cluster. */
   readonly withUsers: boolean;
-  /** Lowest revision after the restore, for clients that have seen the revisions of another cluster. */
+  /** Lowest revision after the restore. It is above the mod revisions of all keys in the image. */
   readonly minRevision?: number;
 }
 
@@ -76,4 +77,16 @@ export function revisionAfterRestore(
   { sourceRevision, minRevision = 0 }: Pick<RestoreRequest, "sourceRevision" | "minRevision">,
 ): number {
   return Math.max(Math.max(revision, sourceRevision) + RESTORE_MARGIN_REVISIONS, minRevision);
+}
+
+/**
+ * Returns the request that restores an image. The revision just below that of the restore belongs to no key, because
+ * it selects the replaced state in the archive.
+ */
+export function requestForImage(id: string, image: ImageFacts, withUsers: boolean): RestoreRequest {
+  const minRevision = image.lastRevision + 2;
+  if (minRevision > RESTORE_REVISION_MAX) {
+    throw new Error(`the revision after the restore must not exceed ${RESTORE_REVISION_MAX}`);
+  }
+  return { id, sourceRevision: image.sourceRevision, withUsers, minRevision };
 }

@@ -160,7 +160,7 @@ longTest("a rebuilt cluster stays above the revisions of the lost one", async ()
   // The undo command selects a revision that only a replay with the same minimum can find.
   await put("later");
   const bumped = await restore(source, "--bump-revision=50000000000");
-  expect(bumped.revision).toBe(bumped.preview.source.sourceRevision + 50e9);
+  expect(bumped.revision).toBe(bumped.preview.source.sourceRevision + 50e9 + 2);
   expect((await restore(...bumped.undo.split(" ").slice(3, 5))).warnings).toEqual([]);
   expect(await value()).toBe("later");
 

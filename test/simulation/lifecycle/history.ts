@@ -194,6 +194,8 @@ export class History extends Ledger {
       this.required.set(key, state.get(key) ?? 0);
       if (!state.has(key))
         this.#stage.report("mixed-state", `${machine.name} lacks the restored ${key}`);
+      else if (state.get(key)! <= last!.previousRevision)
+        this.#stage.report("revision-reused", `the restored ${key} has an old revision`);
     }
   }
 

@@ -32,6 +32,11 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     edit(APPLIER, "image.loading.rows.raiseTo(restored.revision);", ""),
   ],
   [
+    "restored keys keep their mod revisions",
+    "volumes",
+    edit("archive/restore/build-image.ts", "mod = this.#lastRevision;", "mod = rows.main;"),
+  ],
+  [
     "every restore is rejected",
     "volumes",
     edit(RUN, "2 * holders.length > voters.length", "false"),

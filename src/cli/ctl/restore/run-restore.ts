@@ -136,8 +136,15 @@ class Restore {
           ? `time=${Math.floor(source.wallMs)}`
           : `revision=${source.revision}`;
     const path = `/restore?${selector}${this.#flags.flag("keep-leases") ? "&keep-leases" : ""}`;
+    const mayConfirm = this.#flags.flag("yes") || this.#session.context.io.stdin.isTTY;
+    const isDryRun = this.#flags.flag("dry-run") || !mayConfirm;
+    const post = (url: string) => this.#client.request("POST", url, { patienceMs: 0 });
     try {
-      const { id } = await this.#client.request("POST", path, { patienceMs: 0 });
+      const { id } = await post(isDryRun ? `${path}&dry-run` : path).catch((error: Error) => {
+        // Release 0.4.0 does not distinguish a dry run from a restore.
+        if (error.message === "unknown parameter dry-run") return post(path);
+        throw error;
+      });
       this.#path = `/restore/${id}`;
     } catch (error) {
       if (!(error instanceof RequestError) || ![404, 405].includes(error.status)) throw error;
