@@ -2,20 +2,19 @@
 import { type ActiveAlarm, ALARM_NAMES, alarmText, type HealthService } from "../../api/index.ts";
 import { CAIRN_VERSION, ETCD_VERSION } from "../../base/version.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
+import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
-import type { Fence } from "../replication/fence.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
-import type { CallGateParts, CorruptionState } from "../requests/call-gate.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 
 export interface HealthParts {
   readonly node: NodeView;
   readonly alarms: Alarms;
   readonly membership: Membership;
   readonly reads: Reads;
-  readonly corruption: Pick<CorruptionState, "rejection">;
-  readonly divergence?: CallGateParts["divergence"];
-  readonly fence?: Pick<Fence, "writeRejection">;
+  readonly corruption: Pick<CorruptionGuard, "rejection">;
+  readonly serving: ServingState;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
   readonly memory: Pick<MemoryGuard, "isFull">;
@@ -60,7 +59,7 @@ export class MemberHealth implements HealthService {
       done(null);
       return;
     }
-    const rejection = this.#parts.fence?.writeRejection ?? this.#parts.divergence?.rejection;
+    const rejection = this.#parts.serving.check("Readiness");
     if (rejection) done(rejection.message);
     else this.#parts.reads.wait((failure) => done(failure === null ? null : failure.message));
   }

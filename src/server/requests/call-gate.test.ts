@@ -30,14 +30,12 @@ function open(access = OPEN_ACCESS) {
   const clientRequests = new Labelled(() => new Counter());
   const role = { isLearner: false };
   const corruption = {
-    rejection: null,
-    servesReads: false,
     errorOf: (error: unknown) => {
       throw error;
     },
   };
   const gate = new CallGate({
-    fence: { rejection: null },
+    serving: { check: () => null },
     corruption,
     clock,
     node,

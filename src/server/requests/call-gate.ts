@@ -7,11 +7,10 @@
  */
 import {
   type CallContext,
-  EtcdError,
+  type EtcdError,
   errContextCanceled,
   errNoLeader,
   errNotSupportedForLearner,
-  GrpcCode,
   type MethodHandler,
   type MethodName,
   type MethodRow,
@@ -23,6 +22,7 @@ import type { Counter, Labelled } from "../../base/metrics.ts";
 import { type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { networkOf, SharedPlaces } from "../access/shared-places.ts";
+import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import {
   ANYBODY,
   METHOD_RULES,
@@ -31,11 +31,11 @@ import {
   type StreamNeed,
   WITHIN,
 } from "../methods/method-rules.ts";
-import type { Fence } from "../replication/fence.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import { GuardedCall } from "./guarded-call.ts";
 import { GuardedStream } from "./guarded-stream.ts";
 import { keptMessage, messageBytes } from "./kept-message.ts";
+import type { Operation, ServingState } from "./serving-state.ts";
 
 export interface CallGateParts {
   readonly node: NodeView;
@@ -50,61 +50,12 @@ export interface CallGateParts {
   readonly electionTimeoutMs: number;
   /** Counts calls by type and by the API version that the client reports. */
   readonly clientRequests: Labelled<Counter>;
-  readonly corruption: CorruptionState;
-  /** Has a rejection while this member's history differs from the quorum's. */
-  readonly divergence?: { readonly rejection: EtcdError | null };
-  readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
-  /** Returns whether the cluster is still empty and waits for its restore. */
-  readonly awaitsRestore?: (() => boolean) | undefined;
+  readonly corruption: Pick<CorruptionGuard, "errorOf">;
+  readonly serving: Pick<ServingState, "check">;
 }
 
-/** Tells the gate whether the member's database file is corrupt. */
-export interface CorruptionState {
-  /** Error for rejected calls; null while no corruption is known. */
-  readonly rejection: EtcdError | null;
-  readonly servesReads: boolean;
-  /** Returns the response for a call that has thrown an error, or rethrows it. */
-  errorOf(error: unknown): EtcdError;
-}
-
-/** Methods that a member with a corrupt database serves always, and those that it may serve. */
-const DIAGNOSTIC_METHODS: ReadonlySet<MethodName> = new Set(["Status", "MemberList"]);
-const READ_METHODS: ReadonlySet<MethodName> = new Set([
-  "Authenticate",
-  "Range",
-  "RangeStream",
-  "KeyHistory",
-]);
-/** Further methods that the doctor and a backup need from a cluster that accepts no writes. */
-const INSPECTION_METHODS: ReadonlySet<MethodName> = new Set([
-  "Alarm",
-  "AuthStatus",
-  "HashKV",
-  "Snapshot",
-]);
-/** Methods that a cluster rejects while it waits for its restore, and a member that has diverged from the quorum. */
-const KEY_METHODS: ReadonlySet<MethodName> = new Set([
-  "Range",
-  "RangeStream",
-  "Put",
-  "DeleteRange",
-  "Txn",
-  "Compact",
-  "Watch",
-  "KeyHistory",
-  "LeaseGrant",
-  "Lock",
-  "Unlock",
-  "Campaign",
-  "Proclaim",
-  "Leader",
-  "Observe",
-  "Resign",
-]);
-const errAwaitingRestore = new EtcdError(
-  GrpcCode.FailedPrecondition,
-  "etcdserver: the cluster was started with --await-restore, and serves no keys until `cairn ctl restore` has run",
-);
+/** Methods that clients and monitors keep calling without any user, even on an instance that nobody needs. */
+const IDLE_METHODS: readonly MethodName[] = ["Status", "MemberList", "Watch", "LeaseKeepAlive"];
 /** Unary methods that wait for background work, which corruption ends without a response. */
 const BACKGROUND_METHODS: ReadonlySet<MethodName> = new Set([
   "Compact",
@@ -159,14 +110,9 @@ export class CallGate {
     const counters = serverStream ? this.#streamCounters : this.#unaryCounters;
     const { corruption } = this.#parts;
     const isBackground = BACKGROUND_METHODS.has(name);
-    // Clients keep their watches and renewals going without any user, even on an instance that nobody needs.
-    const isDemand = !DIAGNOSTIC_METHODS.has(name) && name !== "Watch" && name !== "LeaseKeepAlive";
+    const isDemand = !IDLE_METHODS.includes(name);
     const serve = (requests: object, given: Call): void => {
-      const refused =
-        this.#refuse(given.context, rule, requests) ??
-        this.#refuseCorrupt(name) ??
-        this.#rejectDiverged(name, rule, requests) ??
-        this.#rejectUnready(name);
+      const refused = this.#refuse(given.context, name, rule, requests);
       if (refused !== null) {
         given.fail(refused);
         return;
@@ -193,8 +139,8 @@ export class CallGate {
    * Returns the error for a call that is not admitted, or null. Also used for calls outside etcd's
    * API, such as gRPC's health checks.
    */
-  refuse(context: CallContext): EtcdError | null {
-    return this.#refuse(context, { need: "nothing" }, {});
+  refuse(context: CallContext, operation: Operation = "Liveness"): EtcdError | null {
+    return this.#refuse(context, operation, { need: "nothing" }, {});
   }
 
   /** See `StateFeed.takeDemand`. */
@@ -221,35 +167,30 @@ export class CallGate {
     this.#timer = null;
   }
 
-  #refuse(context: CallContext, { need, learner }: MethodRule, request: object): EtcdError | null {
-    const { node, isLearner, followsEtcd, access, fence } = this.#parts;
-    if (fence.rejection !== null) return fence.rejection;
+  #refuse(
+    context: CallContext,
+    operation: Operation,
+    rule: MethodRule,
+    request: object,
+  ): EtcdError | null {
+    const { serving } = this.#parts;
+    const denied = this.#checkRule(context, rule, request);
+    if (denied === null) return serving.check(operation, request);
+    // A member that serves nothing cannot judge a token either, and its error sends the client to another member.
+    return serving.check("Liveness") ?? denied;
+  }
+
+  #checkRule(
+    context: CallContext,
+    { need, learner }: MethodRule,
+    request: object,
+  ): EtcdError | null {
+    const { node, isLearner, followsEtcd, access } = this.#parts;
     if (isLearner() && learner?.(request as never, followsEtcd) !== true)
       return errNotSupportedForLearner;
     if (context.requireLeader && node.leader() === 0n) return errNoLeader;
     if (need === WITHIN || !access.isOn()) return null;
     return need === ANYBODY ? access.refuseToken(context, false) : access.refuse(context, need);
-  }
-
-  #refuseCorrupt(name: MethodName): EtcdError | null {
-    const { rejection, servesReads } = this.#parts.corruption;
-    if (rejection === null || DIAGNOSTIC_METHODS.has(name)) return null;
-    return servesReads && READ_METHODS.has(name) ? null : rejection;
-  }
-
-  /** Like a learner, a diverged member serves serializable reads, so that an operator can compare the histories. */
-  #rejectDiverged(name: MethodName, { learner }: MethodRule, request: object): EtcdError | null {
-    const rejection = this.#parts.divergence?.rejection ?? null;
-    if (rejection === null || !KEY_METHODS.has(name)) return null;
-    return learner?.(request as never, false) === true ? null : rejection;
-  }
-
-  #rejectUnready(name: MethodName): EtcdError | null {
-    if (this.#parts.awaitsRestore?.() === true && KEY_METHODS.has(name)) return errAwaitingRestore;
-    const { servesOnlyStatus, writeRejection } = this.#parts.fence;
-    if ((!servesOnlyStatus && !writeRejection) || DIAGNOSTIC_METHODS.has(name)) return null;
-    if (servesOnlyStatus) return errNoLeader;
-    return READ_METHODS.has(name) || INSPECTION_METHODS.has(name) ? null : writeRejection;
   }
 
   #count(type: string, counters: Map<string, Counter>, { clientApiVersion }: CallContext): void {

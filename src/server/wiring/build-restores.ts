@@ -22,7 +22,7 @@ export type RestoreParts = ReturnType<typeof buildRestores>;
 
 export function buildRestores(options: MemberOptions, built: BuiltParts, parts: PartList) {
   const { disk, clock, logger, random, transport } = options;
-  const { state, access, gate, auditLog, corruption } = built;
+  const { state, access, gate, auditLog } = built;
   built.restoreApplier.onRestored = () => built.leaseExpiry.onLeasesReplaced();
   const catchUp = (): Promise<boolean> =>
     new Promise((resolve) => built.reads.wait((error) => resolve(error === null)));
@@ -53,8 +53,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     const audit = method === undefined ? undefined : auditLog?.begin(method, context);
     try {
       const denied = access.isOn() ? access.refuse(context, "root") : null;
-      const rejection =
-        denied ?? gate.refuse(context) ?? corruption.rejection ?? built.fence.writeRejection;
+      const rejection = denied ?? gate.refuse(context, "Restore");
       if (rejection !== null) throw rejection;
       const status = await restores.request(request);
       const fields: Record<string, string> = { restore: status.id };

@@ -35,6 +35,7 @@ import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
 import { CallGate } from "../requests/call-gate.ts";
+import { ServingState } from "../requests/serving-state.ts";
 import { CallUsage } from "../usage/call-usage.ts";
 import { LoadHistory } from "../usage/load-history.ts";
 import { MemberUsage } from "../usage/member-usage.ts";
@@ -322,10 +323,16 @@ export function buildServices(
     headers,
     store,
   });
-  const health = new MemberHealth({
+  const serving = new ServingState({
     fence: core.fence,
     corruption: core.corruption,
     divergence: core.divergence,
+    // A restore raises the revision, and so does the first write to a cluster without the flag.
+    awaitsRestore: () => options.awaitsRestore === true && store.revision() === 1,
+  });
+  const health = new MemberHealth({
+    serving,
+    corruption: core.corruption,
     node,
     alarms,
     membership,
@@ -375,11 +382,8 @@ export function buildServices(
   };
   const isLearner = () => raft.configuration.learners.includes(memberId);
   const gate = new CallGate({
+    serving,
     corruption: core.corruption,
-    fence: core.fence,
-    divergence: core.divergence,
-    // A restore raises the revision, and so does the first write to a cluster without the flag.
-    awaitsRestore: options.awaitsRestore === true ? () => store.revision() === 1 : undefined,
     node,
     clock,
     electionTimeoutMs,

@@ -1,0 +1,122 @@
+/**
+ * Decides which requests a member serves while it is not in normal operation. Each state lists what it allows and
+ * rejects everything else, so a new method is never served by mistake. A member can be in several states at once,
+ * and then serves only what all of them allow.
+ */
+import { EtcdError, errNoLeader, GrpcCode, type MethodName } from "../../api/index.ts";
+import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
+import type { DivergenceWatch } from "../corruption/divergence-watch.ts";
+import type { Fence } from "../replication/fence.ts";
+
+/** An RPC, a step of a live restore, or a health probe. */
+export type Operation = MethodName | "Restore" | "Liveness" | "Readiness";
+
+export interface ServingStateParts {
+  readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
+  readonly corruption: Pick<CorruptionGuard, "rejection" | "servesReads">;
+  readonly divergence: Pick<DivergenceWatch, "rejection">;
+  readonly awaitsRestore: () => boolean;
+}
+
+interface State {
+  /** Returns the error for rejected requests, or null if the member is not in this state. */
+  readonly error: (parts: ServingStateParts) => EtcdError | null;
+  readonly allows: readonly Operation[];
+  readonly allowsIfSerializable?: readonly Operation[];
+}
+
+const errAwaitingRestore = new EtcdError(
+  GrpcCode.FailedPrecondition,
+  "etcdserver: the cluster was started with --await-restore, and serves no keys until `cairn ctl restore` has run",
+);
+
+const STATUS: readonly Operation[] = ["Liveness", "Status", "MemberList"];
+const KEY_READS: readonly Operation[] = ["Range", "RangeStream", "KeyHistory", "RevisionAt"];
+const DIAGNOSIS: readonly Operation[] = [
+  ...STATUS,
+  "Authenticate",
+  "AuthStatus",
+  "Alarm",
+  "Hash",
+  "HashKV",
+  "SettingList",
+  "PrefixQuotaList",
+  "UserGet",
+  "UserList",
+  "RoleGet",
+  "RoleList",
+];
+const ADMINISTRATION: readonly Operation[] = [
+  "MemberAdd",
+  "MemberRemove",
+  "MemberUpdate",
+  "MemberPromote",
+  "MoveLeader",
+  "Defragment",
+  "Downgrade",
+  "SettingSet",
+  "PrefixQuotaSet",
+  "AuthEnable",
+  "AuthDisable",
+  "UserAdd",
+  "UserDelete",
+  "UserChangePassword",
+  "UserGrantRole",
+  "UserRevokeRole",
+  "RoleAdd",
+  "RoleDelete",
+  "RoleGrantPermission",
+  "RoleRevokePermission",
+];
+
+/** The first state that rejects a request determines the error. */
+const STATES: readonly State[] = [
+  // Fenced: another instance has replaced this member.
+  { error: ({ fence }) => fence.rejection, allows: [] },
+  // Corrupt, and an entry may be half applied.
+  {
+    error: ({ corruption }) => (corruption.servesReads ? null : corruption.rejection),
+    allows: STATUS,
+  },
+  // Corrupt, but the pages that are intact can still be read.
+  {
+    error: ({ corruption }) => corruption.rejection,
+    allows: [...STATUS, ...KEY_READS, "Authenticate", "Readiness"],
+  },
+  // Diverged from the quorum. An operator compares the two histories with serializable reads.
+  {
+    error: ({ divergence }) => divergence.rejection,
+    allows: [...DIAGNOSIS, "Defragment"],
+    allowsIfSerializable: KEY_READS,
+  },
+  // Awaiting a restore. The member is ready, because the restore may have to pass through a load balancer.
+  {
+    error: ({ awaitsRestore }) => (awaitsRestore() ? errAwaitingRestore : null),
+    allows: [...DIAGNOSIS, ...ADMINISTRATION, "Restore", "Readiness"],
+  },
+  // Still starting, and listening only so that clients can find out why.
+  { error: ({ fence }) => (fence.servesOnlyStatus ? errNoLeader : null), allows: STATUS },
+  // Yielding to another cluster. It still serves its keys, so the operator can also save them.
+  {
+    error: ({ fence }) => fence.writeRejection,
+    allows: [...DIAGNOSIS, ...KEY_READS, "Snapshot"],
+  },
+];
+
+export class ServingState {
+  readonly #parts: ServingStateParts;
+
+  constructor(parts: ServingStateParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the error for a request that the member must not serve now, or null. */
+  check(operation: Operation, request?: { readonly serializable?: boolean }): EtcdError | null {
+    for (const state of STATES) {
+      const error = state.error(this.#parts);
+      if (error === null || state.allows.includes(operation)) continue;
+      if (!request?.serializable || !state.allowsIfSerializable?.includes(operation)) return error;
+    }
+    return null;
+  }
+}
