@@ -1,4 +1,5 @@
 /** Decides which timeline is a member's own, and whether it may become the current one. This file does no I/O. */
+import { rebuildAdvice } from "../../base/recovery-advice.ts";
 import { ArchiveProblem } from "../format/archive-problem.ts";
 import type { Timeline } from "../format/manifests.ts";
 import { clusterOf, ofCluster } from "../format/names.ts";
@@ -52,8 +53,8 @@ export function continuedTimeline(
   throw new ArchiveProblem(
     `${url} contains another cluster (${current ?? names.at(-1)}), and this member ` +
       "has no data. To continue that cluster, start with its original --name, " +
-      "--initial-advertise-peer-urls and --initial-cluster-token, or restore it with " +
-      `cairn util restore. For a new cluster, choose another location, such as ${url}/new`,
+      "--initial-advertise-peer-urls and --initial-cluster-token. To rebuild it instead, " +
+      `${rebuildAdvice(`--from ${url}`)}. For a new cluster, choose another location, such as ${url}/new`,
   );
 }
 

@@ -135,8 +135,8 @@ function overtaken(subject: string): ArchiveProblem {
 
 function notSingle(reason: string): ArchiveProblem {
   return new ArchiveProblem(
-    `${reason}, but rollback supports only a single member: restore each member ` +
-      'with "cairn util restore", start them, and run "cairn archive promote"',
+    `${reason}, but rollback supports only a single member: restore the running cluster ` +
+      'with "cairn ctl restore --at" instead',
   );
 }
 

@@ -33,7 +33,7 @@ test("a new member with the address of the old one comes after it", () => {
 
 test("who was removed may be asked for the members, and does not answer", async () => {
   const [old, successor] = [member(OLD, "http://old:2380"), member(3n, URLS[0]!)];
-  let members = [old, { ...successor, name: "new" }];
+  let members = [old, successor].map((each) => ({ ...each, name: "m1" }));
   let isSilent = false;
   const fake = await FakeMember.start((name: string, _request: unknown, call: FakeCall) => {
     if (name === "MemberRemove") {
@@ -78,6 +78,28 @@ test("a member that does not answer is removed before the new one is added", asy
   expect(stdout).toStartWith("Member 1 is removed\nMember 3 is added as a learner.");
   expect(stdout).toEndWith("Member 1 is replaced\n");
   expect(code).toBe(0);
+});
+
+test.each([
+  [false, ["--name=m4"], "whose name is m2"],
+  [true, [], "whose name is m2"],
+  [false, ["--name=m2"], "already a voter"],
+  [true, ["--name=m2", `--peer-urls=${URLS},http://b:2380`], "whose peer URLs are"],
+])("another member is not taken for the successor (%p, %j)", async (isLearner, flags, message) => {
+  const members = [
+    { ...member(OLD, "http://old:2380"), name: "m1" },
+    { ...member(2n, URLS[0], isLearner), name: "m2" },
+  ];
+  const calls = new Set<string>();
+  const fake = await FakeMember.start((name: string, _request: unknown, call: FakeCall) => {
+    calls.add(name);
+    call.answer({ members });
+  });
+  const args = ["member", "replace", "1", `--peer-urls=${URLS}`, ...flags];
+  const { code, stderr } = await runOurs({ args }, fake.endpoint);
+  await fake.stop();
+  expect(stderr).toContain(message);
+  expect([code, ...calls]).toEqual([1, "MemberList"]);
 });
 
 const ADD = ["member", "add", "new", `--peer-urls=${URLS}`];

@@ -3,7 +3,8 @@
  * depends on it until it has the data. Then it is promoted, and the old member is removed.
  *
  * The next step follows from the member list alone, so an interrupted command can simply be run
- * again. `member add --promote` takes the same steps without an old member.
+ * again. The old member is only removed for a successor that the command has seen as a learner, or
+ * that has taken its name. `member add --promote` takes the same steps without an old member.
  */
 import {
   type EtcdError,
@@ -105,6 +106,9 @@ class Replacement {
   readonly #urls: readonly string[];
   readonly #endMs: number;
   #name: string;
+  /** The member that this run has added, and the one that it has seen as a learner. */
+  #addedId = NO_MEMBER;
+  #learnerId = NO_MEMBER;
   #lastReason = "";
   #hasRemovedFirst = false;
   #hasRemoved = false;
@@ -157,6 +161,7 @@ class Replacement {
           `${this.#name}; choose another name, or use "member replace" to replace that member`,
       );
     }
+    if (successor !== undefined) this.#checkSuccessor(successor, old);
     if (successor?.name === "") {
       // The output of an interrupted run may be lost.
       if (this.#isAddition && !this.#hasPrintedSettings) this.#printSettings(successor, members);
@@ -165,16 +170,10 @@ class Replacement {
     }
     const next = nextStep(members, this.#oldId, this.#urls);
     const step = next === "unknown" && (this.#hasRemovedFirst || this.#isAddition) ? "add" : next;
-    if (this.#isAddition && successor !== undefined && successor.name !== this.#name) {
-      throw new ExitError(
-        ExitCode.error,
-        `the peer URL belongs to member ${hexId(successor.ID)}, whose name is ${successor.name}`,
-      );
-    }
     if (step === "done") {
       this.#say(
         this.#isAddition
-          ? `The cluster has ${members.length} members, and ${this.#name} is one of its voters`
+          ? `The cluster has ${members.length} members, and ${successor!.name} is one of its voters`
           : `Member ${hexId(this.#oldId)} is replaced`,
       );
       return true;
@@ -198,6 +197,24 @@ class Replacement {
     return false;
   }
 
+  /** Throws unless the member that has the new peer URL is the work of this command, or of an interrupted run. */
+  #checkSuccessor({ ID, name, peerURLs, isLearner }: Member, old: Member | undefined): void {
+    if (ID === this.#addedId) return;
+    const reject = (reason: string): never => {
+      throw new ExitError(ExitCode.error, `the peer URL belongs to member ${hexId(ID)}, ${reason}`);
+    };
+    if (name !== "" && this.#name !== "" && name !== this.#name) reject(`whose name is ${name}`);
+    if (this.#urls.some((url) => !peerURLs.includes(url))) {
+      reject(`whose peer URLs are ${peerURLs.join(",")}`);
+    }
+    if (isLearner) this.#learnerId = ID;
+    if (ID === this.#learnerId || old === undefined || (name !== "" && name === old.name)) return;
+    reject(
+      "which is already a voter. If an interrupted run of this command has added it, " +
+        `finish the replacement with: cairn ctl member remove ${hexId(old.ID)}`,
+    );
+  }
+
   async #add(old: Member | undefined): Promise<void> {
     const { client, bounded } = this.#session;
     const request = { peerURLs: this.#urls, isLearner: true };
@@ -210,6 +227,7 @@ class Replacement {
       },
     );
     if (answer === null) return await this.#removeFirst();
+    this.#addedId = answer.member!.ID;
     this.#printSettings(answer.member!, answer.members);
   }
 
@@ -314,7 +332,7 @@ function tooManyLearnersText(members: readonly Member[]): string {
 function unknownText(id: bigint, urls: readonly string[]): string {
   return (
     `${hexId(id)} is not a member, and no member has the peer URL ` +
-    `${urls.join(",")}. If the old member was already removed, continue with: etcdctl ` +
-    `member add NAME --learner --peer-urls=${urls.join(",")}`
+    `${urls.join(",")}. If the old member was already removed, continue with: cairn ctl ` +
+    `member add NAME --peer-urls=${urls.join(",")} --promote`
   );
 }

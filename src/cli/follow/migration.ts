@@ -126,7 +126,7 @@ export class Migration {
       say(`point clients at ${member.clientUrls.join()}`);
       say(
         "from now on, start this member with `cairn server`, and " +
-          "add more members with `etcdctl member add`",
+          "add more members with `cairn ctl member add --promote`",
       );
     });
   }

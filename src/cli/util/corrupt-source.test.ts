@@ -79,10 +79,18 @@ test.each([
   for (const command of COMMANDS) {
     const disk = await diskWith(change);
     expect(await run(disk, ...command)).toContain(reason);
-    for (const path of ["/copy/member/snap/db", `${DATABASE}.tmp`]) {
+    for (const path of ["/copy", `${DATABASE}.tmp`]) {
       expect([command, disk.exists(path)]).toEqual([command, false]);
     }
   }
+});
+
+test("a failed backup removes only what it has created", async () => {
+  const disk = await diskWith(flipBit);
+  disk.makeDirectory("/wal");
+  write(disk, "/wal/.notes", utf8("mine"));
+  expect(await run(disk, ...COMMANDS[0], "--backup-wal-dir=/wal")).toContain("checksum");
+  expect(disk.list("/wal")).toEqual([".notes"]);
 });
 
 test("a backup fails if the log is corrupt", async () => {

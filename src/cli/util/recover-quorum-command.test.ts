@@ -92,3 +92,15 @@ test("the permission to recover without the archive applies to one request only"
   await request(reject);
   expect(seen).toEqual([true, false]);
 });
+
+test.each([
+  ["recover-quorum", "another request"],
+  ["recover-quorum.accepted", "another request"],
+  ["recover-quorum.completed", "did not respond"],
+])("a preview leaves the file %s of another command alone", async (name, error) => {
+  const path = `${paths.memberDirectory}/${name}`;
+  writeFileSync(path, "");
+  const clock = { monotonicMs: () => 0, wallMs: () => 0 };
+  expect(await requestRecovery({ disk, clock }, paths, { isPreview: true })).toContain(error);
+  expect(disk.exists(path)).toBe(true);
+});

@@ -142,6 +142,8 @@ function leaveRequest(
   const earlier = disk.list(memberDirectory).filter((name) => name.startsWith(RECOVERY_REQUEST));
   // The request sorts first, so the member never sees it without its expiry time.
   for (const name of [...earlier.sort(), RECOVERY_ACCEPTED, RECOVERY_REJECTED, RECOVERY_PLAN]) {
+    // Another command may be about to read that its recovery has succeeded.
+    if (isPreview && name === RECOVERY_COMPLETED) continue;
     for (const path of placesOf(paths, name)) if (disk.exists(path)) disk.remove(path);
   }
   // The member may be unable to read the files of this user, so only their names matter.
@@ -169,6 +171,11 @@ export async function requestRecovery(
   // The second look finds a file that a restore has just carried over.
   const isAccepted = (): boolean =>
     placesOf(paths, RECOVERY_ACCEPTED).some((path) => disk.exists(path)) || has(RECOVERY_ACCEPTED);
+  const isPreview = request.isPreview === true;
+  if (isPreview && (has(RECOVERY_REQUEST) || has(RECOVERY_PREVIEW) || isAccepted())) {
+    return "the member is handling another request to recover the quorum; wait for its outcome";
+  }
+  const isCompleted = (): boolean => !isPreview && has(RECOVERY_COMPLETED);
   const [path, expiry] = leaveRequest(context, paths, request);
   const decisionMs = clock.monotonicMs() + DECISION_TIMEOUT_MS;
   while (disk.exists(path) && isRunning(disk, paths) && clock.monotonicMs() < decisionMs) {
@@ -182,14 +189,14 @@ export async function requestRecovery(
       if (disk.exists(each)) throw error;
     }
   }
-  const wasAccepted = isAccepted() || has(RECOVERY_COMPLETED);
+  const wasAccepted = isAccepted() || isCompleted();
   const plan = read(RECOVERY_PLAN);
   if (plan !== null) request.onPlan?.(plan);
-  if (plan !== null && request.isPreview === true) return null;
+  if (plan !== null && isPreview) return null;
   // The member closes its database while it recovers, so the lock does not show whether it is still running.
   const recoveryMs = clock.monotonicMs() + RECOVERY_TIMEOUT_MS;
   while (isAccepted() && clock.monotonicMs() < recoveryMs) await pause(clock, POLL_MS);
-  if (has(RECOVERY_COMPLETED)) return null;
+  if (isCompleted()) return null;
   const rejection = read(RECOVERY_REJECTED);
   if (rejection !== null) return `the member rejected the request, because ${rejection}`;
   if (!wasAccepted) {

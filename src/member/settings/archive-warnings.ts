@@ -49,7 +49,7 @@ function placeWarnings(config: Config): string[] {
   if (config["archive-sync"] && config["wal-dir"] !== `${config["data-dir"]}/member/wal`) {
     warnings.push(
       "a member with --wal-dir cannot restore itself from its archive, even with " +
-        "--archive-sync; if its disk is lost, you must run cairn util restore",
+        "--archive-sync; if its disk is lost, you must rebuild it with cairn ctl restore",
     );
   }
   return warnings;

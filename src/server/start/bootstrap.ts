@@ -83,7 +83,7 @@ function refuseLostLog(options: BootstrapOptions, database: Database, paths: Mem
     throw new DamagedFiles(
       `the database ${paths.databasePath} has applied index ${database.appliedIndex()}, but ` +
         `there is no write-ahead log in ${options.walDirectory}. Put the log back, or point ` +
-        "--wal-dir at it. If the log is lost, remove this member from the cluster, add it again " +
+        "--wal-dir at it. If the log is lost, replace this member with `cairn ctl member replace` " +
         "and start it with an empty data directory. If no other member has the data, create a new " +
         "cluster from the database with `etcdutl snapshot restore --skip-hash-check`",
     );

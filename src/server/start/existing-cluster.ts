@@ -84,8 +84,8 @@ export function checkNeverStarted(self: bigint, remote: RemoteCluster): void {
     `member ${id} (${name}) of this cluster has run before, but its write-ahead log ` +
       "is missing. That log records the member's votes and acknowledged writes, so " +
       "rejoining under the same ID could lose data. Replace the member with a new " +
-      `member: run etcdctl member remove ${id}, then etcdctl member add ${name} ` +
-      `--peer-urls=${peerUrls.join()}, and start it with an empty data directory. If ` +
+      `member: run cairn ctl member replace ${id} --peer-urls=${peerUrls.join()}, ` +
+      `and start it with an empty data directory. If ` +
       `its database still exists, cairn util repair --from-peers --name=${name} does all of this`,
   );
 }

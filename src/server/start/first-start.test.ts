@@ -206,7 +206,7 @@ test.each([
   const remoteCluster = { ...RUNNING, members };
   const { message } = refusal({ initialClusterState: "existing", remoteCluster });
   expect(message).toContain("has run before, but its write-ahead log is missing");
-  expect(message).toContain("etcdctl member remove 2eff33e5f5eed9a0");
+  expect(message).toContain("cairn ctl member replace 2eff33e5f5eed9a0");
   expect(message).toContain(`--peer-urls=${URLS.c}`);
 });
 

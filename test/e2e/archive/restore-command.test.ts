@@ -14,6 +14,7 @@ import { runArchive } from "../../../src/cli/archive/index.ts";
 import { runUtility } from "../../../src/cli/util/index.ts";
 import { BunDisk } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
+import { longTest } from "../../support/long-test.ts";
 import {
   memberFlags,
   newDirectory,
@@ -92,6 +93,32 @@ test("several members get a warning unless their token is new", async () => {
     (await restore(`--data-dir=${newDirectory()}`, ...flags, ...more)).text;
   expect(await textOf()).toContain("without a new --initial-cluster-token");
   expect(await textOf("--initial-cluster-token=new")).not.toContain("Warning");
+});
+
+longTest("a member is not restored differently from those that have already started", async () => {
+  const place = newDirectory();
+  cpSync(archive.slice("file://".length), `${place}/archive`, { recursive: true });
+  const copy = `file://${place}/archive`;
+  const restoreMember = (port: number, ...more: string[]) =>
+    run(
+      "util",
+      "restore",
+      `--from=${copy}`,
+      `--data-dir=${place}/m${port}`,
+      `--name=m${port}`,
+      `--initial-advertise-peer-urls=http://127.0.0.1:${port}`,
+      "--initial-cluster=m1=http://127.0.0.1:1,m2=http://127.0.0.1:2",
+      "--initial-cluster-token=new",
+      ...more,
+    );
+  expect((await restoreMember(1)).code).toBe(0);
+  const flags = [`--data-dir=${place}/m1`, `--archive=${copy}`, "--force-new-cluster"];
+  const member = await start([...flags, ...(await memberFlags())]);
+  member.signal("SIGTERM");
+  await member.ended;
+  expect((await restoreMember(2)).text).toContain("its members have begun timeline");
+  expect(existsSync(`${place}/m2`)).toBe(false);
+  expect((await restoreMember(2, "--bump-revision=1000000000")).code).toBe(0);
 });
 
 test("a bump that repeats revisions causes a warning", async () => {

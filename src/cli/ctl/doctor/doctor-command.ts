@@ -6,6 +6,7 @@
 import type { ClusterOverview } from "../../../api/answers/index.ts";
 import { EtcdError, errNotSupportedForLearner, GrpcCode } from "../../../api/index.ts";
 import { withoutEndSlash } from "../../../base/directory-path.ts";
+import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import {
   type Check,
   CLUSTER_CHECKS,
@@ -154,7 +155,7 @@ function isCorrupt(problem: string): NamedFinding {
     what: `The member rejects requests: ${problem}.`,
     remedy:
       "Check the member's disk. If the member has peers, it repairs itself. If it is the only " +
-      "member, restore a snapshot: cairn util snapshot restore",
+      `member, restore a snapshot: ${rebuildAdvice()}`,
   };
 }
 

@@ -4,7 +4,7 @@
  */
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
-import { attempt, type Disk, type DiskFile, listContents, removeTree } from "../../../io/index.ts";
+import { type Disk, type DiskFile, listContents } from "../../../io/index.ts";
 import { isEtcdLog } from "../../../migrate/index.ts";
 import { discardLostCommitOfCopy } from "../../../server/index.ts";
 import {
@@ -23,6 +23,7 @@ import { databaseProblem } from "../repair/check-database.ts";
 import { holdLog } from "../repair/hold-database.ts";
 import { inspect } from "../repair/inspect.ts";
 import { RepairProblem } from "../repair/repair-problem.ts";
+import { UnfinishedOutput } from "../restore/unfinished-output.ts";
 import { openWhenFree, withExpectedErrors } from "./database-command.ts";
 import { loggerOf, toolLog } from "./tool-log.ts";
 
@@ -53,10 +54,11 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
   const pairs = directoryPairs(source, target);
   for (const [, to] of pairs) refuseFull(disk, to);
   const held = await openWhenFree(context, source.databasePath, flags.number("timeout"));
+  const output = new UnfinishedOutput(disk);
   let heldLog: DiskFile | null = null;
   try {
     heldLog = holdLog(disk, source.walDirectory);
-    for (const [from, to] of pairs) copyDirectory(context, from, to);
+    for (const [from, to] of pairs) copyDirectory(context, output, from, to);
     disk.syncDirectory(target.memberDirectory);
     const logger = loggerOf(toolLog(context, "util/backup"));
     discardLostCommitOfCopy({ disk, logger }, target.databasePath, target.walDirectory);
@@ -65,7 +67,7 @@ async function backUp(context: UtilityContext, flags: FlagSet): Promise<void> {
       throw new ExitError(ExitCode.error, `no member could start from the copy: ${problem}`);
     }
   } catch (error) {
-    for (const [, to] of pairs) attempt(() => removeTree(disk, to));
+    output.remove();
     throw error instanceof RepairProblem ? new ExitError(ExitCode.error, error.message) : error;
   } finally {
     heldLog?.close();
@@ -95,14 +97,19 @@ function refuseFull(disk: Disk, directory: string): void {
   throw new ExitError(ExitCode.error, text);
 }
 
-function copyDirectory(context: UtilityContext, from: string, to: string): void {
+function copyDirectory(
+  context: UtilityContext,
+  output: UnfinishedOutput,
+  from: string,
+  to: string,
+): void {
   const { disk, clock } = context;
   const log = toolLog(context, "util/backup");
-  disk.makeDirectory(to);
+  output.makeDirectory(to);
   for (const name of listContents(disk, from)) {
     if (disk.isDirectory(`${from}/${name}`)) continue;
     const source = disk.open(`${from}/${name}`, { readOnly: true });
-    const target = disk.open(`${to}/${name}`, { create: true, exclusive: true });
+    const target = output.createFile(`${to}/${name}`);
     try {
       const sizeBytes = source.sizeBytes();
       copyBytes({ clock, log, from: source, to: target, sizeBytes, onChunk: () => {} });

@@ -8,7 +8,7 @@ import { bytesToHex } from "../../../base/bytes.ts";
 import { ENTRY_COMMAND } from "../../../base/entry-kind.ts";
 import type { MemberPaths } from "../../../base/member-paths.ts";
 import { Database, META_CONF_STATE, META_STORAGE_VERSION } from "../../../database/index.ts";
-import { attempt, type Clock, type Disk, removeTree } from "../../../io/index.ts";
+import type { Clock, Disk } from "../../../io/index.ts";
 import {
   EtcdProblem,
   FIRST_LOG_FILE,
@@ -30,6 +30,7 @@ import type { LogLine } from "../../output/index.ts";
 import { copyBytes } from "../copy-bytes.ts";
 import { loggerOf } from "../database/tool-log.ts";
 import { databaseProblem } from "../repair/check-database.ts";
+import { UnfinishedOutput } from "../restore/unfinished-output.ts";
 import { removeCheckpoints } from "./lease-checkpoints.ts";
 
 export interface ExportParts {
@@ -51,18 +52,19 @@ const PAGE_CACHE_BYTES = 64 << 20;
 /** Writes the directory. Throws EtcdProblem, WalDamage, TreeDamage, DiskError. */
 export function exportMember(parts: ExportParts): void {
   const { disk, target } = parts;
+  const output = new UnfinishedOutput(disk);
   try {
     for (const directory of [target.snapshotDirectory, target.walDirectory]) {
-      disk.makeDirectory(directory);
+      output.makeDirectory(directory);
     }
-    copyDatabase(parts);
+    copyDatabase(parts, output);
     const logger = loggerOf(parts.log);
     discardLostCommitOfCopy({ disk, logger }, target.databasePath, parts.source.walDirectory);
     const problem = databaseProblem(disk, target.databasePath);
     if (problem !== null) throw new EtcdProblem(`the copy of the database is corrupt: ${problem}`);
     const database = openDatabase(parts);
     try {
-      writeFiles(parts, database);
+      writeFiles(parts, output, database);
       prepareForEtcd(database);
     } finally {
       database.close();
@@ -76,14 +78,17 @@ export function exportMember(parts: ExportParts): void {
       disk.syncDirectory(directory);
     }
   } catch (error) {
-    attempt(() => removeTree(disk, target.memberDirectory));
+    output.remove();
     throw error;
   }
 }
 
-function copyDatabase({ disk, clock, log, source, target }: ExportParts): void {
+function copyDatabase(
+  { disk, clock, log, source, target }: ExportParts,
+  output: UnfinishedOutput,
+): void {
   const from = disk.open(source.databasePath, { readOnly: true });
-  const to = disk.open(target.databasePath, { create: true, exclusive: true });
+  const to = output.createFile(target.databasePath);
   try {
     copyBytes({ clock, log, from, to, sizeBytes: from.sizeBytes(), onChunk: () => {} });
     to.syncNow();
@@ -112,7 +117,11 @@ function prepareForEtcd(database: Database): void {
   database.commitToBothMetasNow();
 }
 
-function writeFiles({ disk, source, target, log }: ExportParts, database: Database): void {
+function writeFiles(
+  { disk, source, target, log }: ExportParts,
+  output: UnfinishedOutput,
+  database: Database,
+): void {
   const [index, term] = [database.appliedIndex(), database.appliedTerm()];
   if (index === 0) throw new EtcdProblem("the member has no data yet");
   const opened = WriteAheadLog.open({ disk, directory: source.walDirectory }, index);
@@ -133,9 +142,9 @@ function writeFiles({ disk, source, target, log }: ExportParts, database: Databa
   );
   checkNoRepeats(unapplied, new IdempotencyRecords(database));
   const content = { metadata, snapshot, entries: unapplied, hardState: { ...hardState, commit } };
-  write(disk, `${target.walDirectory}/${FIRST_LOG_FILE}`, logToEtcd(content));
+  write(output, `${target.walDirectory}/${FIRST_LOG_FILE}`, logToEtcd(content));
   const file = newSnapshotFile(snapshot, members, removedIds, VERSION);
-  write(disk, `${target.snapshotDirectory}/${snapshotFileName(term, index)}`, [file]);
+  write(output, `${target.snapshotDirectory}/${snapshotFileName(term, index)}`, [file]);
   log("exported member", [
     ["data-dir", target.dataDirectory],
     ["applied-index", index],
@@ -160,8 +169,8 @@ function checkNoRepeats(entries: readonly LogEntry[], records: IdempotencyRecord
   }
 }
 
-function write(disk: Disk, path: string, pieces: Iterable<Uint8Array>): void {
-  const file = disk.open(path, { create: true, exclusive: true });
+function write(output: UnfinishedOutput, path: string, pieces: Iterable<Uint8Array>): void {
+  const file = output.createFile(path);
   try {
     let position = 0;
     for (const piece of pieces) {

@@ -158,7 +158,7 @@ function requireQuorum(
   throw new RepairProblem(
     `only ${answering} of ${voters.length} voting members respond and have a leader, but ` +
       `replacing a member requires a quorum of ${quorum}. List all other members in ` +
-      "--endpoints. If the quorum is permanently lost, restore a snapshot instead",
+      "--endpoints. If the quorum is permanently lost, run cairn util recover-quorum on a healthy member first",
   );
 }
 

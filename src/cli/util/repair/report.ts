@@ -1,12 +1,13 @@
 /** Formats the result of an inspection. */
+
 import type { MemberPaths } from "../../../base/member-paths.ts";
+import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { hexId } from "../../../state/cluster/index.ts";
 import type { SnapshotFileContent, WalReport } from "../../../wal/index.ts";
 import type { DatabaseState } from "./check-database.ts";
 import type { Inspection } from "./inspect.ts";
 
-const RESTORE =
-  "restore a snapshot (cairn util snapshot restore) or the archive (cairn util restore)";
+const RESTORE = `restore a snapshot or the archive: ${rebuildAdvice()}`;
 
 export function reportLines(paths: MemberPaths, inspection: Inspection): string[] {
   const { database, received, snapshotFiles, owner, damaged, reason } = inspection;

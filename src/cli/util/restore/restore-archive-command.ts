@@ -18,8 +18,9 @@ to "snapshot restore".
 A restore that fails or is interrupted removes its files. If the process is killed, running the command
 again reuses the data that was already fetched.
 
-For a cluster with several members, run the command for each member, with the --timeline and --entry that
-the first run prints. Do not start any member until all of them are restored.`;
+To rebuild a lost cluster, prefer "cairn ctl restore --from" on an empty cluster that was started with
+--await-restore. If you use this command for several members, pass the --timeline, --entry and --bump-revision
+that the first run prints to the other runs.`;
 
 const SHARED = new Set(["data-dir", ...MEMBER_FLAG_NAMES, "bump-revision"]);
 

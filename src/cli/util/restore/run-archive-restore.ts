@@ -106,6 +106,7 @@ async function restoreToMember(
   let { cluster } = member;
   const writeDatabase = async (path: string): Promise<number> => {
     const restored = await restoreTo(context, source, path);
+    rejectStartedCluster(flags, member, restored);
     const bump = bumpOf(context, flags, restored);
     cluster = restoredCluster(flags, member, restored, bump);
     return bump;
@@ -138,6 +139,28 @@ function restoredCluster(
   const isNewToken = flags.changed("initial-cluster-token") && !isUsed;
   if (cluster.members.length === 1 || isNewToken) return cluster;
   return withToken(`${flags.text("initial-cluster-token")}/${timeline}/${mark.index}/${bump}`);
+}
+
+/** Once some members have started, their timeline would give the remaining ones a higher revision than theirs. */
+function rejectStartedCluster(
+  flags: FlagSet,
+  member: NewMember,
+  restored: RestoredWithSurveys,
+): void {
+  const isBumpGiven = flags.changed("bump-revision") || flags.flag("keep-revision");
+  if (member.cluster.members.length === 1 || isBumpGiven) return;
+  for (const { timeline, moments } of restored.surveys) {
+    const distance = (moments?.oldest.revision ?? 0) - restored.mark.revision;
+    const bump = Math.round(distance / BUMP_STEP) * BUMP_STEP;
+    if (restoredCluster(flags, member, restored, bump).clusterId !== clusterOf(timeline)) continue;
+    throw new ExitError(
+      ExitCode.error,
+      `this cluster has been restored before, and its members have begun timeline ${timeline}. ` +
+        "To add this member to them, pass the timeline, entry and bump-amount that were printed " +
+        "for the first member as --timeline, --entry and --bump-revision. To restore another " +
+        "cluster, choose a new --initial-cluster-token",
+    );
+  }
 }
 
 /** Returns a bump that raises `revision` above every revision that clients of these timelines have seen. */

@@ -32,6 +32,13 @@ export class UnfinishedOutput {
       (this.#disk.isDirectory(path) ? this.#existing : this.#paths).push(path);
   }
 
+  /** Creates and registers a file. If it exists already, it is left alone and DiskError is thrown. */
+  createFile(path: string): DiskFile {
+    const file = this.#disk.open(path, { create: true, exclusive: true });
+    this.#paths.push(path);
+    return file;
+  }
+
   /** Creates a directory and its parents. Those that are new are removed if they are empty. */
   makeDirectory(path: string): void {
     const missing: string[] = [];
