@@ -1,4 +1,4 @@
-/** Durations in Go's notation: 5s, 1h30m, 100ms, 883.061µs. */
+/** Durations in Go's notation: 5s, 1h30m, 100ms, 883.061µs. Unlike Go, the parser also accepts days and weeks. */
 
 import type { Parsed } from "./go-number.ts";
 import { goQuoteText } from "./go-quote-text.ts";
@@ -12,10 +12,12 @@ const UNIT_NANOSECONDS: Readonly<Record<string, number>> = {
   s: 1e9,
   m: 60e9,
   h: 3600e9,
+  d: 86_400e9,
+  w: 604_800e9,
 };
 
 /** Parses a duration into milliseconds, with fractions. */
-export function parseDurationMs(text: string): Parsed<number> {
+export function parseDurationMs(text: string, limitNs: number = 2 ** 63): Parsed<number> {
   const invalid = { failure: `time: invalid duration ${goQuoteText(text)}` };
   const signed = /^([+-]?)(.*)$/s.exec(text)!;
   let rest = signed[2]!;
@@ -30,7 +32,7 @@ export function parseDurationMs(text: string): Parsed<number> {
     const unit = /^[^0-9.]*/.exec(rest)![0];
     if (unit === "") return { failure: `time: missing unit in duration ${goQuoteText(text)}` };
     const size = UNIT_NANOSECONDS[unit];
-    if (size === undefined) {
+    if (typeof size !== "number") {
       return {
         failure: `time: unknown unit ${goQuoteText(unit)} in duration ${goQuoteText(text)}`,
       };
@@ -38,7 +40,7 @@ export function parseDurationMs(text: string): Parsed<number> {
     rest = rest.slice(unit.length);
     nanoseconds += Number(`${number[1] || "0"}.${number[2] || "0"}`) * size;
   }
-  if (nanoseconds >= 2 ** 63) return invalid;
+  if (nanoseconds >= limitNs) return invalid;
   return { value: (signed[1] === "-" ? -nanoseconds : nanoseconds) / 1e6 };
 }
 

@@ -14,10 +14,6 @@ const TIMESTAMP = new RegExp(
   `^(?=\\d)(?:${DATE})?(?:(?:^|(?<=\\d)(?:T| +))${CLOCK})?(?: *(?<zone>Z|UTC|GMT|${OFFSET}))?$`,
   "i",
 );
-/** Go's notation for durations, with the additional units `w` and `d`. */
-const DURATION = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:[nuµμm]?s|[mhdw]))+$/;
-const DURATION_PART = /([\d.]+)(\D+)/g;
-const LONG_UNITS_MS: Readonly<Record<string, number>> = { d: DAY_MS, w: 7 * DAY_MS };
 
 type Fields = Readonly<Record<string, string | undefined>>;
 
@@ -41,16 +37,8 @@ export function parsePointInTime(given: string, nowMs: number): number | string 
 
 /** Parses a duration such as `90m`, `1d12h` or `2w ago`. Returns null if the text is not one. */
 export function parseAgeMs(text: string): number | null {
-  const duration = text.replace(/ +ago$/i, "");
-  if (!DURATION.test(duration)) return /^[+-]?0$/.test(duration) ? 0 : null;
-  let ageMs = 0;
-  for (const [part, count, unit] of duration.matchAll(DURATION_PART)) {
-    const unitMs = LONG_UNITS_MS[unit!];
-    const parsed = unitMs === undefined ? parseDurationMs(part) : { value: Number(count) * unitMs };
-    // The syntax has been checked, so the only possible failure is an overflow.
-    ageMs += "value" in parsed ? parsed.value : Number.POSITIVE_INFINITY;
-  }
-  return duration.startsWith("-") ? -ageMs : ageMs;
+  const parsed = parseDurationMs(text.replace(/ +ago$/i, ""), Number.POSITIVE_INFINITY);
+  return "value" in parsed ? parsed.value : null;
 }
 
 function parseTimestamp(text: string, nowMs: number): number | string {

@@ -59,5 +59,6 @@ export function environmentForLimit(
   const text =
     at < 0 ? environment.ETCD_MEMORY_LIMIT : (LIMIT_FLAG.exec(args[at]!)![1] ?? args[at + 1]);
   const bytes = parseByteSize(text ?? "") ?? 0;
-  return bytes > 0 ? { BUN_JSC_forceRAMSize: String(bytes) } : {};
+  // A smaller limit lacks its unit, and the member ignores it.
+  return bytes >= 1024 * 1024 ? { BUN_JSC_forceRAMSize: String(bytes) } : {};
 }

@@ -1,7 +1,7 @@
 /** Checks settings in the way a start reads them and reports problems in the words of the start. */
 
 import { hasLog, initialPeerProblem } from "../../member/cluster/index.ts";
-import { tlsFilesOf } from "../../member/index.ts";
+import { memoryLimitOf, tlsFilesOf } from "../../member/index.ts";
 import {
   type Config,
   ConfigProblem,
@@ -9,6 +9,7 @@ import {
   FLAGS,
   type GivenFlags,
   isSecureUrl,
+  MISREAD_UNIT,
   makeConfig,
   type Notice,
   shownValue,
@@ -40,6 +41,8 @@ export async function checkSettings(
   if (made instanceof ConfigProblem) return refused(made, given.notices);
   const { config } = made;
   const problems = [...mistakesIn(given.notices), ...certificateProblems(config)];
+  const memoryLimit = memoryLimitOf(config);
+  if (memoryLimit instanceof ConfigProblem) problems.push(memoryLimit.message);
   if (config["discovery-srv"] === "" && config["discovery-token"] === "") {
     const peers = await initialPeerProblem(config);
     if (peers !== null) problems.push(peers.message);
@@ -63,10 +66,10 @@ function refused({ message, fields }: ConfigProblem, notices: readonly Notice[])
 const UNKNOWN_VARIABLE = "unrecognized environment variable";
 
 function isHint({ message }: Notice): boolean {
-  return ![UNKNOWN_KEY, REPEATED_KEY, UNKNOWN_VARIABLE].includes(message);
+  return ![UNKNOWN_KEY, REPEATED_KEY, UNKNOWN_VARIABLE, MISREAD_UNIT].includes(message);
 }
 
-/** Unknown keys and variables, which are usually typing mistakes. */
+/** Unknown keys and variables and missing units, which are usually typing mistakes. */
 function mistakesIn(notices: readonly Notice[]): string[] {
   return notices.flatMap(({ message, fields }) => {
     if (message === UNKNOWN_KEY) {
@@ -75,6 +78,10 @@ function mistakesIn(notices: readonly Notice[]): string[] {
     }
     if (message === REPEATED_KEY) {
       return [`${fields.key} is ignored, because it is repeated later (line ${fields.line})`];
+    }
+    if (message === MISREAD_UNIT) {
+      const { setting, value, example } = fields;
+      return [`${setting} is ignored, because it means ${value}: add a unit, as in ${example}`];
     }
     if (message !== UNKNOWN_VARIABLE) return [];
     const [variable = ""] = (fields["environment-variable"] ?? "").split("=");

@@ -334,7 +334,10 @@ function readTyped(
     // A name may contain commas, so one string could mean one name or several. Log outputs are split like the flag.
     const isSplit = flag.name === "log-outputs" && !Array.isArray(value);
     const text = commandLineText(flag, value, source(), LITERAL_LISTS.has(flag.name) && !isSplit);
-    return text !== null && setText(text) === null ? null : wrongType(mistyped);
+    if (text !== null && setText(text) === null) return null;
+    if (flag.kind !== "duration" || !flag.help.startsWith("cairn:")) return wrongType(mistyped);
+    // Go's message would suggest that the unit should be dropped.
+    return new ConfigProblem("verify", `${name} must be a duration such as 10s, 1h30m or 30d`);
   }
   if (meansDefault(flag, value)) return null;
   if (LITERAL_LISTS.has(flag.name)) given.lists.set(flag.name, value as string[]);

@@ -2,7 +2,7 @@
  * Settings that the cluster can change while members run, with the limits that follow from them.
  */
 
-import { durationText } from "../../base/go-duration.ts";
+import { durationText, parseDurationMs } from "../../base/go-duration.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { PEER_LIMITS } from "../../peer/index.ts";
 import type { ChangingLimits, SettingsReader } from "../../server/index.ts";
@@ -57,6 +57,11 @@ export function runtimeSettings(
       );
       if (warning !== null) log.warn(warning);
     },
+    checkChange: (before, after) => reinterpretationError(config, before, after),
+    storedText(text) {
+      const parsed = parseDurationMs(text);
+      return "value" in parsed && /[dw]/.test(text) ? durationText(parsed.value) : text;
+    },
     read(values) {
       const changed: Record<string, unknown> = { ...config };
       for (const [name, text] of values) {
@@ -81,6 +86,25 @@ export function runtimeSettings(
   };
 }
 
+/** Rejects a change after which the same bare retention would count revisions instead of hours, or the reverse. */
+function reinterpretationError(
+  config: Config,
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): string | null {
+  const [mode, retention] = ["auto-compaction-mode", "auto-compaction-retention"] as const;
+  const amount = after.get(retention) ?? config[retention];
+  const returnsToFlag = before.has(retention) && !after.has(retention);
+  const oldMode = returnsToFlag ? config[mode] : (before.get(mode) ?? config[mode]);
+  const newMode = after.get(mode) ?? config[mode];
+  if (oldMode === newMode || !(Number(amount) > 0)) return null;
+  const [from, to] = newMode === "revision" ? ["hours", "revisions"] : ["revisions", "hours"];
+  return (
+    `this change would turn ${retention} from ${amount} ${from} into ${amount} ${to}; ` +
+    `first set ${retention} to 0, then change ${mode}, and then the retention`
+  );
+}
+
 function requestProblem({ "max-request-bytes": bytes }: Record<string, unknown>): string | null {
   const isPossible = Number(bytes) >= REQUEST_BYTES_MIN && Number(bytes) <= REQUEST_BYTES_MAX;
   if (isPossible) return null;
@@ -100,13 +124,15 @@ function limitsOf(config: Config): ReturnType<SettingsReader["read"]> {
 
 /** Limits that can change, used at the start and after each change. */
 export function changingLimits(config: Config): ChangingLimits {
+  const quotaBytes = quotaBytesOf(config["quota-backend-bytes"]);
   return {
-    quotaBytes: quotaBytesOf(config["quota-backend-bytes"]),
+    quotaBytes,
     txnOperationsMax: config["max-txn-ops"],
     requestBytesMax: config["max-request-bytes"],
     learnersMax: Math.max(0, config["max-learners"]),
     slowApplyMs: config["warning-apply-duration"],
     autoDisarm: config["auto-disarm"],
-    compactsWhenFull: config["compact-when-full"],
+    // A quota that lacks its unit must not cost the whole history.
+    compactsWhenFull: config["compact-when-full"] && quotaBytes > QUOTA_BYTES_MIN,
   };
 }

@@ -11,6 +11,7 @@ import { type Config, FLAGS } from "./flag-table.ts";
 import { type FlagValue, readValue } from "./flag-values.ts";
 import { type GivenFlags, warnOf } from "./given-flags.ts";
 import { resolveLogOutput } from "./log-outputs.ts";
+import { replaceMisreadUnits } from "./misread-units.ts";
 import { retentionWarning } from "./retention.ts";
 import { type FlagUrl, parseFlagUrl } from "./urls.ts";
 
@@ -29,6 +30,7 @@ export function makeConfig(
   defaultHost: DefaultHost = () => undefined,
 ): MadeConfig | ConfigProblem {
   dropDefaultCluster(given);
+  replaceMisreadUnits(given);
   const values: Record<string, FlagValue> = {};
   for (const flag of FLAGS.values()) {
     values[flag.name] = checkedValue(flag, given.values.get(flag.name) ?? flag.fallback);

@@ -33,3 +33,29 @@ test.each([
   reader.applied(limits, values);
   expect(warnings).toHaveLength(count);
 });
+
+const MODE = "auto-compaction-mode";
+const RETENTION = "auto-compaction-retention";
+
+test.each([
+  ["24", {}, { [MODE]: "revision" }, "from 24 hours into 24 revisions"],
+  ["0", { [RETENTION]: "5" }, { [RETENTION]: "5", [MODE]: "revision" }, "into 5 revisions"],
+  ["0", { [RETENTION]: "5", [MODE]: "revision" }, { [RETENTION]: "5" }, "into 5 hours"],
+  ["24", { [RETENTION]: "900", [MODE]: "revision" }, { [MODE]: "revision" }, "into 24 revisions"],
+  ["24", {}, { [MODE]: "periodic" }, null],
+  ["24h", {}, { [MODE]: "revision" }, null],
+  ["0", {}, { [MODE]: "revision" }, null],
+  ["24", { [MODE]: "revision" }, { [MODE]: "revision", "log-level": "warn" }, null],
+  ["0", { [MODE]: "revision" }, { [MODE]: "revision", [RETENTION]: "900" }, null],
+])("with a retention flag of %s, the change from %j to %j", (flag, before, after, error) => {
+  const reader = runtimeSettings(startWith("periodic", flag).config, {});
+  expect(
+    reader.checkChange(new Map(Object.entries(before)), new Map(Object.entries(after))),
+  ).toEqual(error && expect.stringContaining(error));
+});
+
+test("days are stored in a form that earlier releases can read", () => {
+  const reader = runtimeSettings(startWith("periodic", "0").config, {});
+  const texts = ["30d", "90m", "periodic", "warn"];
+  expect(texts.map(reader.storedText)).toEqual(["720h0m0s", "90m", "periodic", "warn"]);
+});

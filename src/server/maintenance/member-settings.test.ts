@@ -44,6 +44,8 @@ function world() {
           const txnOperationsMax = Number(values.get("max-txn-ops") ?? 128);
           return txnOperationsMax > 0 ? { ...LIMITS, txnOperationsMax } : "too few";
         },
+        checkChange: (_, after) => (after.get("max-txn-ops") === "13" ? "a conflict" : null),
+        storedText: (value) => value,
         applied() {},
       },
       apply: (limits: RuntimeLimits) => applied.push(limits.txnOperationsMax),
@@ -82,5 +84,6 @@ test("what cannot change, or means nothing, is refused and changes nothing", () 
   const { member, applied } = world().start();
   expect(set(member, "name", "x")).toContain("cannot be changed at run time");
   expect(set(member, "max-txn-ops", "0")).toBe("etcdserver: too few");
+  expect(set(member, "max-txn-ops", "13")).toBe("etcdserver: a conflict");
   expect(applied).toEqual([]);
 });

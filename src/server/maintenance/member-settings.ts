@@ -51,6 +51,13 @@ export interface SettingsReader {
    * wrong value.
    */
   read(values: ReadonlyMap<string, string>): RuntimeLimits | string;
+  /** Returns an error if changing one setting would change the meaning of another one. */
+  checkChange(
+    before: ReadonlyMap<string, string>,
+    after: ReadonlyMap<string, string>,
+  ): string | null;
+  /** Returns a value in a form that members of earlier releases can read, too. */
+  storedText(value: string): string;
   /** Called when new limits take effect, for parts outside the server. */
   applied(limits: RuntimeLimits, values: ReadonlyMap<string, string>): void;
 }
@@ -59,6 +66,8 @@ export interface SettingsReader {
 export const FIXED_SETTINGS: SettingsReader = {
   known: [],
   read: () => "this member has no settings that can be changed at run time",
+  checkChange: () => null,
+  storedText: (value) => value,
   applied() {},
 };
 
@@ -142,10 +151,13 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
     if (value === "") values.delete(name);
     else values.set(name, value);
     const limits = reader.read(values);
-    if (typeof limits === "string") {
-      fail(limits);
+    const error =
+      typeof limits === "string" ? limits : reader.checkChange(settings.values(), values);
+    if (error !== null) {
+      fail(error);
       return;
     }
+    request.value = reader.storedText(value);
     const waiter = {
       succeed: () => call.succeed({ header: headers.header(0), setting: this.#setting(name) }),
       fail: (error: EtcdError) => call.fail(error),
