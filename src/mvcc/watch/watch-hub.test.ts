@@ -291,47 +291,51 @@ describe("WatchHub", () => {
   });
 });
 
-test("a compaction after a large revision waits, and then cancels only watchers of its keys", () => {
-  const store = Store.open({
-    database: openTestDatabase(),
-    onChanges: (batch) => hub.notify(batch),
-  });
-  const hub = new WatchHub(store);
-  let expirePin = (): void => {};
-  hub.limitPins((expire) => {
-    expirePin = expire;
-    return { cancel: () => {} };
-  });
-  const cancelled: string[] = [];
-  const set = hub.openSet({
-    writable: true,
-    deliver: () => {},
-    deliverLarge: () => {},
-    compacted: (watcher) => cancelled.push(watcher.start),
-  });
-  const ranges = [
-    ["a", "k"],
-    ["b", "k0 "],
-    ["j", ""],
-    ["k0", ""],
-    ["k999", ""],
-    ["k9990", "\0"],
-  ];
-  for (const [key, end] of ranges)
-    set.create({ ...PLAIN_WATCH, key: utf8(key), rangeEnd: utf8(end) });
-  for (const count of [3000, 1]) {
-    const transaction = store.beginTransaction();
-    for (let i = 0; i < count; i++)
-      transaction.put(utf8(count > 1 ? `k${i}` : "other"), utf8("v"), 0n);
-    transaction.end();
-  }
-  store.scheduleCompaction(store.revision());
-  expect(store.isCompactionPinned()).toBeTrue();
-  expirePin();
-  expect(store.isCompactionPinned()).toBeFalse();
-  while (hub.pump());
-  expect(cancelled.sort()).toEqual(["b", "k0", "k999"]);
-});
+test.each(["timer", "full store"])(
+  "a compaction after a large revision waits, and then cancels only watchers of its keys (%s)",
+  (cause) => {
+    const store = Store.open({
+      database: openTestDatabase(),
+      onChanges: (batch) => hub.notify(batch),
+    });
+    const hub = new WatchHub(store);
+    let expirePin = (): void => {};
+    hub.limitPins((expire) => {
+      expirePin = expire;
+      return { cancel: () => {} };
+    });
+    const cancelled: string[] = [];
+    const set = hub.openSet({
+      writable: true,
+      deliver: () => {},
+      deliverLarge: () => {},
+      compacted: (watcher) => cancelled.push(watcher.start),
+    });
+    const ranges = [
+      ["a", "k"],
+      ["b", "k0 "],
+      ["j", ""],
+      ["k0", ""],
+      ["k999", ""],
+      ["k9990", "\0"],
+    ];
+    for (const [key, end] of ranges)
+      set.create({ ...PLAIN_WATCH, key: utf8(key), rangeEnd: utf8(end) });
+    for (const count of [3000, 1]) {
+      const transaction = store.beginTransaction();
+      for (let i = 0; i < count; i++)
+        transaction.put(utf8(count > 1 ? `k${i}` : "other"), utf8("v"), 0n);
+      transaction.end();
+    }
+    store.scheduleCompaction(store.revision());
+    expect(store.isCompactionPinned()).toBeTrue();
+    if (cause === "timer") expirePin();
+    else hub.expirePins();
+    expect(store.isCompactionPinned()).toBeFalse();
+    while (hub.pump());
+    expect(cancelled.sort()).toEqual(["b", "k0", "k999"]);
+  },
+);
 
 test("each response of a watcher that catches up has the end of its window in the header", () => {
   const bench = new Bench();
