@@ -22,6 +22,8 @@ export interface Write extends KeyRecord {
   readonly source?: Guard | undefined;
   /** True if the key already has the value, so that only the source is deleted. */
   readonly isPresent?: boolean;
+  /** True if the key is deleted instead of written. */
+  readonly isDeletion?: boolean;
 }
 
 /** "gone" means that the lease has ended or the source was deleted. Only "written" changes anything. */
@@ -165,7 +167,11 @@ export class BatchWriter<Item extends Write> {
       const source = write.source && records.next().value;
       const isSourceIntact = source?.revision === write.source?.revision;
       if (isSourceIntact && (destination?.revision ?? 0) === write.expected) left.push(write);
-      else if (
+      else if (write.isDeletion) {
+        // It makes no difference who has deleted the key.
+        wasApplied ||= mayBeApplied && destination === undefined;
+        this.#report(write, destination === undefined ? "written" : "destinationChanged");
+      } else if (
         mayBeApplied &&
         isSameRecord(write, destination) &&
         // A source that was only modified has not been moved.
@@ -241,7 +247,7 @@ function transactionOf(batch: readonly Write[]): Transaction {
   const sources = batch.flatMap(({ source }) => source ?? []);
   return {
     guards: [...batch.map(({ key, expected }) => ({ key, revision: expected })), ...sources],
-    puts: batch.filter(({ isPresent }) => !isPresent),
-    deletes: sources.map(({ key }) => key),
+    puts: batch.filter(({ isPresent, isDeletion }) => !isPresent && !isDeletion),
+    deletes: [...batch.filter(({ isDeletion }) => isDeletion), ...sources].map(({ key }) => key),
   };
 }

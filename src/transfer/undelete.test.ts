@@ -49,3 +49,20 @@ test("a value that is too large for a transaction is reported after the other ke
   await expect(undelete(store, writes(), {})).rejects.toThrow(/^1 key was not written.*"large"/);
   expect(store.dump()).toEqual({ a: "old", z: "old" });
 });
+
+test.each([false, true])("a deletion spares a newer write; lost response: %p", async (isLost) => {
+  const store = new MemoryStore().put({ a: "created", b: "created" });
+  const deletion = { value: new Uint8Array(0), expected: store.revision, isDeletion: true };
+  store.put({ b: "newer" });
+  store.around = (apply) => {
+    const revision = apply();
+    if (isLost && revision !== null) throw new Error("lost");
+    return revision;
+  };
+  async function* writes() {
+    for (const name of ["a", "b"]) yield { ...deletion, key: latin1Bytes(name) };
+  }
+  const result = await undelete(store, writes(), {});
+  expect(store.dump()).toEqual({ b: "newer" });
+  expect(result).toMatchObject({ written: 0, deleted: 1, conflicts: 1, transactions: 1 });
+});

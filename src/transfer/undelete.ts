@@ -7,7 +7,7 @@ import { type Store, TransferError } from "./store.ts";
 const NAMED_KEYS_MAX = 10;
 
 /** A key is skipped if it was modified after it was read ("conflicts"), or if its lease has ended ("expired"). */
-export type UndeleteOutcome = "written" | "conflicts" | "expired";
+export type UndeleteOutcome = "written" | "deleted" | "conflicts" | "expired";
 
 /** The number of keys with each outcome, and the state of the transactions. */
 export interface UndeleteProgress extends Readonly<Record<UndeleteOutcome, number>> {
@@ -35,9 +35,10 @@ export async function undelete(
   writes: AsyncIterable<Write>,
   { signal, onKey, onProgress }: UndeleteOptions,
 ): Promise<UndeleteProgress> {
-  const counts = { written: 0, conflicts: 0, expired: 0 };
-  const writer = new BatchWriter<Write>(store, ({ key }, result) => {
-    const outcome = result === "written" ? result : result === "gone" ? "expired" : "conflicts";
+  const counts = { written: 0, deleted: 0, conflicts: 0, expired: 0 };
+  const writer = new BatchWriter<Write>(store, ({ key, isDeletion }, result) => {
+    const applied = isDeletion ? "deleted" : "written";
+    const outcome = result === "written" ? applied : result === "gone" ? "expired" : "conflicts";
     counts[outcome]++;
     onKey?.(key, outcome, counts[outcome]);
   });

@@ -31,6 +31,10 @@ export const undeleteCommand: Command<ControlContext> = {
     boolFlag("yes", "write the keys instead of only showing a preview"),
     boolFlag("overwrite", "also restore the old values of keys that have been written since --at"),
     boolFlag(
+      "exact",
+      "like --overwrite, but also delete the keys that have been created since --at",
+    ),
+    boolFlag(
       "with-expired",
       "also restore keys whose lease no longer exists; they are written without a lease",
     ),
@@ -63,6 +67,22 @@ interface States {
   readonly now: PastState;
 }
 
+/** Counts keys, and lists the first of them. */
+class KeyList {
+  count = 0;
+  #lines = "";
+
+  add(key: Uint8Array): void {
+    if (++this.count <= SHOWN_KEYS) this.#lines += `  ${keyText(key)}\n`;
+  }
+
+  text(verb: string, detail: string): string {
+    if (this.count === 0) return "";
+    const more = this.count > SHOWN_KEYS ? `  and ${this.count - SHOWN_KEYS} more\n` : "";
+    return `${verb} ${keys(this.count)} ${detail}:\n${this.#lines}${more}`;
+  }
+}
+
 async function runAsText(
   session: Session,
   flags: FlagSet,
@@ -71,18 +91,19 @@ async function runAsText(
 ): Promise<void> {
   const { stdout, stderr } = session.context.io;
   const skipped: Skipped = { writtenSince: 0, expired: 0 };
-  const shown: string[] = [];
-  let count = 0;
-  for await (const { key } of lostKeys(session, flags, range, { past, now, skipped })) {
-    if (++count <= SHOWN_KEYS) shown.push(`  ${keyText(key)}\n`);
+  const [restored, created] = [new KeyList(), new KeyList()];
+  for await (const { key, isDeletion } of lostKeys(session, flags, range, { past, now, skipped })) {
+    (isDeletion ? created : restored).add(key);
   }
   const isConfirmed = flags.flag("yes");
-  if (count > 0) {
-    const verb = isConfirmed ? "writing" : "would write";
-    stdout.write(`${verb} ${keys(count)} as of revision ${past.revision}:\n${shown.join("")}`);
-    if (count > SHOWN_KEYS) stdout.write(`  and ${count - SHOWN_KEYS} more\n`);
-  } else
-    stdout.write(`nothing to write: no key has been deleted since revision ${past.revision}\n`);
+  const at = `revision ${past.revision}`;
+  stdout.write(restored.text(isConfirmed ? "writing" : "would write", `as of ${at}`));
+  stdout.write(created.text(isConfirmed ? "deleting" : "would delete", `created since ${at}`));
+  const isEmpty = restored.count + created.count === 0;
+  if (isEmpty) {
+    const reason = flags.flag("exact") ? "" : `: no key has been deleted since ${at}`;
+    stdout.write(`nothing to write${reason}\n`);
+  }
   const { writtenSince, expired } = skipped;
   if (writtenSince > 0) {
     stdout.write(
@@ -94,7 +115,7 @@ async function runAsText(
       `skipped ${keys(expired)} whose lease no longer exists (--with-expired restores them)\n`,
     );
   }
-  if (count === 0) return;
+  if (isEmpty) return;
   if (!isConfirmed) {
     stdout.write("nothing was written; to restore the keys, add --yes\n");
     return;
@@ -104,10 +125,13 @@ async function runAsText(
   const result = await writeAgain(session, lost, (written) => {
     if (written - saidCount < PROGRESS_KEYS) return;
     saidCount = written;
-    stderr.write(`${written} of ${keys(count)} were written\n`);
+    stderr.write(`${written} of ${keys(restored.count)} were written\n`);
   });
   const parts = transactionCountText(result.transactions);
-  stdout.write(`wrote ${keys(result.written)} in ${parts}, up to revision ${result.revision}\n`);
+  const deleted = created.count > 0 ? ` and deleted ${keys(result.deleted)}` : "";
+  stdout.write(
+    `wrote ${keys(result.written)}${deleted} in ${parts}, up to revision ${result.revision}\n`,
+  );
   if (result.conflicts > 0) {
     stdout.write(`skipped ${keys(result.conflicts)} because of concurrent writes\n`);
   }
@@ -126,8 +150,10 @@ async function runAsJson(
 ): Promise<void> {
   const skipped: Skipped = { writtenSince: 0, expired: 0 };
   const found: string[] = [];
-  for await (const { key } of lostKeys(session, flags, range, { past, now, skipped })) {
-    found.push(jsonBytes(key));
+  const created: string[] = [];
+  const isExact = flags.flag("exact");
+  for await (const { key, isDeletion } of lostKeys(session, flags, range, { past, now, skipped })) {
+    (isDeletion ? created : found).push(jsonBytes(key));
   }
   const lost = lostKeys(session, flags, range, { past, now, skipped: { ...skipped } });
   const result = flags.flag("yes") ? await writeAgain(session, lost, () => {}) : null;
@@ -138,6 +164,9 @@ async function runAsJson(
       ["written_since", String(skipped.writtenSince)],
       ["expired", String(skipped.expired + (result?.expired ?? 0))],
       ["written", String(result?.written ?? 0)],
+      ["created_since", isExact ? jsonList(created) : undefined],
+      ["deleted", isExact ? String(result?.deleted ?? 0) : undefined],
+      ["conflicts", isExact ? String(result?.conflicts ?? 0) : undefined],
       ["revision", result === null ? undefined : String(result.revision)],
     ])}\n`,
   );

@@ -40,6 +40,14 @@ const COMMANDS: readonly (readonly string[])[] = [
   ["history"],
   ["get", "k/a", "--at=2", "--rev=2"],
   ["get", "k/a", "--rev=2", "--timeline=old"],
+  ["put", "k/created", "later"],
+  ["put", "k/a", "changed"],
+  ["del", `k/${ODD}`],
+  ["put", "other", "changed"],
+  ["undelete", "--at=9", "--prefix", "k/", "--exact"],
+  ["undelete", "--at=9", "--prefix", "k/", "--exact", "-w=json"],
+  ["undelete", "--at=9", "--prefix", "k/", "--exact", "--yes"],
+  ["undelete", "--at=9", "--prefix", "", "--exact"],
 ];
 
 describeWithReference("the past of keys", () => {
@@ -200,6 +208,9 @@ describeWithReference("the past of keys", () => {
       expect(all).toContain("     one\n    -two\n    +2\n     three\n");
       expect(all).toContain("wrote 1 key in one transaction");
       expect(all).toContain('"written":1,');
+      expect(all).toContain("would delete 1 key created since revision 9:\n  k/created\n");
+      expect(all).toContain("wrote 2 keys and deleted 1 key in one transaction");
+      expect(ours.at(-1)).toContain("would write 1 key as of revision 9:\n  other\nnothing was");
     },
     TEST_MS,
   );

@@ -28,6 +28,7 @@ export async function* differences(
   after: ComparedState,
   range: KeyRange,
   wantsValues: boolean,
+  comparesLeases: boolean = false,
 ): AsyncGenerator<Difference, void, void> {
   for await (const group of grouped(changedKeys(before, after, range), GROUP_KEYS)) {
     const isRead = (each: Difference) => wantsValues || (each.before && each.after) !== undefined;
@@ -42,13 +43,14 @@ export async function* differences(
       const old = olds.get(each) ?? each.before;
       const now = news.get(each) ?? each.after;
       const isSame = old !== undefined && now !== undefined && equalBytes(old.value, now.value);
-      if (!isSame) yield { key: each.key, before: old, after: now };
+      if (isSame && (!comparesLeases || old.lease === now.lease)) continue;
+      yield { key: each.key, before: old, after: now };
     }
   }
 }
 
 /** Yields keys that may differ, without their values. */
-async function* changedKeys(
+export async function* changedKeys(
   before: ComparedState,
   after: ComparedState,
   range: KeyRange,

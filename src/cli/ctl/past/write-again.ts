@@ -1,5 +1,5 @@
 /** Finds keys that are missing since a moment, and writes them again. */
-import type { KeyRange } from "../../../base/bytes.ts";
+import { EMPTY_BYTES, type KeyRange } from "../../../base/bytes.ts";
 import { recordOf } from "../../../transfer/etcd/index.ts";
 import {
   leaseChecker,
@@ -11,7 +11,7 @@ import {
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import type { Session } from "../session.ts";
 import { GrpcStore } from "../transfer/grpc-store.ts";
-import { differences } from "./compare-states.ts";
+import { changedKeys, differences } from "./compare-states.ts";
 import type { PastState } from "./past-state.ts";
 
 /** Counts keys that are not written again. */
@@ -26,7 +26,7 @@ interface Sides {
   readonly skipped: Skipped;
 }
 
-/** Yields the records to write, in the order of their keys. */
+/** Yields the records to write, in the order of their keys. With --exact, the keys to delete come first. */
 export async function* lostKeys(
   session: Session,
   flags: FlagSet,
@@ -34,10 +34,24 @@ export async function* lostKeys(
   { past, now, skipped }: Sides,
 ): AsyncGenerator<Write, void, void> {
   const isAlive = leaseChecker(new GrpcStore(session));
-  for await (const { before, after } of differences(past, now, range, true)) {
+  const isExact = flags.flag("exact");
+  if (isExact) {
+    // The restored keys may need this space under the quota of their prefix.
+    for await (const { before, after } of changedKeys(past, now, range)) {
+      if (before !== undefined) continue;
+      yield {
+        key: after!.key,
+        value: EMPTY_BYTES,
+        expected: after!.mod_revision,
+        isDeletion: true,
+      };
+    }
+  }
+  const overwrites = isExact || flags.flag("overwrite");
+  for await (const { before, after } of differences(past, now, range, true, isExact)) {
     if (before === undefined) continue;
     const record = { ...recordOf(before), expected: after?.mod_revision ?? 0 };
-    if (after !== undefined && !flags.flag("overwrite")) skipped.writtenSince++;
+    if (after !== undefined && !overwrites) skipped.writtenSince++;
     else if (record.lease === undefined || (await isAlive(record.lease))) yield record;
     else if (flags.flag("with-expired")) yield { ...record, lease: undefined };
     else skipped.expired++;

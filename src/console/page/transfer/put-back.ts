@@ -38,7 +38,7 @@ export function putKeysBack(
     await undelete(store, writes(), {
       signal,
       onKey(key, outcome, count) {
-        if (outcome === "written") return;
+        if (outcome === "written" || outcome === "deleted") return;
         skipped[outcome].count = count;
         if (count <= EXAMPLES_MAX) skipped[outcome].examples.push({ to: nameOfBytes(key) });
       },
