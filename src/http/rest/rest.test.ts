@@ -601,7 +601,7 @@ test("a member that lags behind the client catches up before it judges the revis
   expect((await done(response)).status).toBe(200);
 });
 
-test("a watch on a member without a leader ends and says why", async () => {
+test("a watch resumes during an election, and ends with the reason if no leader is elected", async () => {
   const { ask, text, done, world } = setup();
   const { node } = world.member.state;
   const watching = spyOn(world.member.api.watch, "watch");
@@ -613,6 +613,8 @@ test("a watch on a member without a leader ends and says why", async () => {
   const event = 'event: error\ndata: {"error":"no leader"}\n\n';
   expect(await done(open.text())).toBe(`id: 1\n\n${event}`);
   spyOn(node, "leader").mockReturnValue(0n);
+  expect((await ask("GET /watch/a", { "last-event-id": "1" })).status).toBe(200);
+  watching.mockImplementation((_, late) => late.fail(errNoLeader));
   expect(await text("GET /watch/a")).toStartWith("503 ");
   expect(await text("GET /watch/a", { "last-event-id": "1" })).toStartWith("503 ");
   expect(await text("GET /watch/a", { accept: "text/event-stream" })).toBe(`200 ${event}`);

@@ -167,8 +167,8 @@ async function checkHistory({ client, name, signal }: WatchCall, seen: number): 
     if (error !== errFutureRev) throw error;
   }
   const currentRevision = async (serializable: boolean): Promise<number> => {
-    const options = { signal, requireLeader: true };
-    const { header } = await client.kv.range({ key, count_only: true, serializable }, options);
+    // These reads do not require a leader, so that they outlast an election, as the watch does.
+    const { header } = await client.kv.range({ key, count_only: true, serializable }, { signal });
     return header!.revision;
   };
   if (seen <= (await currentRevision(true))) return;

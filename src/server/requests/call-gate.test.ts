@@ -248,6 +248,26 @@ describe("CallGate and hasleader", () => {
     expect(other.error).toBeNull();
   });
 
+  test("a stream that opens during an election waits for as long as the open ones", () => {
+    const { clock, node, called, api, openStream } = open();
+    node.become(1, 2n);
+    node.become(1, 0n);
+    const first = openStream(true);
+    const unary = newTestCall<object>({ requireLeader: true });
+    api.kv.put(NEVER, unary);
+    expect(unary.error).toBe(errNoLeader);
+    node.become(2, 3n);
+    clock.advance(5000);
+    node.become(2, 0n);
+    clock.advance(2999);
+    const second = openStream(true);
+    expect([first.error, second.error, called]).toEqual([null, null, ["watch", "watch"]]);
+    clock.advance(1);
+    expect([first.error, second.error]).toEqual([errNoLeader, errNoLeader]);
+    node.become(3, 0n);
+    expect(openStream(true).error).toBe(errNoLeader);
+  });
+
   test("streams that ended by themselves or with their client are left alone", () => {
     const { clock, node, streams, openStream } = open();
     node.become(1, 2n);

@@ -1,7 +1,7 @@
 /**
  * Checks every call before its service sees it, like etcd's interceptors. A learner serves only its
- * status, serializable ranges and snapshots. A call with the metadata `hasleader` fails at once
- * while no leader is known, and its stream ends after three election timeouts without one.
+ * status, serializable ranges and snapshots. A unary call with the metadata `hasleader` fails at once
+ * while no leader is known. Such a stream, whether open or new, fails only after three election timeouts without one.
  * METHOD_RULES lists the permission that each method requires. Edges use the guarded services, the
  * member itself the unguarded ones.
  */
@@ -93,12 +93,15 @@ export class CallGate {
   readonly #unaryCounters = new Map<string, Counter>();
   readonly #streamCounters = new Map<string, Counter>();
   #timer: Timer | null = null;
+  /** Whether a leader is known, or was lost so recently that streams still wait for the election. */
+  #hasRecentLeader: boolean;
   #hasDemand = false;
   #hasWatchDemand = false;
   readonly #waitingBytes = new SharedPlaces(WAITING_BYTES_MAX);
 
   constructor(parts: CallGateParts) {
     this.#parts = parts;
+    this.#hasRecentLeader = parts.node.leader() !== 0n;
     parts.node.onLeadership(({ leader }) => this.#watchLeader(leader));
   }
 
@@ -112,7 +115,7 @@ export class CallGate {
     const isBackground = BACKGROUND_METHODS.has(name);
     const isDemand = !IDLE_METHODS.includes(name);
     const serve = (requests: object, given: Call): void => {
-      const refused = this.#refuse(given.context, name, rule, requests);
+      const refused = this.#refuse(given.context, name, rule, requests, serverStream);
       if (refused !== null) {
         given.fail(refused);
         return;
@@ -140,7 +143,7 @@ export class CallGate {
    * API, such as gRPC's health checks.
    */
   refuse(context: CallContext, operation: Operation = "Liveness"): EtcdError | null {
-    return this.#refuse(context, operation, { need: "nothing" }, {});
+    return this.#refuse(context, operation, { need: "nothing" }, {}, false);
   }
 
   /** See `StateFeed.takeDemand`. */
@@ -172,9 +175,10 @@ export class CallGate {
     operation: Operation,
     rule: MethodRule,
     request: object,
+    isStream: boolean,
   ): EtcdError | null {
     const { serving } = this.#parts;
-    const denied = this.#checkRule(context, rule, request);
+    const denied = this.#checkRule(context, rule, request, isStream);
     if (denied === null) return serving.check(operation, request);
     // A member that serves nothing cannot judge a token either, and its error sends the client to another member.
     return serving.check("Liveness") ?? denied;
@@ -184,11 +188,13 @@ export class CallGate {
     context: CallContext,
     { need, learner }: MethodRule,
     request: object,
+    isStream: boolean,
   ): EtcdError | null {
     const { node, isLearner, followsEtcd, access } = this.#parts;
     if (isLearner() && learner?.(request as never, followsEtcd) !== true)
       return errNotSupportedForLearner;
-    if (context.requireLeader && node.leader() === 0n) return errNoLeader;
+    const awaitsElection = isStream && this.#hasRecentLeader;
+    if (context.requireLeader && !awaitsElection && node.leader() === 0n) return errNoLeader;
     if (need === WITHIN || !access.isOn()) return null;
     return need === ANYBODY ? access.refuseToken(context, false) : access.refuse(context, need);
   }
@@ -260,12 +266,14 @@ export class CallGate {
   #watchLeader(leader: bigint): void {
     const { clock, electionTimeoutMs } = this.#parts;
     if (leader !== 0n) {
+      this.#hasRecentLeader = true;
       this.stop();
       return;
     }
     const waitMs = LEADERLESS_ELECTIONS_MAX * electionTimeoutMs;
     this.#timer ??= ResponsiveClock.of(clock).setTimer(waitMs, () => {
       this.#timer = null;
+      this.#hasRecentLeader = false;
       for (const stream of [...this.#streams]) stream.refuse(errNoLeader);
     });
   }
