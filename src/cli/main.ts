@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import { failureText } from "./args/failure-text.ts";
 import { processIo } from "./process-io.ts";
 import { rawArguments } from "./raw-arguments.ts";
-import { liveThroughSignals } from "./signals.ts";
+import { exitOnUnhandledSignals, liveThroughSignals } from "./signals.ts";
 
 const HELP = `cairn is a distributed key-value store that speaks etcd's v3 API.
 
@@ -105,5 +105,6 @@ function endOfFault(error: unknown): never {
 liveThroughSignals();
 process.on("uncaughtException", endOfFault);
 process.on("unhandledRejection", endOfFault);
+if (process.pid === 1) await exitOnUnhandledSignals();
 const status = await main().catch(endOfFault);
 if (status >= 0) process.exit(status);

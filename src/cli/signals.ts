@@ -18,6 +18,23 @@ export function liveThroughSignals(): void {
   for (const signal of HARMLESS) process.on(signal, () => {});
 }
 
+const STOP_SIGNALS = { SIGINT: 2, SIGTERM: 15 };
+let restoreExitHandlers = (): void => {};
+
+/**
+ * Makes the first process of a container exit at SIGINT and SIGTERM while no command handles them. The kernel discards
+ * such a process's unhandled signals. The handler is native, because a command may be blocked or busy for a long time.
+ */
+export async function exitOnUnhandledSignals(): Promise<void> {
+  const { libc } = await import("../io/bun/index.ts");
+  restoreExitHandlers = () => {
+    for (const [name, number] of Object.entries(STOP_SIGNALS)) {
+      if (process.listenerCount(name) === 0) libc()?.exitOnSignal(number);
+    }
+  };
+  restoreExitHandlers();
+}
+
 /**
  * Calls `stop` at each SIGINT or SIGTERM, and at the first SIGHUP, instead of ending the process. The
  * returned function removes the handlers.
@@ -37,6 +54,7 @@ export function onInterrupt(stop: (signal: "SIGINT" | "SIGTERM" | "SIGHUP") => v
     process.off("SIGINT", stop);
     process.off("SIGTERM", stop);
     process.off("SIGHUP", hangUp);
+    restoreExitHandlers();
   };
 }
 

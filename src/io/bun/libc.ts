@@ -1,5 +1,5 @@
 /** Optional calls of the C library on Linux. Each caller has a fallback or reports the failure. */
-import { dlopen, type Library } from "bun:ffi";
+import { dlopen, type Library, type Pointer } from "bun:ffi";
 
 export interface Libc {
   /** Allocates [offset, offset + lengthBytes). Returns 0 or the number of the system's error. */
@@ -13,6 +13,8 @@ export interface Libc {
    * false if it failed.
    */
   sendDatagram(socketPath: string, data: Uint8Array): boolean;
+  /** Makes a signal end the process even while JavaScript is blocked. The exit status is the signal's number. */
+  exitOnSignal(signal: number): void;
 }
 
 const SYMBOLS = {
@@ -21,6 +23,8 @@ const SYMBOLS = {
   socket: { args: ["i32", "i32", "i32"], returns: "i32" },
   sendto: { args: ["i32", "ptr", "u64", "i32", "ptr", "u32"], returns: "i64" },
   close: { args: ["i32"], returns: "i32" },
+  signal: { args: ["i32", "ptr"], returns: "ptr" },
+  _exit: { args: ["i32"], returns: "void" },
   syscall: { args: ["i64", "i32", "ptr", "i32", "ptr", "u32"], returns: "i64" },
 } as const;
 
@@ -59,12 +63,18 @@ function load(): Libc | null {
         exchange: (one, other) => exchange(library, one, other),
         isOnlyDescriptor: (descriptor) => isOnlyDescriptor(library, descriptor),
         sendDatagram: (socketPath, data) => sendDatagram(library, socketPath, data),
+        exitOnSignal: (signal) => exitOnSignal(library, signal),
       };
     } catch {
       // This tries the next name. Without any of them, the system works without these calls.
     }
   }
   return null;
+}
+
+function exitOnSignal({ symbols }: Library<typeof SYMBOLS>, signal: number): void {
+  // Bun's types omit the address of a function.
+  symbols.signal(signal, (symbols._exit as unknown as { ptr: Pointer }).ptr);
 }
 
 function exchange(library: Library<typeof SYMBOLS>, one: string, other: string): boolean {

@@ -97,8 +97,8 @@ export async function removeUnlessFinished(
   const stopListening = onInterrupt((signal) => {
     remove();
     stopListening();
-    process.kill(process.pid, signal);
     // A signal cannot kill the first process of a container.
+    if (process.pid !== 1) process.kill(process.pid, signal);
     process.exit(128 + constants.signals[signal]);
   });
   process.on("exit", remove);
