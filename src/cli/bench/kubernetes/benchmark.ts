@@ -7,6 +7,7 @@ import { byteSizeText } from "../../../base/byte-size.ts";
 import { LoadRun } from "../load/load-run.ts";
 import { badFlag } from "../number-flags.ts";
 import type { ProgressState } from "../report/progress-bar.ts";
+import type { ListMethod } from "./lister.ts";
 import { estimateBytesPerNode, hashPair, Resource, type Workload } from "./model.ts";
 import { FillSchedule, ObjectTable, type Population } from "./population.ts";
 import { findShortfall, type RunResult } from "./run-result.ts";
@@ -58,6 +59,7 @@ export class Benchmark {
   #phaseBeganMs = 0;
   #note = "";
   #schedules = 0;
+  #listMethod: ListMethod = "Range";
 
   constructor(deps: RunDeps, plan: BenchmarkPlan) {
     this.#deps = deps;
@@ -85,6 +87,7 @@ export class Benchmark {
     await this.#deps.store.claim().catch((error: unknown) => badFlag(describe(error)));
     const errors: string[] = [];
     try {
+      this.#listMethod = await this.#deps.store.findListMethod();
       if (search === null) await this.#measure(nodes);
       else await this.#search(search);
     } catch (error) {
@@ -140,7 +143,14 @@ export class Benchmark {
   async #runSteady(note: string, durationMs: number, failsFast: boolean): Promise<RunResult> {
     const { workload, connections } = this.#plan;
     const seed = hashPair(workload.seed, this.#schedules++);
-    const plan = { workload, connections, durationMs, seed, failsFast };
+    const plan = {
+      workload,
+      connections,
+      durationMs,
+      seed,
+      failsFast,
+      listMethod: this.#listMethod,
+    };
     const run = new SteadyRun(this.#deps, plan, this.#population);
     this.#begin(note, run);
     const result = await run.run();

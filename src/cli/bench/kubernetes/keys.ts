@@ -52,3 +52,9 @@ export function objectRange(resource: Resource, from: number, to: number): KeyRa
     range_end: objectKey(resource, to, 0).slice(),
   };
 }
+
+/** Returns the range of the pods in a namespace. */
+export function namespaceRange(namespace: number): KeyRange {
+  const firstPod = namespace * PODS_PER_NAMESPACE;
+  return objectRange(Resource.pods, firstPod, firstPod + PODS_PER_NAMESPACE);
+}

@@ -72,7 +72,8 @@ function runJson(run: RunResult): Record<string, unknown> {
       never_sent: run.unsent,
     },
     events: { ...series(run.events), ...run.delivery },
-    lists: { ...series(run.lists), pages: run.listPages },
+    lists: { ...series(run.lists), pages: run.listPages, method: run.listMethod },
+    key_lists: series(run.keyLists),
     compactions: run.compactions,
     errors: Object.fromEntries(run.errors.rows().map(({ text, count }) => [text, count])),
     error_count: run.errors.total,
@@ -86,7 +87,12 @@ function runJson(run: RunResult): Record<string, unknown> {
 
 function runText(run: RunResult, style: BarStyle): string {
   const { lost, unexpected, undelivered } = run.delivery;
-  const series = { writes: run.writes, events: run.events, lists: run.lists };
+  const series = {
+    writes: run.writes,
+    events: run.events,
+    lists: run.lists,
+    "key lists": run.keyLists,
+  };
   const rows = Object.entries(series).map(([name, latencies]) => [
     name,
     String(latencies.count),
@@ -100,6 +106,7 @@ function runText(run: RunResult, style: BarStyle): string {
     `  Writes:       ${run.leaseWrites} to leases, ${run.podWrites} to pods, ` +
       `${run.unsent} never sent; ${byteSizeText(Math.round(perSecond(run, run.valueBytes)))}/s`,
     `  Events:       ${lost} lost, ${unexpected} unexpected, ${undelivered} not delivered`,
+    `  Lists:        ${run.listPages} pages through ${run.listMethod}`,
     `  Compactions:  ${run.compactions}`,
     `  Generator:    ${run.generatorCores.toFixed(2)} cores, ` +
       `p99 of its own delay ${run.generatorDelayMs.toFixed(1)} ms`,
@@ -146,6 +153,7 @@ function searchText(runs: readonly RunResult[], search: NodeSearch): string {
   };
   return [
     `Runs (latencies in ms; "own" is the generator's delay):\n${tableText(headings, rows)}`,
+    `Lists were read through ${runs[0]!.listMethod}.\n`,
     ...errorTexts(runs),
     verdict + limits[findLimit(runs, search)],
   ].join("\n");

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../../../test/support/cairn-command.ts";
+import { describeLongWithReference } from "../../../../test/support/long-test.ts";
 import { type Member, startMember } from "../../../../test/support/reference-etcd.ts";
 import { until } from "../../../../test/support/until.ts";
 import { EMPTY_BYTES, rangeOfPrefix, utf8, utf8Text } from "../../../base/bytes.ts";
@@ -22,7 +23,11 @@ afterAll(async () => {
 });
 
 function startBench(...args: string[]) {
-  const command = [...cairnCommand("bench"), "kubernetes", "--endpoints", member.endpoint, ...args];
+  return startBenchOn(member, args);
+}
+
+function startBenchOn({ endpoint }: Member, args: string[]) {
+  const command = [...cairnCommand("bench"), "kubernetes", "--endpoints", endpoint, ...args];
   const child = Bun.spawn(command, { stdout: "pipe", stderr: "pipe" });
   const ended = Promise.all([child.exited, child.stdout.text(), child.stderr.text()]);
   return { child, ended: ended.then(([code, out, err]) => ({ code, out, err })) };
@@ -44,7 +49,8 @@ test("a run delivers every write to three watchers, and leaves no keys", async (
       pods: 600,
       writes: { leases: 2, pods: 60, never_sent: 0 },
       events: { latency: { count: 3 * 62 }, lost: 0, undelivered: 0, unexpected: 0 },
-      lists: { latency: { count: 1 }, pages: 2 },
+      lists: { latency: { count: 1 }, pages: 2, method: "RangeStream" },
+      key_lists: { latency: { count: 1 } },
       compactions: 1,
       error_count: 0,
     },
@@ -80,4 +86,22 @@ test("an interrupted run deletes its own keys and no others", async () => {
   expect(await ended).toMatchObject({ code: 130, err: expect.stringContaining("interrupted") });
   expect((await readKeys()).keys).toEqual(["/other"]);
   await client.kv.deleteRange({ key: utf8("/other") });
+});
+
+describeLongWithReference("with an etcd that lacks RangeStream", () => {
+  test("lists fall back to Range", async () => {
+    const etcd = await startMember({ kind: "etcd" });
+    try {
+      const { out } = await startBenchOn(etcd, ["--nodes=20", "--duration=100ms", "--json"]).ended;
+      expect(JSON.parse(out).runs).toMatchObject([
+        {
+          lists: { pages: 2, method: "Range" },
+          key_lists: { latency: { count: 1 } },
+          error_count: 0,
+        },
+      ]);
+    } finally {
+      await etcd.remove();
+    }
+  });
 });

@@ -1,5 +1,5 @@
 /**
- * Lists the pods of one namespace after another, as kube-apiserver does for a paginated request:
+ * Lists ranges of keys, as kube-apiserver does for a paginated request:
  * the first page is linearizable, and the others continue after its last key at its revision.
  *
  * Lists start on a fixed schedule. If all clients are busy, a list starts late, and its latency
@@ -12,23 +12,36 @@ import type { ErrorCounts } from "../load/error-counts.ts";
 import { envelope } from "../load/request-source.ts";
 import { LatencyRecorder } from "../report/latency-recorder.ts";
 import { FieldScanner, type FieldVisitor, NESTED } from "../wire/field-scanner.ts";
-import { objectRange } from "./keys.ts";
-import { API_SERVERS, countNamespaces, PODS_PER_NAMESPACE, Resource } from "./model.ts";
+import { API_SERVERS } from "./model.ts";
+
+export type ListMethod = "Range" | "RangeStream";
 
 export interface ListPlan {
-  readonly pods: number;
+  readonly method: ListMethod;
+  /** Returns the request for the first page of a list. */
+  requestOf(index: number): RangeRequestInit;
   readonly total: number;
   readonly ratePerSecond: number;
   /** Lists that have not started after this time are reported as errors. */
   readonly deadlineMs: number;
 }
 
-/** The default page size of client-go and kubectl. */
-const PAGE_KEYS = 500;
 const CLIENTS = 4 * API_SERVERS;
 const PAGE_TIMEOUT_MS = 30_000;
 const KEY_BYTES_MAX = 128;
-const RangeField = { header: 1, revision: 1_03, kv: 2, key: 2_01, more: 3, count: 4 } as const;
+/** Paths of the fields of a range response. Each message of a stream has a part of that response in its field 1. */
+const FIELDS = {
+  Range: { response: 0, header: 1, revision: 1_03, kv: 2, key: 2_01, more: 3, count: 4 },
+  RangeStream: {
+    response: 1,
+    header: 1_01,
+    revision: 1_01_03,
+    kv: 1_02,
+    key: 1_02_01,
+    more: 1_03,
+    count: 1_04,
+  },
+};
 
 /** The fields of a range response. */
 class Page implements FieldVisitor {
@@ -41,6 +54,11 @@ class Page implements FieldVisitor {
   keyCount = 0;
   readonly #lastKey = new Uint8Array(KEY_BYTES_MAX + 1);
   #lastKeyLength = 0;
+  readonly #fields: (typeof FIELDS)[ListMethod];
+
+  constructor(method: ListMethod) {
+    this.#fields = FIELDS[method];
+  }
 
   /** The smallest key after this page. */
   get nextKey(): Uint8Array {
@@ -48,14 +66,15 @@ class Page implements FieldVisitor {
   }
 
   select(path: number): number {
-    if (path === RangeField.header || path === RangeField.kv) return NESTED;
-    return path === RangeField.key ? KEY_BYTES_MAX : 0;
+    const { response, header, kv, key } = this.#fields;
+    if (path === response || path === header || path === kv) return NESTED;
+    return path === key ? KEY_BYTES_MAX : 0;
   }
 
   onNumber(path: number, value: number): void {
-    if (path === RangeField.revision) this.revision = value;
-    else if (path === RangeField.more) this.hasMore = value !== 0;
-    else if (path === RangeField.count) this.rangeCount = value;
+    if (path === this.#fields.revision) this.revision = value;
+    else if (path === this.#fields.more) this.hasMore = value !== 0;
+    else if (path === this.#fields.count) this.rangeCount = value;
   }
 
   onBytes(_path: number, bytes: Uint8Array, length: number): void {
@@ -82,7 +101,7 @@ export class Lister implements CallListener {
     this.#plan = plan;
     this.#clock = clock;
     this.#errors = errors;
-    this.#connections = connect(API_SERVERS, "/etcdserverpb.KV/Range", this);
+    this.#connections = connect(API_SERVERS, `/etcdserverpb.KV/${plan.method}`, this);
   }
 
   open(): Promise<void> {
@@ -128,7 +147,7 @@ export class Lister implements CallListener {
   onRestored(): void {}
 
   async #runClient(slot: number, beganMs: number, signal: AbortSignal): Promise<void> {
-    const { pods, total, ratePerSecond, deadlineMs } = this.#plan;
+    const { requestOf, total, ratePerSecond, deadlineMs } = this.#plan;
     const clock = this.#clock;
     while (this.#started < total) {
       const index = this.#started++;
@@ -139,31 +158,29 @@ export class Lister implements CallListener {
       const error =
         clock.monotonicMs() > beganMs + deadlineMs
           ? "never sent, because earlier list requests were too slow"
-          : await this.#list(slot, index % countNamespaces(pods));
+          : await this.#list(slot, requestOf(index));
       this.#neededRevisions.delete(slot);
       if (error === null) this.latencies.record(clock.monotonicMs() - scheduledMs);
       else this.#errors.add(`list: ${error}`);
     }
   }
 
-  /** Reads all pages of a namespace. Returns an error or null. */
-  async #list(slot: number, namespace: number): Promise<string | null> {
-    const firstPod = namespace * PODS_PER_NAMESPACE;
-    const range = objectRange(Resource.pods, firstPod, firstPod + PODS_PER_NAMESPACE);
-    let request: RangeRequestInit = { ...range, limit: PAGE_KEYS };
+  /** Reads all pages of a list. Returns an error or null. */
+  async #list(slot: number, firstRequest: RangeRequestInit): Promise<string | null> {
+    let request = firstRequest;
     let first: Page | null = null;
     let keyCount = 0;
-    for (let pages = 0; pages * PAGE_KEYS < PODS_PER_NAMESPACE; pages++) {
-      const page = new Page();
+    while (first === null || keyCount < first.rangeCount) {
+      const page = new Page(this.#plan.method);
       const error = await this.#read(slot, request, page);
       if (error !== null) return error;
       this.pageCount++;
       first ??= page;
       keyCount += page.keyCount;
-      if (!page.hasMore) break;
+      if (!page.hasMore || page.keyCount === 0) break;
       request = { ...request, key: page.nextKey, revision: first.revision };
     }
-    return keyCount === first?.rangeCount
+    return keyCount === first.rangeCount
       ? null
       : "the number of listed keys differs from the count that the store reported";
   }

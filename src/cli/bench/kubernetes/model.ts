@@ -30,6 +30,10 @@ export const PodStep = {
 
 export const API_SERVERS = 3;
 export const PODS_PER_NAMESPACE = 1000;
+/** The default page size of client-go and kubectl. */
+export const PAGE_KEYS = 500;
+/** Each API server reads all key names of both resources once a minute, to estimate the cost of lists. */
+export const KEY_LISTS_PER_SECOND = (API_SERVERS * 2) / 60;
 export const LEASE_BYTES = 500;
 export const POD_BYTES_MIN = 10_000;
 export const POD_BYTES_MAX = 20_000;

@@ -1,6 +1,7 @@
 /** The result of one run with a fixed number of nodes, and the criteria that it is judged by. */
 import type { ErrorCounts } from "../load/error-counts.ts";
 import type { LatencyRecorder } from "../report/latency-recorder.ts";
+import type { ListMethod } from "./lister.ts";
 
 /** The p99 of writes and of event delivery must be below this. */
 export const LATENCY_LIMIT_MS = 50;
@@ -35,6 +36,9 @@ export interface RunResult {
   readonly delivery: Delivery;
   readonly lists: LatencyRecorder;
   readonly listPages: number;
+  readonly listMethod: ListMethod;
+  /** Reads of all key names of a resource. */
+  readonly keyLists: LatencyRecorder;
   readonly compactions: number;
   readonly errors: ErrorCounts;
   /** The p99 of the time by which the generator's own timers were late. */

@@ -38,6 +38,8 @@ function runResult(changes: Partial<RunResult>): RunResult {
     delivery: { lost: 0, undelivered: 0, unexpected: 0 },
     lists: latencies(100),
     listPages: 200,
+    listMethod: "RangeStream",
+    keyLists: new LatencyRecorder(),
     compactions: 1,
     errors: new ErrorCounts(),
     generatorDelayMs: 1,

@@ -7,8 +7,18 @@ import { type Clock, every, pause } from "../../../io/index.ts";
 import type { Connect } from "../load/connection-set.ts";
 import { LoadRun } from "../load/load-run.ts";
 import { LatencyRecorder } from "../report/latency-recorder.ts";
-import { Lister } from "./lister.ts";
-import { API_SERVERS, Resource, ratesPerSecond, SteadySchedule, type Workload } from "./model.ts";
+import { namespaceRange, resourceRange } from "./keys.ts";
+import { Lister, type ListMethod, type ListPlan } from "./lister.ts";
+import {
+  API_SERVERS,
+  countNamespaces,
+  KEY_LISTS_PER_SECOND,
+  PAGE_KEYS,
+  Resource,
+  ratesPerSecond,
+  SteadySchedule,
+  type Workload,
+} from "./model.ts";
 import type { Population } from "./population.ts";
 import type { RunResult } from "./run-result.ts";
 import type { Store } from "./store.ts";
@@ -28,6 +38,7 @@ export interface RunPlan {
   readonly connections: number;
   readonly durationMs: number;
   readonly seed: number;
+  readonly listMethod: ListMethod;
   /** Ends the run as soon as it can no longer succeed. */
   readonly failsFast: boolean;
 }
@@ -48,6 +59,7 @@ export class SteadyRun {
   readonly #writes: LoadRun;
   readonly #watchers: Watchers;
   readonly #lister: Lister;
+  readonly #keyLister: Lister;
   readonly #totalWrites: number;
   readonly #timerDelays = new LatencyRecorder();
   readonly #stopped = new AbortController();
@@ -79,13 +91,26 @@ export class SteadyRun {
     };
     this.#writes = new LoadRun(connect, load, this.#source, clock);
     this.#watchers = new Watchers(connect, population);
-    const lists = {
-      pods: population[Resource.pods].count,
+    const namespaces = countNamespaces(population[Resource.pods].count);
+    const lists: ListPlan = {
+      method: plan.listMethod,
+      requestOf: (index) => ({ ...namespaceRange(index % namespaces), limit: PAGE_KEYS }),
       total: countAt(rates.lists),
       ratePerSecond: rates.lists,
       deadlineMs: durationMs + GRACE_MS,
     };
     this.#lister = new Lister(connect, lists, clock, this.#writes.errors);
+    const keyLists: ListPlan = {
+      method: "Range",
+      requestOf: (index) => ({
+        ...resourceRange(index % 2 === 0 ? Resource.pods : Resource.leases),
+        keys_only: true,
+      }),
+      total: countAt(KEY_LISTS_PER_SECOND),
+      ratePerSecond: KEY_LISTS_PER_SECOND,
+      deadlineMs: lists.deadlineMs,
+    };
+    this.#keyLister = new Lister(connect, keyLists, clock, this.#writes.errors);
   }
 
   /** True if a write failed, after which the revision of its object is unknown. */
@@ -109,6 +134,7 @@ export class SteadyRun {
       const revision = await this.#deps.store.mark(0);
       await watchers.open(revision);
       await this.#lister.open();
+      await this.#keyLister.open();
       await this.#waitForWatchers(() => watchers.areCreated);
       if (watchers.error !== null) throw new Error(watchers.error);
       if (!watchers.areCreated && !this.#isInterrupted) {
@@ -119,6 +145,7 @@ export class SteadyRun {
       this.#stopLoad();
       watchers.close();
       this.#lister.close();
+      this.#keyLister.close();
     }
   }
 
@@ -136,6 +163,7 @@ export class SteadyRun {
     const parts = [
       this.#writes.run(),
       this.#lister.run(revision, signal),
+      this.#keyLister.run(revision, signal),
       this.#compactPeriodically(revision, beganMs),
       pause(clock, this.#plan.durationMs, signal),
     ] as const;
@@ -163,6 +191,8 @@ export class SteadyRun {
       delivery: watchers.verify(written, !this.hasFailedWrites),
       lists: this.#lister.latencies,
       listPages: this.#lister.pageCount,
+      listMethod: this.#plan.listMethod,
+      keyLists: this.#keyLister.latencies,
       compactions: this.#compactions,
       errors,
       generatorDelayMs: this.#timerDelays.percentileMs(99),

@@ -5,13 +5,14 @@
  * Invariants: only keys under KEY_PREFIX are written or deleted, and only after `claim` found that
  * prefix empty. Unless the user allows it, a store that has other keys is never compacted.
  */
-import { CompareCompareTarget, EtcdError, errCompacted } from "../../../api/index.ts";
+import { CompareCompareTarget, EtcdError, errCompacted, GrpcCode } from "../../../api/index.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { Client } from "../../../client/index.ts";
 import type { Clock } from "../../../io/index.ts";
 import type { Target } from "../load/connection-set.ts";
 import { badFlag } from "../number-flags.ts";
 import { ALL_KEYS, COMPACTION_KEY, KEY_PREFIX, objectRange } from "./keys.ts";
+import type { ListMethod } from "./lister.ts";
 import type { Resource } from "./model.ts";
 
 export const CLEANUP_COMMAND = `cairn ctl del --prefix ${KEY_PREFIX}`;
@@ -71,6 +72,22 @@ export class Store {
     // Otherwise the check for other keys could reach one cluster and the compaction another.
     if (clusters.size > 1) badFlag("the endpoints belong to different clusters");
     return Math.max(0, freeBytes);
+  }
+
+  /** Like an API server, falls back to Range if a member lacks RangeStream, as etcd does before version 3.7. */
+  async findListMethod(): Promise<ListMethod> {
+    for (const endpoint of this.#target.endpoints) {
+      const member = this.#client.only(endpoint);
+      try {
+        await Array.fromAsync(member.kv.rangeStream({ key: COMPACTION_KEY }, CALL));
+      } catch (error) {
+        if (error instanceof EtcdError && error.code === GrpcCode.Unimplemented) return "Range";
+        throw error;
+      } finally {
+        member.close();
+      }
+    }
+    return "RangeStream";
   }
 
   /** Reserves the prefix for this process. Fails without writing if the store is in use. */
