@@ -1,6 +1,6 @@
 /** Compares the image of a restore with the live state, so that the operator sees what would change. */
 import { budget, type Steps } from "../../base/budget.ts";
-import { concatBytes, equalBytes } from "../../base/bytes.ts";
+import { concatBytes, equalBytes, utf8 } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import type { Database } from "../../database/index.ts";
 import {
@@ -18,6 +18,10 @@ const EXAMPLE_BYTES_MAX = 200;
 const KEYS_PER_PAGE = 128;
 /** As a key, this is the first possible one. As the end of a range, it means that there is no end. */
 const ZERO = Uint8Array.of(0);
+/** Kubernetes begins its protobuf values and its encrypted values with these bytes, under any `--etcd-prefix`. */
+const KUBERNETES_VALUES = [utf8("k8s\0"), utf8("k8s:enc:")];
+/** These keys identify a cluster that stores JSON. Service registries also use `/registry/`, so that is not enough. */
+const KUBERNETES_KEYS = [utf8("/registry/namespaces/"), utf8("/registry/pods/")];
 
 export interface RestorePreview {
   readonly source: ImageSummary;
@@ -33,6 +37,8 @@ export interface RestorePreview {
   readonly liveLeases: number;
   readonly liveUsers: number;
   readonly liveHasAuth: boolean;
+  /** Whether the image has objects of Kubernetes, whose controllers must restart after a restore. */
+  readonly hasKubernetesObjects: boolean;
 }
 
 /** `imageKeys` must have loaded the whole image. The cluster may apply entries between the steps. */
@@ -50,10 +56,14 @@ export function* previewRestore(
     const examples = { added: [] as string[], changed: [] as string[], removed: [] as string[] };
     const restored = new RecordReader();
     const current = new RecordReader();
+    let hasKubernetesObjects = false;
     for (const rows = image.scanRows(0); rows.next(); ) {
       const row = rows.value();
       restored.read(row);
       const key = row.subarray(restored.keyStart, restored.keyEnd);
+      hasKubernetesObjects ||=
+        startsWithAny(row, restored.keyStart, restored.keyEnd, KUBERNETES_KEYS) ||
+        startsWithAny(row, restored.valueStart, restored.valueEnd, KUBERNETES_VALUES);
       const record = store.recordAt(key, revision, pin);
       const isSame =
         record !== undefined &&
@@ -83,6 +93,7 @@ export function* previewRestore(
       liveLeases: lessor.count() - lessor.deadlineCount(),
       liveUsers: auth.userNames().length,
       liveHasAuth: auth.isEnabled(),
+      hasKubernetesObjects,
     };
   } finally {
     pin.release();
@@ -109,6 +120,20 @@ function* findRemoved(
     if (budget.isSpent()) yield;
   }
   return found.slice(0, EXAMPLES_MAX);
+}
+
+function startsWithAny(
+  row: Uint8Array,
+  start: number,
+  end: number,
+  prefixes: readonly Uint8Array[],
+): boolean {
+  for (const prefix of prefixes) {
+    let length = 0;
+    while (start + length < end && row[start + length] === prefix[length]) length++;
+    if (length === prefix.length) return true;
+  }
+  return false;
 }
 
 function quoteKey(key: Uint8Array): string {

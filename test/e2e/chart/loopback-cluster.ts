@@ -3,11 +3,11 @@
 
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { startControllers, startControlPlane } from "../../conformance/kubernetes/control-plane.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
-import { startControlPlane } from "./control-plane.ts";
 import { LoopbackNode } from "./loopback-node.ts";
 import { STORAGE_CLASS } from "./scenarios.ts";
 
@@ -20,7 +20,12 @@ async function reconcile({ server, node, running, unschedulable }, pod) {
   const { metadata, spec, status } = pod;
   const path = `${NAMESPACE}/pods/${metadata.name}`;
   if (spec.nodeName === undefined) {
-    if (unschedulable.has(metadata.name)) return;
+    if (unschedulable.has(metadata.name)) {
+      if (status.conditions !== undefined) return;
+      const conditions = [{ type: "PodScheduled", status: "False", message: "no node is free" }];
+      await server.call("PUT", `${path}/status`, { ...pod, status: { ...status, conditions } });
+      return;
+    }
     await server.call("POST", `${path}/binding`, {
       metadata: { name: metadata.name },
       target: { name: "loopback" },
@@ -72,15 +77,7 @@ async function bindClaims(server) {
 export async function startLoopbackCluster(cleanup) {
   const { server, ca, kubeconfig, directory } = await startControlPlane(cleanup);
   await server.call("POST", "/apis/storage.k8s.io/v1/storageclasses", STORAGE_CLASS);
-  const flags = [`--controllers=${CONTROLLERS}`, "--leader-elect=false", "--secure-port=0"];
-  const controllers = Bun.spawn(
-    ["kube-controller-manager", `--kubeconfig=${kubeconfig}`, ...flags],
-    {
-      stdout: "ignore",
-      stderr: "ignore",
-    },
-  );
-  cleanup.defer(() => controllers.kill("SIGKILL"));
+  startControllers(cleanup, { kubeconfig, directory }, CONTROLLERS);
 
   const lookUp = async (kind, name) =>
     (await server.call("GET", `${NAMESPACE}/${kind.toLowerCase()}s/${name}`)).body;

@@ -7,9 +7,9 @@ import { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { testSeed } from "../../../src/io/testing/test-seed.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { API_SERVER } from "../../conformance/kubernetes/api-server.ts";
+import { startControlPlane } from "../../conformance/kubernetes/control-plane.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { describeWithProgram } from "../../support/other-program.ts";
-import { startControlPlane } from "./control-plane.ts";
 import { find, render } from "./render.ts";
 
 const ARCHIVE = { "archive.url": "s3://bucket/prefix?region=eu-west-1" };

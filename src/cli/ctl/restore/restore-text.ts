@@ -89,7 +89,21 @@ export function previewText(
       ? "The current state stays in the archive, so the restore can be undone."
       : "The cluster has no archive, so the current state will be lost. To keep it, save a snapshot first.",
   );
-  return `${lines.join("\n")}\n`;
+  return `${lines.join("\n")}\n${kubernetesText(preview)}`;
+}
+
+/** Returns the advice for a Kubernetes control plane, or an empty string for other keys. */
+export function kubernetesText({ hasKubernetesObjects, source }: RestorePreview): string {
+  if (!hasKubernetesObjects) return "";
+  const events =
+    source.keptLeases > 0
+      ? "The restore replaces the Events with those of the source."
+      : "The restore deletes all Events, because they have leases.";
+  return (
+    "These keys belong to Kubernetes. After the restore, restart kube-controller-manager, kube-scheduler, " +
+    "the kubelets and all other controllers, because they ignore objects that are older than those they have seen.\n" +
+    `${events} New Events can fail for a minute, unless you also restart the API servers.\n`
+  );
 }
 
 function changeText(preview: RestorePreview, kind: "added" | "changed" | "removed"): string {

@@ -8,6 +8,7 @@ import type { Session } from "../session.ts";
 import { RequestError, RestoreClient, type RestoreStatus } from "./restore-client.ts";
 import { openArchivedDatabase, openSnapshot, type SourceFile } from "./restore-source.ts";
 import {
+  kubernetesText,
   PHASE_TEXTS,
   type Progress,
   previewText,
@@ -83,6 +84,8 @@ class Restore {
       const isAsking = !flags.flag("yes") && !flags.flag("dry-run");
       if (!isJson) io.stdout.write(previewText(ready, withUsers, minRevision));
       else if (isAsking) io.stderr.write(previewText(ready, withUsers, minRevision));
+      const advice = kubernetesText(preview!);
+      if (advice !== "") warnings.push(advice.trimEnd());
       const report = (result: object, text: string): void => {
         io.stdout.write(isJson ? `${JSON.stringify({ ...result, preview, warnings })}\n` : text);
       };
@@ -98,7 +101,7 @@ class Restore {
       if (done === null) {
         const text =
           "The cluster was restored, and now requires the credentials of a restored user.\n";
-        return report({ restored: true }, text);
+        return report({ restored: true }, text + advice);
       }
       for (const warning of done.warnings.filter((text) => !warnings.includes(text))) {
         warnings.push(warning);
@@ -110,7 +113,7 @@ class Restore {
       const undoText = undo === undefined ? "" : `To undo the restore, run: ${undo}\n`;
       report(
         { restored: true, revision, undo },
-        `The cluster was restored, and is now at revision ${revision}.\n${undoText}`,
+        `The cluster was restored, and is now at revision ${revision}.\n${advice}${undoText}`,
       );
     } finally {
       stopListening();
