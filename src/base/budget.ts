@@ -57,3 +57,17 @@ export function runSteps<Result>(steps: Steps<Result>): Result {
     if (step.done) return step.value;
   }
 }
+
+/** Returns the same steps with a call of `check` before each one. If that throws, the steps are ended. */
+export function* beforeEachStep<Result>(steps: Steps<Result>, check: () => void): Steps<Result> {
+  try {
+    for (;;) {
+      check();
+      const step = steps.next();
+      if (step.done) return step.value;
+      yield;
+    }
+  } finally {
+    steps.return(undefined as never);
+  }
+}

@@ -1,9 +1,18 @@
 export type { TokenSettings } from "./access/open-tokens.ts";
 export { corruptionFields } from "./corruption/corruption-fields.ts";
+export { MissedRestore } from "./corruption/corruption-guard.ts";
 export { DivergenceRecords } from "./corruption/divergence-records.ts";
 export { type FetchParts, fetchDatabase } from "./corruption/fetch-database.ts";
 export { repairPeers } from "./corruption/repair-peers.ts";
 export { rejectRepairs } from "./corruption/repair-source.ts";
+export { type Mismatch, unusable } from "./install/compare-history.ts";
+export { checkSpace, removeStaged, StagedFile } from "./install/staged-file.ts";
+export { switchDatabase } from "./install/switch-database.ts";
+export {
+  type VerifiedDatabase,
+  type VerifiedDatabase as FetchedState,
+  verifyDatabase,
+} from "./install/verify-database.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";
 export { logShare, pageCacheShare } from "./memory/memory-shares.ts";
 export { AUDITED_METHODS } from "./methods/method-rules.ts";
@@ -18,8 +27,7 @@ export { identityConflict, isIdentityFile } from "./start/database-identity.ts";
 export type { EtcdMember, RemoteCluster } from "./start/existing-cluster.ts";
 export { alreadyBootstrapped } from "./start/existing-cluster.ts";
 export { type FirstStart, newClusterLog } from "./start/first-start.ts";
-export type { FetchedState } from "./start/install-database.ts";
-export { fetchedPath, installDatabase, placeOf, replaceLog } from "./start/install-database.ts";
+export { fetchedPath, installDatabase } from "./start/install-database.ts";
 export { writeJoinRecord } from "./start/join-record.ts";
 export {
   discardLostCommitOfCopy,

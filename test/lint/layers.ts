@@ -107,6 +107,7 @@ export const layers: Readonly<Record<string, Layer>> = {
 export const serverFolders: readonly string[] = [
   "background",
   "memory",
+  "install",
   "snapshots",
   "start",
   "methods",

@@ -239,7 +239,7 @@ export const incidents: readonly Incident[] = [
         file: "server/snapshots/snapshot-receiver.ts",
         from: "const path = files.partPathOf(index);",
         to: `const path = files.partPathOf(index);
-    for (const older of files.present()) if (older < index) removeQuietly(files, files.pathOf(older));`,
+    for (const older of files.present()) if (older < index) removeStaged(files.disk, files.pathOf(older));`,
       },
     ],
   },

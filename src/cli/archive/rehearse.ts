@@ -27,8 +27,10 @@ export async function rehearse(
 ): Promise<void> {
   const isBackground = flags.flag("background");
   const output = flags.text("output");
-  // An operator is waiting for the output, so that work takes no rests.
-  const pause = isBackground && output === "" ? restsOf(clock) : () => handleSignals(clock);
+  // An operator is waiting for the output, so that work takes no rests and keeps its priority.
+  const isThrottled = isBackground && output === "";
+  const pause = isThrottled ? restsOf(clock) : () => handleSignals(clock);
+  if (isThrottled) setPriority(constants.priority.PRIORITY_LOW);
   if (isBackground) stayBehind();
   const revision = flags.number("revision");
   if (revision < 0) badArguments("--revision must not be negative");
@@ -108,9 +110,8 @@ function restsOf(clock: Clock): () => Promise<void> {
   };
 }
 
-/** Lets every other process go first, is the first to go when memory runs out, and ends with its parent. */
+/** Makes this process the first to be killed when memory runs out, and ends it with its parent. */
 function stayBehind(): void {
-  setPriority(constants.priority.PRIORITY_LOW);
   try {
     writeFileSync("/proc/self/oom_score_adj", "1000");
   } catch {

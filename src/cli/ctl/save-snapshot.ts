@@ -132,7 +132,11 @@ async function download(
   const responses = await openAnswers<SnapshotResponse>(client, SNAPSHOT, {}, options);
   log(context, "opened snapshot stream; downloading", [], "client");
   log(context, "fetching snapshot", [["endpoint", endpoint]]);
-  const { sizeBytes, version } = await writeSnapshot(context.newDigest, file, responses);
+  const { sizeBytes, version } = await writeSnapshot(
+    context.newDigest,
+    responses,
+    ({ blob }, position) => file.writeAt(blob, 0, blob.length, position),
+  );
   const elapsedMs = context.clock.monotonicMs() - startedMs;
   log(context, "completed snapshot read; closing", [], "client");
   log(context, "fetched snapshot", [

@@ -3,9 +3,9 @@
  */
 import { EtcdError, GrpcCode, type SnapshotResponse } from "../../api/index.ts";
 import { bytesToHex, equalBytes } from "../../base/bytes.ts";
-import type { DiskFile, NewDigest } from "../../io/index.ts";
+import type { NewDigest } from "../../io/index.ts";
 
-export const DIGEST_BYTES = 32;
+const DIGEST_BYTES = 32;
 
 export interface WrittenSnapshot {
   readonly sizeBytes: number;
@@ -16,16 +16,17 @@ export interface WrittenSnapshot {
 /** Writes the received data and checks that the last 32 bytes are the digest of the rest. */
 export async function writeSnapshot(
   newDigest: NewDigest,
-  file: DiskFile,
   responses: AsyncIterable<SnapshotResponse>,
+  write: (response: SnapshotResponse, position: number) => void,
 ): Promise<WrittenSnapshot> {
   const digest = newDigest("sha256");
   let position = 0;
   let storageVersion = "";
   let held = new Uint8Array(0);
-  for await (const { blob, version } of responses) {
+  for await (const response of responses) {
+    const { blob, version } = response;
     storageVersion ||= version;
-    file.writeAt(blob, 0, blob.length, position);
+    write(response, position);
     position += blob.length;
     // The latest 32 bytes may be the digest itself, so they are not hashed yet.
     const known = new Uint8Array(held.length + blob.length);

@@ -2,7 +2,6 @@
  * Restores a copy of the cluster from its archive, in another process, so that the member is not
  * disturbed. The copy takes at most a quarter of a core, and ends before disk or memory run out.
  */
-import { statfsSync } from "node:fs";
 import { freemem } from "node:os";
 import type { StateHash } from "../../archive/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
@@ -24,7 +23,7 @@ export interface CopyRequest {
 const SPARE_DISK_BYTES = 128 << 20;
 /** Memory of a copy without keys. */
 const COPY_BYTES = 192 << 20;
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 50;
 
 /** A member in memory has no disk, and one inside another program may have no `cairn` to run. */
 export function canRestoreCopy(config: Config, program: readonly string[] | undefined): boolean {
@@ -43,27 +42,38 @@ export function removeCopy(disk: Disk, config: Config): void {
 
 /** Returns the hash of the copy. Throws an error that tells people why there is none. */
 export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash, "index">> {
-  const { config, timeline, state } = request;
+  const { config, member, timeline, state } = request;
+  const { options } = member;
+  removeCopy(options.disk, config);
+  checkDisk(options, 2 * member.state.storage.database.sizeBytes());
+  checkMemory(options, COPY_BYTES + 2 * member.state.store.indexBytes());
   const flags = [
     `--timeline=${timeline}`,
     `--entry=${state.index}`,
     `--revision=${state.revision}`,
   ];
-  return JSON.parse(await runTestRestore(request, copyDirectory(config), flags));
+  const check = (): void => checkDisk(options, 0);
+  return JSON.parse(await restoreInChildProcess(request, copyDirectory(config), flags, check));
 }
 
-/** Runs `archive test-restore` in a temporary directory, and returns the JSON that it prints. */
-export async function runTestRestore(
-  { config, member, program, signal }: Omit<CopyRequest, "timeline" | "state">,
+/**
+ * Runs `archive test-restore` in a temporary directory, and returns the JSON that it prints. `check` is called
+ * periodically, and ends the process by throwing.
+ */
+export async function restoreInChildProcess(
+  {
+    config,
+    member,
+    program,
+    signal,
+  }: Pick<CopyRequest, "config" | "member" | "program"> & { readonly signal?: AbortSignal },
   directory: string,
   flags: readonly string[],
+  check: () => void,
 ): Promise<string> {
-  const dataDirectory = config["data-dir"];
   const { disk } = member.options;
   if (disk.exists(directory)) disk.remove(directory);
-  const { database } = member.state.storage;
-  checkDisk(dataDirectory, 2 * database.sizeBytes());
-  checkMemory(member.options, COPY_BYTES + 2 * member.state.store.indexBytes());
+  check();
   const [path, ...first] = program as [string, ...string[]];
   const child = Bun.spawn({
     cmd: [
@@ -83,41 +93,38 @@ export async function runTestRestore(
     stdin: "pipe", // its end tells the copy that the member is gone
     stdout: "pipe",
     stderr: "pipe",
-    signal,
+    ...(signal && { signal }),
   });
-  let shortage = "";
-  const look = setInterval(() => {
-    shortage ||= diskShortage(dataDirectory, 0);
-    if (shortage !== "") child.kill("SIGKILL");
-  }, LOOK_MS);
+  let failure: unknown = null;
+  const timer = setInterval(() => {
+    try {
+      check();
+    } catch (error) {
+      failure ??= error;
+      child.kill("SIGKILL");
+    }
+  }, CHECK_INTERVAL_MS);
   try {
     const [answer, words] = await Promise.all([child.stdout.text(), child.stderr.text()]);
     const code = await child.exited;
-    if (shortage !== "") throw new Error(shortage);
+    if (failure !== null) throw failure;
     if (code === 0) return answer;
     throw new Error(
       words.trim() || `the restore exited with ${child.signalCode ?? `status ${code}`}`,
     );
   } finally {
-    clearInterval(look);
+    clearInterval(timer);
     if (disk.exists(directory)) disk.remove(directory);
   }
 }
 
-function checkDisk(dataDirectory: string, neededBytes: number): void {
-  const shortage = diskShortage(dataDirectory, neededBytes);
-  if (shortage !== "") throw new Error(shortage);
-}
-
-/** Returns "" if there is enough space. */
-function diskShortage(dataDirectory: string, neededBytes: number): string {
-  const { bavail, bsize } = statfsSync(dataDirectory);
-  const freeBytes = bavail * bsize;
+function checkDisk({ disk, dataDirectory }: Member["options"], neededBytes: number): void {
+  const freeBytes = disk.freeBytes(dataDirectory);
   const wanted = neededBytes + SPARE_DISK_BYTES;
-  if (freeBytes >= wanted) return "";
-  return (
+  if (freeBytes >= wanted) return;
+  throw new Error(
     `not enough disk space for a restore test: ${byteSizeText(freeBytes)} are ` +
-    `free in ${dataDirectory}, and ${byteSizeText(wanted)} are needed`
+      `free in ${dataDirectory}, and ${byteSizeText(wanted)} are needed`,
   );
 }
 

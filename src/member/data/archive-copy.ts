@@ -22,7 +22,7 @@ import { ENTRY_COMMAND } from "../../base/entry-kind.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { attempt } from "../../io/index.ts";
 import type { Entry } from "../../raft/index.ts";
-import { fetchedPath, type MemberOptions, StartProblem } from "../../server/index.ts";
+import { checkSpace, fetchedPath, type MemberOptions, StartProblem } from "../../server/index.ts";
 import { LogReader, verifyLog } from "../../wal/index.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
 import { readMarkers } from "./markers.ts";
@@ -155,10 +155,11 @@ async function restore(
   // A cancelled restore may outlive its member, so each has its own directory. A start removes it.
   const directory = `${paths.snapshotDirectory}/${archive.randomId()}.snap.db.part`;
   const path = `${directory}/db`;
-  const checkCancelled = (): void => {
+  const checkMayContinue = (): void => {
     if (isCancelled()) throw new Unusable("the member is stopping");
+    checkSpace(options, fetchedPath(paths), 0);
   };
-  checkCancelled();
+  checkMayContinue();
   logger.info("restoring the database from the archive", { timeline, index: last.index });
   disk.makeDirectory(directory);
   try {
@@ -169,7 +170,7 @@ async function restore(
       moment,
       pageCacheBytes,
       hashSeed: options.random.uint32(),
-      onProgress: () => new Promise<void>((resolve) => clock.soon(resolve)).then(checkCancelled),
+      onProgress: () => new Promise<void>((resolve) => clock.soon(resolve)).then(checkMayContinue),
     });
     state.store.discard();
     state.lessor.discard();
@@ -177,7 +178,7 @@ async function restore(
     if (mark.index !== last.index) {
       throw new Unusable(`the restore ended at entry ${mark.index} instead of ${last.index}`);
     }
-    checkCancelled();
+    checkMayContinue();
     disk.rename(path, fetchedPath(paths));
   } finally {
     attempt(() => disk.remove(directory));

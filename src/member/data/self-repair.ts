@@ -19,26 +19,20 @@ import { pause } from "../../io/index.ts";
 import {
   corruptionFields,
   DivergenceRecords,
-  type FetchedState,
   type FetchParts,
   fetchDatabase,
   fetchedPath,
   hasSegments,
   installDatabase,
-  placeOf,
+  MissedRestore,
   RemovedMember,
   rejectRepairs,
   repairPeers,
   storedMembersOf,
+  type VerifiedDatabase,
 } from "../../server/index.ts";
 import { type Member as ClusterMember, parseInitialCluster } from "../../state/cluster/index.ts";
-import {
-  describeLogDamage,
-  logLockPath,
-  verifyLog,
-  WalDamage,
-  type WalReport,
-} from "../../wal/index.ts";
+import { logLockPath, verifyLog, WalDamage, type WalReport } from "../../wal/index.ts";
 import type { Ending, RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
 import type { MemberLocks } from "./member-locks.ts";
@@ -57,7 +51,15 @@ const CURRENT_COPY_ROUNDS = 4;
 /** Memory that a restore of the archive needs besides its key index and its page cache. */
 const RESTORE_BYTES = 128 << 20;
 
+/** The peers that have another history. A running member must learn of a new one at once. */
+interface Divergence {
+  readonly records: DivergenceRecords;
+  record(peer: bigint, index: number): void;
+}
+
 interface Search extends Pick<FetchParts, "peers" | "indexMin" | "isCancelled" | "roundsMax"> {
+  /** Absent if the member is closed. */
+  readonly divergence?: Divergence;
   readonly onReceiving?: FetchParts["onReceiving"];
   /** See `ArchiveCopyParts.obstacle`. */
   readonly archiveObstacle?: () => string | null;
@@ -127,7 +129,7 @@ export class SelfRepair {
     cause: Corruption,
     log: WalReport,
     others: readonly ClusterMember[],
-  ): Promise<FetchedState> {
+  ): Promise<VerifiedDatabase> {
     const { options, peers } = this.#parts;
     const { transport } = options;
     const { memberId, clusterId } = log.metadata!;
@@ -157,9 +159,11 @@ export class SelfRepair {
   async fetchForRunning(running: RunningMember, cause: Corruption): Promise<Ending | null> {
     // A current copy saves the replay of the log. But a peer that needs a snapshot never catches up
     // while all others are corrupt, so any copy from which the log continues is accepted later.
-    let index = running.member.node.appliedIndex();
+    // A copy from before a missed restore would only lead to the same entry again.
+    const hasMissedRestore = cause instanceof MissedRestore;
+    let index = running.member.node.appliedIndex() + (hasMissedRestore ? 1 : 0);
     const indexMin = (failedRounds: number): number => {
-      if (failedRounds === CURRENT_COPY_ROUNDS) {
+      if (failedRounds === CURRENT_COPY_ROUNDS && !hasMissedRestore) {
         const { disk, walDirectory } = this.#parts.options;
         index = Math.min(index, verifyLog(disk, walDirectory).previous.index);
       }
@@ -167,6 +171,7 @@ export class SelfRepair {
     };
     const fetched = await this.#fetch(cause, {
       peers: peersOf(running),
+      divergence: running.member.parts.divergence,
       indexMin,
       isCancelled: () => running.isStopping,
       onReceiving: (isReceiving) => running.refuseClients(isReceiving),
@@ -186,26 +191,32 @@ export class SelfRepair {
    * Replaces the database of the closed member, and returns the history for the next one. If the
    * copy does not fit the log, nothing changes, and the next start tries again.
    */
-  async install(given: FetchedState | null, cause: Corruption): Promise<RepairHistory> {
+  async install(given: VerifiedDatabase | null, cause: Corruption): Promise<RepairHistory> {
     const { disk, logger } = this.#parts.options;
     this.#lock(cause);
     const log = this.#usableLog();
     const fetched = given ?? (await this.#fetchWithoutPeers(cause, log));
     if (fetched === null) return { ...this.#history, streak: this.#streak() + 1 };
-    const error = await installDatabase(disk, this.#paths, fetched, log, () => {
+    const result = await installDatabase(disk, this.#paths, fetched, () => {
       // Windows does not replace an open file.
       if (process.platform === "win32") this.#locks.release();
     });
-    if (error === null) {
+    const isRepair = !(cause instanceof MissedRestore);
+    if (typeof result === "string") {
       this.#locks.abandonReplaced(this.#paths.databasePath);
       this.#lock(cause);
-      logger.info("replaced the corrupt database; restarting the member");
-    } else logger.warn("the fetched database does not match the write-ahead log", { error });
-    return { count: this.#history.count + 1, streak: this.#streak() + 1 };
+      logger.info(
+        `replaced the ${isRepair ? "corrupt" : "outdated"} database; restarting the member`,
+      );
+    } else
+      logger.warn("the fetched database does not match the write-ahead log", {
+        error: result.reason,
+      });
+    return { count: this.#history.count + (isRepair ? 1 : 0), streak: this.#streak() + 1 };
   }
 
   /** Tries each source once for a closed member. Its caller may then exit, as any start that needs the archive does. */
-  #fetchWithoutPeers(cause: Corruption, { previous }: WalReport): Promise<FetchedState | null> {
+  #fetchWithoutPeers(cause: Corruption, { previous }: WalReport): Promise<VerifiedDatabase | null> {
     const isCancelled = (): boolean => false;
     return this.#fetch(cause, {
       peers: [],
@@ -215,12 +226,12 @@ export class SelfRepair {
     });
   }
 
-  async #fetch(cause: Corruption, search: Search): Promise<FetchedState | null> {
+  async #fetch(cause: Corruption, search: Search): Promise<VerifiedDatabase | null> {
     const { options, archive } = this.#parts;
     const { disk, clock, logger, transport } = options;
     const { peers, isCancelled, onReceiving = () => {}, archiveObstacle = () => null } = search;
     const delayMs = this.#delayMs();
-    if (peers.length > 0 || archive !== null) {
+    if ((peers.length > 0 || archive !== null) && !(cause instanceof MissedRestore)) {
       const source = peers.length > 0 ? "a peer" : "the archive";
       logger.warn(`repairing the database from ${source}`, { delay: `${delayMs}ms` });
     }
@@ -233,6 +244,7 @@ export class SelfRepair {
         obstacle: archiveObstacle,
         isCancelled,
       });
+    const divergence = search.divergence ?? this.#storedDivergence();
     return fetchDatabase({
       ...search,
       disk,
@@ -243,23 +255,16 @@ export class SelfRepair {
       walDirectory: options.walDirectory,
       ownPath: cause instanceof DatabaseDamage ? null : this.#paths.databasePath,
       copyFromArchive: archive && copyFromArchive,
-      obstacle: (peer) => new DivergenceRecords(disk, options.dataDirectory).repairObstacle(peer),
-      onDiverged: (peer) => {
-        const records = new DivergenceRecords(disk, options.dataDirectory);
-        if (!records.indexes.has(peer)) records.add(peer, 0);
-      },
-      misfit: (state) => this.#misfit(state),
+      walSegmentBytes: options.walSegmentBytes,
+      obstacle: (peer) => divergence.records.repairObstacle(peer),
+      onDiverged: (peer) => divergence.record(peer, 0),
       onReceiving,
     });
   }
 
-  /** A running member may not open its corrupt file again, so it stops only for a copy that fits. */
-  #misfit(state: FetchedState): string | null {
-    const { disk, walDirectory } = this.#parts.options;
-    const report = verifyLog(disk, walDirectory);
-    if (report.verdict === "damaged") return `this member's ${describeLogDamage(report.finding!)}`;
-    const place = placeOf(state, report);
-    return typeof place === "string" ? null : place.refusal;
+  #storedDivergence(): Divergence {
+    const records = new DivergenceRecords(this.#parts.options.disk, this.#paths.dataDirectory);
+    return { records, record: (peer, index) => records.add(peer, index) };
   }
 
   #delayMs(): number {

@@ -3,8 +3,6 @@ import type { ArchiveFiles } from "../../archive/index.ts";
 import type { Member, RestoreArchive, RestorePorts } from "../../server/index.ts";
 import type { Config } from "../settings/flag-table.ts";
 
-const CHECK_MS = 200;
-
 /** `files` is null without an archive. `program` runs `cairn`, as in MemberHost. */
 export function attachRestores(
   config: Config,
@@ -21,33 +19,23 @@ export function attachRestores(
   // The archive's code is loaded late, so that a member without an archive starts without it.
   member.edge.restores.openPorts = async (): Promise<RestorePorts> => {
     const { restorePorts } = await import("./restore-ports.ts");
-    const { canRestoreCopy, runTestRestore } = await import("../archive/restore-copy.ts");
+    const { canRestoreCopy, restoreInChildProcess } = await import("../archive/restore-copy.ts");
     const restoreInChild: RestoreArchive["restore"] = async (moment, path, onProgress) => {
       const point =
         "wallMs" in moment
           ? `--at=${new Date(moment.wallMs).toISOString()}`
           : `--revision=${moment.revision}`;
-      const abandoned = new AbortController();
-      const timer = setInterval(() => {
-        try {
-          onProgress();
-        } catch {
-          abandoned.abort();
-        }
-      }, CHECK_MS);
-      const child = { config, member, program: program!, signal: abandoned.signal };
-      const output = lastChild.then(() => {
-        onProgress();
-        return runTestRestore(child, directory, [point, `--output=${path}`]);
-      });
+      const child = { config, member, program: program! };
+      const flags = [point, `--output=${path}`];
+      const output = lastChild.then(() =>
+        restoreInChildProcess(child, directory, flags, onProgress),
+      );
       lastChild = output.catch(() => {});
       try {
         return JSON.parse(await output);
       } catch (error) {
         // The command that reports the failure adds this prefix itself.
         throw new Error((error as Error).message.replace(/^Error: /, ""));
-      } finally {
-        clearInterval(timer);
       }
     };
     const canSpawn = canRestoreCopy(config, program);

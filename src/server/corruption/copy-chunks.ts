@@ -1,15 +1,13 @@
 /** Writes a copy of a database to a durable file. */
-import { attempt, type Clock, type Disk, type DiskError } from "../../io/index.ts";
+import { attempt, type Clock } from "../../io/index.ts";
+import { StagedFile, type StagingDisk } from "../install/staged-file.ts";
 import { CHUNK_BYTES } from "./repair-messages.ts";
 
 /** Maximum number of chunks that are requested before the first of them arrives. */
 const WINDOW_CHUNKS = 4;
-/** Chunks between two syncs, so that the last sync is short and does not delay those of the log. */
-const SYNC_EVERY_CHUNKS = 64;
 const SECTOR_BYTES = 4096;
 
-export interface CopyTarget {
-  readonly disk: Disk;
+export interface CopyTarget extends StagingDisk {
   /** Path of the new file. */
   readonly path: string;
   readonly isCancelled: () => boolean;
@@ -17,14 +15,12 @@ export interface CopyTarget {
 
 /** Stores the chunks that `read` returns durably. Returns null, or the reason for a failure. Throws DiskError. */
 export async function copyChunks(
-  { disk, path, isCancelled }: CopyTarget,
+  target: CopyTarget,
   sizeBytes: number,
   read: (offset: number) => Promise<Uint8Array | string>,
 ): Promise<string | null> {
-  const file = disk.open(path, { create: true });
+  const file = new StagedFile(target, target.path, sizeBytes);
   try {
-    file.truncate(0);
-    file.preallocate(sizeBytes);
     const count = Math.ceil(sizeBytes / CHUNK_BYTES);
     const requested: Promise<Uint8Array | string>[] = [];
     for (let done = 0; done < count; done++) {
@@ -33,15 +29,13 @@ export async function copyChunks(
       }
       const chunk = await requested.shift()!;
       if (typeof chunk === "string") return chunk;
-      if (isCancelled()) return "the member is stopping";
+      if (target.isCancelled()) return "the member is stopping";
       const offset = done * CHUNK_BYTES;
       if (chunk.length !== Math.min(CHUNK_BYTES, sizeBytes - offset))
         return "a chunk is incomplete";
-      file.writeAt(chunk, 0, chunk.length, offset);
-      if (done + 1 < count && (done + 1) % SYNC_EVERY_CHUNKS !== 0) continue;
-      const failure = await new Promise<DiskError | null>((resolve) => file.sync(resolve));
-      if (failure !== null) throw failure;
+      file.write(chunk);
     }
+    await file.finished();
     return null;
   } finally {
     file.close();

@@ -55,7 +55,7 @@ test("a call that waits for background work fails with the corruption", () => {
   const call = newTestCall<HashResponseInit>();
   world.member.api.maintenance.hash({}, call);
   world.run(1000);
-  expect(call.error?.message).toMatch(/corrupt database file: .*page \d+.*snapshot restore/);
+  expect(call.error?.message).toMatch(/corrupt database file: .*page \d+.*ctl restore/);
   expect(world.get("filler-20")).toHaveLength(40_000);
   world.stop();
 });

@@ -8,7 +8,13 @@
  * page. A linearizable read also requires that the cluster has changed nothing since.
  */
 import { EtcdError, GrpcCode } from "../../api/index.ts";
-import { type Corruption, type Database, isCorruption } from "../../database/index.ts";
+import { rebuildAdvice } from "../../base/recovery-advice.ts";
+import {
+  type Corruption,
+  type Database,
+  DatabaseDamage,
+  isCorruption,
+} from "../../database/index.ts";
 import type { Clock, Logger } from "../../io/index.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import { corruptionFields } from "./corruption-fields.ts";
@@ -18,7 +24,20 @@ const REPAIRING =
   "if it logs that none has an intact one, restore a backup";
 const RESTORE =
   "this member has no peers and rejects writes until it has recovered from its write-ahead log; " +
-  "if it logs that this failed, check the disk and restore a snapshot (cairn util snapshot restore)";
+  `if it logs that this failed, check the disk and restore a snapshot: ${rebuildAdvice()}`;
+
+const errMissedRestore = new EtcdError(
+  GrpcCode.Unavailable,
+  "etcdserver: this member has missed a restore, and is fetching the restored database",
+);
+
+/**
+ * The member has received the entry of a restore, but was absent when the image was distributed. It needs the
+ * database of a peer just as a corrupt member does, but nothing is wrong with its disk.
+ */
+export class MissedRestore extends DatabaseDamage {
+  override name = "MissedRestore";
+}
 
 /**
  * Errors that a guard has seen. Work of a stopped member may still throw one after the process has
@@ -52,6 +71,11 @@ export class CorruptionGuard {
 
   constructor(parts: CorruptionGuardParts) {
     this.#parts = parts;
+  }
+
+  /** Returns the description for health checks and metrics, or null if the database is not corrupt. */
+  report(): string | null {
+    return this.rejection === errMissedRestore ? null : (this.rejection?.message ?? null);
   }
 
   /** Starts to contain corruption. Without this call, it is thrown like any other error. */
@@ -111,12 +135,17 @@ export class CorruptionGuard {
     this.cause = cause;
     this.rejection = this.#describe(cause);
     this.servesReads = !isApplying();
+    if (this.rejection === errMissedRestore) {
+      logger.info("missed the image of a restore; fetching the restored database");
+      return;
+    }
     const fields = { ...corruptionFields(cause), "what-to-do": hasSource() ? REPAIRING : RESTORE };
     logger.error("found corruption in the database file", fields);
   }
 
   /** The text names no keys, because every client can read it. */
   #describe(cause: Corruption): EtcdError {
+    if (cause instanceof MissedRestore && this.#parts.hasSource()) return errMissedRestore;
     const { path, page, reason } = corruptionFields(cause);
     const place = page === undefined ? path : `${path}: page ${page}`;
     const text = `etcdserver: corrupt database file: ${place}: ${reason}`;

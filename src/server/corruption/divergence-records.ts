@@ -2,8 +2,10 @@
  * Records the peers whose history differs from this member's, as empty files `member/diverged.ID.INDEX`. They are not
  * in the database, because a member must know them when that is corrupt, and a snapshot must not carry them along.
  */
+
 import { hexId } from "../../base/hex-id.ts";
 import { attempt, type Disk } from "../../io/index.ts";
+import { OTHER_HISTORY } from "../install/compare-history.ts";
 
 const FILE_NAME = /^diverged\.([0-9a-f]{1,16})\.(\d+)$/;
 
@@ -45,8 +47,7 @@ export class DivergenceRecords {
 
   /** Returns why the database must not be repaired from a peer, or from the archive if `peer` is null. */
   repairObstacle(peer: bigint | null): string | null {
-    if (peer !== null)
-      return this.#indexes.has(peer) ? "its history has diverged from this member's" : null;
+    if (peer !== null) return this.#indexes.has(peer) ? OTHER_HISTORY : null;
     return this.#indexes.size > 0
       ? "the members have diverged, and it may contain the other history"
       : null;

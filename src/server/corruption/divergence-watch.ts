@@ -107,11 +107,13 @@ export class DivergenceWatch {
     if (divergedIndex !== undefined) {
       // An earlier mark may date from before the histories parted.
       if (verdict === "same" && index >= divergedIndex) this.#resolve(peer);
-    } else if (verdict === "different") this.#record(peer, index);
+    } else if (verdict === "different") this.record(peer, index);
     else chain.adopt(summary);
   }
 
-  #record(peer: bigint, index: number): void {
+  /** Records that the histories differed at `index`, or 0 if that is unknown. */
+  record(peer: bigint, index: number): void {
+    if (this.hasDiverged(peer)) return;
     const { records, memberId, logger } = this.#parts;
     records.add(peer, index);
     logger.error("found a member whose history has diverged from this member's", {

@@ -4,25 +4,24 @@
  * commit is lost.
  */
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
-import { budget } from "../../base/budget.ts";
-import { DatabaseImage, isCorruption } from "../../database/index.ts";
+import { beforeEachStep } from "../../base/budget.ts";
+import { isCorruption } from "../../database/index.ts";
 import {
-  attempt,
   type Clock,
   DiskError,
   type LogFields,
   type Logger,
+  paced,
   pause,
 } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
-import { storedMembersOf } from "../snapshots/snapshot-metadata.ts";
-import type { FetchedState } from "../start/install-database.ts";
+import { compareWithLog, type Mismatch, unusable } from "../install/compare-history.ts";
+import { removeStaged } from "../install/staged-file.ts";
+import { type VerifiedDatabase, verifyDatabase } from "../install/verify-database.ts";
 import { discardLostCommitOfCopy, findMissingWrites } from "../start/lost-commit.ts";
 import { copyFile } from "./copy-chunks.ts";
 import { type DownloadParts, downloadDatabase } from "./download-database.ts";
-import { hasOtherHistory } from "./other-history.ts";
 
-const OTHER_HISTORY = "its history has diverged from this member's";
 const RETRY_MS = 500;
 const ARCHIVE_RETRY_MS_MAX = 30_000;
 const OWN_FILE_RETRY_MS_MAX = 600_000;
@@ -46,9 +45,9 @@ export interface FetchParts extends DownloadParts {
   readonly obstacle: (peer: bigint | null) => string | null;
   /** Called for a peer whose copy has turned out to have another history. */
   readonly onDiverged: (peer: bigint) => void;
-  /** Returns why an intact copy cannot be installed, or null. */
-  readonly misfit: (state: FetchedState) => string | null;
 }
+
+class Cancelled extends Error {}
 
 interface Source {
   readonly name: string;
@@ -65,7 +64,7 @@ interface Source {
 }
 
 /** Tries one source after the other until a copy is durable. Returns null if it is cancelled or gives up. */
-export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | null> {
+export async function fetchDatabase(parts: FetchParts): Promise<VerifiedDatabase | null> {
   const { disk, clock, logger, path, isCancelled, roundsMax = Number.POSITIVE_INFINITY } = parts;
   // The reason for a source's latest failure is logged only if it changes.
   const sources = sourcesOf(parts).map((source) => ({ ...source, failures: 0, reason: "" }));
@@ -78,24 +77,25 @@ export async function fetchDatabase(parts: FetchParts): Promise<FetchedState | n
       const { name, fields } = source;
       const result = await tryCopy(parts, source, indexMin);
       if (isCancelled()) return null;
-      if (typeof result !== "string") {
+      if (!("reason" in result)) {
         logger.info(`fetched the database of ${name}`, {
           ...fields,
           "applied-index": result.index,
         });
         return result;
       }
-      if (result === OTHER_HISTORY && source.peer !== undefined) parts.onDiverged(source.peer);
+      if (result.kind === "diverged" && source.peer !== undefined) parts.onDiverged(source.peer);
       parts.onReceiving(false);
-      attempt(() => {
-        if (disk.exists(path)) disk.remove(path);
-      });
+      removeStaged(disk, path);
       const delayMs = backoffDelayMs(source.failures++, RETRY_MS, source.delayMsMax);
       source.dueMs = clock.monotonicMs() + delayMs;
-      if (source.isQuiet || source.reason === result) continue;
-      source.reason = result;
+      if (source.isQuiet || source.reason === result.reason) continue;
+      source.reason = result.reason;
       const next = round + 1 < roundsMax ? "; retrying" : "";
-      logger.warn(`failed to fetch the database of ${name}${next}`, { ...fields, error: result });
+      logger.warn(`failed to fetch the database of ${name}${next}`, {
+        ...fields,
+        error: result.reason,
+      });
     }
   }
   return null;
@@ -106,12 +106,14 @@ async function tryCopy(
   parts: FetchParts,
   source: Source,
   indexMin: number,
-): Promise<FetchedState | string> {
+): Promise<VerifiedDatabase | Mismatch> {
   try {
-    return (await source.copy(indexMin)) ?? (await check(parts, parts.path));
+    const error = await source.copy(indexMin);
+    return error === null ? await check(parts, parts.path) : unusable(error);
   } catch (error) {
-    if (!(error instanceof DiskError) && !isCorruption(error)) throw error;
-    return error.message;
+    if (!(error instanceof DiskError || error instanceof Cancelled || isCorruption(error)))
+      throw error;
+    return unusable(error.message);
   }
 }
 
@@ -149,38 +151,25 @@ function sourcesOf(parts: FetchParts): Source[] {
 async function copyOwnFile(parts: FetchParts, ownPath: string): Promise<string | null> {
   const { disk, clock, path, walDirectory } = parts;
   const state = await check(parts, ownPath);
-  if (typeof state !== "string") return copyFile(parts, ownPath, clock);
-  if (parts.isCancelled()) return state;
+  if (!("reason" in state)) return copyFile(parts, ownPath, clock);
   const missing = findMissingWrites(disk, ownPath, walDirectory);
-  if (missing?.kind !== "lost-page" || !missing.isInLog) return state;
+  if (missing?.kind !== "lost-page" || !missing.isInLog) return state.reason;
   const error = await copyFile(parts, ownPath, clock);
   if (error === null) discardLostCommitOfCopy(parts, path, walDirectory);
   return error;
 }
 
-/** Returns the state in the file, or what is wrong with it. */
+/** A running member may not open its corrupt file again, so it stops only for a copy that is known to fit its log. */
 async function check(
-  { disk, clock, misfit, isCancelled, walDirectory }: FetchParts,
+  { disk, clock, isCancelled, walDirectory }: FetchParts,
   path: string,
-): Promise<FetchedState | string> {
-  const image = DatabaseImage.open(disk, path);
-  if (typeof image === "string") return image;
-  try {
-    for (budget.renew(); !image.checkStep() && image.problems.length === 0; budget.renew()) {
-      await new Promise<void>((resolve) => clock.soon(resolve));
-      if (isCancelled()) return "the member is stopping";
-    }
-    if (image.problems.length > 0) return `${path}: ${image.problems[0]}`;
-    if (hasOtherHistory(image, disk, walDirectory)) return OTHER_HISTORY;
-    const { members, removedIds } = storedMembersOf(image);
-    const state = {
-      index: image.appliedIndex,
-      term: image.appliedTerm,
-      members,
-      removed: removedIds,
-    };
-    return misfit(state) ?? state;
-  } finally {
-    image.close();
-  }
+): Promise<VerifiedDatabase | Mismatch> {
+  const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+  const steps = beforeEachStep(verifyDatabase(disk, path), () => {
+    if (isCancelled()) throw new Cancelled();
+  });
+  const verified = await paced({ nextTurn }, steps);
+  if (typeof verified === "string") return unusable(verified);
+  const comparison = compareWithLog(verified, disk, walDirectory);
+  return "reason" in comparison ? comparison : verified;
 }

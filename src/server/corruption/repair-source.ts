@@ -27,7 +27,7 @@ const CORRUPT_TOO = "its database is corrupt, too";
 export interface RepairSourceParts {
   readonly database: Database;
   readonly committer: Pick<DatabaseCommitter, "commit">;
-  readonly corruption: Pick<CorruptionGuard, "rejection" | "errorOf">;
+  readonly corruption: Pick<CorruptionGuard, "rejection" | "report" | "errorOf">;
   readonly membership: Pick<Membership, "member">;
   readonly alarms: Pick<Alarms, "list">;
   readonly memberId: bigint;
@@ -94,7 +94,8 @@ export class RepairSource {
 
   #obstacle(from: bigint, indexMin: number): string | null {
     const { database, corruption, membership, alarms, memberId } = this.#parts;
-    if (corruption.rejection !== null) return CORRUPT_TOO;
+    if (corruption.report() !== null) return CORRUPT_TOO;
+    if (corruption.rejection !== null) return "it has missed a restore";
     if (membership.member(from) === undefined) return "it does not know this member";
     const isAccused = alarms
       .list()

@@ -13,7 +13,7 @@ export interface HealthParts {
   readonly alarms: Alarms;
   readonly membership: Membership;
   readonly reads: Reads;
-  readonly corruption: Pick<CorruptionGuard, "rejection">;
+  readonly corruption: Pick<CorruptionGuard, "report">;
   readonly serving: ServingState;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;
@@ -43,7 +43,7 @@ export class MemberHealth implements HealthService {
   }
 
   corruption(): string | null {
-    return this.#parts.corruption.rejection?.message ?? null;
+    return this.#parts.corruption.report();
   }
 
   stalledDiskMs(): number {

@@ -9,7 +9,7 @@
  */
 import { RESTORE_ID } from "../../api/index.ts";
 import { concatBytes, EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
-import { attempt, type Clock, type Disk, type Logger, pause, type Timer } from "../../io/index.ts";
+import { attempt, type Clock, type Logger, pause, type Timer } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { copyChunks } from "../corruption/copy-chunks.ts";
@@ -19,6 +19,7 @@ import {
   encodeNumbers,
   STATUS_REJECTED,
 } from "../corruption/repair-messages.ts";
+import type { StagingDisk } from "../install/staged-file.ts";
 import type { PeerRequests } from "../requests/peer-requests.ts";
 import type { RestoreImages } from "./restore-images.ts";
 import { coordinatorOf } from "./restore-ports.ts";
@@ -30,9 +31,8 @@ const SWEEP_MS = 60_000;
 const ERR_UNARCHIVED =
   "it has an archive, but the member that began the restore was started without --archive";
 
-export interface ImageExchangeParts {
+export interface ImageExchangeParts extends StagingDisk {
   readonly images: RestoreImages;
-  readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly memberId: bigint;
@@ -159,12 +159,12 @@ export class ImageExchange {
   }
 
   async #fetch(from: bigint, download: Download, sizeBytes: number): Promise<void> {
-    const { images, disk, onDownloaded } = this.#parts;
+    const { images, disk, walSegmentBytes, onDownloaded } = this.#parts;
     const { id } = download;
     const isCancelled = (): boolean => this.#download !== download;
     this.sweepLater();
     try {
-      const target = { disk, path: images.partPath(id), isCancelled };
+      const target = { disk, walSegmentBytes, path: images.partPath(id), isCancelled };
       const failure = await copyChunks(target, sizeBytes, (offset) => {
         download.receivedBytes = offset;
         return this.#request(from, "restore-read", id, offset);

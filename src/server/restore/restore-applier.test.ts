@@ -9,6 +9,7 @@ import {
 } from "../../state/machine/index.ts";
 import type { MemberWorld } from "../testing/member-world.ts";
 import { FakeWatchCall } from "../watch/testing/watch-fixture.ts";
+import { sampleOf } from "../wiring/member-sample.ts";
 import { prepare, request } from "./testing/prepared-restore.ts";
 
 /** Proposes a restore entry without a coordinator, and returns its errors. */
@@ -107,6 +108,18 @@ test("a member that reaches the entry without the image asks for a repair", asyn
   await propose(world, { id, sourceRevision, withUsers: false });
   expect(reasons).toEqual([expect.stringContaining("the image of a restore is missing")]);
   expect(world.failures).toEqual([]);
+});
+
+test("a member that can fetch the restored database does not report a missing image as corruption", async () => {
+  const { world, id } = await prepare();
+  const { corruption, restoreImages, fence } = world.member.parts;
+  corruption.activate(() => {});
+  fence.owner = { isOwner: () => true, applyLimit: () => Number.POSITIVE_INFINITY };
+  restoreImages.remove(id);
+  await propose(world, { id, sourceRevision: 2, withUsers: false });
+  expect(corruption.rejection?.message).toContain("has missed a restore");
+  expect(sampleOf(world.member.options, world.member.parts).corruption).toBeNull();
+  expect(world.logger.messages().join()).not.toContain("found corruption");
 });
 
 test("a watch is canceled as compacted in the turn that applies a restore", async () => {

@@ -3,8 +3,9 @@
  *
  * The image adopts the cluster's state in one commit, and is then renamed to the database's name.
  * After a crash before the rename, the log is replayed up to the entry and both steps are repeated.
- * A member without a usable image treats its database as corrupt, and so fetches that of a peer.
+ * A member without a usable image fetches the database of a peer, as in a repair.
  */
+
 import {
   type Database,
   DatabaseDamage,
@@ -20,6 +21,8 @@ import {
   type ReplySink,
   type RestoreRequest,
 } from "../../state/machine/index.ts";
+import { MissedRestore } from "../corruption/corruption-guard.ts";
+import { switchDatabase } from "../install/switch-database.ts";
 import type { StateReplacement } from "../snapshots/state-replacement.ts";
 import type { LoadedImage, RestoreImages } from "./restore-images.ts";
 
@@ -99,11 +102,10 @@ export class RestoreApplier {
   }
 
   #install(image: LoadedImage, entry: Entry, request: RestoreRequest): LastRestore {
-    const { images, replacement, database, disk, directory, databasePath } = this.#parts;
+    const { images, replacement, database, disk, databasePath } = this.#parts;
     const restored = adoptImage(image.database, database, entry, request);
     image.database.commitToBothMetasNow();
-    disk.rename(images.path(image.id), databasePath);
-    disk.syncDirectory(directory);
+    switchDatabase(disk, images.path(image.id), databasePath, { keepsIndex: true });
     images.release();
     image.loading.rows.raiseTo(restored.revision);
     replacement.replaceNow(image.database, image.loading, request.withUsers);
@@ -125,7 +127,8 @@ export class RestoreApplier {
     }
     if (!isCorruption(error)) throw error;
     const reason = `a restore cannot be applied: ${error.reason}`;
-    if (contain(new DatabaseDamage(databasePath, reason))) return;
+    const cause = error instanceof MissedRestore ? error : new DatabaseDamage(databasePath, reason);
+    if (contain(cause)) return;
     onDiskFailure(new DiskError("open", databasePath, "", reason));
   }
 }

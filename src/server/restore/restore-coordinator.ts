@@ -129,7 +129,7 @@ export class RestoreCoordinator {
       return this.#applied(request.id, new EtcdError(GrpcCode.NotFound, message));
     }
     this.#keepAlive(run);
-    if (request.action === "upload") await run.upload(request.offset, request.chunk);
+    if (request.action === "upload") run.upload(request.offset, request.chunk);
     if (request.action === "commit") run.commit(request);
     if (request.action === "abandon" && !run.abandon("the restore was abandoned")) {
       throw new EtcdError(GrpcCode.FailedPrecondition, "the restore has already been proposed");

@@ -6,9 +6,12 @@
  *
  * The latest image stays open with its key index in memory, so that applying its entry takes no time.
  */
-import type { Steps } from "../../base/budget.ts";
-import { Database, DatabaseDamage, findCorruption } from "../../database/index.ts";
-import { attempt, type Disk, DiskError, type Pacing, paced } from "../../io/index.ts";
+import { beforeEachStep, type Steps } from "../../base/budget.ts";
+import { Database } from "../../database/index.ts";
+import { type Disk, DiskError, type Pacing, paced } from "../../io/index.ts";
+import { MissedRestore } from "../corruption/corruption-guard.ts";
+import { removeStaged } from "../install/staged-file.ts";
+import { verifyDatabase } from "../install/verify-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Loading, StateReplacement } from "../snapshots/state-replacement.ts";
 
@@ -75,7 +78,8 @@ export class RestoreImages {
       throw new Error("not enough memory to load the restored keys alongside the current ones");
     };
     this.#unload();
-    await this.#run(this.#verify(this.partPath(id)), check);
+    const verified = await this.#run(verifyDatabase(disk, this.partPath(id)), check);
+    if (typeof verified === "string") throw new Error(verified);
     disk.rename(this.partPath(id), this.path(id));
     disk.syncDirectory(directory);
     return this.load(id, check);
@@ -85,7 +89,7 @@ export class RestoreImages {
   async load(id: string, check: () => void = () => {}): Promise<LoadedImage> {
     const { disk, pageCacheBytes, replacement, onDiskFailure: onFailure } = this.#parts;
     const path = this.path(id);
-    if (!disk.exists(path)) throw new DatabaseDamage(path, "the image of a restore is missing");
+    if (!disk.exists(path)) throw new MissedRestore(path, "the image of a restore is missing");
     const file = disk.open(path);
     let loading: Loading | null = null;
     try {
@@ -113,11 +117,7 @@ export class RestoreImages {
   remove(id: string): void {
     const { disk } = this.#parts;
     if (this.#loaded?.id === id) this.#unload();
-    for (const path of [this.partPath(id), this.path(id)]) {
-      attempt(() => {
-        if (disk.exists(path)) disk.remove(path);
-      });
-    }
+    for (const path of [this.partPath(id), this.path(id)]) removeStaged(disk, path);
   }
 
   stop(): void {
@@ -137,11 +137,6 @@ export class RestoreImages {
       check();
     });
   }
-
-  *#verify(path: string): Steps<void> {
-    const problem = yield* findCorruption(this.#parts.disk, path);
-    if (problem !== null) throw new Error(problem);
-  }
 }
 
 /** Runs steps in slices. `check` is called before each step and at the end, and throws to abort. */
@@ -150,21 +145,9 @@ export async function runChecked<Result>(
   steps: Steps<Result>,
   check: () => void,
 ): Promise<Result> {
-  function* checked(): Steps<Result> {
-    for (;;) {
-      check();
-      const step = steps.next();
-      if (step.done === true) return step.value;
-      yield;
-    }
-  }
-  try {
-    const result = await paced(pacing, checked());
-    check();
-    return result;
-  } finally {
-    steps.return(undefined as never);
-  }
+  const result = await paced(pacing, beforeEachStep(steps, check));
+  check();
+  return result;
 }
 
 function* loadAll(loading: Loading): Steps<void> {

@@ -49,3 +49,25 @@ test("a restore cancels another one whose proposal may be in flight", async () =
   expect(world.member.state.membership.restores.hasEnded(other)).toBe(true);
   expect(world.get("a")).toBe("old");
 });
+
+test.each([
+  ["upload", -1, "a database of"],
+  ["image", 0, "the new database"],
+])(
+  "a restore fails if its %s would take the space of the log",
+  async (_name, extraBytes, subject) => {
+    const { world, id: earlier } = await prepare();
+    await request(world, { action: "abandon", id: earlier });
+    world.run(2000);
+    const { disk, member } = world;
+    const chunk = disk.contents(member.state.storage.databasePath).slice();
+    const usedBytes = disk.usedBytes();
+    disk.capacityBytes = usedBytes + chunk.length + member.options.walSegmentBytes! + extraBytes;
+    const source = { sizeBytes: chunk.length };
+    const { id } = await request(world, { action: "begin", source, keepLeases: false });
+    await request(world, { action: "upload", id, offset: 0, chunk });
+    const { error } = await request(world, { action: "status", id });
+    expect(error).toContain(`not enough space for ${subject}`);
+    expect(disk.usedBytes()).toBe(usedBytes);
+  },
+);

@@ -4,7 +4,7 @@
  */
 import { EtcdError, GrpcCode, type RestoreAction, type RestoreStatus } from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
-import { type Clock, type Disk, DiskError, type Logger, type Pacing } from "../../io/index.ts";
+import { type Clock, DiskError, type Logger, type Pacing } from "../../io/index.ts";
 import {
   encodeRestoreCancellation,
   encodeRestoreRequest,
@@ -14,6 +14,7 @@ import {
   requestForImage,
   revisionAfterRestore,
 } from "../../state/machine/index.ts";
+import { checkSpace, StagedFile, type StagingDisk } from "../install/staged-file.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
 import type { ImageExchange } from "./image-exchange.ts";
@@ -22,17 +23,14 @@ import type { RestorePorts } from "./restore-ports.ts";
 
 /** The archive keeps an image without an entry for an hour after it was stored. */
 const ARCHIVED_AGE_MS_MAX = 30 * 60_000;
-/** An upload is synced in steps, because writing it back all at once would delay the syncs of the log. */
-const SYNC_EVERY_BYTES = 16 << 20;
 
-export interface RestoreRunParts {
+export interface RestoreRunParts extends StagingDisk {
   readonly state: ReplicatedState & { readonly storage: Bootstrapped; readonly node: RaftNode };
   readonly images: RestoreImages;
   readonly exchange: ImageExchange;
   readonly ports: RestorePorts;
   /** Proposes the request of a restore entry, and resolves with its error or null. */
   readonly propose: (request: Uint8Array) => Promise<EtcdError | null>;
-  readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly pacing: Pacing;
@@ -53,6 +51,7 @@ export class RestoreRun {
   readonly #keepLeases: boolean;
   readonly #isDryRun: boolean;
   readonly #sourcePath: string;
+  #upload: StagedFile | null = null;
   #recipients: readonly bigint[] = [];
   #isConfirmed = false;
   #isProposed = false;
@@ -71,7 +70,11 @@ export class RestoreRun {
     if ("sizeBytes" in source) return;
     void this.#work(async () => {
       this.#enter("building");
-      const found = await parts.ports.archive!.restore(source, this.#sourcePath, this.#check);
+      const found = await parts.ports.archive!.restore(
+        source,
+        this.#sourcePath,
+        this.#checkWriting,
+      );
       Object.assign(this.status, found);
       await this.#prepare();
     });
@@ -87,7 +90,7 @@ export class RestoreRun {
   }
 
   /** Adds the next chunk of the source. A chunk that is sent again is ignored. Throws EtcdError. */
-  async upload(offset: number, chunk: Uint8Array): Promise<void> {
+  upload(offset: number, chunk: Uint8Array): void {
     const { status } = this;
     const end = offset + chunk.length;
     if (status.phase !== "uploading" || end <= status.doneBytes) return;
@@ -96,20 +99,12 @@ export class RestoreRun {
       throw new EtcdError(GrpcCode.InvalidArgument, `the upload continues at ${expected}`);
     }
     status.doneBytes = end;
-    const isLast = end === status.totalBytes;
     try {
-      const file = this.#parts.disk.open(this.#sourcePath, { create: true });
-      try {
-        if (offset === 0) file.preallocate(status.totalBytes);
-        file.writeAt(chunk, 0, chunk.length, offset);
-        if (!isLast && end % SYNC_EVERY_BYTES < chunk.length) {
-          const failure = await new Promise((resolve) => file.sync(resolve));
-          if (failure !== null) throw failure;
-        }
-      } finally {
-        file.close();
-      }
-      if (isLast) void this.#work(() => this.#prepare());
+      this.#upload ??= new StagedFile(this.#parts, this.#sourcePath, status.totalBytes);
+      this.#upload.write(chunk);
+      if (end < status.totalBytes) return;
+      this.#upload.close();
+      void this.#work(() => this.#prepare());
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.abandon(error.message);
@@ -154,7 +149,7 @@ export class RestoreRun {
       keepLeases: this.#keepLeases,
       clusterRevision: state.store.revision(),
       minRevision,
-      onProgress: this.#check,
+      onProgress: this.#checkWriting,
     });
     if (summary.sizeBytes > quotaBytes()) {
       throw new Error(
@@ -279,6 +274,12 @@ export class RestoreRun {
     if (!this.isActive) throw new Error(this.status.error);
   };
 
+  /** Like `#check`, while a file grows whose size is not known in advance. */
+  readonly #checkWriting = (): void => {
+    this.#check();
+    checkSpace(this.#parts, this.#sourcePath, 0);
+  };
+
   #enter(phase: RestoreStatus["phase"], totalBytes: number = 0): void {
     this.#check();
     Object.assign(this.status, { phase, doneBytes: 0, totalBytes });
@@ -293,6 +294,7 @@ export class RestoreRun {
   #removeFiles(): void {
     const { images, exchange, ports } = this.#parts;
     const { id } = this.status;
+    this.#upload?.close();
     images.remove(`${id}-source`);
     images.remove(id);
     for (const member of this.#recipients) exchange.discard(member, id);

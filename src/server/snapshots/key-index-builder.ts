@@ -2,54 +2,66 @@
  * Builds the key index of a received snapshot from the rows that the check of its pages reads anyway,
  * so that the installation does not have to read the file a second time.
  */
-import { Database, type DatabaseImage } from "../../database/index.ts";
-import type { Disk } from "../../io/index.ts";
+import type { Steps } from "../../base/budget.ts";
+import { Database } from "../../database/index.ts";
+import type { Disk, DiskFile } from "../../io/index.ts";
 import { StoreLoader } from "../../mvcc/index.ts";
 
 const PAGE_CACHE_BYTES = 1 << 20;
 
 export class KeyIndexBuilder {
-  readonly #database: Database;
-  /** Null after `close`. */
-  #loader: StoreLoader | null;
+  readonly #disk: Disk;
+  readonly #path: string;
+  readonly #hashSeed: number;
+  #file: DiskFile | null = null;
+  /** Exists from the first row on, when the file is known to be a database. */
+  #loader: StoreLoader | null = null;
+  #isClosed = false;
 
-  /** `image` is the file at `path`, and its check has not started. Throws DiskError, TreeDamage. */
-  constructor(disk: Disk, path: string, image: DatabaseImage, hashSeed: number) {
-    const file = disk.open(path, { readOnly: true });
-    try {
-      this.#database = Database.open({
-        file,
-        readOnly: true,
-        pageCacheBytes: PAGE_CACHE_BYTES,
-        onFailure: (error) => {
-          throw error;
-        },
-      });
-      this.#loader = new StoreLoader({ database: this.#database, hashSeed });
-    } catch (error) {
-      file.close();
-      throw error;
-    }
-    image.observeRows((key, value) => this.#loader?.addRow(key, value));
+  constructor(disk: Disk, path: string, hashSeed: number) {
+    this.#disk = disk;
+    this.#path = path;
+    this.#hashSeed = hashSeed;
   }
 
+  /** Throws DatabaseDamage, DiskError, TreeDamage. */
+  readonly addRow = (key: Uint8Array, value: Uint8Array): void => {
+    if (this.#isClosed) return;
+    this.#loader ??= this.#open();
+    this.#loader.addRow(key, value);
+  };
+
   /**
-   * Completes the index after a successful check, until the budget is spent. When it is complete, closes
-   * the file and returns the loader, which the caller then owns. Throws DatabaseDamage, DiskError, TreeDamage.
+   * Completes the index after a successful check, and closes the file. Returns the loader, which the caller then
+   * owns, or null if there were no rows or `close` was called. Throws DatabaseDamage, DiskError, TreeDamage.
    */
-  finishStep(): StoreLoader | null {
-    const loader = this.#loader!;
-    if (!loader.step()) return null;
+  *finish(): Steps<StoreLoader | null> {
+    while (this.#loader?.step() === false) yield;
+    const loader = this.#loader;
     this.#loader = null;
-    this.#database.close();
+    this.close();
     return loader;
   }
 
   /** Frees an incomplete index and closes the file. The check can continue. */
   close(): void {
-    if (this.#loader === null) return;
-    this.#loader.discard();
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#loader?.discard();
     this.#loader = null;
-    this.#database.close();
+    this.#file?.close();
+  }
+
+  #open(): StoreLoader {
+    this.#file = this.#disk.open(this.#path, { readOnly: true });
+    const database = Database.open({
+      file: this.#file,
+      readOnly: true,
+      pageCacheBytes: PAGE_CACHE_BYTES,
+      onFailure: (error) => {
+        throw error;
+      },
+    });
+    return new StoreLoader({ database, hashSeed: this.#hashSeed });
   }
 }

@@ -9,8 +9,9 @@
  * database (etcd#18055: the clean-up of a second snapshot deleted the file that the first one was
  * about to open).
  */
-import { attempt, type Disk } from "../../io/index.ts";
+import type { Disk } from "../../io/index.ts";
 import type { StoreLoader } from "../../mvcc/index.ts";
+import { removeStaged } from "../install/staged-file.ts";
 
 const SUFFIX = ".snap.db";
 const PART_SUFFIX = `${SUFFIX}.part`;
@@ -79,11 +80,7 @@ export class ReceivedSnapshots {
    * next start.
    */
   discard(index: number): void {
-    const path = this.pathOf(index);
-    if (this.#taken.has(index)) return;
-    attempt(() => {
-      if (this.disk.exists(path)) this.disk.remove(path);
-    });
+    if (!this.#taken.has(index)) removeStaged(this.disk, this.pathOf(index));
   }
 
   /** Returns the indexes of all complete files, ascending. */

@@ -116,6 +116,13 @@ test("SnapshotReceiver rejects a snapshot with intact pages and a record that ca
   expect(files(follower)).toEqual(["db"]);
 });
 
+test("SnapshotReceiver rejects a snapshot of another history", () => {
+  const follower = putLargeValues(newFixture(), 5);
+  expect(receive(follower, sentBy(20))).toBe(false);
+  expect(files(follower)).toEqual(["db"]);
+  expect(receive(follower, putLargeValues(newFixture(), 20).send(), "2")).toBe(true);
+});
+
 test("SnapshotReceiver does not write blocks of zeros, and the file is the same", () => {
   const sent = sentBy(20);
   const tail = new Uint8Array(1 << 20);

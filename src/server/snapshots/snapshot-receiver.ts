@@ -7,27 +7,25 @@
  * under its final name before raft is told, so that the log may refer to it.
  */
 import type { MemberInstruments } from "../../api/index.ts";
-import { equalBytes } from "../../base/bytes.ts";
+import { beforeEachStep, type Steps } from "../../base/budget.ts";
 import { combineCrc32c, crc32c } from "../../base/crc32c.ts";
-import { TreeDamage } from "../../bbolt/index.ts";
-import { DatabaseImage, isCorruption } from "../../database/index.ts";
+import { isCorruption } from "../../database/index.ts";
 import type { Background } from "../../io/index.ts";
-import { attempt, type Clock, DiskError, type DiskFile, type Logger } from "../../io/index.ts";
+import { attempt, type Clock, DiskError, type Logger } from "../../io/index.ts";
 import { agreedMembers, membersInStore } from "../../migrate/index.ts";
 import type { StoreLoader } from "../../mvcc/index.ts";
 import type { SnapshotMessage, SnapshotSink, SnapshotTransfer } from "../../peer/index.ts";
-import { type AgreedMembers, neededRelease } from "../../state/cluster/index.ts";
+import type { AgreedMembers } from "../../state/cluster/index.ts";
+import type { EntryChain } from "../../state/machine/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
+import { contradictsChain, OTHER_HISTORY } from "../install/compare-history.ts";
+import { removeStaged, StagedFile } from "../install/staged-file.ts";
+import { type VerifiedDatabase, verifyDatabase } from "../install/verify-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import { correctDatabase } from "./correct-database.ts";
 import { KeyIndexBuilder } from "./key-index-builder.ts";
 import type { ReceivedSnapshots } from "./received-snapshots.ts";
-import { sameConfiguration, snapshotMetadataOf, storedMembersOf } from "./snapshot-metadata.ts";
-
-/** Bytes between two syncs, so that the last sync is short and does not delay those of the log. */
-const SYNC_EVERY_BYTES = 16 << 20;
-/** The shortest range of zeros that is worth splitting a write for. */
-const ZERO_BLOCK = new Uint8Array(32 * 1024);
+import { configurationOf, sameConfiguration } from "./snapshot-metadata.ts";
 
 export interface SnapshotReceiverParts {
   readonly files: ReceivedSnapshots;
@@ -36,8 +34,8 @@ export interface SnapshotReceiverParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
-  /** Disk space that a snapshot must leave free for the log. */
   readonly reservedBytes: number;
+  readonly chain?: EntryChain;
   readonly memory: Pick<MemoryGuard, "isExhausted">;
   /** Returns an unpredictable seed for the new key index. */
   readonly hashSeed: () => number;
@@ -92,17 +90,21 @@ export class SnapshotReceiver {
     this.#current = null;
   }
 
-  #create({ message, sizeBytes }: SnapshotTransfer): DiskFile | null {
-    const { files, logger, reservedBytes } = this.#parts;
+  #create({ message, sizeBytes }: SnapshotTransfer): StagedFile | null {
+    const { files, logger, reservedBytes, clock, instruments } = this.#parts;
     const { index } = message.snapshot;
     const path = files.partPathOf(index);
-    let file: DiskFile | null = null;
     try {
-      file = files.disk.open(path, { create: true });
-      file.truncate(0);
-      // The space is allocated now, so that a lack of it is known before anything is sent.
-      file.preallocate(sizeBytes + reservedBytes);
-      file.truncate(sizeBytes);
+      const file = new StagedFile(
+        { disk: files.disk, walSegmentBytes: reservedBytes },
+        path,
+        sizeBytes,
+      );
+      file.observeSync = () => {
+        const startMs = clock.monotonicMs();
+        return () =>
+          instruments.snapshotSyncSeconds.observe((clock.monotonicMs() - startMs) / 1000);
+      };
       logger.info("receiving database snapshot", {
         "incoming-snapshot-index": index,
         "incoming-snapshot-size-bytes": sizeBytes,
@@ -115,10 +117,7 @@ export class SnapshotReceiver {
         path,
         error: error.message,
         "incoming-snapshot-size-bytes": sizeBytes,
-        "bytes-kept-free-for-the-log": reservedBytes,
       });
-      file?.close();
-      removeQuietly(files, path);
       return null;
     }
   }
@@ -130,27 +129,21 @@ class Arriving implements SnapshotSink {
   checksum = 0;
   readonly #parts: SnapshotReceiverParts;
   readonly #transfer: SnapshotTransfer;
-  #file: DiskFile | null;
+  readonly #file: StagedFile;
   readonly #ended: (arriving: Arriving) => void;
   readonly #path: string;
   readonly #startMs: number;
   #state: "connected" | "suspended" | "finishing" | "over" = "suspended";
   /** Reason why the snapshot will be rejected, whatever else arrives. */
   #problem: string | null = null;
-  #unsyncedBytes = 0;
-  #isSyncing = false;
-  /** Starts the final sync when the running one has finished. */
-  #nextSync: (() => void) | null = null;
-  #image: DatabaseImage | null = null;
-  #isChecked = false;
-  #builder: KeyIndexBuilder | null = null;
+  #checking: Steps<string | null> | null = null;
   /** The complete key index, until raft accepts the snapshot. */
   #loader: StoreLoader | null = null;
 
   constructor(
     parts: SnapshotReceiverParts,
     transfer: SnapshotTransfer,
-    file: DiskFile,
+    file: StagedFile,
     ended: (arriving: Arriving) => void,
   ) {
     this.#parts = parts;
@@ -203,13 +196,7 @@ class Arriving implements SnapshotSink {
     this.receivedBytes += chunk.length;
     this.checksum = combineCrc32c(this.checksum, checksum, chunk.length);
     if (this.#problem !== null) return;
-    const failure = attempt(() => writeSparse(this.#file!, chunk, position));
-    if (failure !== null) {
-      this.#problem = failure.message;
-      return;
-    }
-    this.#unsyncedBytes += chunk.length;
-    if (this.#unsyncedBytes >= SYNC_EVERY_BYTES && !this.#isSyncing) this.#sync(() => {});
+    this.#problem = attempt(() => this.#file.write(chunk))?.message ?? null;
   }
 
   suspend(): void {
@@ -226,6 +213,11 @@ class Arriving implements SnapshotSink {
     }
     if (this.receivedBytes < this.#transfer.sizeBytes)
       this.#problem ??= "the transfer is incomplete";
+    if (this.#problem !== null) {
+      this.abandon(this.#problem);
+      done(false);
+      return;
+    }
     this.#state = "finishing";
     // The disk writes the rest of the file while the check reads it from the system's cache.
     let pending = 2;
@@ -237,7 +229,10 @@ class Arriving implements SnapshotSink {
       else this.abandon(this.#problem ?? "the member is stopping");
       done(accepted);
     };
-    this.#sync(conclude);
+    this.#file.finish((error) => {
+      this.#problem ??= error?.message ?? null;
+      conclude();
+    });
     this.#check(conclude);
   }
 
@@ -250,60 +245,13 @@ class Arriving implements SnapshotSink {
       "incoming-snapshot-index": index,
       reason,
     });
-    this.#closeImage();
+    this.#checking?.return(null);
     this.#loader?.discard();
     this.#loader = null;
-    this.#closeFile();
-    removeQuietly(files, this.#path);
+    this.#file.close();
+    removeStaged(files.disk, this.#path);
     files.discard(index);
     this.#ended(this);
-  }
-
-  /**
-   * Syncs the file. A failure ends this transfer and never the member, because the file is not part
-   * of any state yet. Syncs never overlap, because the system reports an error to only one of them.
-   */
-  #sync(done: () => void): void {
-    if (this.#problem !== null || this.#state === "over") {
-      done();
-      return;
-    }
-    if (this.#isSyncing) {
-      this.#nextSync = () => this.#sync(done);
-      return;
-    }
-    const { clock, instruments } = this.#parts;
-    const startMs = clock.monotonicMs();
-    this.#isSyncing = true;
-    this.#unsyncedBytes = 0;
-    this.#file!.sync((error) => {
-      this.#isSyncing = false;
-      instruments.snapshotSyncSeconds.observe((clock.monotonicMs() - startMs) / 1000);
-      if (error !== null) this.#problem ??= error.message;
-      if (this.#state === "over") this.#closeFile();
-      const next = this.#nextSync;
-      this.#nextSync = null;
-      done();
-      next?.();
-    });
-  }
-
-  /**
-   * Closes the file once no sync is running, because the descriptor could be reused for another
-   * file during one.
-   */
-  #closeFile(): void {
-    const file = this.#file;
-    if (file === null || this.#isSyncing) return;
-    this.#file = null;
-    attempt(() => file.close());
-  }
-
-  #closeImage(): void {
-    this.#builder?.close();
-    this.#builder = null;
-    this.#image?.close();
-    this.#image = null;
   }
 
   /**
@@ -311,63 +259,52 @@ class Arriving implements SnapshotSink {
    * it.
    */
   #check(done: () => void): void {
-    if (this.#problem !== null) {
-      done();
-      return;
-    }
-    const image = DatabaseImage.open(this.#parts.files.disk, this.#path);
-    if (typeof image === "string") {
-      this.#problem = image;
-      done();
-      return;
-    }
-    this.#image = image;
-    this.#problem = catchFailure(() => this.#startIndex(image));
+    const steps = this.#checkSteps();
+    this.#checking = steps;
     this.#parts.background.add(() => {
-      if (this.#image === null) return false; // transfer was abandoned
-      const found = this.#problem ?? catchFailure(() => this.#checkStep(image));
-      if (found === "more") return true;
-      this.#problem ??= found;
-      const stored = found === null ? storedMembersOf(image) : null;
-      this.#closeImage();
-      if (stored !== null) this.#correct(stored);
+      if (this.#state === "over") return false;
+      const step = steps.next();
+      if (!step.done) return true;
+      this.#problem ??= step.value;
       done();
       return false;
     });
   }
 
-  /** Starts to build the key index, unless an earlier snapshot is waiting, whose index needs the memory. */
-  #startIndex(image: DatabaseImage): null {
-    const { files, hashSeed } = this.#parts;
-    if (files.newestTaken() === 0) {
-      this.#builder = new KeyIndexBuilder(files.disk, this.#path, image, hashSeed());
-    }
-    return null;
-  }
-
-  /** Returns the problem found, null for a sound image, or "more" to continue. */
-  #checkStep(image: DatabaseImage): string | null {
-    if (this.#builder !== null && this.#parts.memory.isExhausted()) {
-      // The check must finish regardless. The installation can restart the member to make room.
-      this.#builder.close();
-      this.#builder = null;
-    }
-    if (!this.#isChecked) {
-      this.#isChecked = image.checkStep();
-      if (!this.#isChecked) return "more";
-      const problem = image.problems[0] ?? this.#markProblem(image);
+  /** Returns the reason to reject the snapshot, or null. */
+  *#checkSteps(): Steps<string | null> {
+    const { files, hashSeed, memory, wal } = this.#parts;
+    const builder = new KeyIndexBuilder(files.disk, this.#path, hashSeed());
+    // An earlier snapshot that is waiting needs the memory for its own index.
+    if (files.newestTaken() > 0) builder.close();
+    // The check must finish even without memory for the index. The installation can restart the member to make room.
+    const checkMemory = (): void => {
+      if (memory.isExhausted()) builder.close();
+    };
+    try {
+      const found = yield* beforeEachStep(
+        verifyDatabase(files.disk, this.#path, builder.addRow),
+        checkMemory,
+      );
+      if (typeof found === "string") return found;
+      const mismatch = this.#mismatch(found);
+      if (mismatch !== null) return mismatch;
       // After a crash, an earlier release would install the snapshot without looking into it.
-      if (problem === null) this.#parts.wal.requireRelease(neededRelease(image));
-      return problem ?? "more";
+      wal.requireRelease(found.release);
+      this.#loader = yield* beforeEachStep(builder.finish(), checkMemory);
+      this.#correct({ members: found.members, removedIds: found.removed });
+      return null;
+    } catch (error) {
+      if (!(error instanceof DiskError || isCorruption(error))) throw error;
+      return error.message;
+    } finally {
+      builder.close();
     }
-    if (this.#builder === null) return null;
-    this.#loader = this.#builder.finishStep();
-    return this.#loader === null ? "more" : null;
   }
 
-  #markProblem(image: DatabaseImage): string | null {
+  #mismatch(found: VerifiedDatabase): string | null {
     const { snapshot } = this.#transfer.message;
-    const found = snapshotMetadataOf(image);
+    if (this.#parts.chain && contradictsChain(found, this.#parts.chain)) return OTHER_HISTORY;
     if (found.index !== snapshot.index || found.term !== snapshot.term) {
       return (
         `it contains the state at index ${found.index} (term ${found.term}), but ` +
@@ -376,7 +313,7 @@ class Arriving implements SnapshotSink {
     }
     const isRight =
       this.#transfer.etcdStore !== undefined ||
-      sameConfiguration(found.configuration, snapshot.configuration);
+      sameConfiguration(configurationOf(found.members), snapshot.configuration);
     return isRight ? null : "its membership differs from that in the snapshot message";
   }
 
@@ -389,13 +326,8 @@ class Arriving implements SnapshotSink {
       message.snapshot.configuration,
       described.members.length > 0 ? described : stored,
     );
-    try {
-      const { files, logger } = this.#parts;
-      correctDatabase(files.disk, this.#path, stored, agreed, logger);
-    } catch (error) {
-      if (!(error instanceof DiskError || error instanceof TreeDamage)) throw error;
-      this.#problem = error.message;
-    }
+    const { files, logger } = this.#parts;
+    correctDatabase(files.disk, this.#path, stored, agreed, logger);
   }
 
   /** Renames the file to its final name, durably. */
@@ -403,7 +335,6 @@ class Arriving implements SnapshotSink {
     const { files } = this.#parts;
     const path = files.pathOf(this.#transfer.message.snapshot.index);
     try {
-      this.#closeFile();
       files.disk.rename(this.#path, path);
       files.disk.syncDirectory(files.directory);
     } catch (error) {
@@ -435,35 +366,4 @@ class Arriving implements SnapshotSink {
     });
     files.discard(index);
   }
-}
-
-/** Returns the result of `action`, or the message of the disk error or corruption that it throws. */
-function catchFailure(action: () => string | null): string | null {
-  try {
-    return action();
-  } catch (error) {
-    if (!(error instanceof DiskError || isCorruption(error))) throw error;
-    return error.message;
-  }
-}
-
-/**
- * Writes a chunk except for its blocks of zeros, which the preallocated file contains already. The
- * sender fills free pages with zeros, and they are much of a database after a compaction.
- */
-function writeSparse(file: DiskFile, chunk: Uint8Array, position: number): void {
-  let start = 0;
-  for (let at = 0; at < chunk.length; at += ZERO_BLOCK.length) {
-    if (!equalBytes(chunk.subarray(at, at + ZERO_BLOCK.length), ZERO_BLOCK)) continue;
-    if (at > start) file.writeAt(chunk, start, at - start, position + start);
-    start = at + ZERO_BLOCK.length;
-  }
-  if (start < chunk.length) file.writeAt(chunk, start, chunk.length - start, position + start);
-}
-
-/** Removes the file. If this fails, the next start removes it. */
-function removeQuietly(files: ReceivedSnapshots, path: string): void {
-  attempt(() => {
-    if (files.disk.exists(path)) files.disk.remove(path);
-  });
 }

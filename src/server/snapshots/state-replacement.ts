@@ -38,6 +38,7 @@ import type { AuthStore } from "../../state/auth/index.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
 import type { LeaseLoader, Lessor } from "../../state/lease/index.ts";
 import type { StateMachine } from "../../state/machine/index.ts";
+import { switchDatabase } from "../install/switch-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { ReceivedSnapshots } from "./received-snapshots.ts";
 
@@ -183,8 +184,7 @@ export class StateReplacement {
   #open(metadata: SnapshotMetadata): DiskFile {
     const { files, databasePath } = this.#parts;
     const { disk } = files;
-    disk.rename(files.pathOf(metadata.index), databasePath);
-    disk.syncDirectory(files.directory);
+    switchDatabase(disk, files.pathOf(metadata.index), databasePath, { keepsIndex: true });
     const file = disk.open(databasePath);
     if (!file.tryLock()) {
       throw new DiskError(

@@ -12,9 +12,11 @@
  *
  * Running it again after another crash ends in the same state.
  */
+
 import { DatabaseImage } from "../../database/index.ts";
 import { attempt, type Disk, type Logger } from "../../io/index.ts";
 import { makeLogDurable, newestSnapshotMark } from "../../wal/index.ts";
+import { switchDatabase } from "../install/switch-database.ts";
 import { ReceivedSnapshots } from "../snapshots/received-snapshots.ts";
 import { DamagedFiles } from "./start-problem.ts";
 
@@ -41,9 +43,6 @@ export function adoptReceivedSnapshot(options: AdoptionOptions): number {
   if (present.length === 0) return 0;
   const adopted = options.hasLog ? adopt(options, files) : 0;
   for (const index of present) files.discard(index);
-  // The directory is synced before the database is written to. If the rename were lost afterwards,
-  // the old file would be behind its log.
-  disk.syncDirectory(snapshotDirectory);
   return adopted;
 }
 
@@ -76,7 +75,7 @@ function adopt(options: AdoptionOptions, files: ReceivedSnapshots): number {
   // After a kill the mark may exist only in the system's memory. It must not be lost while the new
   // database survives.
   makeLogDurable(disk, walDirectory);
-  disk.rename(path, databasePath);
+  switchDatabase(disk, path, databasePath);
   return mark.index;
 }
 

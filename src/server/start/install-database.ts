@@ -10,22 +10,11 @@
  */
 import type { MemberPaths } from "../../base/member-paths.ts";
 import type { Disk } from "../../io/index.ts";
-import { hexId, type Member } from "../../state/cluster/index.ts";
 import { type WalReport, WriteAheadLog } from "../../wal/index.ts";
+import { compareWithLog, type Mismatch } from "../install/compare-history.ts";
+import { switchDatabase } from "../install/switch-database.ts";
+import type { VerifiedDatabase } from "../install/verify-database.ts";
 import { ReceivedSnapshots } from "../snapshots/received-snapshots.ts";
-import { releaseOfDatabase } from "./older-and-newer.ts";
-
-/** State in a database that was fetched from another member. */
-export interface FetchedState {
-  /** Last log entry that is applied to the database. */
-  readonly index: number;
-  readonly term: number;
-  readonly members: readonly Member[];
-  readonly removed: readonly bigint[];
-}
-
-/** Position of a fetched state relative to the log, or the reason why the two do not fit. */
-type Place = "in-log" | "ahead" | { readonly refusal: string };
 
 /** Returns the path of a fetched database until it is installed. A start removes such a file. */
 export function fetchedPath({ snapshotDirectory }: MemberPaths): string {
@@ -34,72 +23,36 @@ export function fetchedPath({ snapshotDirectory }: MemberPaths): string {
 
 /**
  * Replaces the database by the fetched one. A crash at any point leaves the old database or the new
- * one, with a log that fits it. `closeOld` is called right before the rename, because Windows does
- * not replace an open file. Returns null, or the reason why nothing was changed. Throws DiskError.
+ * one, with a log that fits it. See SwitchOptions for `releaseOld`. After a Mismatch, nothing has changed.
+ * Throws DiskError.
  */
 export async function installDatabase(
   disk: Disk,
   paths: MemberPaths,
-  state: FetchedState,
-  report: WalReport,
-  closeOld: () => void,
-): Promise<string | null> {
-  const place = placeOf(state, report);
-  if (typeof place !== "string") return place.refusal;
-  const part = fetchedPath(paths);
-  const path = place === "ahead" ? await replaceLog(disk, paths, state, report, part) : part;
-  const { snapshotDirectory, databasePath } = paths;
-  // The index was built from the corrupt file, and must not outlive it.
-  const indexPath = `${snapshotDirectory}/index.cairn`;
-  if (disk.exists(indexPath)) disk.remove(indexPath);
-  disk.syncDirectory(snapshotDirectory);
-  closeOld();
-  disk.rename(path, databasePath);
-  disk.syncDirectory(snapshotDirectory);
-  return null;
-}
-
-export function placeOf(state: FetchedState, report: WalReport): Place {
-  const { memberId } = report.metadata!;
-  if (state.removed.includes(memberId)) {
-    return { refusal: `member ${hexId(memberId)} was removed from the cluster` };
-  }
-  if (!state.members.some(({ id }) => id === memberId)) {
-    return { refusal: `it has no record of member ${hexId(memberId)}; it may be out of date` };
-  }
-  const { index, term } = state;
-  if (index < report.previous.index) {
-    return {
-      refusal: `it ends at entry ${index}, but the log begins after entry ${report.previous.index}`,
-    };
-  }
-  // The snapshot ends after the log, so log entries that it lacks were never committed.
-  if (index > report.lastIndex) return "ahead";
-  const own = report.termOf(index);
-  if (own === term) return "in-log";
-  // This entry of the log was never committed; the leader would overwrite it.
-  if (own >= 0 && own < term && index > report.hardState.commit) return "ahead";
-  return {
-    refusal:
-      `entry ${index} has term ${term} in that database but term ` +
-      `${own} in the log, so their histories have diverged`,
-  };
+  fetched: VerifiedDatabase,
+  releaseOld: () => void,
+): Promise<"in-log" | "ahead" | Mismatch> {
+  const comparison = compareWithLog(fetched, disk, paths.walDirectory);
+  if ("reason" in comparison) return comparison;
+  const { kind, log } = comparison;
+  const path = kind === "ahead" ? await replaceLog(disk, paths, fetched, log) : fetchedPath(paths);
+  switchDatabase(disk, path, paths.databasePath, { releaseOld });
+  return kind;
 }
 
 /**
- * Restarts the log from the fetched state in `part`, and returns the new path of that file. Term and
+ * Restarts the log from the fetched state, and returns the new path of its file. Term and
  * vote are kept unless the state has a newer term.
  */
-export async function replaceLog(
+async function replaceLog(
   disk: Disk,
   paths: MemberPaths,
-  { index, term }: FetchedState,
+  { index, term, release }: VerifiedDatabase,
   report: WalReport,
-  part: string,
 ): Promise<string> {
   const files = new ReceivedSnapshots(disk, paths.snapshotDirectory);
   const path = files.pathOf(index);
-  disk.rename(part, path);
+  disk.rename(fetchedPath(paths), path);
   disk.syncDirectory(files.directory);
   const { previous } = report;
   const options = { disk, directory: paths.walDirectory };
@@ -107,7 +60,7 @@ export async function replaceLog(
   try {
     const own = recovered.hardState;
     const isNewTerm = own.term < term;
-    log.requireRelease(releaseOfDatabase(disk, path));
+    log.requireRelease(release);
     log.replaceBySnapshot(index, term);
     log.append([], {
       term: isNewTerm ? term : own.term,

@@ -41,17 +41,6 @@ function clusterVersionOf(image: DatabaseImage): string {
   return version;
 }
 
-/** Returns the oldest release that can open a database. A file that is not a database needs none. */
-export function releaseOfDatabase(disk: Disk, path: string): Release {
-  const image = DatabaseImage.open(disk, path);
-  if (typeof image === "string") return FIRST_RELEASE;
-  try {
-    return neededRelease(image);
-  } finally {
-    image.close();
-  }
-}
-
 /** Returns the oldest release that can apply these entries. */
 export function releaseFor(entries: readonly Entry[]): Release {
   let newest = 0;

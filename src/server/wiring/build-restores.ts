@@ -31,6 +31,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     images: built.restoreImages,
     proposer: built.proposer,
     disk,
+    walSegmentBytes: options.walSegmentBytes,
     clock,
     logger,
     random,

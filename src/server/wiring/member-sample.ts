@@ -36,7 +36,7 @@ export function sampleOf(options: MemberOptions, parts: BuiltParts): MemberSampl
     diskStallsTotal: parts.diskWatch.stalls,
     diskStalledSeconds: parts.loop.diskStalledMs() / 1000,
     diskFreeBytes: leastFreeBytes(options.disk, [snapshotDirectory, walDirectory]),
-    corruption: parts.corruption.rejection?.message ?? null,
+    corruption: parts.corruption.report(),
     divergedIds: parts.divergence.records.peers(),
     databaseRepairsTotal: (options.repairCount ?? 0) + parts.scrubber.metaRepairs,
     scrub: parts.scrubber,

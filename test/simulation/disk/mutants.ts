@@ -35,9 +35,11 @@ const MUTANTS: readonly Mutant[] = [
     "a repair does not verify its copy",
     "lost-write",
     "corrupt-copy",
-    FETCH,
-    "if (image.problems.length > 0) return",
-    "if (path.endsWith('/db') && image.problems.length > 0) return",
+    "server/install/verify-database.ts",
+    "const result = yield* verifyImage(image, onRow);",
+    `if (path.includes("repair")) image.checkStep = () => true;
+    if (path.includes("repair")) image.observeRows = (visit) => visit(new Uint8Array(17).fill(95, 8, 9), new Uint8Array());
+    const result = yield* verifyImage(image, onRow);`,
   ],
   [
     "a received snapshot is not verified",

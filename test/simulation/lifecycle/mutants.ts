@@ -138,7 +138,7 @@ const SCRIPTED: readonly [name: string, file: string, test: string, ...edits: Ed
     "a member without the image exits instead of fetching a database",
     APPLIER_TEST,
     "without the image asks for a repair",
-    edit(APPLIER, "contain(new DatabaseDamage(databasePath, reason))", "false"),
+    edit(APPLIER, "contain(cause)", "false"),
   ],
   [
     "a restore is proposed before the other members have its image",

@@ -3,10 +3,12 @@
  * The new file replaces the old one only when it is complete and durable, so a crash leaves one of
  * the two intact.
  */
+
 import { withoutEndSlash } from "../../../base/directory-path.ts";
 import { memberPaths } from "../../../base/member-paths.ts";
 import { TreeCheck, TreeCompact, TreeFile } from "../../../bbolt/index.ts";
 import { attempt, type Disk, type DiskFile } from "../../../io/index.ts";
+import { switchDatabase } from "../../../server/index.ts";
 import { type Command, ExitError, stringFlag } from "../../args/index.ts";
 import { byteSizeText } from "../../output/index.ts";
 import type { UtilityContext } from "../context.ts";
@@ -57,8 +59,7 @@ async function defragment(
   ]);
   try {
     const after = rewrite(disk, file, `${path}.tmp`);
-    disk.rename(`${path}.tmp`, path);
-    disk.syncDirectory(paths.snapshotDirectory);
+    switchDatabase(disk, `${path}.tmp`, path, { keepsIndex: true });
     log("finished defragmenting directory", [
       ["path", path],
       ["current-db-size-bytes-diff", after - before],

@@ -1,10 +1,10 @@
 /** Talks to the other members through their client endpoints. */
 import { ALARM_NAMES, AlarmType, EtcdError, errUnhealthy } from "../../../api/index.ts";
-import { type DiskFile, pause } from "../../../io/index.ts";
+import { pause } from "../../../io/index.ts";
 import type { Member } from "../../../state/cluster/index.ts";
 import { errorText, type Session } from "../../ctl/session.ts";
-import { DIGEST_BYTES, writeSnapshot } from "../../ctl/write-snapshot.ts";
-import type { PeerStatus, RepairPeers } from "./peers.ts";
+import { writeSnapshot } from "../../ctl/write-snapshot.ts";
+import type { CreateFile, PeerStatus, RepairPeers } from "./peers.ts";
 import { RepairProblem } from "./repair-problem.ts";
 
 const PATIENCE_MS = 30_000;
@@ -60,15 +60,22 @@ export class ClientPeers implements RepairPeers {
     return member.ID;
   }
 
-  async fetchDatabase(endpoint: string, file: DiskFile): Promise<void> {
+  async fetchDatabase(endpoint: string, create: CreateFile): Promise<void> {
     const { client, context } = this.#session;
     const one = client.only(endpoint);
+    let file: ReturnType<CreateFile> | undefined;
+    let sizeBytes = 0;
     try {
-      const { sizeBytes } = await orRefuse("fetch a snapshot", async () => {
+      await orRefuse("fetch a snapshot", async () => {
         await one.logIn();
-        return writeSnapshot(context.newDigest, file, one.maintenance.snapshot());
+        await writeSnapshot(context.newDigest, one.maintenance.snapshot(), (response, position) => {
+          const { blob, remaining_bytes: remainingBytes } = response;
+          // The announced size does not include the digest, which comes last.
+          sizeBytes ||= blob.length + remainingBytes;
+          file ??= create(sizeBytes);
+          if (position < sizeBytes) file.write(blob);
+        });
       });
-      file.truncate(sizeBytes - DIGEST_BYTES);
     } finally {
       one.close();
     }

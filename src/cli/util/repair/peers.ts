@@ -2,7 +2,7 @@
  * Interface to the other members for a repair. `client-peers.ts` implements it over the network.
  */
 
-import type { DiskFile } from "../../../io/index.ts";
+import type { StagedFile } from "../../../server/index.ts";
 import type { Member } from "../../../state/cluster/index.ts";
 
 /** Status reported by a member. */
@@ -17,6 +17,8 @@ export interface PeerStatus {
   readonly corrupt: readonly bigint[];
 }
 
+export type CreateFile = (sizeBytes: number) => Pick<StagedFile, "write">;
+
 /** Each method throws RepairProblem when the cluster does not answer or refuses. */
 export interface RepairPeers {
   /** Returns the status of every endpoint that answers. */
@@ -27,6 +29,6 @@ export interface RepairPeers {
   remove(memberId: bigint): Promise<void>;
   /** Adds a member and returns its id. */
   add(peerUrls: readonly string[], isLearner: boolean): Promise<bigint>;
-  /** Writes the whole database of the member to the start of the file and checks its SHA-256. */
-  fetchDatabase(endpoint: string, file: DiskFile): Promise<void>;
+  /** Writes the whole database of the member to the file that `create` returns, and checks its SHA-256. */
+  fetchDatabase(endpoint: string, create: CreateFile): Promise<void>;
 }

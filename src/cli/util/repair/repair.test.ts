@@ -4,9 +4,10 @@ import { storedRuns } from "../../../bbolt/testing/edit-pages.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
 import { PowerCut } from "../../../io/testing/fault-disk.ts";
 import { RecordingLogger } from "../../../io/testing/recording-logger.ts";
-import { fetchedPath, installDatabase } from "../../../server/index.ts";
+import { DivergenceRecords, fetchedPath, installDatabase } from "../../../server/index.ts";
 import { adoptReceivedSnapshot } from "../../../server/start/adopt-snapshot.ts";
 import { saveSnapshotFile, WriteAheadLog } from "../../../wal/index.ts";
+import { checkDatabase } from "./check-database.ts";
 import { type Inspection, inspect } from "./inspect.ts";
 import { RepairProblem } from "./repair-problem.ts";
 import { replaceDatabase } from "./replace-database.ts";
@@ -20,6 +21,7 @@ import {
   memberOf,
   PATHS,
   RepairFixture,
+  SEGMENT_BYTES,
   SELF,
   statusOf,
 } from "./testing/repair-fixture.ts";
@@ -262,6 +264,47 @@ test("replaceDatabase refuses what does not fit, and then changes nothing", asyn
   }
 });
 
+test.each([
+  ["the same history", "entry 2".repeat(20), "nothing"],
+  ["another history", "another command", "database"],
+])(
+  "replaceDatabase compares a database with %s that is ahead of the log",
+  async (_name, firstCommand, damaged) => {
+    const fixture = RepairFixture.whole();
+    fixture.rotDatabase();
+    fixture.peers.serve("e3", { index: 90, term: 3, firstCommand });
+    const before = filesOf(fixture);
+    if (damaged === "nothing") await repairDatabase(fixture);
+    else {
+      expect(await problemOf(repairDatabase(fixture))).toMatch(/diverged.*--replace=member/s);
+      expect(filesOf(fixture)).toBe(before);
+    }
+    expect(look(fixture).damaged).toBe(damaged);
+  },
+);
+
+test("replaceDatabase skips a peer that is known to have diverged, and keeps the record", async () => {
+  const fixture = RepairFixture.whole();
+  const records = () => new DivergenceRecords(fixture.disk, PATHS.dataDirectory);
+  records().add(0xa3n, 7);
+  for (const endpoint of ["e2", "e3"]) fixture.peers.serve(endpoint, { index: 47, term: 3 });
+  await repairDatabase(fixture);
+  expect([fixture.peers.calls, records().peers()]).toEqual([["fetch e2"], [0xa3n]]);
+});
+
+test("replaceDatabase leaves room for a segment of the log", async () => {
+  const fixture = RepairFixture.whole();
+  const { disk, peers } = fixture;
+  peers.serve("e3", { index: 47, term: 3 });
+  disk.capacityBytes = disk.usedBytes() + peers.images.get("e3")!.length + SEGMENT_BYTES - 1;
+  const before = filesOf(fixture);
+  await expect(repairDatabase(fixture)).rejects.toThrow("not enough space");
+  expect(filesOf(fixture)).toBe(before);
+  disk.capacityBytes++;
+  await repairDatabase(fixture);
+  expect(look(fixture).database).toMatchObject({ index: 47 });
+});
+
 test("replaceDatabase asks the next member where the first has nothing that fits", async () => {
   const fixture = RepairFixture.whole();
   fixture.rotDatabase();
@@ -328,6 +371,8 @@ test("a power cut at any step of an automatic repair leaves files that start or 
     const make = () => {
       const fixture = RepairFixture.whole();
       fixture.rotDatabase();
+      fixture.disk.open(`${PATHS.snapshotDirectory}/index.cairn`, { create: true }).close();
+      fixture.syncAll();
       return fixture;
     };
     const run = async (fixture: RepairFixture) => {
@@ -338,8 +383,8 @@ test("a power cut at any step of an automatic repair leaves files that start or 
       expect(disk.exists(PATHS.databasePath)).toBe(true);
       if (damaged === "nothing" || log.kind !== "whole") return;
       makeDatabase(disk, fetchedPath(PATHS), { index, term });
-      const state = { index, term, members: [memberOf(SELF)], removed: [] };
-      expect(await installDatabase(disk, PATHS, state, log.report, () => {})).toBeNull();
+      const state = checkDatabase(disk, fetchedPath(PATHS));
+      expect(await installDatabase(disk, PATHS, state, () => {})).toBeString();
     };
     const steps = await cutEverywhere(make, run, (fixture) => {
       expect(look(fixture)).toMatchObject({
@@ -347,6 +392,7 @@ test("a power cut at any step of an automatic repair leaves files that start or 
         database: { index },
         log: { report: { hardState: { term: 4, vote: 0xa2n } } },
       });
+      expect(fixture.disk.list(PATHS.snapshotDirectory)).not.toContain("index.cairn");
     });
     expect(steps).toBeGreaterThan(10);
   }

@@ -5,15 +5,30 @@
  * An interrupted run can be repeated: the member does not start until the new file is in place, and
  * the damaged file is kept beside it.
  */
+
+import { runSteps } from "../../../base/budget.ts";
 import type { MemberPaths } from "../../../base/member-paths.ts";
-import { type Clock, type Disk, DiskError } from "../../../io/index.ts";
-import { fetchedPath, placeOf, ReceivedSnapshots, replaceLog } from "../../../server/index.ts";
+import type { Clock, Disk } from "../../../io/index.ts";
+import {
+  DivergenceRecords,
+  fetchedPath,
+  installDatabase,
+  type Mismatch,
+  ReceivedSnapshots,
+  removeStaged,
+  StagedFile,
+  switchDatabase,
+  unusable,
+  verifyDatabase,
+} from "../../../server/index.ts";
 import { hexId } from "../../../state/cluster/index.ts";
-import { checkDatabase, type WholeDatabase } from "./check-database.ts";
 import { adoptable, type Inspection } from "./inspect.ts";
-import type { RepairPeers } from "./peers.ts";
+import type { PeerStatus, RepairPeers } from "./peers.ts";
 import { RepairProblem } from "./repair-problem.ts";
 import { survey, trustworthy } from "./survey.ts";
+
+export const DISCARD_HISTORY_ADVICE =
+  "to discard it, add --replace=member and list only the members to keep in --endpoints";
 
 export interface RepairParts {
   readonly disk: Disk;
@@ -30,105 +45,77 @@ export interface RepairParts {
  * DiskError.
  */
 export async function replaceDatabase(parts: RepairParts, inspection: Inspection): Promise<void> {
-  const { disk, paths, peers, say } = parts;
+  const { disk, paths, say } = parts;
   const { log, received } = inspection;
   if (log.kind !== "whole") throw new RepairProblem("the write-ahead log is not intact");
-  const { report } = log;
   const local = adoptable(log, received);
   if (local !== null) {
     say(`using the snapshot ${local.path} as the database, because the log continues from it`);
-    takeName(parts, local.path);
-    return;
+    switchDatabase(disk, local.path, paths.databasePath, { releaseOld: () => setAside(parts) });
+  } else await installFromPeers(parts, trustworthy(await survey(parts.peers, log.report.metadata)));
+  const files = new ReceivedSnapshots(disk, paths.snapshotDirectory);
+  for (const index of files.present()) files.discard(index);
+}
+
+async function installFromPeers(parts: RepairParts, peers: readonly PeerStatus[]): Promise<void> {
+  const lines = ["no database could be fetched:"];
+  let hasDiverged = false;
+  for (const peer of peers) {
+    const mismatch = await installFrom(parts, peer);
+    if (mismatch === null) return;
+    hasDiverged ||= mismatch.kind === "diverged";
+    lines.push(`  ${peer.endpoint}: ${mismatch.reason}`);
   }
-  const statuses = trustworthy(await survey(peers, report.metadata));
-  const part = fetchedPath(paths);
-  const refusals: string[] = [];
-  for (const { endpoint, memberId } of statuses) {
-    const fetched = await fetch(parts, endpoint, part);
-    if (typeof fetched === "string") {
-      refusals.push(`${endpoint}: ${fetched}`);
-      continue;
-    }
+  if (hasDiverged)
+    lines.push(
+      `This member's history may have writes that the others lack; ${DISCARD_HISTORY_ADVICE}`,
+    );
+  throw new RepairProblem(lines.join("\n"));
+}
+
+/** Returns null once the peer's database is installed. Otherwise, nothing has changed. */
+async function installFrom(
+  parts: RepairParts,
+  { endpoint, memberId }: PeerStatus,
+): Promise<Mismatch | null> {
+  const { disk, paths, peers, say } = parts;
+  const reason = new DivergenceRecords(disk, paths.dataDirectory).repairObstacle(memberId);
+  if (reason !== null) return { kind: "diverged", reason };
+  const path = fetchedPath(paths);
+  let file: StagedFile | undefined;
+  try {
+    await peers.fetchDatabase(endpoint, (sizeBytes) => {
+      file = new StagedFile(parts, path, sizeBytes);
+      return file;
+    });
+    await file!.finished();
+    const fetched = runSteps(verifyDatabase(disk, path));
+    if (typeof fetched === "string") return unusable(fetched);
     say(
       `fetched the database of member ${hexId(memberId)} from ${endpoint}: entry ${fetched.index} of term ` +
         `${fetched.term}, revision ${fetched.revision}`,
     );
-    const place = placeOf(fetched, report);
-    if (place === "in-log") takeName(parts, part);
-    else if (place === "ahead") {
-      const path = await replaceLog(disk, paths, fetched, report, part);
+    const result = await installDatabase(disk, paths, fetched, () => setAside(parts));
+    if (result === "ahead") {
       say(
         `the fetched database is ahead of the log, so the log now continues from entry ${fetched.index}`,
       );
-      takeName(parts, path);
-    } else {
-      refusals.push(`${endpoint}: ${place.refusal}`);
-      disk.remove(part);
-      continue;
     }
-    return;
-  }
-  throw new RepairProblem(`no database could be fetched:\n  ${refusals.join("\n  ")}`);
-}
-
-/**
- * Fetches a database and checks it. Returns it once it is durable, or the reason why it is
- * unusable.
- */
-async function fetch(
-  { disk, peers }: RepairParts,
-  endpoint: string,
-  part: string,
-): Promise<WholeDatabase | string> {
-  if (disk.exists(part)) disk.remove(part);
-  const file = disk.open(part, { create: true, exclusive: true });
-  let isWhole = false;
-  try {
-    await peers.fetchDatabase(endpoint, file);
-    file.syncNow();
-    isWhole = true;
+    return typeof result === "string" ? null : result;
   } catch (error) {
     if (!(error instanceof RepairProblem)) throw error;
-    return error.message;
+    return unusable(error.message);
   } finally {
-    file.close();
-    if (!isWhole) disk.remove(part);
+    file?.close();
+    removeStaged(disk, path);
   }
-  const state = checkDatabase(disk, part);
-  if (state.kind === "whole") return state;
-  disk.remove(part);
-  return state.kind === "damaged" ? state.problem : "no data was received";
 }
 
-/** Renames the damaged file and puts the new one in its place. */
-function takeName({ disk, clock, paths, say }: RepairParts, path: string): void {
-  const { databasePath, snapshotDirectory } = paths;
-  if (disk.exists(databasePath)) {
-    const aside = `${databasePath}.damaged-${timeText(clock)}`;
-    disk.rename(databasePath, aside);
-    say(`kept the corrupt database as ${aside}`);
-  }
-  disk.rename(path, databasePath);
-  disk.syncDirectory(snapshotDirectory);
-  removeLeftovers(disk, snapshotDirectory);
-}
-
-/** Removes the key index of the old database and outdated snapshots. */
-function removeLeftovers(disk: Disk, directory: string): void {
-  const files = new ReceivedSnapshots(disk, directory);
-  const leftovers = [...files.present().map((index) => files.pathOf(index))];
-  leftovers.push(
-    `${directory}/index.cairn`,
-    ...files.parts().map((name) => `${directory}/${name}`),
-  );
-  for (const path of leftovers) {
-    try {
-      if (disk.exists(path)) disk.remove(path);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
-  }
-  disk.syncDirectory(directory);
+function setAside({ disk, clock, paths: { databasePath }, say }: RepairParts): void {
+  if (!disk.exists(databasePath)) return;
+  const aside = `${databasePath}.damaged-${timeText(clock)}`;
+  disk.rename(databasePath, aside);
+  say(`kept the corrupt database as ${aside}`);
 }
 
 /** Formats the time like 20261121T021530Z. */

@@ -17,7 +17,7 @@ import { holdDatabase } from "./hold-database.ts";
 import { type Inspection, inspect } from "./inspect.ts";
 import { hasPlan } from "./repair-plan.ts";
 import { RepairProblem } from "./repair-problem.ts";
-import { type RepairParts, replaceDatabase } from "./replace-database.ts";
+import { DISCARD_HISTORY_ADVICE, type RepairParts, replaceDatabase } from "./replace-database.ts";
 import { replaceMember, resumeReplacement } from "./replace-member.ts";
 import { reportLines } from "./report.ts";
 
@@ -102,19 +102,18 @@ async function repairWhat(
         "the write-ahead log is corrupt, so replacing only the database would not repair the member",
       );
     }
+    const diverged = new DivergenceRecords(parts.disk, parts.paths.dataDirectory).peers();
+    if (replace === "" && diverged.length > 0) {
+      throw new RepairProblem(
+        `this member's history has diverged from that of members ${diverged.map(hexId).join(", ")}; ` +
+          DISCARD_HISTORY_ADVICE,
+      );
+    }
     await replaceMember(parts, inspection, flags.text("name"));
     return;
   }
   if (damaged === "nothing" && replace === "") return;
-  const records = new DivergenceRecords(parts.disk, parts.paths.dataDirectory);
-  if (replace === "" && records.peers().length > 0) {
-    throw new RepairProblem(
-      `this member's history has diverged from that of members ${records.peers().map(hexId).join(", ")}; ` +
-        "to discard it, add --replace=member and list only the members to keep in --endpoints",
-    );
-  }
   await replaceDatabase(parts, inspection);
-  for (const peer of records.peers()) records.remove(peer);
   const after = inspect(parts.disk, parts.paths);
   for (const line of reportLines(parts.paths, after)) parts.say(line);
   if (after.damaged !== "nothing") throw new RepairProblem(`still damaged: ${after.reason}`);

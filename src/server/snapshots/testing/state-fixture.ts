@@ -65,6 +65,7 @@ export class StateFixture {
       logger,
       instruments: state.instruments,
       reservedBytes: RESERVED_BYTES,
+      chain: state.stateMachine.chain,
       memory,
       hashSeed: () => 5,
       commitIndex: () => this.hardState.commit,

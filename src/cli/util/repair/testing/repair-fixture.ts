@@ -6,14 +6,15 @@
 import { utf8 } from "../../../../base/bytes.ts";
 import { memberPaths } from "../../../../base/member-paths.ts";
 import { openTestDatabase } from "../../../../database/testing/open-test-database.ts";
-import type { DiskFile } from "../../../../io/index.ts";
 import { FaultDisk } from "../../../../io/testing/fault-disk.ts";
 import { SimClock } from "../../../../io/testing/sim-clock.ts";
 import { Store } from "../../../../mvcc/index.ts";
 import type { HardState } from "../../../../raft/index.ts";
 import { type Member, Membership } from "../../../../state/cluster/index.ts";
+import { chainRows } from "../../../../state/machine/chain-rows.ts";
+import { EntryChain } from "../../../../state/machine/index.ts";
 import { WriteAheadLog } from "../../../../wal/index.ts";
-import type { PeerStatus, RepairPeers } from "../peers.ts";
+import type { CreateFile, PeerStatus, RepairPeers } from "../peers.ts";
 import { RepairProblem } from "../repair-problem.ts";
 import type { RepairParts } from "../replace-database.ts";
 
@@ -33,6 +34,8 @@ export interface DatabaseContent {
   readonly index: number;
   readonly term: number;
   readonly members?: readonly Member[];
+  /** Data of entry 2. With it, the database identifies its history. */
+  readonly firstCommand?: string;
   readonly removed?: readonly bigint[];
 }
 
@@ -47,6 +50,12 @@ export function makeDatabase(disk: FaultDisk, path: string, content: DatabaseCon
     const transaction = store.beginTransaction();
     transaction.put(utf8(`key-${i % 50}`), utf8(`value-${i}`.repeat(10)), 0n);
     transaction.end();
+  }
+  if (content.firstCommand !== undefined) {
+    const chain = new EntryChain();
+    const data = utf8(content.firstCommand);
+    for (let i = 1; i <= content.index; i++) chain.add(i, content.term, i === 1 ? null : data, i);
+    for (const [key, value] of chainRows(chain)) database.put("meta", key, value);
   }
   database.setApplied(content.index, content.term);
   database.commitNow();
@@ -107,11 +116,11 @@ export class FakePeers implements RepairPeers {
     return id;
   }
 
-  async fetchDatabase(endpoint: string, file: DiskFile): Promise<void> {
+  async fetchDatabase(endpoint: string, create: CreateFile): Promise<void> {
     this.calls.push(`fetch ${endpoint}`);
     const image = this.images.get(endpoint);
     if (image === undefined) throw new RepairProblem("failed to fetch a snapshot: it broke");
-    file.writeAt(image, 0, image.length, 0);
+    create(image.length).write(image);
   }
 }
 
