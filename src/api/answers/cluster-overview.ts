@@ -63,6 +63,9 @@ export const clusterOverview = z.strictObject({
   ledSeconds: z.nullable(z.number()).check(z.describe("Time since the leader was elected.")),
   members: z.array(member),
   revision: z.int(),
+  lastRestore: z
+    .optional(z.strictObject({ previousRevision: z.int(), revision: z.int() }))
+    .check(z.describe("Revisions before and after the latest restore of the running cluster.")),
   keys: z.int(),
   alarms: z.array(z.strictObject({ name: z.string(), member: z.string() })),
   quotaBytes: z.nullable(z.int()),

@@ -53,11 +53,15 @@ export class ClusterView {
     if (refused !== null) return refused;
     const seen = await this.#look();
     const isScarce = seen.some(({ report }) => report !== null && isSpaceScarce(report));
+    const { last } = state.membership.restores;
     return overviewOf({
       seen,
       isOfEtcd: member.followsEtcd,
       nowMs: clock.wallMs(),
       alarms: state.alarms.list(),
+      lastRestore: last
+        ? { previousRevision: last.previousRevision, revision: last.revision }
+        : undefined,
       isAuthEnabled,
       user: access.userName(caller.context) || null,
       // Finding the largest prefixes takes a while.

@@ -23,6 +23,7 @@ export interface SeenCluster {
   readonly isOfEtcd: boolean;
   readonly nowMs: number;
   readonly alarms: readonly Alarm[];
+  readonly lastRestore: ClusterOverview["lastRestore"];
   readonly isAuthEnabled: boolean;
   readonly user: string | null;
   readonly space: readonly SpaceUse[];
@@ -69,6 +70,7 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
       ...(member.answer === null ? {} : stateOf(member.answer, appliedIndex)),
     })),
     revision: newest.revision,
+    lastRestore: cluster.lastRestore,
     keys: newest.keys,
     alarms: cluster.alarms.map(({ memberId, type }) => ({
       name: ALARM_NAMES.get(type) ?? String(type),

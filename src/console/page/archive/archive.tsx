@@ -1,10 +1,12 @@
 /** Shows earlier states, and how to restore them. */
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { Shown } from "../parts/states.tsx";
-import { useCluster } from "../state/cluster.ts";
+import { type Cluster, useCluster } from "../state/cluster.ts";
 import { getJson } from "../state/requests.ts";
 import { useIsRestricted } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
+import { countText } from "../text/format.ts";
+import { Command } from "./command.tsx";
 import { Copy } from "./copy.tsx";
 import { Moments } from "./moments.tsx";
 
@@ -30,8 +32,24 @@ export function Archive() {
 function WholeCluster() {
   return (
     <Shown of={useCluster()} name="the archive">
-      {({ archive }) => (archive === undefined ? <NoArchive /> : <Content />)}
+      {(cluster) => (
+        <>
+          <LastRestore cluster={cluster} />
+          {cluster.archive === undefined ? <NoArchive /> : <Content />}
+        </>
+      )}
     </Shown>
+  );
+}
+
+function LastRestore({ cluster: { lastRestore } }: { readonly cluster: Cluster }) {
+  if (lastRestore === undefined) return null;
+  return (
+    <p>
+      This cluster was restored, which raised its revision from{" "}
+      {countText(lastRestore.previousRevision)} to {countText(lastRestore.revision)} and compacted
+      the earlier history.
+    </p>
   );
 }
 
@@ -52,6 +70,10 @@ function NoArchive() {
         Start the members with <code>--archive s3://bucket/prefix</code> or{" "}
         <code>--archive file:///directory</code> to enable point-in-time recovery.
       </p>
+      <Command
+        purpose="This command restores the running cluster from a snapshot:"
+        text="cairn ctl restore --snapshot FILE"
+      />
     </>
   );
 }

@@ -2,9 +2,9 @@
 import { useState } from "hono/jsx/dom";
 import type { ArchiveOverview } from "../../../api/answers/index.ts";
 import { byteSizeText } from "../../../base/byte-size.ts";
-import { CopyButton } from "../parts/copy-button.tsx";
 import { Moment } from "../parts/moment.tsx";
 import { countText, exactTime, spanText } from "../text/format.ts";
+import { Command } from "./command.tsx";
 
 type Timeline = ArchiveOverview["timelines"][number];
 type Proof = NonNullable<Timeline["lastProof"]>;
@@ -85,15 +85,17 @@ function Chooser({ address, timeline, oldest, newest }: ChooserProps) {
         <small>{exactTime(new Date(first))}</small>
         <small>{exactTime(new Date(last))}</small>
       </p>
-      <p>
-        This command restores a copy without affecting the running cluster:
-        <br />
-        <code>{command}</code>
-        <CopyButton text={command} label="Copy the command" />
-      </p>
+      <Command
+        purpose="This command shows what would change, and then asks before it restores the running cluster:"
+        text={`cairn ctl restore --at ${chosen === null ? newest.revision : at}`}
+      />
+      <Command
+        purpose="This command restores a copy without affecting the running cluster:"
+        text={command}
+      />
       <p class="note">
         If the members use <code>--archive-endpoint</code> or <code>--archive-key-file</code>, add
-        the same flags to the command.
+        the same flags to the second command.
       </p>
     </div>
   );

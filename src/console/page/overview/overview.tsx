@@ -88,6 +88,9 @@ function Health({ cluster, isCurrent }: HealthProps) {
         <Fact name="Keys" value={countText(keys)} />
         <Fact name="Data" value={byteSizeText(bytes) + quota} />
         <Fact name="Revision" value={countText(revision)} />
+        {cluster.lastRestore && (
+          <Fact name="Restored at revision" value={countText(cluster.lastRestore.revision)} />
+        )}
       </dl>
       <Members cluster={cluster} />
       <Curves load={cluster.load} />

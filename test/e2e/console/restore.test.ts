@@ -1,0 +1,38 @@
+// The console's command restores the running cluster, and the console then shows that restore.
+import { afterAll, expect, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
+import { send } from "../../support/cluster/live-restore.ts";
+import { WAIT_MS } from "../../support/limits.ts";
+import { runProgram } from "../../support/run-program.ts";
+import { describeInBrowser } from "./suite.ts";
+
+describeInBrowser("the console's restore page", (browser) => {
+  let cluster: ClusterProcesses;
+  let archive: string;
+  afterAll(async () => {
+    await cluster?.remove();
+    rmSync(archive, { recursive: true });
+  });
+
+  test("offers the command of a live restore, and shows its outcome", async () => {
+    archive = mkdtempSync(join(tmpdir(), "cairn-archive-"));
+    const flags = [`--archive=file://${archive}`, "--archive-sync"];
+    cluster = await ClusterProcesses.start({ command: cairnCommand("server"), size: 1, flags });
+    const [{ endpoint }] = cluster.members;
+    await send(endpoint, "PUT", "/kv/a", "1");
+    await cluster.settle();
+    const page = await browser().newPage();
+    await page.goto(`http://${endpoint}/console/archive`);
+    const words = (await page.getByText("cairn ctl restore").innerText()).split(" ").slice(2);
+    expect(await page.getByText("This cluster was restored").count()).toBe(0);
+    const cmd = [...cairnCommand("ctl"), `--endpoints=${endpoint}`, ...words, "--yes"];
+    expect(await runProgram({ cmd, limitMs: WAIT_MS })).toMatchObject({ code: 0 });
+    await page.getByText("raised its revision from 2 to").waitFor();
+    await page.goto(`http://${endpoint}/console`);
+    await page.getByText("Restored at revision").waitFor();
+  });
+});
