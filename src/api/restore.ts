@@ -50,6 +50,13 @@ export interface ImageFacts {
   readonly sizeBytes: number;
 }
 
+/** The part of a preview that lists what a cluster that awaits its restore adopts from the source. */
+export interface SettingsPreview {
+  readonly settings: Readonly<Record<string, string>>;
+  /** A prefix is quoted and escaped. A limit of 0 means that there is none. */
+  readonly prefixQuotas: readonly { prefix: string; limitBytes: number; putsPerSecond: number }[];
+}
+
 export interface RestoreStatus {
   readonly id: string;
   phase: (typeof RESTORE_PHASES)[number];

@@ -10,7 +10,7 @@ export { REVISION_LIMIT } from "./key-index/index.ts";
 export type { FoundKeys } from "./key-survey.ts";
 export type { KeyValueHash } from "./key-value-hash.ts";
 export { KeyValueHashTask } from "./key-value-hash.ts";
-export type { PrefixTotal } from "./prefix-totals.ts";
+export { type PrefixTotal, PrefixTotals } from "./prefix-totals.ts";
 export { encodeDeleted, encodeRecord, isBareRevision, RecordReader, recordKey } from "./record.ts";
 export { RecordList } from "./record-list.ts";
 export { StoreLoader } from "./restore.ts";

@@ -13,7 +13,12 @@ import {
   StoreLoader,
 } from "../../mvcc/index.ts";
 import { AuthStore } from "../../state/auth/index.ts";
-import { neededRelease } from "../../state/cluster/index.ts";
+import {
+  ClusterSettings,
+  neededRelease,
+  type PrefixQuota,
+  PrefixQuotas,
+} from "../../state/cluster/index.ts";
 import { leaseKey } from "../../state/lease/index.ts";
 import {
   AUTH_BUCKETS,
@@ -52,8 +57,13 @@ export interface ImageOptions {
   readonly onProgress?: (step: "verify" | "index" | "copy") => void;
 }
 
+interface BuiltImage extends ImageSummary, ImageFacts {
+  /** Runtime settings and prefix quotas of the source. */
+  readonly settings: { values: ReadonlyMap<string, string>; prefixQuotas: PrefixQuota[] };
+}
+
 /** Writes a durable image, or removes the file and throws InvalidSource, NewerFormat or DiskError. */
-export async function buildImage(options: ImageOptions): Promise<ImageSummary & ImageFacts> {
+export async function buildImage(options: ImageOptions): Promise<BuiltImage> {
   const { disk, sourcePath, path } = options;
   const builder = new ImageBuilder(options);
   if (disk.exists(path)) disk.remove(path);
@@ -95,7 +105,7 @@ class ImageBuilder {
     }
   }
 
-  async build(): Promise<ImageSummary & ImageFacts> {
+  async build(): Promise<BuiltImage> {
     const {
       sourcePath,
       path,
@@ -132,11 +142,15 @@ class ImageBuilder {
       roles: auth.roleNames().length,
       hasAuth: auth.isEnabled(),
     };
+    const settings = {
+      values: new ClusterSettings(source).values(),
+      prefixQuotas: new PrefixQuotas(source).list(),
+    };
     sealImage(image, summary);
     await this.#commit(image);
     const sizeBytes = image.sizeBytes();
     for (const database of this.#opened.splice(0)) database.close();
-    return { ...summary, sizeBytes, firstRevision, lastRevision: this.#lastRevision };
+    return { ...summary, settings, sizeBytes, firstRevision, lastRevision: this.#lastRevision };
   }
 
   async abandon(reason: Error): Promise<void> {

@@ -30,7 +30,10 @@ const FLUSH_REQUEST = "restore-flush";
 const NEWLINE = 10;
 /** A restore that receives no request for this long is abandoned. */
 const IDLE_MS = 600_000;
-/** Largest upload, as a multiple of the quota. A source has history and free pages that its image lacks. */
+/**
+ * Largest upload, as a multiple of the quota. A source has history and free pages that its image lacks. A cluster that
+ * awaits its restore may get its quota from the source, so only its free space limits the upload.
+ */
 const UPLOAD_QUOTAS_MAX = 4;
 const REPLACED = "another restore has replaced this one";
 const UNARCHIVED =
@@ -140,14 +143,14 @@ export class RestoreCoordinator {
   }
 
   async #begin(request: Extract<RestoreAction, { action: "begin" }>): Promise<RestoreStatus> {
-    const { state, random, knownCommands, catchUp, quotaBytes, logger } = this.#parts;
+    const { state, random, knownCommands, catchUp, quotaBytes, rebuild, logger } = this.#parts;
     const { source, isDryRun = false } = request;
     const beginCount = isDryRun ? this.#beginCount : ++this.#beginCount;
     const ports = await this.openPorts?.();
     if (ports === undefined) throw precondition("this member cannot begin a restore");
     if (!("sizeBytes" in source)) {
       if (ports.archive === null) throw precondition("the member was started without --archive");
-    } else if (source.sizeBytes > UPLOAD_QUOTAS_MAX * quotaBytes()) {
+    } else if (source.sizeBytes > UPLOAD_QUOTAS_MAX * quotaBytes() && !rebuild.awaitsRestore()) {
       const sizes = [source.sizeBytes, quotaBytes()].map((bytes) => byteSizeText(bytes));
       throw precondition(`the database has ${sizes[0]}, far more than the quota of ${sizes[1]}`);
     }

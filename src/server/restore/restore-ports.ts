@@ -1,5 +1,12 @@
 /** What a restore needs from outside the server. */
 import type { ImageFacts, RestoreMoment, RestoreStatus } from "../../api/index.ts";
+import type { PrefixQuota } from "../../state/cluster/index.ts";
+
+/** What `config set` and `quota set` have stored in the source. The image does not contain it. */
+export interface SourceSettings {
+  readonly values: ReadonlyMap<string, string>;
+  readonly prefixQuotas: readonly PrefixQuota[];
+}
 
 /** Builds images. The server does not import the archive, which has that code. */
 export type BuildImage = (request: {
@@ -10,7 +17,7 @@ export type BuildImage = (request: {
   readonly minRevision: number;
   /** Called in each slice of the work. Throws to abort. */
   readonly onProgress: () => void;
-}) => Promise<ImageFacts>;
+}) => Promise<ImageFacts & { readonly settings: SourceSettings }>;
 
 /** The cluster's own archive. Each `onProgress` throws to abort. */
 export interface RestoreArchive {

@@ -1,8 +1,14 @@
 /**
- * One restore on the member that coordinates it, from its source to its log entry. Nothing in the
- * cluster changes before that entry is proposed, so any failure until then only removes files.
+ * One restore on the member that coordinates it, from its source to its log entry. No key
+ * changes before that entry is proposed, so any failure until then only removes files.
  */
-import { EtcdError, GrpcCode, type RestoreAction, type RestoreStatus } from "../../api/index.ts";
+import {
+  AlarmType,
+  EtcdError,
+  GrpcCode,
+  type RestoreAction,
+  type RestoreStatus,
+} from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { type Clock, DiskError, type Logger, type Pacing } from "../../io/index.ts";
 import {
@@ -17,18 +23,28 @@ import {
 import { checkSpace, StagedFile, type StagingDisk } from "../install/staged-file.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
+import { exceededQuotas } from "./exceeded-quotas.ts";
 import type { ImageExchange } from "./image-exchange.ts";
+import {
+  applySettings,
+  planSettings,
+  previewSettings,
+  type RebuildParts,
+  type SettingsPlan,
+} from "./rebuild-settings.ts";
 import { type LoadedImage, type RestoreImages, runChecked } from "./restore-images.ts";
-import type { RestorePorts } from "./restore-ports.ts";
+import type { RestorePorts, SourceSettings } from "./restore-ports.ts";
 
 /** The archive keeps an image without an entry for an hour after it was stored. */
 const ARCHIVED_AGE_MS_MAX = 30 * 60_000;
+const DISARM = "so writes are rejected until it is disarmed: cairn ctl alarm disarm";
 
 export interface RestoreRunParts extends StagingDisk {
   readonly state: ReplicatedState & { readonly storage: Bootstrapped; readonly node: RaftNode };
   readonly images: RestoreImages;
   readonly exchange: ImageExchange;
   readonly ports: RestorePorts;
+  readonly rebuild: RebuildParts;
   /** Proposes the request of a restore entry, and resolves with its error or null. */
   readonly propose: (request: Uint8Array) => Promise<EtcdError | null>;
   readonly clock: Clock;
@@ -52,6 +68,7 @@ export class RestoreRun {
   readonly #isDryRun: boolean;
   readonly #sourcePath: string;
   #upload: StagedFile | null = null;
+  #sourceSettings: SourceSettings | null = null;
   #recipients: readonly bigint[] = [];
   #isConfirmed = false;
   #isProposed = false;
@@ -139,11 +156,11 @@ export class RestoreRun {
   }
 
   async #buildImage(minRevision: number): Promise<LoadedImage> {
-    const { images, ports, state, quotaBytes } = this.#parts;
+    const { images, ports, state } = this.#parts;
     const { id } = this.status;
     this.#enter("building");
     images.remove(id);
-    const summary = await ports.buildImage({
+    const { settings, ...summary } = await ports.buildImage({
       sourcePath: this.#sourcePath,
       path: images.partPath(id),
       keepLeases: this.#keepLeases,
@@ -151,26 +168,41 @@ export class RestoreRun {
       minRevision,
       onProgress: this.#checkWriting,
     });
-    if (summary.sizeBytes > quotaBytes()) {
+    this.#sourceSettings = settings;
+    this.status.summary = summary;
+    const { quotaBytes = this.#parts.quotaBytes() } = this.#planSettings();
+    if (summary.sizeBytes > quotaBytes) {
       throw new Error(
         `the restored database has ${byteSizeText(summary.sizeBytes)}, ` +
-          `which exceeds the quota of ${byteSizeText(quotaBytes())}`,
+          `which exceeds the quota of ${byteSizeText(quotaBytes)}`,
       );
     }
     this.#enter("verifying");
-    this.status.summary = summary;
     return images.stage(id, this.#check);
+  }
+
+  #planSettings(): SettingsPlan {
+    return planSettings(this.#parts.rebuild, this.#sourceSettings!, this.status.summary!.sizeBytes);
   }
 
   async #prepare(): Promise<void> {
     const { images, state, pacing } = this.#parts;
     const { id } = this.status;
     const image = await this.#buildImage(0);
-    const comparison = previewRestore(state, image.database, image.loading.rows);
-    this.status.preview = await runChecked(pacing, comparison, () => {
+    const check = (): void => {
       this.#check();
       if (images.loaded(id) !== image) throw new Error("another restore has begun");
-    });
+    };
+    const comparison = previewRestore(state, image.database, image.loading.rows);
+    const preview = await runChecked(pacing, comparison, check);
+    const plan = this.#planSettings();
+    const quotas = [...state.membership.prefixQuotas.list(), ...plan.prefixQuotas];
+    const exceeded = await runChecked(pacing, exceededQuotas(image.database, quotas), check);
+    this.status.preview = { ...preview, ...previewSettings(plan) };
+    this.status.warnings.push(...plan.warnings, ...exceeded);
+    if (state.alarms.isActive(AlarmType.NOSPACE)) {
+      this.status.warnings.push(`a restore does not clear the NOSPACE alarm, ${DISARM}`);
+    }
     this.#enter("ready");
   }
 
@@ -197,6 +229,8 @@ export class RestoreRun {
       // Other members may have connected meanwhile.
       await this.#distribute(sizeBytes);
     }
+    this.#check();
+    await applySettings(this.#parts.rebuild, this.#planSettings());
     await this.#checkRevisionsUnused();
     if (clock.monotonicMs() - archivingMs > ARCHIVED_AGE_MS_MAX) {
       throw new Error("storing the image in the archive took more than 30 minutes");
@@ -215,6 +249,9 @@ export class RestoreRun {
       );
     }
     status.warnings.push(...(await archiveWarnings()));
+    if (state.alarms.isActive(AlarmType.NOSPACE)) {
+      status.warnings.push(`the NOSPACE alarm is still raised, ${DISARM}`);
+    }
     status.revision = last.revision;
     this.#enter("done");
   }

@@ -5,6 +5,7 @@ import {
   type RestoreAction,
   type RestoreStatus,
 } from "../../api/index.ts";
+import { FIXED_SETTINGS } from "../maintenance/member-settings.ts";
 import { fieldsText } from "../methods/audit-subjects.ts";
 import { RestoreCoordinator } from "../restore/restore-coordinator.ts";
 import type { BuiltParts } from "./build-services.ts";
@@ -41,6 +42,12 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     peerRequests: built.peerRequests,
     knownCommands: built.knownCommands,
     quotaBytes: () => built.limits.quotaBytes,
+    rebuild: {
+      membership: state.membership,
+      reader: options.settings ?? FIXED_SETTINGS,
+      proposer: built.proposer,
+      awaitsRestore: () => options.awaitsRestore === true && state.store.revision() === 1,
+    },
     catchUp,
     flushOwnArchive: async () => (await built.fence.splitGuard?.flushArchive()) ?? false,
   });

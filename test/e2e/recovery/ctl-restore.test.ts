@@ -145,6 +145,8 @@ longTest("a rebuilt cluster stays above the revisions of the lost one", async ()
     "--archive-interval=100ms",
   ];
   await start(1, archiveFlags("lost"));
+  await ctl("config", "set", "max-txn-ops", "777");
+  await ctl("quota", "set", "tenant/", "1000000");
   const source = await snapshot();
   const earlier = await put("earlier");
   await restore(source);
@@ -154,7 +156,11 @@ longTest("a rebuilt cluster stays above the revisions of the lost one", async ()
 
   await start(1, ["--await-restore", ...archiveFlags("rebuilt")]);
   const from = [`--from=file://${pathOf("lost")}`, `--at=${earlier}`];
+  expect(await ctl("restore", ...from, "--dry-run")).toContain(
+    '  max-txn-ops=777\n  quota for "tenant/": 1.0 MB\n',
+  );
   const rebuilt = await restore(...from);
+  expect(await ctl("config", "list")).toContain("777");
   expect(rebuilt.revision).toBeGreaterThan(seen);
   expect([await value(), rebuilt.warnings]).toEqual(["earlier", []]);
   // The undo command selects a revision that only a replay with the same minimum can find.

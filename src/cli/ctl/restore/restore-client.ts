@@ -1,4 +1,5 @@
 /** Sends the HTTP requests of a restore to the cluster, and retries them during a failover. */
+import type { SettingsPreview } from "../../../api/index.ts";
 import { pause } from "../../../io/index.ts";
 import type { ImageSummary, RestorePreview } from "../../../state/machine/index.ts";
 import { ExitCode, ExitError } from "../../args/index.ts";
@@ -18,7 +19,8 @@ export interface RestoreStatus {
   readonly warnings: readonly string[];
   readonly source?: { readonly revision: number; readonly wallMs: number };
   readonly summary?: ImageSummary;
-  readonly preview?: RestorePreview;
+  /** Release 0.4.0 lists no settings. */
+  readonly preview?: RestorePreview & Partial<SettingsPreview>;
   readonly revision?: number;
   readonly error?: string;
 }

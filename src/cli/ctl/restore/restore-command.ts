@@ -18,6 +18,7 @@ export const restoreCommand: Command<ControlContext> = {
   long:
     "Shows what would change, and asks before it replaces all keys. The members, settings, quotas, users\n" +
     "and roles stay. Leases are dropped with their keys, the revision is raised, and watches are canceled.\n" +
+    "A cluster that was started with --await-restore also gets the source's settings and prefix quotas.\n" +
     "If the cluster has an archive, another restore can undo this one. Requires the root role.\n\n" +
     "  restore --at 10m\n" +
     "  restore --snapshot backup.db\n" +

@@ -1,4 +1,6 @@
 /** Formats the progress, the preview and the result of a restore. */
+import type { SettingsPreview } from "../../../api/index.ts";
+import { byteSizeText } from "../../../base/byte-size.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { type RestorePreview, revisionAfterRestore } from "../../../state/machine/index.ts";
 import type { FlagSet } from "../../args/index.ts";
@@ -83,10 +85,14 @@ export function previewText(
       ? `The source's ${counted(source.users, "user")} and ${counted(source.roles, "role")} will replace ` +
           `the cluster's, and authentication will be ${source.hasAuth ? "enabled" : "disabled"}.`
       : "Users and roles will not change.",
+    ...settingsLines(preview),
     `The revision will be raised to at least ${revision}, the history will be compacted, ` +
       "and all watches will be canceled.",
     status.hasArchive
-      ? "The current state stays in the archive, so the restore can be undone."
+      ? "The current state stays in the archive, so the restore can be undone." +
+          (preview.liveLeases > 0
+            ? " To get the leased keys back too, add --keep-leases then."
+            : "")
       : "The cluster has no archive, so the current state will be lost. To keep it, save a snapshot first.",
   );
   return `${lines.join("\n")}\n${kubernetesText(preview)}`;
@@ -104,6 +110,20 @@ export function kubernetesText({ hasKubernetesObjects, source }: RestorePreview)
     "the kubelets and all other controllers, because they ignore objects that are older than those they have seen.\n" +
     `${events} New Events can fail for a minute, unless you also restart the API servers.\n`
   );
+}
+
+function settingsLines({ settings = {}, prefixQuotas = [] }: Partial<SettingsPreview>): string[] {
+  const lines = Object.entries(settings).map(([name, value]) => `  ${name}=${value}`);
+  for (const { prefix, limitBytes, putsPerSecond } of prefixQuotas) {
+    const size = limitBytes > 0 ? [byteSizeText(limitBytes)] : [];
+    const rate = putsPerSecond > 0 ? [`${counted(putsPerSecond, "write")} per second`] : [];
+    lines.push(`  quota for ${prefix}: ${[...size, ...rate].join(", ")}`);
+  }
+  if (lines.length === 0) return [];
+  return [
+    "These settings of the source will be applied, and will override the members' flags:",
+    ...lines,
+  ];
 }
 
 function changeText(preview: RestorePreview, kind: "added" | "changed" | "removed"): string {

@@ -20,20 +20,34 @@ export async function prepare(
   archive: RestorePorts["archive"] = null,
 ): Promise<{ world: MemberWorld; id: string }> {
   const world = new MemberWorld({ random: new SeededRandom(1) }).start();
+  world.put("a", "old");
+  const backup = backUp(world);
+  world.put("a", "new");
+  world.run();
+  const { id, phase } = await upload(world, backup, archive);
+  expect(phase).toBe("ready");
+  return { world, id };
+}
+
+export function backUp(world: MemberWorld): Uint8Array {
+  world.run(1000);
+  return world.disk.contents(world.member.state.storage.databasePath).slice();
+}
+
+/** Begins a restore of a database, and returns its status after the preparation. */
+export async function upload(
+  world: MemberWorld,
+  chunk: Uint8Array,
+  archive: RestorePorts["archive"] = null,
+): Promise<RestoreStatus> {
   const pacing = { nextTurn: async () => {} };
   const ports: RestorePorts = {
     buildImage: (options) => buildImage({ ...options, disk: world.disk, pacing }),
     archive,
   };
   world.member.edge.restores.openPorts = async () => ports;
-  world.put("a", "old");
-  world.run(1000);
-  const chunk = world.disk.contents(world.member.state.storage.databasePath).slice();
-  world.put("a", "new");
-  world.run();
   const source = { sizeBytes: chunk.length };
   const { id } = await request(world, { action: "begin", source, keepLeases: false });
   await request(world, { action: "upload", id, offset: 0, chunk });
-  expect((await request(world, { action: "status", id })).phase).toBe("ready");
-  return { world, id };
+  return request(world, { action: "status", id });
 }
