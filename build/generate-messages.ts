@@ -145,11 +145,17 @@ function isOptional(field: Field): boolean {
   return field.partOf !== null || (field.resolvedType instanceof protobuf.Type && !field.repeated);
 }
 
+/** A field that is declared `optional` is absent unless it is set, so adding one changes no existing message or type. */
+function mayBeAbsent(field: Field): boolean {
+  return field.getOption("proto3_optional") === true;
+}
+
 function emitTypes(message: Message): string {
   const name = typeName(message);
   const strict = message.fieldsArray.map((field) => {
     const kind = kindOf(field);
     if (field.repeated) return `  ${field.name}: ${kind.type}[];`;
+    if (mayBeAbsent(field)) return `  ${field.name}?: ${kind.type} | undefined;`;
     return `  ${field.name}: ${kind.type}${isOptional(field) ? " | undefined" : ""};`;
   });
   const loose = message.fieldsArray.map((field) => {
@@ -176,7 +182,8 @@ function emitDecoder(message: Message): string {
   for (const field of message.fieldsArray) {
     if (field.partOf) oneofs.set(field.partOf.name, field.partOf.fieldsArray);
   }
-  const initial = message.fieldsArray.map((field) => {
+  const present = message.fieldsArray.filter((field) => !mayBeAbsent(field));
+  const initial = present.map((field) => {
     const empty = field.repeated ? "[]" : isOptional(field) ? "undefined" : kindOf(field).empty;
     return `    ${field.name}: ${empty},`;
   });
@@ -292,7 +299,11 @@ function fieldRow(field: Field): string {
   if (resolved instanceof protobuf.Type) type = `message:${typeName(resolved)}`;
   else if (resolved instanceof protobuf.Enum) type = `enum:${typeName(resolved)}`;
   else if (isBigint(field)) type = `big:${field.type}`;
-  const group = field.partOf ? `, oneof: "${field.partOf.name}"` : "";
+  const group = mayBeAbsent(field)
+    ? ", optional: true"
+    : field.partOf
+      ? `, oneof: "${field.partOf.name}"`
+      : "";
   const exact = isExact(field) ? ", exact: true" : "";
   return `    { name: "${field.name}", number: ${field.id}, type: "${type}", repeated: ${field.repeated}${group}${exact} },`;
 }
@@ -307,7 +318,7 @@ export function emitTables({ messages, enums }: Definitions): string {
   });
   return [
     "/** One field of a message. `type` is a protobuf scalar, `big:<scalar>`, `enum:<name>` or `message:<name>`. */",
-    "export interface FieldRow { name: string; number: number; type: string; repeated: boolean; oneof?: string; exact?: true }",
+    "export interface FieldRow { name: string; number: number; type: string; repeated: boolean; oneof?: string; optional?: true; exact?: true }",
     `export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {\n${rows.join("\n")}\n};`,
     `export const ENUM_VALUES: Record<string, Record<string, number>> = {\n${enumRows.join("\n")}\n};`,
     "",

@@ -57,7 +57,9 @@ export function shapeOf(type: string): MessageShape {
 /** Returns a message whose fields all have their defaults. */
 export function emptyMessage({ fields }: MessageShape): AnyMessage {
   const message: AnyMessage = {};
-  for (const { row, empty } of fields) message[row.name] = row.repeated ? [] : empty;
+  for (const { row, empty } of fields) {
+    if (!row.optional) message[row.name] = row.repeated ? [] : empty;
+  }
   return message;
 }
 
@@ -73,5 +75,5 @@ export function camelName(name: string): string {
 function fieldOf(row: FieldRow): ShapeField {
   const [kind, detail = ""] = row.type.split(":") as [string, string?];
   const empty = kind in EMPTY_VALUES ? EMPTY_VALUES[kind] : 0;
-  return { row, kind, detail, empty: row.oneof === undefined ? empty : undefined };
+  return { row, kind, detail, empty: row.oneof === undefined && !row.optional ? empty : undefined };
 }

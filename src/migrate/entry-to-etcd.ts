@@ -46,7 +46,7 @@ function requestOf(index: number, data: Uint8Array): Uint8Array {
   // etcd has no such settings, and raises the cluster's version by itself.
   if (command !== null && WITHOUT_MEANING.has(command.kind)) return EMPTY_BYTES;
   const field = command === null ? undefined : fieldOfKind(command.kind);
-  if (command === null || field === undefined) {
+  if (command === null || field === undefined || command.startMs > 0) {
     throw new EtcdProblem(`entry ${index} contains a command that etcd does not support`);
   }
   const header = {

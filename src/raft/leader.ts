@@ -179,6 +179,8 @@ export function proposeToLeader(
   } else {
     const first = options.commandBefore?.(core.term) ?? null;
     if (first !== null) append(core, leader, kind, first);
+    const required = options.prerequisiteOf?.(core.term, data) ?? null;
+    if (required !== null) append(core, leader, kind, required);
   }
   return append(core, leader, kind, data);
 }

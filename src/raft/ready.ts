@@ -121,6 +121,8 @@ export interface RaftOptions {
    * the command.
    */
   readonly commandBefore?: (term: number) => Uint8Array | null;
+  /** Like `commandBefore`, and called after it, for an entry that depends on the command. */
+  readonly prerequisiteOf?: (term: number, command: Uint8Array) => Uint8Array | null;
 }
 
 export const RAFT_DEFAULTS = {

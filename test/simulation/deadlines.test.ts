@@ -31,6 +31,9 @@ function started(size, seed = 1) {
     call(member, "lease", "leaseGrant", "LeaseGrant", { TTL, has_deadline })?.ID;
   const txn = (member, init, meanwhile) => call(member, "kv", "txn", "Txn", init, meanwhile);
   const put = (member, key, lease) => txn(member, { success: [putOf(key, lease)] });
+  /** Returns the key's lease, or undefined if the request fails. */
+  const putWithTtl = (member, key, ttl_ms, meanwhile) =>
+    call(member, "kv", "put", "Put", { key: utf8(key), ttl_ms }, meanwhile)?.lease;
   /** Returns undefined if the request fails. */
   const has = (member, key, meanwhile) => {
     const response = call(member, "kv", "range", "Range", { key: utf8(key) }, meanwhile);
@@ -55,7 +58,19 @@ function started(size, seed = 1) {
     for (const member of stopped) member.start();
     quiet.until("the restart", () => members.every(({ isReady }) => isReady));
   };
-  return { quiet, members, grant, txn, put, has, hasInTxn, secondsLeft, renew, restart };
+  return {
+    quiet,
+    members,
+    grant,
+    txn,
+    put,
+    putWithTtl,
+    has,
+    hasInTxn,
+    secondsLeft,
+    renew,
+    restart,
+  };
 }
 
 const putOf = (key, lease = 0n) => ({ request_put: { key: utf8(key), value: utf8("v"), lease } });
@@ -73,9 +88,13 @@ test("a key is neither removed before its deadline nor seen a second after it", 
     for (let round = 0; round < 5; round++) {
       const [key, ttlMs] = [`key${round}`, 1000 * (3 + random.below(6))];
       let earliestMs = world.nowMs + ttlMs;
-      const lease = cluster.grant(any(), ttlMs / 1000);
+      const isOneCommand = random.below(2) === 0;
+      const lease = isOneCommand
+        ? cluster.putWithTtl(any(), key, ttlMs)
+        : cluster.grant(any(), ttlMs / 1000);
       let latestMs = world.nowMs + ttlMs;
-      if (lease === undefined || cluster.put(any(), key, lease) === null) continue;
+      if (lease === undefined) continue;
+      if (!isOneCommand && cluster.put(any(), key, lease) === null) continue;
       quiet.rest(random.below(2000));
       if (random.below(3) === 0) {
         const calledMs = world.nowMs;
@@ -172,4 +191,43 @@ test("a grant waits for the clock of another member", () => {
   const id = grant(leader, 600);
   expect(id).toBeDefined();
   expect(secondsLeft(leader, id)).toBeGreaterThan(590);
+});
+
+test.each([1, 3])("no write sees a key after its deadline in a cluster of %i", (size) => {
+  const { quiet, members, putWithTtl, hasInTxn } = started(size);
+  for (let round = 0; round < 6; round++) {
+    const member = members[round % size];
+    putWithTtl(member, "k", 200);
+    expect(hasInTxn(member, "k")).toBe(true);
+    quiet.rest(210);
+    expect(hasInTxn(member, "k")).toBe(false);
+  }
+});
+
+test("a write does not see a key whose deadline passed before it was committed", () => {
+  const { quiet, members, putWithTtl, hasInTxn } = started(3);
+  const leader = quiet.cluster.leader();
+  putWithTtl(leader, "earlier", HOUR_MS);
+  for (const member of members.filter((each) => each !== leader)) {
+    member.pause();
+    leader.process.setTimer(300, () => member.resume());
+  }
+  putWithTtl(leader, "k", 50, () => {
+    quiet.rest(150);
+    expect(hasInTxn(leader, "k")).toBe(false);
+  });
+});
+
+test("a mass expiry is split into the same small revisions on all members", () => {
+  const { quiet, members, txn, hasInTxn, restart } = started(3);
+  const value = new Uint8Array(200_000);
+  for (let at = 0; at < 6; at++) {
+    txn(members[0], { success: [{ request_put: { key: utf8(`k${at}`), value, ttl_ms: 20_000 } }] });
+  }
+  restart(members, 30_000);
+  quiet.rest(1000);
+  expect(txn(members[0], { success: [putOf("other")] }).header.revision).toBe(1 + 6 + 3 + 1);
+  expect(hasInTxn(members[1], "k5")).toBe(false);
+  quiet.rest(1000);
+  expect(quiet.cluster.disagreement()).toBeNull();
 });

@@ -84,6 +84,7 @@ export interface KeyValue {
   version: number;
   value: Uint8Array;
   lease: bigint;
+  expires_ms?: number | undefined;
 }
 export interface KeyValueInit {
   key?: Uint8Array | undefined;
@@ -92,6 +93,7 @@ export interface KeyValueInit {
   version?: number | undefined;
   value?: Uint8Array | undefined;
   lease?: bigint | undefined;
+  expires_ms?: number | undefined;
 }
 function readKeyValue(end: number): KeyValue {
   const message: KeyValue = {
@@ -111,6 +113,7 @@ function readKeyValue(end: number): KeyValue {
       case 32: message.version = reader.int64(end); break;
       case 42: message.value = reader.byteString(end); break;
       case 48: message.lease = reader.bigInt64(end); break;
+      case 8000: message.expires_ms = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -127,6 +130,7 @@ export function encodeKeyValue(writer: ProtoWriter, message: KeyValueInit): void
   if (message.version !== undefined && message.version !== 0) { writer.varint32(32); writer.int64(message.version); }
   if (message.value !== undefined && message.value.length !== 0) { writer.bytesField(42, message.value); }
   if (message.lease !== undefined && message.lease !== 0n) { writer.varint32(48); writer.bigInt64(message.lease); }
+  if (message.expires_ms !== undefined) { writer.varint32(8000); writer.int64(message.expires_ms); }
 }
 
 export interface Event {
@@ -375,6 +379,7 @@ export interface RangeRequest {
   max_mod_revision: number;
   min_create_revision: number;
   max_create_revision: number;
+  with_expiry?: boolean | undefined;
 }
 export interface RangeRequestInit {
   key?: Uint8Array | undefined;
@@ -390,6 +395,7 @@ export interface RangeRequestInit {
   max_mod_revision?: number | undefined;
   min_create_revision?: number | undefined;
   max_create_revision?: number | undefined;
+  with_expiry?: boolean | undefined;
 }
 function readRangeRequest(end: number): RangeRequest {
   const message: RangeRequest = {
@@ -423,6 +429,7 @@ function readRangeRequest(end: number): RangeRequest {
       case 88: message.max_mod_revision = reader.int64(end); break;
       case 96: message.min_create_revision = reader.int64(end); break;
       case 104: message.max_create_revision = reader.int64(end); break;
+      case 8000: message.with_expiry = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -446,6 +453,7 @@ export function encodeRangeRequest(writer: ProtoWriter, message: RangeRequestIni
   if (message.max_mod_revision !== undefined && message.max_mod_revision !== 0) { writer.varint32(88); writer.int64(message.max_mod_revision); }
   if (message.min_create_revision !== undefined && message.min_create_revision !== 0) { writer.varint32(96); writer.int64(message.min_create_revision); }
   if (message.max_create_revision !== undefined && message.max_create_revision !== 0) { writer.varint32(104); writer.int64(message.max_create_revision); }
+  if (message.with_expiry !== undefined) { writer.varint32(8000); writer.varint32(message.with_expiry ? 1 : 0); }
 }
 
 export interface RangeResponse {
@@ -497,6 +505,8 @@ export interface PutRequest {
   prev_kv: boolean;
   ignore_value: boolean;
   ignore_lease: boolean;
+  ttl_ms?: number | undefined;
+  is_refresh?: boolean | undefined;
 }
 export interface PutRequestInit {
   key?: Uint8Array | undefined;
@@ -505,6 +515,8 @@ export interface PutRequestInit {
   prev_kv?: boolean | undefined;
   ignore_value?: boolean | undefined;
   ignore_lease?: boolean | undefined;
+  ttl_ms?: number | undefined;
+  is_refresh?: boolean | undefined;
 }
 function readPutRequest(end: number): PutRequest {
   const message: PutRequest = {
@@ -524,6 +536,8 @@ function readPutRequest(end: number): PutRequest {
       case 32: message.prev_kv = reader.bool(end); break;
       case 40: message.ignore_value = reader.bool(end); break;
       case 48: message.ignore_lease = reader.bool(end); break;
+      case 8000: message.ttl_ms = reader.int64(end); break;
+      case 8008: message.is_refresh = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -540,15 +554,21 @@ export function encodePutRequest(writer: ProtoWriter, message: PutRequestInit): 
   if (message.prev_kv !== undefined && message.prev_kv) { writer.varint32(32); writer.varint32(1); }
   if (message.ignore_value !== undefined && message.ignore_value) { writer.varint32(40); writer.varint32(1); }
   if (message.ignore_lease !== undefined && message.ignore_lease) { writer.varint32(48); writer.varint32(1); }
+  if (message.ttl_ms !== undefined) { writer.varint32(8000); writer.int64(message.ttl_ms); }
+  if (message.is_refresh !== undefined) { writer.varint32(8008); writer.varint32(message.is_refresh ? 1 : 0); }
 }
 
 export interface PutResponse {
   header: ResponseHeader | undefined;
   prev_kv: KeyValue | undefined;
+  lease?: bigint | undefined;
+  is_unchanged?: boolean | undefined;
 }
 export interface PutResponseInit {
   header?: ResponseHeaderInit | undefined;
   prev_kv?: KeyValueInit | Uint8Array | undefined;
+  lease?: bigint | undefined;
+  is_unchanged?: boolean | undefined;
 }
 function readPutResponse(end: number): PutResponse {
   const message: PutResponse = {
@@ -560,6 +580,8 @@ function readPutResponse(end: number): PutResponse {
     switch (tag) {
       case 10: message.header = readNested(readResponseHeader, end); break;
       case 18: message.prev_kv = readNested(readKeyValue, end); break;
+      case 8000: message.lease = reader.bigInt64(end); break;
+      case 8008: message.is_unchanged = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -572,6 +594,8 @@ export function decodePutResponse(bytes: Uint8Array, start = 0, end = bytes.leng
 export function encodePutResponse(writer: ProtoWriter, message: PutResponseInit): void {
   if (message.header !== undefined) { { writer.varint32(10); const at = writer.beginNested(); encodeResponseHeader(writer, message.header); writer.endNested(at); } }
   if (message.prev_kv !== undefined) { if (message.prev_kv instanceof Uint8Array) writer.bytesField(18, message.prev_kv); else { writer.varint32(18); const at = writer.beginNested(); encodeKeyValue(writer, message.prev_kv); writer.endNested(at); } }
+  if (message.lease !== undefined) { writer.varint32(8000); writer.bigInt64(message.lease); }
+  if (message.is_unchanged !== undefined) { writer.varint32(8008); writer.varint32(message.is_unchanged ? 1 : 0); }
 }
 
 export interface DeleteRangeRequest {
@@ -1419,9 +1443,11 @@ export function encodeLeaseGrantResponse(writer: ProtoWriter, message: LeaseGran
 
 export interface LeaseRevokeRequest {
   ID: bigint;
+  deadline_ms?: number | undefined;
 }
 export interface LeaseRevokeRequestInit {
   ID?: bigint | undefined;
+  deadline_ms?: number | undefined;
 }
 function readLeaseRevokeRequest(end: number): LeaseRevokeRequest {
   const message: LeaseRevokeRequest = {
@@ -1431,6 +1457,7 @@ function readLeaseRevokeRequest(end: number): LeaseRevokeRequest {
     const tag = reader.tag(end);
     switch (tag) {
       case 8: message.ID = reader.bigInt64(end); break;
+      case 8000: message.deadline_ms = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1442,6 +1469,7 @@ export function decodeLeaseRevokeRequest(bytes: Uint8Array, start = 0, end = byt
 }
 export function encodeLeaseRevokeRequest(writer: ProtoWriter, message: LeaseRevokeRequestInit): void {
   if (message.ID !== undefined && message.ID !== 0n) { writer.varint32(8); writer.bigInt64(message.ID); }
+  if (message.deadline_ms !== undefined) { writer.varint32(8000); writer.int64(message.deadline_ms); }
 }
 
 export interface LeaseRevokeResponse {
@@ -1512,11 +1540,13 @@ export interface LeaseCheckpointRequest {
   checkpoints: LeaseCheckpoint[];
   second: number;
   now_ms: number;
+  revision_bytes_max?: number | undefined;
 }
 export interface LeaseCheckpointRequestInit {
   checkpoints?: readonly (LeaseCheckpointInit)[] | undefined;
   second?: number | undefined;
   now_ms?: number | undefined;
+  revision_bytes_max?: number | undefined;
 }
 function readLeaseCheckpointRequest(end: number): LeaseCheckpointRequest {
   const message: LeaseCheckpointRequest = {
@@ -1530,6 +1560,7 @@ function readLeaseCheckpointRequest(end: number): LeaseCheckpointRequest {
       case 10: message.checkpoints.push(readNested(readLeaseCheckpoint, end)); break;
       case 8000: message.second = reader.int64(end); break;
       case 8008: message.now_ms = reader.int64(end); break;
+      case 8016: message.revision_bytes_max = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1543,6 +1574,7 @@ export function encodeLeaseCheckpointRequest(writer: ProtoWriter, message: Lease
   if (message.checkpoints !== undefined) for (const item of message.checkpoints) { { writer.varint32(10); const at = writer.beginNested(); encodeLeaseCheckpoint(writer, item); writer.endNested(at); } }
   if (message.second !== undefined && message.second !== 0) { writer.varint32(8000); writer.int64(message.second); }
   if (message.now_ms !== undefined && message.now_ms !== 0) { writer.varint32(8008); writer.int64(message.now_ms); }
+  if (message.revision_bytes_max !== undefined) { writer.varint32(8016); writer.int64(message.revision_bytes_max); }
 }
 
 export interface LeaseCheckpointResponse {
@@ -4263,6 +4295,7 @@ export interface Lease {
   RemainingTTL: number;
   CheckpointedTTL: number;
   DeadlineMs: number;
+  TtlMs?: number | undefined;
 }
 export interface LeaseInit {
   ID?: bigint | undefined;
@@ -4270,6 +4303,7 @@ export interface LeaseInit {
   RemainingTTL?: number | undefined;
   CheckpointedTTL?: number | undefined;
   DeadlineMs?: number | undefined;
+  TtlMs?: number | undefined;
 }
 function readLease(end: number): Lease {
   const message: Lease = {
@@ -4287,6 +4321,7 @@ function readLease(end: number): Lease {
       case 24: message.RemainingTTL = reader.int64(end); break;
       case 8000: message.CheckpointedTTL = reader.int64(end); break;
       case 8008: message.DeadlineMs = reader.int64(end); break;
+      case 8016: message.TtlMs = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -4302,6 +4337,7 @@ export function encodeLease(writer: ProtoWriter, message: LeaseInit): void {
   if (message.RemainingTTL !== undefined && message.RemainingTTL !== 0) { writer.varint32(24); writer.int64(message.RemainingTTL); }
   if (message.CheckpointedTTL !== undefined && message.CheckpointedTTL !== 0) { writer.varint32(8000); writer.int64(message.CheckpointedTTL); }
   if (message.DeadlineMs !== undefined && message.DeadlineMs !== 0) { writer.varint32(8008); writer.int64(message.DeadlineMs); }
+  if (message.TtlMs !== undefined) { writer.varint32(8016); writer.int64(message.TtlMs); }
 }
 
 export interface LeaseInternalRequest {

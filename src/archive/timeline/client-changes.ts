@@ -20,6 +20,7 @@ const HOUSEKEEPING: readonly number[] = [
   CommandKind.compaction,
   CommandKind.leaseCheckpoint,
   CommandKind.deadlineUpdate,
+  CommandKind.boundedExpiry,
   CommandKind.alarm,
   CommandKind.clusterVersionSet,
   CommandKind.memberAttributesSet,

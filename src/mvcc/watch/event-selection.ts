@@ -60,11 +60,11 @@ export class EventSelection {
     const { fields } = this;
     const indexes = this.#indexes;
     while (fields.length < indexes.length && this.rest === null) {
-      if (this.byteCount >= this.#source.selectionBytesMax) {
+      const field = this.#source.field(indexes[fields.length]!, this.#withPrevious);
+      if (fields.length > 0 && this.byteCount + field.length > this.#source.selectionBytesMax) {
         this.#cut();
         break;
       }
-      const field = this.#source.field(indexes[fields.length]!, this.#withPrevious);
       fields.push(field);
       this.byteCount += field.length;
       if (budget.isSpent()) return fields.length === indexes.length;

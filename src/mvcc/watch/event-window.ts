@@ -14,6 +14,8 @@ import type { Watcher } from "./watcher.ts";
 export const WINDOW_EVENTS_MAX = 2048;
 /** Size at which a window, or a response that is made from it, takes no further event. */
 export const WINDOW_BYTES_MAX = 4 << 20;
+/** Maximum size of the events of several revisions in one response. With its header, it fits gRPC's default limit. */
+const RESPONSE_BYTES_MAX = (4 << 20) - 1024;
 /** Maximum number of revisions in one response, as in etcd. */
 export const WINDOW_REVISIONS_MAX = 1000;
 
@@ -46,7 +48,7 @@ export class EventWindow implements SelectionSource {
   constructor(source: ChangeSource, events: readonly ChangeEvent[], partBytesMax?: number) {
     this.#source = source;
     this.events = events;
-    this.selectionBytesMax = partBytesMax ?? WINDOW_BYTES_MAX;
+    this.selectionBytesMax = partBytesMax ?? RESPONSE_BYTES_MAX;
     this.isDivisible = partBytesMax !== undefined;
     if (events.length === 1) {
       this.sortedKeys = [latin1Text(events[0]!.key)];

@@ -29,6 +29,7 @@ import { budget, type Steps } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { Need } from "../../state/auth/index.ts";
+import type { Lessor } from "../../state/lease/index.ts";
 import {
   type ApplyCounters,
   CommandKind,
@@ -41,11 +42,11 @@ import {
   isLargeTxn,
   isReadOnlyTxn,
   isSerializableTxn,
-  type LeaseKeys,
   putCost,
   rangeNeed,
   txnCost,
   txnNeed,
+  withExpiry,
 } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { Compactor } from "../maintenance/compactor.ts";
@@ -58,6 +59,7 @@ import type { Reads } from "../replication/reads.ts";
 import { GuardedStream } from "../requests/guarded-stream.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import { keepRange, keepReadOnlyTxn } from "../requests/kept-message.ts";
+import type { Waiter } from "../requests/proposal-queue.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import { DeferredReads } from "./deferred-reads.ts";
 import { checkRangeStream, inOneMessage, startRangeStream } from "./range-stream.ts";
@@ -81,7 +83,9 @@ export interface KvServiceParts {
   readonly errorOf?: (error: unknown) => EtcdError;
   readonly counters: ApplyCounters;
   readonly access: Access;
-  readonly leases: LeaseKeys;
+  readonly leases: Pick<Lessor, "areKeysWithin" | "deadlineOf">;
+  /** See lease/deadlines.ts. */
+  readonly deadlines: { hasPassed(deadlineMs: number): boolean; expire(waiter: Waiter): void };
   readonly txnOperationsMax: number;
   readonly requestBytesMax: number;
 }
@@ -137,14 +141,20 @@ export class MemberKv implements KvService {
   }
 
   #readRange(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {
-    const { store, headers, reader, counters } = this.#parts;
+    const { store, headers, reader, counters, leases, deadlines } = this.#parts;
     if (this.#refuses(call, () => rangeNeed(request))) return;
     counters.ranges++;
     if (isPlainGet(request)) {
       const record = store.getRecord(request.key);
+      const wantsExpiry = request.with_expiry === true && record !== undefined;
+      const deadlineMs = wantsExpiry ? leases.deadlineOf(store.view().readRecord(record).lease) : 0;
+      if (deadlineMs > 0 && !request.serializable && deadlines.hasPassed(deadlineMs)) {
+        this.#serveAfterExpiry(request, call);
+        return;
+      }
       call.succeed({
         header: headers.header(store.revision()),
-        kvs: record === undefined ? NO_RECORDS : [record],
+        kvs: record === undefined ? NO_RECORDS : [withExpiry(record, deadlineMs)],
         more: false,
         count: record === undefined ? 0 : 1,
       });
@@ -153,6 +163,15 @@ export class MemberKv implements KvService {
     keepRange(request);
     call.keepRequest?.(request);
     reader.range(request, call);
+  }
+
+  /** The state is already recent enough for a linearizable read, so it is also served if the expiry fails. */
+  #serveAfterExpiry(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {
+    keepRange(request);
+    call.keepRequest?.(request);
+    const local = { ...request, serializable: true };
+    const serve = (): void => this.#defer(request, call, () => this.#readRange(local, call));
+    this.#parts.deadlines.expire({ succeed: serve, fail: serve });
   }
 
   rangeStream(request: RangeRequest, call: StreamCall<RangeStreamAnswer>): void {

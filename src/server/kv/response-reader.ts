@@ -24,6 +24,7 @@ import type { HistoryPin, Store } from "../../mvcc/index.ts";
 import type { Need } from "../../state/auth/index.ts";
 import {
   errorOfRevision,
+  type LeaseDeadlines,
   type PendingResponse,
   pendingRange,
   ResponseSize,
@@ -61,6 +62,7 @@ export interface ResponseReaderParts {
   /** Returns the response for a read that has thrown an error, or rethrows it. */
   readonly errorOf?: (error: unknown) => EtcdError;
   readonly store: Store;
+  readonly leases: LeaseDeadlines;
   readonly database: Pick<Database, "sizeBytes" | "pendingBytes">;
   readonly background: Background;
   readonly headers: HeaderFactory;
@@ -158,7 +160,7 @@ export class ResponseReader {
       yield* pending.estimate(store, size);
       if (size.expectedBytes > bytesMax) return tooLarge(this.#parts);
     }
-    yield* pending.read(store, size);
+    yield* pending.read(store, size, this.#parts.leases);
     const isSmall =
       !pending.hasManyOperations &&
       size.recordBytes() < ENCODED_BYTES_MIN &&

@@ -3,33 +3,45 @@
  * any member may propose it, and an entry that arrives late or twice is harmless.
  */
 import {
+  encoded,
   encodeLeaseCheckpointRequest,
+  errLeaseProvided,
   errNoLeader,
+  type LeaseCheckpointInit,
   type LeaseCheckpointRequestInit,
   type LeaseGrantRequest,
 } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import type { Lessor } from "../../state/lease/index.ts";
-import { CommandKind } from "../../state/machine/index.ts";
+import {
+  CommandKind,
+  encodeCommand,
+  firstDeadlineOf,
+  isExpiry,
+  kindOf,
+} from "../../state/machine/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { KnownCommands } from "../requests/known-commands.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
-import type { Proposer } from "../requests/proposer.ts";
+import { originOf, type Proposer } from "../requests/proposer.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
+import { PendingDeadlines } from "./pending-deadlines.ts";
 
 const CHECK_MS = 500;
 /** Time after a deadline from which reads wait for the expiry. The leader's check normally comes first. */
 const OVERDUE_MS = 750;
-/** Time that a grant waits to learn whether all members support deadlines. */
+/** Time that a request waits to learn whether all members support deadlines. */
 const SUPPORT_TIMEOUT_MS = 1000;
 const CLOCK_RETRY_MS = 200;
+/** A watch response cannot split a revision, and gRPC clients accept 4 MiB by default. */
+const REVISION_BYTES_MAX = 512 << 10;
 
 export interface DeadlinesParts {
   readonly lessor: Pick<Lessor, "nextDeadlineMs">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
-  readonly node: NodeView;
+  readonly node: NodeView & { appliedIndex(): number };
   readonly proposer: Pick<Proposer, "proposeAs">;
   readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "ask">;
   readonly timeoutMs: number;
@@ -40,13 +52,17 @@ export interface DeadlinesParts {
 export class Deadlines {
   readonly #parts: DeadlinesParts;
   #timer: Timer | null = null;
+  readonly #pending = new PendingDeadlines();
+  /** Term in which this member last appended a command, and the time of the last expiry that it put before one. */
+  #term = 0;
+  #expiredMs = 0;
   #isExpiring = false;
   #isStopped = false;
 
   constructor(parts: DeadlinesParts) {
     this.#parts = parts;
     parts.node.onLeadership(() => {
-      if (this.#hasDeadlines()) parts.clusterClock.refresh();
+      if (this.#hasDeadlines()) this.#refresh();
     });
   }
 
@@ -63,9 +79,49 @@ export class Deadlines {
     this.#timer?.cancel();
   }
 
-  /** Returns the time that the leader's next mark in the log states, or NaN if it needs none. */
-  markMs(): number {
-    return this.#hasDeadlines() ? this.#parts.clusterClock.earliestMs() : Number.NaN;
+  /**
+   * Called for each command that the leader is about to append. If a deadline has passed, it returns the command
+   * that must come first, so that no write sees an expired key.
+   */
+  expiryBefore(term: number, command: Uint8Array): Uint8Array | null {
+    const { lessor, node, clusterClock, isSuspended } = this.#parts;
+    // The entries of earlier leaders may have any deadline.
+    if (term !== this.#term && this.#hasDeadlines()) this.#pending.add(node.lastIndex(), 0);
+    this.#term = term;
+    const nextMs = Math.min(lessor.nextDeadlineMs, this.#pending.firstMs(node.appliedIndex()));
+    const now_ms = nextMs === Infinity ? 0 : clusterClock.earliestMs();
+    const isDue =
+      nextMs <= now_ms &&
+      now_ms !== this.#expiredMs &&
+      !isExpiry(kindOf(command)) &&
+      !isSuspended();
+    const deadlineMs = firstDeadlineOf(command);
+    if (deadlineMs !== Infinity) this.#pending.add(node.lastIndex() + (isDue ? 2 : 1), deadlineMs);
+    if (!isDue) return null;
+    this.#expiredMs = now_ms;
+    const { userName, authRevision } = MEMBER_ITSELF;
+    const request = encoded(encodeLeaseCheckpointRequest, expiryRequest(now_ms));
+    return encodeCommand(
+      this.#expiryKind(),
+      originOf(node.memberId),
+      0,
+      userName,
+      authRevision,
+      request,
+    );
+  }
+
+  /** Returns whether `expire` would end a lease with this deadline. */
+  hasPassed(deadlineMs: number): boolean {
+    return deadlineMs <= this.#parts.clusterClock.earliestMs() && !this.#parts.isSuspended();
+  }
+
+  /** Proposes to end the leases that are due, and then to renew those in `checkpoints`. */
+  expire(waiter: Waiter, checkpoints?: LeaseCheckpointInit[]): void {
+    const { proposer, clusterClock } = this.#parts;
+    const request = expiryRequest(clusterClock.earliestMs() || 0, checkpoints);
+    const kind = this.#expiryKind();
+    proposer.proposeAs(MEMBER_ITSELF, kind, encodeLeaseCheckpointRequest, request, waiter);
   }
 
   /** Returns whether a linearizable read that began `ageMs` ago must wait, and starts the work that it waits for. */
@@ -77,7 +133,7 @@ export class Deadlines {
     const beganMs = (nowMs || clock.wallMs()) - ageMs;
     if (beganMs < lessor.nextDeadlineMs + OVERDUE_MS || isSuspended()) return false;
     if (Number.isNaN(nowMs)) clusterClock.refresh();
-    else this.#expire(nowMs);
+    else this.#expireInBackground();
     return true;
   }
 
@@ -86,28 +142,41 @@ export class Deadlines {
    * runs an earlier release, the lease is an ordinary one.
    */
   prepareGrant(request: LeaseGrantRequest, waiter: Waiter, propose: (kind: number) => void): void {
+    const proposeWithTime = (startMs: number): void => {
+      request.start_ms = startMs;
+      propose(CommandKind.deadlineGrant);
+    };
+    this.#prepare(CommandKind.deadlineGrant, waiter, proposeWithTime, () =>
+      propose(CommandKind.leaseGrant),
+    );
+  }
+
+  /**
+   * Passes the time from which the TTLs of a write count to `propose`. While a member runs an earlier release, the
+   * write fails as it would on that member, and the client grants the leases itself.
+   */
+  prepareWrite(waiter: Waiter, propose: (startMs: number) => void): void {
+    this.#prepare(CommandKind.expiringWrite, waiter, propose, () => waiter.fail(errLeaseProvided));
+  }
+
+  #prepare(
+    kind: number,
+    waiter: Waiter,
+    propose: (startMs: number) => void,
+    onUnsupported: () => void,
+  ): void {
     const { knownCommands } = this.#parts;
-    const kind = CommandKind.deadlineGrant;
-    const proposeWithTime = (): void =>
-      this.#withStartTime(waiter, (startMs) => {
-        request.start_ms = startMs;
-        propose(kind);
-      });
-    if (knownCommands.isKnownToAll(kind)) proposeWithTime();
-    else {
-      knownCommands.ask(
-        kind,
-        (error) => (error === null ? proposeWithTime() : propose(CommandKind.leaseGrant)),
-        SUPPORT_TIMEOUT_MS,
-      );
-    }
+    const proceed = (): void =>
+      knownCommands.isKnownToAll(kind) ? this.#withStartTime(waiter, propose) : onUnsupported();
+    if (knownCommands.isKnownToAll(kind)) proceed();
+    else knownCommands.ask(kind, proceed, SUPPORT_TIMEOUT_MS);
   }
 
   /** Gives leases their full TTL from now on, unless their deadlines have passed. */
   renew(ids: readonly bigint[], waiter: Waiter): void {
     this.#withStartTime(waiter, (start_ms) => {
       const checkpoints = ids.map((ID) => ({ ID, start_ms }));
-      this.#propose({ checkpoints, now_ms: this.#parts.clusterClock.earliestMs() || 0 }, waiter);
+      this.expire(waiter, checkpoints);
     });
   }
 
@@ -124,7 +193,7 @@ export class Deadlines {
     const read = (): void => {
       this.#scheduleCheck();
       clusterClock.readLatest((startMs) => {
-        if (!Number.isNaN(startMs)) use(startMs);
+        if (!Number.isNaN(startMs)) use(Math.max(1, startMs));
         else if (this.#isStopped || clock.monotonicMs() >= untilMs) waiter.fail(errNoLeader);
         else clock.setTimer(CLOCK_RETRY_MS, read);
       });
@@ -138,16 +207,23 @@ export class Deadlines {
 
   /** Keeps the cluster's clock current on every member, and expires what is due on the leader. */
   #check(): void {
-    const { lessor, clusterClock, node, isSuspended } = this.#parts;
+    const { lessor, clusterClock, node } = this.#parts;
     this.#timer = null;
     if (!this.#hasDeadlines()) {
       clusterClock.forget();
       return;
     }
     this.#scheduleCheck();
+    this.#refresh();
+    if (node.isLeader() && this.hasPassed(lessor.nextDeadlineMs)) this.#expireInBackground();
+  }
+
+  /** Asks the other members for what an expiry needs to know about them. */
+  #refresh(): void {
+    const { clusterClock, knownCommands } = this.#parts;
+    const kind = CommandKind.boundedExpiry;
+    if (!knownCommands.isKnownToAll(kind)) knownCommands.ask(kind, () => {}, SUPPORT_TIMEOUT_MS);
     clusterClock.refresh();
-    const nowMs = clusterClock.earliestMs();
-    if (node.isLeader() && lessor.nextDeadlineMs <= nowMs && !isSuspended()) this.#expire(nowMs);
   }
 
   #scheduleCheck(): void {
@@ -155,18 +231,24 @@ export class Deadlines {
     this.#timer ??= this.#parts.clock.setTimer(CHECK_MS, () => this.#check());
   }
 
-  #expire(now_ms: number): void {
+  #expireInBackground(): void {
     if (this.#isExpiring) return;
     this.#isExpiring = true;
     const finish = (): void => {
       this.#isExpiring = false;
     };
-    this.#propose({ now_ms }, { succeed: finish, fail: finish });
+    this.expire({ succeed: finish, fail: finish });
   }
 
-  #propose(request: LeaseCheckpointRequestInit, waiter: Waiter): void {
-    const { proposer } = this.#parts;
-    const kind = CommandKind.deadlineUpdate;
-    proposer.proposeAs(MEMBER_ITSELF, kind, encodeLeaseCheckpointRequest, request, waiter);
+  #expiryKind(): number {
+    const { boundedExpiry, deadlineUpdate } = CommandKind;
+    return this.#parts.knownCommands.isKnownToAll(boundedExpiry) ? boundedExpiry : deadlineUpdate;
   }
+}
+
+function expiryRequest(
+  now_ms: number,
+  checkpoints?: LeaseCheckpointInit[],
+): LeaseCheckpointRequestInit {
+  return { checkpoints, now_ms, revision_bytes_max: REVISION_BYTES_MAX };
 }

@@ -178,7 +178,7 @@ export class LeaseExpiry {
    * lease with the same id, granted after the first one. For the same reason, a client's revocation
    * that waits in the log counts as the first one.
    */
-  #revoke({ id, revokeIndex }: Readonly<Lease>): void {
+  #revoke({ id, revokeIndex, deadlineMs }: Readonly<Lease>): void {
     const { lessor, proposer, node, appliedIndex } = this.#parts;
     if (revokeIndex > appliedIndex()) return;
     const isFirst = revokeIndex === 0;
@@ -188,7 +188,8 @@ export class LeaseExpiry {
       this.expiredCount++;
       return;
     }
-    if (!proposer.proposeAsLeader(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, { ID: id })) {
+    const request = { ID: id, deadline_ms: deadlineMs || undefined };
+    if (!proposer.proposeAsLeader(CommandKind.leaseRevoke, encodeLeaseRevokeRequest, request)) {
       lessor.expireAgain(id, SCAN_INTERVAL_MS);
       return;
     }

@@ -63,6 +63,8 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   deadlineGrant: ASKED_BY_SERVICE,
   deadlineUpdate: NONE,
   idempotentWrite: NONE,
+  expiringWrite: ASKED_BY_SERVICE,
+  boundedExpiry: NONE,
 };
 
 const BY_KIND: Growth[] = [];

@@ -10,17 +10,21 @@ import {
   errStopped,
   GrpcCode,
   ProtoWriter,
+  type PutRequest,
   ReceivedWrite,
   type ResponseHeaderInit,
+  type TxnRequest,
 } from "../../api/index.ts";
 import { ENTRY_COMMAND } from "../../raft/index.ts";
 import { type Identity, MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
   CommandKind,
   encodeCommand,
+  encodeExpiringWrite,
   isKvWrite,
   type Reply,
   type StateMachine,
+  shortestTtlMs,
 } from "../../state/machine/index.ts";
 import { commandGrowth } from "../memory/command-growth.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
@@ -52,6 +56,8 @@ export interface ProposerParts {
   readonly prefersRevocations: boolean;
   readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "hasOlderMember" | "ask">;
   readonly idempotencyKeys: Pick<IdempotencyKeys, "wrap" | "isRecorded">;
+  /** See `Deadlines.prepareWrite`. */
+  readonly prepareExpiringWrite: (waiter: Waiter, propose: (startMs: number) => void) => void;
   /** Returns the caller's identity, or an error for an invalid token. */
   readonly identify: (context: CallContext) => Identity | EtcdError;
   readonly memory: Pick<MemoryGuard, "refuse">;
@@ -69,6 +75,7 @@ const OWN_COMMANDS: readonly number[] = [
   CommandKind.clusterVersionSet,
   CommandKind.leaseCheckpoint,
   CommandKind.deadlineUpdate,
+  CommandKind.boundedExpiry,
 ];
 
 export class Proposer {
@@ -152,7 +159,7 @@ export class Proposer {
     caller: Caller | null,
     isKeyed: boolean,
   ): void {
-    const { queue, loop, idempotencyKeys } = this.#parts;
+    const { idempotencyKeys } = this.#parts;
     const writer = this.#writer;
     writer.reset();
     // A request with a key is hashed, so its encoding must not depend on how it arrived.
@@ -162,17 +169,47 @@ export class Proposer {
       waiter.fail(problem);
       return;
     }
-    const id = queue.register(waiter, caller);
     const { bytes, position } = writer;
-    const { userName, authRevision } = asker;
-    const origin = this.#origin;
-    const keyed = isKeyed
-      ? idempotencyKeys.wrap(userName, caller!.context, kind, bytes.subarray(0, position))
-      : null;
-    const data =
-      keyed === null
-        ? encodeCommand(kind, origin, id, userName, authRevision, bytes, position)
-        : encodeCommand(CommandKind.idempotentWrite, origin, id, userName, authRevision, keyed);
+    const hasPuts = kind === CommandKind.put || kind === CommandKind.txn;
+    const ttlMs = hasPuts ? shortestTtlMs(request as PutRequest | TxnRequest) : Infinity;
+    if (!isKeyed && ttlMs === Infinity) {
+      this.#submit(asker, kind, bytes, position, waiter, caller);
+      return;
+    }
+    const innerKind = isKeyed ? CommandKind.idempotentWrite : kind;
+    const inner = isKeyed
+      ? idempotencyKeys.wrap(asker.userName, caller!.context, kind, bytes.subarray(0, position))
+      : bytes.slice(0, position);
+    if (ttlMs === Infinity) this.#submit(asker, innerKind, inner, inner.length, waiter, caller);
+    else this.#submitExpiring(asker, innerKind, inner, ttlMs, waiter, caller);
+  }
+
+  #submitExpiring(
+    asker: Identity,
+    kind: number,
+    request: Uint8Array,
+    ttlMs: number,
+    waiter: Waiter,
+    caller: Caller | null,
+  ): void {
+    this.#parts.prepareExpiringWrite(waiter, (startMs) => {
+      const outer = encodeExpiringWrite(startMs, ttlMs, kind, request);
+      if (this.#stopping) waiter.fail(errStopped);
+      else this.#submit(asker, CommandKind.expiringWrite, outer, outer.length, waiter, caller);
+    });
+  }
+
+  #submit(
+    { userName, authRevision }: Identity,
+    kind: number,
+    request: Uint8Array,
+    length: number,
+    waiter: Waiter,
+    caller: Caller | null,
+  ): void {
+    const { queue, loop } = this.#parts;
+    const id = queue.register(waiter, caller);
+    const data = encodeCommand(kind, this.#origin, id, userName, authRevision, request, length);
     waiter.keepRequest?.(data);
     const refused = loop.propose(ENTRY_COMMAND, data);
     if (refused !== null) {

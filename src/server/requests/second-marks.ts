@@ -2,8 +2,7 @@
  * Records the time in the log: a leader puts a mark before the first command of each second. All
  * members learn the same times from it, whenever they apply it, and an idle cluster writes nothing.
  *
- * The mark is a checkpoint of no leases, which releases without marks apply without an effect. If leases have
- * deadlines, it also expires those that are due, so that no command sees a key more than a second after its deadline.
+ * The mark is a checkpoint of no leases, which releases without marks apply without an effect.
  */
 import { encoded, encodeLeaseCheckpointRequest } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
@@ -17,25 +16,18 @@ const FIRST_SECOND = Date.UTC(2020) / 1000;
 export function newSecondMarks(
   clock: Clock,
   memberId: bigint,
-  /** Returns the time for the deadlines, or NaN. */
-  deadlineTimeMs: () => number = () => Number.NaN,
 ): (term: number) => Uint8Array | null {
   const origin = originOf(memberId);
   const { userName, authRevision } = MEMBER_ITSELF;
   let markedSecond = 0;
   let markedTerm = 0;
-  let hasMarkedTime = false;
   return (term) => {
     const second = Math.floor(clock.wallMs() / 1000);
     const isMarked = second === markedSecond && term === markedTerm;
-    if ((isMarked && hasMarkedTime) || second < FIRST_SECOND) return null;
-    const now_ms = deadlineTimeMs() || 0;
-    if (isMarked && now_ms === 0) return null;
-    hasMarkedTime = now_ms > 0;
+    if (isMarked || second < FIRST_SECOND) return null;
     markedSecond = second;
     markedTerm = term;
-    const request = encoded(encodeLeaseCheckpointRequest, { second, now_ms });
-    const kind = hasMarkedTime ? CommandKind.deadlineUpdate : CommandKind.leaseCheckpoint;
-    return encodeCommand(kind, origin, 0, userName, authRevision, request);
+    const request = encoded(encodeLeaseCheckpointRequest, { second });
+    return encodeCommand(CommandKind.leaseCheckpoint, origin, 0, userName, authRevision, request);
   };
 }

@@ -74,6 +74,16 @@ export class MemberWorld {
     }
   }
 
+  /** Lets the member work until the promise is settled, while the simulated time stands still. */
+  async complete<Result>(promise: Promise<Result>): Promise<Result> {
+    promise.catch(() => {});
+    while (Bun.peek.status(promise) === "pending") {
+      this.run(0);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    return promise;
+  }
+
   stop(): void {
     let stopped = false;
     this.member.stop(() => {

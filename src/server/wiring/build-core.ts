@@ -78,7 +78,9 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const { clock, logger, random, disk, transport, electionTimeoutMs } = options;
 
   // First the state on disk, which every other part builds on.
-  const state = openState(options, (): number => deadlines.markMs());
+  const state = openState(options, (term, command): Uint8Array | null =>
+    deadlines.expiryBefore(term, command),
+  );
   const { storage, store, hub, lessor, membership, alarms, auth, tokens } = state;
   const { stateMachine, node, instruments } = state;
   const { database, wal, memberId, clusterId } = storage;
@@ -399,6 +401,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     prefersRevocations: options.prefersRevocations === true,
     knownCommands,
     idempotencyKeys,
+    prepareExpiringWrite: (waiter, propose) => deadlines.prepareWrite(waiter, propose),
     identify: (context) => access.identify(context),
     memory,
     applyingSinceMs: applier.replyingSinceMs,

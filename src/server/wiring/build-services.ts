@@ -144,6 +144,7 @@ export function buildServices(
   const reader = new ResponseReader({
     errorOf,
     store,
+    leases: lessor,
     database,
     background,
     headers,
@@ -168,6 +169,7 @@ export function buildServices(
     counters: stateMachine.counters,
     access,
     leases: lessor,
+    deadlines: core.deadlines,
     get txnOperationsMax() {
       return limits.txnOperationsMax;
     },

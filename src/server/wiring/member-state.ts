@@ -37,8 +37,10 @@ export interface MemberState extends ReplicatedState {
   readonly node: RaftNode;
 }
 
-/** `deadlineTimeMs` is that of the marks in the log (requests/second-marks.ts). */
-export function openState(options: MemberOptions, deadlineTimeMs?: () => number): MemberState {
+/** See `Deadlines.expiryBefore`. */
+type ExpiryBefore = (term: number, command: Uint8Array) => Uint8Array | null;
+
+export function openState(options: MemberOptions, expiryBefore?: ExpiryBefore): MemberState {
   const instruments = new MemberInstruments();
   const storage = bootstrap({
     ...options,
@@ -57,7 +59,7 @@ export function openState(options: MemberOptions, deadlineTimeMs?: () => number)
   });
   try {
     const state = loadState(options, storage, instruments);
-    return { ...state, node: openNode(options, storage, deadlineTimeMs) };
+    return { ...state, node: openNode(options, storage, expiryBefore) };
   } catch (error) {
     // The process may continue with a repair, which needs the files.
     if (isCorruption(error)) {
@@ -124,7 +126,7 @@ function loadState(
 function openNode(
   options: MemberOptions,
   storage: Bootstrapped,
-  deadlineTimeMs: (() => number) | undefined,
+  expiryBefore: ExpiryBefore | undefined,
 ): RaftNode {
   const { random, preVote, readMode, clockDriftMax, clock, logger, disk, walDirectory } = options;
   const { windowBytes } = logLimits(options.memoryLimitBytes);
@@ -143,7 +145,8 @@ function openNode(
       inflightBytesMax: windowBytes,
       applyingBytesMax: windowBytes,
       electionTimeoutTicks: electionTimeoutTicks(options),
-      commandBefore: newSecondMarks(clock, storage.memberId, deadlineTimeMs),
+      commandBefore: newSecondMarks(clock, storage.memberId),
+      prerequisiteOf: expiryBefore,
       random: (below) => Math.floor((random.uint32() / 2 ** 32) * below),
     },
   });

@@ -30,11 +30,11 @@ export class LeaseLoader {
       const found = this.#isStarted ? this.#cursor.next() : this.#cursor.first();
       this.#isStarted = true;
       if (!found) return true;
-      const { ID, TTL, CheckpointedTTL, RemainingTTL, DeadlineMs } = decodeLease(
+      const { ID, TTL, CheckpointedTTL, RemainingTTL, DeadlineMs, TtlMs } = decodeLease(
         this.#cursor.value(),
       );
-      const ttlSeconds = Math.max(TTL, this.#ttlSecondsMin);
-      this.leases.set(newLease(ID, ttlSeconds, CheckpointedTTL || RemainingTTL, DeadlineMs));
+      const ttlSeconds = TtlMs ? TTL : Math.max(TTL, this.#ttlSecondsMin);
+      this.leases.set(newLease(ID, ttlSeconds, CheckpointedTTL || RemainingTTL, DeadlineMs, TtlMs));
       if (DeadlineMs > 0) this.deadlines.add(DeadlineMs, ID);
     } while (!budget.isSpent());
     return false;

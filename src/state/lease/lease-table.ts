@@ -11,7 +11,8 @@ const QUEUED_AT = 32;
 const REVOKE_INDEX_AT = 40;
 const PROMOTION_AT = 48;
 const DEADLINE_AT = 52;
-const RECORD_BYTES = 60;
+const TTL_MS_AT = 60;
+const RECORD_BYTES = 68;
 
 const record = new Uint8Array(RECORD_BYTES);
 const view = new DataView(record.buffer);
@@ -52,6 +53,7 @@ export class LeaseTable {
     view.setFloat64(REVOKE_INDEX_AT, lease.revokeIndex);
     view.setUint32(PROMOTION_AT, lease.promotion);
     view.setFloat64(DEADLINE_AT, lease.deadlineMs);
+    view.setFloat64(TTL_MS_AT, lease.ttlMs);
     if (exists) records.bytes.set(record, records.start);
     else records.add(record, RECORD_BYTES);
   }
@@ -66,6 +68,7 @@ export class LeaseTable {
     return {
       id: view.getBigInt64(0),
       ttlSeconds: view.getFloat64(TTL_AT),
+      ttlMs: view.getFloat64(TTL_MS_AT),
       remainingTtlSeconds: view.getFloat64(REMAINING_AT),
       deadlineMs: view.getFloat64(DEADLINE_AT),
       expiryMs: view.getFloat64(EXPIRY_AT),

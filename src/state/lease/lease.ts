@@ -2,7 +2,9 @@
 export interface Lease {
   readonly id: bigint;
   /** Granted time to live in seconds, to which a renewal returns. */
-  readonly ttlSeconds: number;
+  ttlSeconds: number;
+  /** Exact time to live if the lease belongs to a put with a TTL, and otherwise 0. */
+  ttlMs: number;
   /** Seconds that were left at the last checkpoint, or 0. A new leader begins with these. */
   remainingTtlSeconds: number;
   /** Wall-clock time at which it expires whoever leads, in milliseconds since 1970; 0 if it has no deadline. */
@@ -22,10 +24,12 @@ export function newLease(
   ttlSeconds: number,
   remainingTtlSeconds: number,
   deadlineMs: number,
+  ttlMs: number = 0,
 ): Lease {
   return {
     id,
     ttlSeconds,
+    ttlMs,
     remainingTtlSeconds,
     deadlineMs,
     expiryMs: Infinity,

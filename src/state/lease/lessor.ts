@@ -17,6 +17,9 @@ import { LeaseTable } from "./lease-table.ts";
 
 export const LEASE_TTL_SECONDS_MAX = 9_000_000_000;
 
+/** Multiplier of a linear congruential generator that visits all 63-bit numbers. */
+const ID_MULTIPLIER = 6364136223846793005n;
+
 export type GrantProblem = "exists" | "ttl-too-large";
 
 export interface LessorOptions {
@@ -140,11 +143,43 @@ export class Lessor {
     if (this.#leases.has(id)) return "exists";
     const lease = newLease(id, Math.max(ttlSeconds, this.ttlSecondsMin), 0, 0);
     if (startMs > 0) this.#setDeadline(lease, startMs + lease.ttlSeconds * 1000);
-    if (this.#primary === null) this.#leases.set(lease);
-    else this.#restart(lease, this.#primary);
-    this.#persist(lease);
+    this.#start(lease);
     this.#granted(lease.ttlSeconds);
     return lease;
+  }
+
+  /** Returns the lease of a key if it has a deadline and no other key depends on it, and otherwise 0n. */
+  ownLeaseOf(key: Uint8Array): bigint {
+    const keys = this.#keys;
+    const id = keys.leaseOf(key);
+    if (this.deadlineOf(id) === 0 || this.#retained.has(id)) return 0n;
+    return keys.keyAfter(id, keys.keyAfter(id, null)) === null ? id : 0n;
+  }
+
+  /** Returns the suggested ID if it is free, and otherwise one that is derived from it and from `seed`. */
+  freeId(suggested: bigint, seed: number): bigint {
+    let id = suggested;
+    while (id === 0n || this.#leases.has(id)) {
+      id = BigInt.asUintN(63, id * ID_MULTIPLIER + 2n * BigInt(seed) + 1n);
+    }
+    return id;
+  }
+
+  /** Makes a lease end `ttlMs` after the wall-clock time `startMs`. The lease is created if it does not exist. */
+  setTtl(id: bigint, ttlMs: number, startMs: number): void {
+    const existing = this.#withTimes(this.#leases.get(id));
+    const lease = existing ?? newLease(id, 0, 0, 0);
+    lease.ttlMs = ttlMs;
+    lease.ttlSeconds = Math.ceil(ttlMs / 1000);
+    lease.revokeIndex = 0;
+    this.#setDeadline(lease, startMs + ttlMs);
+    this.#start(lease);
+    if (existing === undefined) this.#granted(lease.ttlSeconds);
+  }
+
+  /** Returns the deadline of a lease, or 0 if it has none or does not exist. */
+  deadlineOf(id: bigint): number {
+    return this.#leases.get(id)?.deadlineMs ?? 0;
   }
 
   /**
@@ -188,14 +223,15 @@ export class Lessor {
   }
 
   /**
-   * Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. A lease with a
-   * deadline ends when its last key is overwritten.
+   * Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. A lease that was
+   * granted with a deadline ends when its last key is overwritten. One from `setTtl` remains, as after `detach`.
    */
   attach(key: Uint8Array, id: bigint): void {
     const previous = this.#keys.attach(key, id);
     if (previous === 0n || this.nextDeadlineMs === Infinity || this.#retained.has(previous)) return;
-    const hasDeadline = (this.#leases.get(previous)?.deadlineMs ?? 0) > 0;
-    if (hasDeadline && this.#keys.keyAfter(previous, null) === null) this.beginRevoke(previous);
+    const lease = this.#leases.get(previous);
+    if (lease === undefined || lease.deadlineMs === 0 || lease.ttlMs > 0) return;
+    if (this.#keys.keyAfter(previous, null) === null) this.beginRevoke(previous);
   }
 
   /** The lease remains, so that a deletion can be undone without making the key permanent. */
@@ -229,7 +265,8 @@ export class Lessor {
   moveDeadline(id: bigint, startMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.deadlineMs === 0) return;
-    this.#setDeadline(lease, Math.max(lease.deadlineMs, startMs + lease.ttlSeconds * 1000));
+    const ttlMs = lease.ttlMs || lease.ttlSeconds * 1000;
+    this.#setDeadline(lease, Math.max(lease.deadlineMs, startMs + ttlMs));
     this.#leases.set(lease);
     this.#persist(lease);
   }
@@ -356,6 +393,13 @@ export class Lessor {
     return lease;
   }
 
+  /** Stores a lease, and starts its timer if this member leads. */
+  #start(lease: Lease): void {
+    if (this.#primary === null) this.#leases.set(lease);
+    else this.#restart(lease, this.#primary);
+    this.#persist(lease);
+  }
+
   #restart(lease: Lease, primary: Primary): void {
     lease.promotion = primary.promotion;
     lease.expiryMs = primary.clock.monotonicMs() + lease.ttlSeconds * 1000;
@@ -387,6 +431,7 @@ export class Lessor {
       RemainingTTL: 0,
       CheckpointedTTL: lease.remainingTtlSeconds,
       DeadlineMs: lease.deadlineMs,
+      TtlMs: lease.ttlMs || undefined,
     });
     this.#database.put("lease", leaseKey(lease.id), writer.finish());
   }

@@ -16,6 +16,9 @@
  *
  * The request of an `idempotentWrite` is the kind of the write in one byte, the hashes of the user,
  * the key and the request, a flag, a tick count (idempotency-records.ts), and then the write's protobuf request.
+ *
+ * The request of an `expiringWrite` begins with three CBOR integers: the start time, the shortest TTL, and the kind
+ * of the command whose request follows. That is a put, a transaction or an `idempotentWrite`.
  */
 import { assert } from "../../base/assert.ts";
 import { copyRange, EMPTY_BYTES, TWO_32, utf8, utf8Text } from "../../base/bytes.ts";
@@ -104,6 +107,21 @@ export function encodeCommand(
   return out;
 }
 
+/** Returns the request of an `expiringWrite` that contains a command of the given kind. */
+export function encodeExpiringWrite(
+  startMs: number,
+  shortestTtlMs: number,
+  kind: number,
+  request: Uint8Array,
+): Uint8Array {
+  const heads = headBytes(startMs) + headBytes(shortestTtlMs) + headBytes(kind);
+  const out = new Uint8Array(heads + request.length);
+  let at = putHead(out, 0, MAJOR_UNSIGNED, startMs);
+  at = putHead(out, at, MAJOR_UNSIGNED, shortestTtlMs);
+  out.set(request, putHead(out, at, MAJOR_UNSIGNED, kind));
+  return out;
+}
+
 /** Position of `decodeCommand` in the bytes. */
 let readPosition = 0;
 
@@ -155,12 +173,23 @@ export function requestIdOf(bytes: Uint8Array, origin: number): number {
   return readHead(bytes, MAJOR_UNSIGNED) === origin ? readHead(bytes, MAJOR_UNSIGNED) : 0;
 }
 
+/** Returns the earliest deadline that an encoded command may set through a put, or Infinity. */
+export function firstDeadlineOf(bytes: Uint8Array): number {
+  if (kindOf(bytes) !== CommandKind.expiringWrite) return Number.POSITIVE_INFINITY;
+  readHead(bytes, MAJOR_UNSIGNED);
+  readHead(bytes, MAJOR_UNSIGNED);
+  skipBytes(bytes, MAJOR_TEXT);
+  readHead(bytes, MAJOR_UNSIGNED);
+  readHead(bytes, MAJOR_BYTES);
+  return readHead(bytes, MAJOR_UNSIGNED) + readHead(bytes, MAJOR_UNSIGNED);
+}
+
 /** Returns null for damaged bytes, or for those of a newer version. */
 export function decodeCommand(bytes: Uint8Array): Command | null {
   readPosition = 0;
   const shape = bytes[readPosition++];
   if (shape !== ARRAY_OF_SIX && shape !== ARRAY_OF_FIVE) return null;
-  const kind = readHead(bytes, MAJOR_UNSIGNED);
+  let kind = readHead(bytes, MAJOR_UNSIGNED);
   const origin = shape === ARRAY_OF_SIX ? readHead(bytes, MAJOR_UNSIGNED) : 0;
   const requestId = readHead(bytes, MAJOR_UNSIGNED);
   const nameStart = skipBytes(bytes, MAJOR_TEXT);
@@ -179,16 +208,29 @@ export function decodeCommand(bytes: Uint8Array): Command | null {
     return null;
   }
   const name = nameStart === nameEnd ? "" : utf8Text(bytes.subarray(nameStart, nameEnd));
-  if (kind !== CommandKind.idempotentWrite) {
-    return new Command(kind, origin, requestId, name, authRevision, bytes, requestStart);
+  let at = requestStart;
+  let startMs = 0;
+  let hashes: Uint8Array | null = null;
+  if (kind === CommandKind.expiringWrite) {
+    readPosition = at;
+    startMs = readHead(bytes, MAJOR_UNSIGNED);
+    if (startMs <= 0 || readHead(bytes, MAJOR_UNSIGNED) <= 0) return null;
+    kind = readHead(bytes, MAJOR_UNSIGNED);
+    at = readPosition;
   }
-  const writeKind = bytes[requestStart]!;
-  const writeStart = requestStart + 1 + IDEMPOTENCY_BYTES;
-  if (writeStart > bytes.length || !isKvWrite(writeKind)) return null;
-  const hashes = bytes.subarray(requestStart + 1, writeStart);
-  return new Command(writeKind, origin, requestId, name, authRevision, bytes, writeStart, hashes);
+  if (kind === CommandKind.idempotentWrite) {
+    kind = bytes[at++]!;
+    hashes = bytes.subarray(at, at + IDEMPOTENCY_BYTES);
+    at += IDEMPOTENCY_BYTES;
+  }
+  if (at > requestStart && (at > bytes.length || !isKvWrite(kind))) return null;
+  return new Command(kind, origin, requestId, name, authRevision, bytes, at, hashes, startMs);
 }
 
 export function isKvWrite(kind: number): boolean {
   return kind === CommandKind.put || kind === CommandKind.deleteRange || kind === CommandKind.txn;
+}
+
+export function isExpiry(kind: number): boolean {
+  return kind === CommandKind.deadlineUpdate || kind === CommandKind.boundedExpiry;
 }

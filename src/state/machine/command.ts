@@ -40,6 +40,10 @@ export const CommandKind = {
   deadlineUpdate: 30,
   /** A put, delete or transaction with an idempotency key. It is decoded as that write (command-codec.ts). */
   idempotentWrite: 31,
+  /** A put or transaction that has a TTL, with the time from which it counts. It is decoded as that write. */
+  expiringWrite: 32,
+  /** Like `deadlineUpdate`, but it deletes the keys in as many revisions as `revision_bytes_max` requires. */
+  boundedExpiry: 33,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -66,6 +70,8 @@ export class Command {
   readonly requestStart: number;
   /** Identifies the user, the idempotency key and the request (idempotency-records.ts); null without a key. */
   readonly idempotency: Uint8Array | null;
+  /** Wall-clock time from which the TTLs of an `expiringWrite` count; 0 for any other command. */
+  readonly startMs: number;
 
   constructor(
     kind: number,
@@ -76,6 +82,7 @@ export class Command {
     bytes: Uint8Array,
     requestStart: number,
     idempotency: Uint8Array | null = null,
+    startMs: number = 0,
   ) {
     this.kind = kind;
     this.origin = origin;
@@ -85,6 +92,7 @@ export class Command {
     this.bytes = bytes;
     this.requestStart = requestStart;
     this.idempotency = idempotency;
+    this.startMs = startMs;
   }
 
   get isFromEtcd(): boolean {
@@ -131,4 +139,6 @@ export const COMMAND_NAMES: readonly string[] = [
   "LeaseGrant",
   "LeaseCheckpoint",
   "IdempotentWrite",
+  "ExpiringWrite",
+  "LeaseCheckpoint",
 ];

@@ -16,7 +16,7 @@ import {
 } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
 import { concatBytes, utf8, utf8Text } from "../../base/bytes.ts";
-import { OWN_RELEASE } from "../../base/releases.ts";
+import { releaseWith } from "../../base/releases.ts";
 import { uint64Bytes } from "../../database/index.ts";
 import { openTestDatabase } from "../../database/testing/open-test-database.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
@@ -136,7 +136,7 @@ test("a transaction with thousands of operations is repeated", () => {
 test("a key belongs to one user and one request, and its error is an outcome too", () => {
   const { fixture, apply, putOnce } = setup();
   expect(putOnce(hashesOf(1))).toEqual({ header: { revision: 2 } });
-  expect(fixture.membership.neededRelease.get()).toEqual(OWN_RELEASE);
+  expect(fixture.membership.neededRelease.get()).toEqual(releaseWith(CommandKind.idempotentWrite));
   expect(putOnce(hashesOf(1, 0, 1))).toBe(errIdempotencyKeyReused);
   expect(putOnce(hashesOf(1, 1))).toEqual({ header: { revision: 3 } });
   const leased = keyed(hashesOf(2), put, encodePutRequest, { key: KEY, lease: 1n });

@@ -6,7 +6,16 @@ export {
   NEWEST_COMMAND,
   NEWEST_OLD_COMMAND,
 } from "./command.ts";
-export { decodeCommand, encodeCommand, isKvWrite, kindOf, requestIdOf } from "./command-codec.ts";
+export {
+  decodeCommand,
+  encodeCommand,
+  encodeExpiringWrite,
+  firstDeadlineOf,
+  isExpiry,
+  isKvWrite,
+  kindOf,
+  requestIdOf,
+} from "./command-codec.ts";
 export { commandText, methodOfCommand } from "./command-text.ts";
 export { ApplyCounters } from "./counters.ts";
 export { EntryChain } from "./entry-chain.ts";
@@ -42,7 +51,13 @@ export {
   pendingRange,
   ResponseSize,
 } from "./pending-response.ts";
-export { errorOfRevision, hasRevisionFilter, isSorted } from "./range.ts";
+export {
+  errorOfRevision,
+  hasRevisionFilter,
+  isSorted,
+  type LeaseDeadlines,
+  withExpiry,
+} from "./range.ts";
 export {
   openReplicatedState,
   type ReplicatedState,
@@ -58,6 +73,7 @@ export {
   isSerializableTxn,
   leaseGrantCost,
   putCost,
+  shortestTtlMs,
   txnCost,
 } from "./request-checks.ts";
 export {

@@ -32,9 +32,15 @@ import {
 export function beginSteppedWrite(
   { database, store, lessor }: { database: Database; store: Store; lessor: Lessor },
   counters: ApplyCounters,
+  startMs: number = 0,
 ): KvWriter {
   database.holdCommits();
-  return new KvWriter(store, lessor, counters);
+  return new KvWriter(store, lessor, counters, startMs);
+}
+
+/** Returns whether a put has a TTL. Only a command with a start time can give it one. */
+export function hasTtl({ ttl_ms }: PutRequest, startMs: number): boolean {
+  return startMs > 0 && ttl_ms !== undefined;
 }
 
 export class KvWriter {
@@ -42,9 +48,11 @@ export class KvWriter {
   readonly #counters: ApplyCounters;
   readonly #transaction: StoreTransaction;
   readonly #beginRevision: number;
+  readonly #startMs: number;
   readonly #reads: PendingRead[] = [];
 
-  constructor(store: Store, lessor: Lessor, counters: ApplyCounters) {
+  constructor(store: Store, lessor: Lessor, counters: ApplyCounters, startMs: number = 0) {
+    this.#startMs = startMs;
     this.#lessor = lessor;
     this.#counters = counters;
     this.#beginRevision = store.revision();
@@ -72,17 +80,31 @@ export class KvWriter {
   put(request: PutRequest): PutResponseInit | EtcdError {
     const { key } = request;
     let { value, lease } = request;
-    if (request.ignore_value || request.ignore_lease) {
+    const isExpiring = hasTtl(request, this.#startMs);
+    const keepsLease = request.ignore_lease && !isExpiring;
+    if (request.ignore_value || keepsLease) {
       const record = this.#transaction.getRecord(key);
       if (record === undefined) return errKeyNotFound;
       const kv = decodeKeyValue(record);
       if (request.ignore_value) value = kv.value;
       // A database from elsewhere may name a lease that is gone.
-      if (request.ignore_lease) lease = this.#lessor.has(kv.lease) ? kv.lease : 0n;
+      if (keepsLease) lease = this.#lessor.has(kv.lease) ? kv.lease : 0n;
     }
     const response: PutResponseInit = { header: { revision: this.#beginRevision + 1 } };
     if (request.prev_kv) {
       this.#readCurrent({ field: "prev_kv", response }, wholeRange(key, EMPTY_BYTES));
+    }
+    if (isExpiring) {
+      const own = this.#lessor.ownLeaseOf(key);
+      lease = own || this.#lessor.freeId(lease, this.#startMs + this.#lessor.count());
+      this.#lessor.setTtl(lease, request.ttl_ms!, this.#startMs);
+      response.lease = lease;
+      if (own === 0n) this.#counters.leasesGranted++;
+      else if (request.is_refresh && request.ignore_value) {
+        response.header = { revision: this.revision() };
+        response.is_unchanged = true;
+        return response;
+      }
     }
     this.#transaction.put(key, value, lease);
     this.#lessor.attach(key, lease);

@@ -19,8 +19,11 @@ import type { Lessor } from "../lease/index.ts";
 import { type Command, CommandKind } from "./command.ts";
 import type { ApplyCounters } from "./counters.ts";
 import type { IdempotencyRecords } from "./idempotency-records.ts";
-import { beginSteppedWrite } from "./kv-writer.ts";
+import { beginSteppedWrite, KvWriter } from "./kv-writer.ts";
 import { leaseNeed, refuse } from "./needs.ts";
+
+/** Upper bound of what a watch event adds to the key and the previous value. It decides how a log applies. */
+const EVENT_OVERHEAD_BYTES = 80;
 
 interface Parts {
   readonly database: Database;
@@ -56,12 +59,16 @@ export class LeaseCommands {
 
   *revoke(command: Command): Steps<object> {
     const { lessor, auth } = this.#parts;
-    const { ID } = decodeLeaseRevokeRequest(command.request);
+    const { ID, deadline_ms } = decodeLeaseRevokeRequest(command.request);
     // root may do this with a token from before the last change of users, as in etcd.
     const isRoot = refuse(auth, command, () => "root") === null;
     const refused = isRoot ? null : refuse(auth, command, () => [leaseNeed(ID, true, lessor)]);
     if (refused !== null) return refused;
-    if (!lessor.has(ID)) return errLeaseNotFound;
+    const lease = lessor.get(ID);
+    if (lease === undefined) return errLeaseNotFound;
+    if (lease.ttlMs > 0 && deadline_ms !== undefined && deadline_ms !== lease.deadlineMs) {
+      return errLeaseNotFound;
+    }
     const writer = beginSteppedWrite(this.#parts, this.#counters);
     yield* writer.revokeLease(ID);
     this.#counters.leasesRevoked++;
@@ -76,16 +83,27 @@ export class LeaseCommands {
     return { header: { revision: store.revision() } };
   }
 
-  /** Deletes the keys of all leases that are due in one revision. A renewal cannot bring such a lease back. */
-  *updateDeadlines({ request }: Command): Steps<object> {
+  /** Deletes the keys of all leases that are due. A renewal cannot bring such a lease back. */
+  *updateDeadlines({ kind, request }: Command): Steps<object> {
     const { lessor, alarms } = this.#parts;
-    const { checkpoints, second, now_ms } = decodeLeaseCheckpointRequest(request);
+    const { checkpoints, second, now_ms, revision_bytes_max } =
+      decodeLeaseCheckpointRequest(request);
     if (second > 0) this.#noteSecond(second);
     const nowMs = alarms.isActive(AlarmType.CORRUPT) ? 0 : now_ms;
-    const writer = beginSteppedWrite(this.#parts, this.#counters);
-    for (;;) {
+    let writer = beginSteppedWrite(this.#parts, this.#counters);
+    for (let revisionBytes = 0; ; ) {
       const id = lessor.takePastDeadline(nowMs);
       if (id === null) break;
+      if (kind === CommandKind.boundedExpiry) {
+        const bytes = yield* this.#eventBytesOf(id);
+        revisionBytes += bytes;
+        // The next revision gets a change before any pause, so that the store does not seem settled inside the entry.
+        if (bytes > 0 && revisionBytes > revision_bytes_max!) {
+          writer.end({});
+          writer = new KvWriter(this.#parts.store, lessor, this.#counters);
+          revisionBytes = bytes;
+        }
+      }
       yield* writer.revokeLease(id);
       this.#counters.leasesRevoked++;
       if (lessor.isPrimary()) this.#counters.deadlinesPassed++;
@@ -94,6 +112,18 @@ export class LeaseCommands {
     }
     for (const { ID, start_ms } of checkpoints) lessor.moveDeadline(ID, start_ms);
     return writer.end({});
+  }
+
+  /** Returns the size of the events that a watcher with previous values receives when a lease ends. */
+  *#eventBytesOf(id: bigint): Steps<number> {
+    const { store, lessor } = this.#parts;
+    const view = store.view();
+    let bytes = 0;
+    for (const key of lessor.keysOf(id)) {
+      if (view.find(key)) bytes += EVENT_OVERHEAD_BYTES + key.length + view.recordBytesMin(false);
+      if (budget.isSpent()) yield;
+    }
+    return bytes;
   }
 
   #noteSecond(second: number): void {

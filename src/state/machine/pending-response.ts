@@ -15,7 +15,7 @@ import {
 import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ALL_CHANGES, type Store } from "../../mvcc/index.ts";
-import { RangeRead } from "./range.ts";
+import { type LeaseDeadlines, RangeRead } from "./range.ts";
 
 /** Protobuf tag of `prev_kvs` in DeleteRangeResponse. The other two fields have the default tag. */
 const PREV_KVS_TAG = 0x1a;
@@ -117,12 +117,12 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
   }
 
   /** Runs the reads. The history must stay pinned until the last step. */
-  *read(store: Store, size: ResponseSize): Steps<void> {
+  *read(store: Store, size: ResponseSize, leases?: LeaseDeadlines): Steps<void> {
     for (const pending of this.reads) {
       if (size.current !== null && budget.isSpent()) yield;
       const { target, request, revision, subLimit } = pending;
       const tag = target.field === "prev_kvs" ? PREV_KVS_TAG : undefined;
-      const read = new RangeRead(store.view(revision, subLimit), request, tag);
+      const read = new RangeRead(store.view(revision, subLimit), request, tag, leases);
       pending.result = read;
       size.finishedBytes = size.recordBytes();
       size.current = read;

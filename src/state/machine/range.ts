@@ -14,8 +14,9 @@ import {
   RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
-import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { RecordList, type RevisionProblem, type StoreView } from "../../mvcc/index.ts";
+import type { Lessor } from "../lease/index.ts";
 import { RangeSorter } from "./range-sorter.ts";
 
 export function errorOfRevision(problem: RevisionProblem): EtcdError {
@@ -31,6 +32,18 @@ export function hasRevisionFilter(request: RangeRequest): boolean {
   );
 }
 
+export type LeaseDeadlines = Pick<Lessor, "deadlineCount" | "deadlineOf">;
+
+const expiryWriter = new ProtoWriter(16);
+
+/** Returns a stored record with the field `expires_ms`, or the record itself if the deadline is 0. */
+export function withExpiry(record: Uint8Array, deadlineMs: number): Uint8Array {
+  if (deadlineMs === 0) return record;
+  expiryWriter.reset();
+  encodeKeyValue(expiryWriter, { expires_ms: deadlineMs });
+  return concatBytes([record, expiryWriter.bytes.subarray(0, expiryWriter.position)]);
+}
+
 export class RangeRead {
   readonly records: RecordList;
   /** Number of keys in the range, regardless of the limit and the filters. */
@@ -40,10 +53,14 @@ export class RangeRead {
   readonly #view: StoreView;
   readonly #request: RangeRequest;
   readonly #limit: number;
+  /** Null unless deadlines must be added to the records. */
+  readonly #leases: LeaseDeadlines | null;
   #sorter: RangeSorter | null = null;
 
   /** The view decides the revision. `tag` is that of the records' field in the response. */
-  constructor(view: StoreView, request: RangeRequest, tag?: number) {
+  constructor(view: StoreView, request: RangeRequest, tag?: number, leases?: LeaseDeadlines) {
+    const wantsExpiry = request.with_expiry === true && !request.keys_only;
+    this.#leases = wantsExpiry && leases?.deadlineCount() ? leases : null;
     this.#view = view;
     this.#request = request;
     this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
@@ -75,7 +92,7 @@ export class RangeRead {
     const view = this.#view;
     if (request.count_only) {
       this.count = yield* view.count(key, range_end);
-    } else if (isSorted(request) || hasRevisionFilter(request)) {
+    } else if (isSorted(request) || hasRevisionFilter(request) || this.#leases !== null) {
       yield* this.#arrange();
     } else {
       const { records } = this;
@@ -172,7 +189,10 @@ export class RangeRead {
   #addRecord(): void {
     const { keys_only, sort_target } = this.#request;
     const view = this.#view;
-    if (!keys_only) this.records.add(view.record());
+    if (this.#leases !== null) {
+      const record = view.record();
+      this.records.add(withExpiry(record, this.#leases.deadlineOf(view.readRecord(record).lease)));
+    } else if (!keys_only) this.records.add(view.record());
     // When etcd sorts by value, it reads whole records and drops only their values.
     else if (sort_target === SortTarget.VALUE) this.records.add(withoutValue(view.record()));
     else this.records.add(view.keyOnlyRecord());

@@ -4,7 +4,8 @@
  *
  * The first number is 0 for a success, or else the position of the error in RECORDED_ERRORS plus
  * one. A success continues with the revision before the write. Then come, in the order of the
- * operations, the branch of each transaction (1 for `success`) and the count of each delete.
+ * operations, the branch of each transaction (1 for `success`) and the count of each delete. A put with a
+ * TTL adds the upper and lower half of its lease ID, and 1 if it has only moved the deadline.
  */
 import {
   type DeleteRangeRequest,
@@ -66,15 +67,27 @@ export function outcomeOf(
   const outcome = [0, revisionBefore];
   if (kind === CommandKind.txn) addTxn(outcome, response);
   else if (kind === CommandKind.deleteRange) addDelete(outcome, response);
+  else addPut(outcome, response);
   return outcome;
 }
 
 function addTxn(outcome: number[], { succeeded, responses = [] }: TxnResponseInit): void {
   outcome.push(succeeded === true ? 1 : 0);
-  for (const { response_delete_range: deletion, response_txn: nested } of responses) {
+  for (const {
+    response_put: put,
+    response_delete_range: deletion,
+    response_txn: nested,
+  } of responses) {
     if (deletion !== undefined) addDelete(outcome, deletion);
     else if (nested !== undefined) addTxn(outcome, nested);
+    else if (put !== undefined) addPut(outcome, put);
   }
+}
+
+function addPut(outcome: number[], { lease, is_unchanged }: PutResponseInit): void {
+  if (lease === undefined) return;
+  const id = BigInt.asUintN(64, lease);
+  outcome.push(Number(id >> 32n), Number(BigInt.asUintN(32, id)), is_unchanged ? 1 : 0);
 }
 
 function addDelete(outcome: number[], { deleted = 0 }: DeleteRangeResponseInit): void {
@@ -114,10 +127,16 @@ class ResponseBuilder {
     this.#outcome = outcome;
   }
 
-  put({ key, prev_kv }: PutRequest): PutResponseInit {
+  put({ key, prev_kv, ttl_ms }: PutRequest): PutResponseInit {
     const response: PutResponseInit = {};
     if (prev_kv) this.#read({ field: "prev_kv", response }, wholeRange(key, EMPTY_BYTES));
-    this.#changeCount++;
+    // The recorded attempt of an increment had no TTL if the counter existed then.
+    if (ttl_ms !== undefined && this.#next < this.#outcome.length) {
+      const high = BigInt(this.#outcome[this.#next++]!);
+      response.lease = BigInt.asIntN(64, (high << 32n) | BigInt(this.#outcome[this.#next++]!));
+      if (this.#outcome[this.#next++] === 1) response.is_unchanged = true;
+    }
+    if (!response.is_unchanged) this.#changeCount++;
     if (compareBytes(key, this.#lastPutKey) > 0) this.#lastPutKey = key;
     response.header = { revision: this.#revision() };
     return response;

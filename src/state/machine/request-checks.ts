@@ -4,14 +4,16 @@
  */
 import {
   type DeleteRangeRequest,
-  type EtcdError,
+  EtcdError,
   errDuplicateKey,
   errEmptyKey,
   errInvalidSortOption,
   errKeyNotFound,
   errLeaseProvided,
+  errLeaseTTLTooLarge,
   errTooManyOps,
   errValueProvided,
+  GrpcCode,
   type PutRequest,
   type RangeRequest,
   ReceivedWrite,
@@ -20,10 +22,16 @@ import {
 } from "../../api/index.ts";
 import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import { latin1Text } from "../../base/bytes.ts";
+import { LEASE_TTL_SECONDS_MAX } from "../lease/index.ts";
 import { type KeyInterval, KeyIntervals } from "./key-intervals.ts";
 
 const SORT_ORDER_LAST = 2;
 const SORT_TARGET_LAST = 4;
+
+const errInvalidTtl = new EtcdError(
+  GrpcCode.InvalidArgument,
+  "etcdserver: ttl_ms must be positive",
+);
 
 export function checkRange(request: RangeRequest): EtcdError | null {
   if (request.key.length === 0) return errEmptyKey;
@@ -39,8 +47,28 @@ export function checkPut(request: PutRequest): EtcdError | null {
   if (request instanceof ReceivedWrite) return null;
   if (request.key.length === 0) return errEmptyKey;
   if (request.ignore_value && request.value.length !== 0) return errValueProvided;
+  if (request.ttl_ms !== undefined) {
+    if (request.ttl_ms > LEASE_TTL_SECONDS_MAX * 1000) return errLeaseTTLTooLarge;
+    return request.ttl_ms > 0 ? null : errInvalidTtl;
+  }
   if (request.ignore_lease && request.lease !== 0n) return errLeaseProvided;
   return null;
+}
+
+/** Returns the shortest TTL among the puts of a write, or Infinity if none has one. */
+export function shortestTtlMs(request: PutRequest | TxnRequest): number {
+  if (request instanceof ReceivedWrite) return Infinity;
+  if (!("success" in request)) return request.ttl_ms ?? Infinity;
+  return Math.min(shortestInBranch(request.success), shortestInBranch(request.failure));
+}
+
+function shortestInBranch(operations: readonly RequestOp[]): number {
+  let ttlMs = Infinity;
+  for (const operation of operations) {
+    const write = operation.request_put ?? operation.request_txn;
+    if (write !== undefined) ttlMs = Math.min(ttlMs, shortestTtlMs(write));
+  }
+  return ttlMs;
 }
 
 export function checkDeleteRange(request: DeleteRangeRequest): EtcdError | null {
@@ -209,7 +237,8 @@ const LEASE_COST_BYTES = 64;
 /** Returns the most bytes that a request may add to the database, as etcd's quota counts them. */
 export function putCost(request: PutRequest): number {
   if (request instanceof ReceivedWrite) return PUT_OVERHEAD_BYTES + request.putBytes;
-  return PUT_OVERHEAD_BYTES + request.key.length + request.value.length;
+  const leaseBytes = request.ttl_ms === undefined ? 0 : LEASE_COST_BYTES;
+  return PUT_OVERHEAD_BYTES + leaseBytes + request.key.length + request.value.length;
 }
 
 export function leaseGrantCost(): number {

@@ -9,6 +9,7 @@ import {
   decodePutRequest,
   decodeTxnRequest,
   encodeAlarmRequest,
+  encoded,
   encodeLeaseCheckpointRequest,
   encodeLeaseGrantRequest,
   encodeLeaseRevokeRequest,
@@ -22,7 +23,7 @@ import { FaultDisk, PowerCut } from "../../io/testing/fault-disk.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
 import { runs } from "../../io/testing/test-seed.ts";
 import { CommandKind } from "./command.ts";
-import { encodeCommand } from "./command-codec.ts";
+import { encodeCommand, encodeExpiringWrite } from "./command-codec.ts";
 import { checkTxn } from "./request-checks.ts";
 import type { LogEntry } from "./state-machine.ts";
 import { commandOf, MachineFixture } from "./testing/machine-fixture.ts";
@@ -229,6 +230,21 @@ test("deadlines pass in one revision, not under a CORRUPT alarm, and before a la
   update({ now_ms: 11_000, checkpoints: [{ ID: 2n, start_ms: 11_000 }] });
   expect([tested.store.revision(), tested.records(5).length]).toEqual([5, 1]);
   expect(tested.lessor.nextDeadlineMs).toBe(20_999);
+});
+
+test("the leader's timer does not revoke a lease that a put has renewed since", () => {
+  const { fixture: tested, apply } = fixture();
+  const request = encoded(encodePutRequest, { key: utf8("a"), lease: 5n, ttl_ms: 100 });
+  for (const startMs of [1000, 1050]) {
+    const write = encodeExpiringWrite(startMs, 100, CommandKind.put, request);
+    apply(encodeCommand(CommandKind.expiringWrite, 1, 1, "", 0, write));
+  }
+  const leasesAfter = (deadline_ms) => {
+    apply(commandOf(CommandKind.leaseRevoke, 1, encodeLeaseRevokeRequest, { ID: 5n, deadline_ms }));
+    return tested.lessor.count();
+  };
+  expect([leasesAfter(1100), leasesAfter(1150)]).toEqual([1, 0]);
+  expect(tested.membership.neededRelease.get().version).toBe("0.5.0");
 });
 
 test("root ends a lease also with an old token, and nobody else does", () => {

@@ -48,12 +48,12 @@ import { applyGuardedPut, applyPlainPut } from "./apply-received.ts";
 import { applyAuthChange, isAuthChange } from "./auth-command.ts";
 import { chainRows, loadChain } from "./chain-rows.ts";
 import { type Command, CommandKind } from "./command.ts";
-import { decodeCommand, kindOf } from "./command-codec.ts";
+import { decodeCommand, isExpiry, kindOf } from "./command-codec.ts";
 import { ApplyCounters } from "./counters.ts";
 import { EntryChain } from "./entry-chain.ts";
 import { EtcdJudge } from "./etcd-judge.ts";
 import type { IdempotencyRecords } from "./idempotency-records.ts";
-import { beginSteppedWrite, KvWriter } from "./kv-writer.ts";
+import { beginSteppedWrite, hasTtl, KvWriter } from "./kv-writer.ts";
 import { decodeLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 import { LeaseCommands } from "./lease-commands.ts";
 import {
@@ -191,7 +191,7 @@ export class StateMachine {
     } else {
       const command = decodeCommand(entry.data);
       if (command === null) assert(false, `log entry ${entry.index} contains no command`);
-      this.#parts.membership.neededRelease.note(command.kind);
+      this.#parts.membership.neededRelease.note(kindOf(entry.data));
       this.#revisionBefore = this.#parts.store.revision();
       const reply = this.#applyCommand(entry, command);
       if (reply === null) return this.#resume(sink);
@@ -271,7 +271,7 @@ export class StateMachine {
     this.#applied(entry, command.origin);
     if (database.areCommitsHeld()) database.releaseCommits();
     if (command.requestId === 0) return;
-    if (store.revision() !== this.#revisionBefore && command.kind !== CommandKind.deadlineUpdate) {
+    if (store.revision() !== this.#revisionBefore && !isExpiry(command.kind)) {
       this.lastWriteIndex = entry.index;
     }
     sink(command.requestId, command.kind, reply, command.origin);
@@ -291,8 +291,7 @@ export class StateMachine {
   /** Returns null if the command runs in steps, none of which has run yet. */
   #applyCommand(entry: LogEntry, command: Command): Reply | null {
     if (command.idempotency !== null) {
-      const { idempotency, membership } = this.#parts;
-      membership.neededRelease.note(CommandKind.idempotentWrite);
+      const { idempotency } = this.#parts;
       const record = idempotency.find(command.idempotency);
       this.#isRepeat = record !== null;
       if (record !== null) {
@@ -321,6 +320,7 @@ export class StateMachine {
       case CommandKind.deadlineGrant:
         return this.#leases.grant(command);
       case CommandKind.deadlineUpdate:
+      case CommandKind.boundedExpiry:
         return this.#beginSteps(entry, command, this.#leases.updateDeadlines(command));
       case CommandKind.leaseRevoke:
         return this.#beginSteps(entry, command, this.#leases.revoke(command));
@@ -421,8 +421,9 @@ export class StateMachine {
     const request = decodePutRequest(command.bytes, command.requestStart);
     const refused = refuse(auth, command, () => putNeed(request, lessor));
     if (refused !== null) return refused;
-    if (request.lease !== 0n && !lessor.has(request.lease)) return errLeaseNotFound;
-    const writer = new KvWriter(store, lessor, this.counters);
+    const needsLease = request.lease !== 0n && !hasTtl(request, command.startMs);
+    if (needsLease && !lessor.has(request.lease)) return errLeaseNotFound;
+    const writer = new KvWriter(store, lessor, this.counters, command.startMs);
     const response = writer.put(request);
     if (!(response instanceof EtcdError)) return writer.end(response);
     writer.end({});
@@ -448,7 +449,7 @@ export class StateMachine {
     }
     const request = decodeTxnRequest(command.bytes, command.requestStart);
     const refused = refuse(auth, command, () => txnNeed(request, lessor));
-    return refused ?? this.#beginSteps(entry, command, this.#txnSteps(request));
+    return refused ?? this.#beginSteps(entry, command, this.#txnSteps(request, command.startMs));
   }
 
   *#largeTxnSteps(command: Command): Steps<Reply> {
@@ -466,19 +467,19 @@ export class StateMachine {
         budget.spend(PERMISSIONS_PER_STEP);
       }
     }
-    const reply = yield* this.#txnSteps(request);
+    const reply = yield* this.#txnSteps(request, command.startMs);
     if (reply instanceof EtcdError) return reply;
     const pending = reply instanceof PendingResponse ? reply : new PendingResponse(reply, []);
     pending.hasManyOperations = true;
     return pending;
   }
 
-  *#txnSteps(request: TxnRequest): Steps<Reply> {
+  *#txnSteps(request: TxnRequest, startMs: number): Steps<Reply> {
     const { store, lessor } = this.#parts;
     const path = yield* choosePath(store.view(), request);
-    const error = yield* checkPath(store, lessor, path);
+    const error = yield* checkPath(store, lessor, path, startMs);
     if (error !== null) return error;
-    const writer = beginSteppedWrite(this.#parts, this.counters);
+    const writer = beginSteppedWrite(this.#parts, this.counters, startMs);
     const response = yield* runPath(writer, path);
     this.counters.txns++;
     return writer.end(response);

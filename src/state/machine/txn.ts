@@ -22,7 +22,7 @@ import { budget, type Steps } from "../../base/budget.ts";
 import type { Store, StoreView } from "../../mvcc/index.ts";
 import type { Lessor } from "../lease/index.ts";
 import { EarlierWrites } from "./earlier-writes.ts";
-import type { KvWriter } from "./kv-writer.ts";
+import { hasTtl, type KvWriter } from "./kv-writer.ts";
 import { type PendingRead, PendingResponse, pendingRead } from "./pending-response.ts";
 import { holdsForKey, holdsForRange } from "./txn-compare.ts";
 
@@ -63,14 +63,20 @@ export function* choosePath(view: StoreView, request: TxnRequest): Steps<TxnPath
 }
 
 /** Checks the operations that will run. As in etcd, an error of a put precedes that of a range. */
-export function* checkPath(store: Store, lessor: Lessor, path: TxnPath): Steps<EtcdError | null> {
+export function* checkPath(
+  store: Store,
+  lessor: Lessor,
+  path: TxnPath,
+  startMs: number = 0,
+): Steps<EtcdError | null> {
   const view = store.view();
   const earlier = new EarlierWrites();
   let rangeError: EtcdError | null = null;
   for (const operation of path.nested.length === 0 ? path.operations : operationsOf(path)) {
     if (mustPause()) yield;
     const { request_put: put, request_range: range } = operation;
-    const putError = put === undefined ? null : checkPut(view, lessor, put, earlier);
+    const putError =
+      put === undefined ? null : checkPut(view, lessor, put, earlier, hasTtl(put, startMs));
     if (putError !== null) return putError;
     if (range !== undefined) rangeError ??= checkRange(view, store.compactRevision(), range);
     earlier.note(operation);
@@ -92,11 +98,12 @@ function checkPut(
   lessor: Lessor,
   put: PutRequest,
   earlier: EarlierWrites,
+  isExpiring: boolean,
 ): EtcdError | null {
-  if (put.ignore_value || put.ignore_lease) {
+  if (put.ignore_value || (put.ignore_lease && !isExpiring)) {
     if (!view.find(put.key) || earlier.deleted(put.key)) return errKeyNotFound;
   }
-  if (put.lease === 0n) return null;
+  if (put.lease === 0n || isExpiring) return null;
   lessor.retain(put.lease);
   return lessor.has(put.lease) ? null : errLeaseNotFound;
 }

@@ -74,7 +74,8 @@ export async function openArchivedState(
     const store = openFileStore(file, database);
     const times = new WriteTimes(database);
     return {
-      revision: store.revision(),
+      // The entry of a mass expiry may have created further revisions.
+      revision: Math.min(store.revision(), "revision" in moment ? moment.revision : Infinity),
       timeline: place.isOwn && isLatest ? "" : timeline,
       compactRevision: store.compactRevision(),
       range(init) {
