@@ -375,7 +375,7 @@ const history = each("history", "Is the history being compacted?", (report, name
       `The latest ${kept} revisions remain.`;
     const remedy =
       "No action is needed unless clients depend on older revisions. To keep more of them, " +
-      "run: cairn ctl config set quota-backend-bytes SIZE";
+      "raise the limit that the log names: quota-backend-bytes or memory-limit.";
     return { severity: "risk", what, remedy };
   }
   if (report.reclaimableBytes > 0) return null;

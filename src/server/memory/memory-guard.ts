@@ -264,7 +264,9 @@ export class MemoryGuard {
    */
   noteReleased(bytes: number): void {
     if (bytes < GARBAGE_BYTES_MAX) return;
-    this.#releaseTimer ??= this.#parts.clock.setTimer(RELEASE_DELAY_MS, () => {
+    // Above a mark, writes are waiting for this memory.
+    const delayMs = this.#pressure > 0 ? LOOK_INTERVAL_MS : RELEASE_DELAY_MS;
+    this.#releaseTimer ??= this.#parts.clock.setTimer(delayMs, () => {
       this.#releaseTimer = null;
       this.#collect();
       this.#lookNow();
