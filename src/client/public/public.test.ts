@@ -37,6 +37,7 @@ test("everything that the package exports is described with an example", () => {
 test("times are milliseconds or texts with a unit", () => {
   const times: Duration[] = [250, "250ms", "1.5s", "2m", "1h", 0];
   expect(times.map(millisecondsOf)).toEqual([250, 250, 1500, 120_000, 3_600_000, 0]);
+  expect(["30d", "1h30m"].map(millisecondsOf)).toEqual([2_592_000_000, 5_400_000]);
   for (const wrong of ["10", "s", "-1s", "1 s", -1, Number.NaN, Number.POSITIVE_INFINITY]) {
     expect(() => millisecondsOf(wrong as Duration)).toThrow(
       "must be a number of milliseconds or a string",

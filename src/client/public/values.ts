@@ -1,5 +1,7 @@
 /** Texts, bytes and JSON as keys and values, and lengths of time. */
+
 import { utf8 } from "../../base/bytes.ts";
+import { parseDurationMs } from "../../base/go-duration.ts";
 import { tagOf, unknownOption, warnOnce } from "./arguments.ts";
 import { parseAsync, parseSync, type Schema } from "./schema.ts";
 
@@ -27,12 +29,14 @@ interface JsonValue {
 }
 
 /**
- * A number of milliseconds, or a string such as `"500ms"`, `"10s"`, `"5m"`, `"1h"` or `"7d"`.
+ * A number of milliseconds, or a string such as `"500ms"`, `"10s"`, `"5m"`, `"1h30m"` or `"7d"`.
  *
  * @example
  * await kv.lease("10s");
  */
-export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
+export type Duration =
+  | number
+  | `${number}${"" | `${"s" | "m" | "h" | "d" | "w"}${string}`}${"ms" | "s" | "m" | "h" | "d" | "w"}`;
 
 /** Encodes a key as UTF-8. Half a surrogate pair would become U+FFFD, so that different keys would collide. */
 function encodeKey(text: string): Uint8Array {
@@ -137,18 +141,11 @@ export function keyBytesOf(key: Key): Uint8Array {
   return bytes;
 }
 
-const UNITS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
 export function millisecondsOf(duration: Duration): number {
-  const parts = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(duration));
-  const ms = parts === null ? Number(duration) : Number(parts[1]) * UNITS[parts[2]!]!;
-  if (parts === null && !["number", "bigint"].includes(typeof duration)) invalid(duration);
+  const parsed = ["number", "bigint"].includes(typeof duration)
+    ? { value: Number(duration) }
+    : parseDurationMs(String(duration), Number.POSITIVE_INFINITY);
+  const ms = "value" in parsed ? parsed.value : Number.NaN;
   if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) invalid(duration);
   return ms;
 }

@@ -174,7 +174,7 @@ function durationOf(mayBeZero: boolean) {
         const parsed = parseDurationMs(/^[0-9]+$/.test(text) ? `${text}s` : text);
         const ms = "failure" in parsed ? -1 : parsed.value;
         if (ms > 0 || (mayBeZero && ms === 0)) return ms;
-        const message = "must be a duration such as 10s, 5m or 48h; the largest unit is h";
+        const message = "must be a duration such as 10s, 1h30m or 30d";
         context.issues.push({ code: "custom", message, input: text });
         return z.NEVER;
       }),
