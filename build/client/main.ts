@@ -1,5 +1,5 @@
 /**
- * `bun build/client/main.ts DIRECTORY` writes the libraries `cairn-kv/client`, `cairn-kv/member` and `cairn-kv/testing`
+ * `bun build/client/main.ts DIRECTORY` writes the libraries `cairn-kv`, `cairn-kv/client`, `/member` and `/testing`
  * there: JavaScript for Node, Bun and Deno, without other packages, as an ES module and as CommonJS, and their types.
  */
 import { mkdirSync } from "node:fs";
@@ -10,6 +10,7 @@ import { SMALL_TABLES } from "./small-tables.ts";
 
 /** Entries of libraries below src, by the names under which the package exports them. */
 export const LIBRARIES = {
+  main: "client/embed/main.ts",
   client: "client/public/index.ts",
   member: "client/embed/index.ts",
   testing: "client/embed/testing/index.ts",
@@ -26,13 +27,14 @@ const COMMONJS = {
 
 /** Makes the other libraries import the client's file, so that programs see each of its classes once. */
 function sharedClient(format: Format): BunPlugin {
-  const path = `./client.${EXTENSIONS[format]}`;
   return {
     name: "shared client",
     setup({ onResolve }) {
-      onResolve({ filter: /\/public\/index\.ts$/ }, ({ kind }) =>
-        kind === "import-statement" ? { path, external: true } : undefined,
-      );
+      onResolve({ filter: /\/public\/(?:index|fetch)\.ts$/ }, ({ kind, path }) => {
+        if (kind !== "import-statement") return undefined;
+        const name = path.endsWith("fetch.ts") ? "client-fetch" : "client";
+        return { path: `./${name}.${EXTENSIONS[format]}`, external: true };
+      });
     },
   };
 }
@@ -78,7 +80,7 @@ export async function writeLibrary(
   });
 }
 
-/** Writes the client for runtimes without sockets. It has the same types as the other one. */
+/** Writes the client and `open` for runtimes without sockets. They have the same types as the others. */
 export async function writeFetchLibrary(directory: string): Promise<void> {
   await Bun.build({
     entrypoints: [join(source, "client/public/fetch.ts")],
@@ -87,6 +89,12 @@ export async function writeFetchLibrary(directory: string): Promise<void> {
     // With the target "browser", an import of a module of Node would be replaced by a polyfill without notice.
     target: "node",
     plugins: [PURE_ERRORS, SMALL_TABLES],
+  });
+  await Bun.build({
+    entrypoints: [join(source, "client/embed/main-fetch.ts")],
+    outdir: directory,
+    target: "node",
+    plugins: [sharedClient("esm")],
   });
 }
 

@@ -11,3 +11,15 @@ export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";
 
 /** In --cors of an embedded member, this origin stands for every page that is served from the same machine. */
 export const LOCAL_ORIGIN = "http://localhost";
+
+/**
+ * Suffix that turns the path of a shared member's client socket into that of its control socket. Each program keeps a
+ * connection to it, and both sides send lines. The program begins with its version. The member responds with its own
+ * when it is ready, and then sends its warnings. A program that closes the store sends a second line, and the
+ * member closes the connection, after it has stopped if that was the last program. Every release must keep the exchange
+ * of versions, so that it can tell why it cannot share a directory with another.
+ */
+export const CONTROL_SUFFIX = ".control";
+
+/** File in a data directory that contains the URL of its shared member, for tools such as `cairn ctl`. */
+export const ENDPOINT_FILE = "member/endpoint";

@@ -37,6 +37,7 @@ export type {
   CallOptions,
   ClientOptions,
   Dial,
+  EmbeddedLink,
   PeerAddresses,
   TlsOptions,
 } from "./options.ts";

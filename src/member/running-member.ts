@@ -4,6 +4,7 @@
  * clients at once and stops by itself.
  */
 import { assert } from "../base/assert.ts";
+import type { Embedding } from "../base/embedding.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { Timer } from "../io/index.ts";
@@ -62,6 +63,8 @@ export interface MemberHost {
    * wait there are served once the member is ready.
    */
   readonly sockets?: readonly number[];
+  /** Set if the member belongs to a program, and so has no operator. */
+  readonly embedding?: Embedding | undefined;
   /** Program and first arguments that run `cairn`, for work beside the member. Absent if there is none. */
   readonly program?: readonly string[];
   /**

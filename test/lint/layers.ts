@@ -150,6 +150,7 @@ export const innerDoors: ReadonlySet<string> = new Set([
   "src/api/json/index.ts",
   "src/api/answers/index.ts",
   "src/client/public/index.ts",
+  "src/client/public/fetch.ts",
   "src/client/embed/testing/index.ts",
   "src/migrate/follow/index.ts",
   "src/http/pages/index.ts",

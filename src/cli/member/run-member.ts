@@ -3,6 +3,7 @@
  * on signals, and tells systemd when it is ready.
  */
 import { availableParallelism } from "node:os";
+import { EMBEDDING_VARIABLE, type Embedding } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { discardCompiledCode } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
@@ -39,6 +40,7 @@ export async function runMember(
   config: Config,
   log: RootLogger,
   findPeers?: FindPeers,
+  onOpened?: (member: RunningMember) => void,
 ): Promise<number> {
   hostLookups.limit(lookupsAtOnceMax());
   let running: RunningMember | null = null;
@@ -52,6 +54,7 @@ export async function runMember(
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
       running = member;
+      onOpened?.(member);
       const isEarly = (): boolean => member.archive === null && !member.isStopping;
       onStop(() => (isEarly() && stopStart()) || member.stop());
     },
@@ -61,6 +64,7 @@ export async function runMember(
     },
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
+    embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
     program: ownProgram(),
     stopped: () => process.exit(EXIT_OK),
   };

@@ -59,6 +59,7 @@ async function run(args: readonly string[]): Promise<void> {
         running = member;
       },
       fail: dieOfFaults(log, (error) => running?.contain(error) === true),
+      embedding: "started",
       program: [workerData],
       stopped: () => process.exit(EXIT_OK),
     });

@@ -3,8 +3,9 @@
  * file, and starts the member.
  */
 import { enableVerify } from "../../base/assert.ts";
+import { EMBEDDING_VARIABLE } from "../../base/embedding.ts";
 import { fileErrorText } from "../../base/file-error-text.ts";
-import { createLogger, type RootLogger } from "../../io/bun/log/index.ts";
+import { createLogger, type LogOptions, type RootLogger } from "../../io/bun/log/index.ts";
 import {
   type Config,
   ConfigProblem,
@@ -28,8 +29,11 @@ const PROXIES: ReadonlySet<string> = new Set(["gateway", "grpc-proxy"]);
 
 export async function runServer(args: readonly string[]): Promise<number> {
   if (PROXIES.has(args[0] ?? "")) return (await import("../proxy/index.ts")).runProxy(args);
-  const settings = await readSettings(args);
+  const isShared = process.env[EMBEDDING_VARIABLE] === "shared";
+  const shared = isShared ? new (await import("./run-shared.ts")).SharedHost() : null;
+  const settings = await readSettings(args, shared === null ? [] : [shared.forwardLog]);
   if (typeof settings === "number") return settings;
+  if (shared !== null) return shared.run(settings.config, settings.log);
   // Loaded late, so that errors, version and help appear immediately.
   return (await import("./run-member.ts")).runMember(settings.config, settings.log);
 }
@@ -40,7 +44,10 @@ export interface MemberSettings {
 }
 
 /** Returns the checked settings, or the exit code if the process is already done. */
-export async function readSettings(args: readonly string[]): Promise<MemberSettings | number> {
+export async function readSettings(
+  args: readonly string[],
+  moreOutputs: LogOptions["outputs"] = [],
+): Promise<MemberSettings | number> {
   const line = parseArguments(args);
   if (line instanceof ConfigProblem) return refuse(line, [], args);
   if (line.help) {
@@ -54,7 +61,7 @@ export async function readSettings(args: readonly string[]): Promise<MemberSetti
   const made = makeConfig(given, defaultHost);
   if (made instanceof ConfigProblem) return refuse(made, given.notices, args);
   if (VERIFY_WORDS.has(process.env.ETCD_VERIFY ?? "")) enableVerify(true);
-  const log = openLog(made.config);
+  const log = openLog(made.config, moreOutputs);
   if (log instanceof ConfigProblem) return refuse(log, given.notices, args);
   sayStart(log, given, made, args);
   return { config: made.config, log };
@@ -64,14 +71,14 @@ function wantsVersion(given: GivenFlags): boolean {
   return ["1", "t", "T", "TRUE", "true", "True"].includes(given.values.get("version") ?? "");
 }
 
-function openLog(config: Config): RootLogger | ConfigProblem {
+function openLog(config: Config, moreOutputs: LogOptions["outputs"]): RootLogger | ConfigProblem {
   const rotation = logRotationOf(config);
   if (rotation instanceof ConfigProblem) return rotation;
   try {
     return createLogger({
       level: config["log-level"],
       format: config["log-format"] as "json" | "console",
-      outputs: config["log-outputs"],
+      outputs: [...config["log-outputs"], ...moreOutputs],
       rotation,
     });
   } catch (error) {

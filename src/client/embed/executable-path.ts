@@ -7,7 +7,7 @@
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import nodeModule from "node:module";
 import { dirname, join } from "node:path";
-import { MemberError } from "./member-run.ts";
+import { MemberError } from "./member-error.ts";
 
 const SUFFIX = process.platform === "win32" ? ".exe" : "";
 const PLATFORM = `${process.platform}-${process.arch}`;

@@ -1,5 +1,5 @@
 import { type AddressInfo, createServer } from "node:net";
-import { MemberError } from "./member-run.ts";
+import { MemberError } from "./member-error.ts";
 
 const ATTEMPTS = 5;
 const IN_USE = "address already in use";
@@ -27,7 +27,10 @@ async function freePorts(count: number): Promise<number[]> {
       (server) =>
         new Promise<number>((resolve, reject) => {
           server.once("error", reject);
-          server.listen(0, "127.0.0.1", () => resolve((server.address() as AddressInfo).port));
+          // Without `exclusive`, all workers of a Node cluster would get the same port.
+          server.listen({ port: 0, host: "127.0.0.1", exclusive: true }, () =>
+            resolve((server.address() as AddressInfo).port),
+          );
         }),
     ),
   );

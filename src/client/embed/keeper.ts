@@ -9,11 +9,9 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import type { Socket } from "node:net";
 import type { Writable } from "node:stream";
-import { clock } from "./clock.ts";
+import { keepAliveDuring } from "./clock.ts";
 
 const SHELL = "/bin/sh";
-/** Maximum time for which the removal of the folder keeps the program alive. */
-const END_MS_MAX = 3_600_000;
 /**
  * Each line of the input names the members that run now. The end of the input is the end of their
  * owner. Members whose data is kept shut down cleanly, which they limit to --shutdown-grace-period.
@@ -71,10 +69,7 @@ export class Keeper {
     if (this.#shell.exitCode !== null || this.#shell.signalCode !== null) return;
     const ended = once(this.#shell, "exit");
     this.#shell.stdin!.end();
-    // Bun cannot take back `unref`, so a timer keeps the program alive meanwhile.
-    const alive = clock.setTimer(END_MS_MAX, () => {});
-    await ended;
-    alive.cancel();
+    await keepAliveDuring(ended);
   }
 
   #tell(): void {

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { onFreePorts } from "./free-ports.ts";
-import { MemberError, MemberRun } from "./member-run.ts";
+import { MemberError } from "./member-error.ts";
+import { MemberRun } from "./member-run.ts";
 
 /** Says a last line while it is stopped, and ends with the code. */
 class FailingRun extends MemberRun {

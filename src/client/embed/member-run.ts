@@ -1,5 +1,8 @@
 /** A member that runs for this program: it is followed by its log. */
-import { shareAcrossCopies } from "../../base/shared-class.ts";
+import { LOCAL_ORIGIN } from "../../base/embedding.ts";
+import { clock } from "./clock.ts";
+import { MemberError } from "./member-error.ts";
+import { describeEntry, parseLine } from "./member-log.ts";
 
 const LAST_LINES = 20;
 /** Line of the log that follows when clients can connect. */
@@ -10,17 +13,12 @@ const REPLACED = '"msg":"this member was replaced';
 const STANDING_BY = "; rejecting all requests";
 /** Line of the log before a replaced member takes over again. */
 const RETURNING = "restarting to take over again";
-
-/** The member failed to start or exited unexpectedly. The message contains the member's own error. */
-export class MemberError extends Error {
-  static {
-    shareAcrossCopies(MemberError, "MemberError");
-  }
-
-  override name = "MemberError";
-  /** "REPLACED" if another instance has taken over the member's archive. */
-  code: "EXITED" | "REPLACED" = "EXITED";
-}
+/** Time after a replacement within which a short script has usually given the archive back. */
+const OVERLAP_MS = 5000;
+/** Time within which a replaced member that gets a request finds out that its successor has stopped. */
+const SUCCESSOR_CHECK_MS = 1500;
+/** Time after which a replaced member takes over from a silent successor. */
+const SUCCESSOR_SILENCE_MS = 30_000;
 
 export interface RunOptions {
   /** Flags of `cairn server`. Those of the log have no effect, except for the level debug. */
@@ -44,6 +42,7 @@ export abstract class MemberRun {
   #hasBeenReady = false;
   /** Set from a replacement until the member has taken over again. */
   #replacement: MemberError | null = null;
+  #replacedMs = 0;
 
   constructor({ onLog, onReplaced }: RunOptions) {
     this.#onLog = onLog;
@@ -59,6 +58,12 @@ export abstract class MemberRun {
   /** The member has shut down cleanly, on request or with --idle-exit. */
   get isStopped(): boolean {
     return this.#isStopped;
+  }
+
+  /** See `EmbeddedLink`. A call fails without using up its timeout once it is clear that the successor stays. */
+  awaitsReturn(waitedMs: number, timeoutMs: number): boolean {
+    if (this.#replacement === null || timeoutMs > SUCCESSOR_SILENCE_MS) return true;
+    return waitedMs < SUCCESSOR_CHECK_MS || clock.monotonicMs() - this.#replacedMs < OVERLAP_MS;
   }
 
   /** Stops the member, and resolves when it has ended. */
@@ -89,10 +94,11 @@ export abstract class MemberRun {
   }
 
   #noteReplaced(line: string): void {
-    const cause = parsed(line).error;
+    const cause = parseLine(line).error;
     const error = new MemberError(`the member was replaced by another instance: ${cause}`);
     error.code = "REPLACED";
     this.#replacement = error;
+    this.#replacedMs = clock.monotonicMs();
     if (this.#hasBeenReady) this.#onReplaced?.(error);
     else if (line.includes(STANDING_BY)) {
       // Several instances have started at once. The program gets its member before it is told.
@@ -120,21 +126,12 @@ export abstract class MemberRun {
 
   /** Returns the last error of the log, or what the program said without its log. */
   #lastWords(): string | undefined {
-    const lines = this.#lines.map(parsed).reverse();
+    const lines = this.#lines.map(parseLine).reverse();
     const last =
       lines.find(({ level = "" }) => ["error", "fatal"].includes(level)) ??
       lines.find(({ error }) => error !== undefined); // settings that do not fit together are a warning
-    if (last !== undefined)
-      return last.error === undefined ? last.msg : `${last.msg}: ${last.error}`;
+    if (last !== undefined) return describeEntry(last);
     return this.#lines.find((line) => line !== "" && !line.startsWith("{"));
-  }
-}
-
-function parsed(line: string): { level?: string; msg?: string; error?: string } {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return {};
   }
 }
 
@@ -145,5 +142,7 @@ export function argumentsOf(flags: RunOptions["flags"]): string[] {
     "log-outputs": "stderr",
     "log-format": "json",
   };
-  return Object.entries({ ...flags, ...log }).map(([name, value]) => `--${name}=${value}`);
+  return Object.entries({ cors: LOCAL_ORIGIN, ...flags, ...log }).map(
+    ([name, value]) => `--${name}=${value}`,
+  );
 }

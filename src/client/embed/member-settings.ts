@@ -1,4 +1,5 @@
 /** The settings of `startMember`, and the flags that they stand for. */
+import { resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import {
   callback,
@@ -10,7 +11,11 @@ import {
   tagOf,
   warnOnce,
 } from "../index.ts";
-import type { MemberError } from "./member-run.ts";
+import { checkDirectories, isDataDirectory } from "./directory-kind.ts";
+import { URL_SCHEME } from "./location.ts";
+import type { MemberError } from "./member-error.ts";
+import { warningPrinter } from "./member-log.ts";
+import type { RunOptions } from "./member-run.ts";
 
 export interface MemberSettings {
   /**
@@ -28,7 +33,7 @@ export interface MemberSettings {
    * @example { "auto-compaction-retention": "1h", "quota-backend-bytes": 1e9 }
    */
   readonly flags?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /** Called with each line of the log, which is JSON. */
+  /** Called with each line of the log, which is JSON. Default: print the warnings. */
   readonly onLog?: ((line: string) => void) | undefined;
   /**
    * Called when another instance has taken over the archive. A member with `dataDir` then exits. One without rejects
@@ -53,17 +58,29 @@ export function textsOf(flags: MemberSettings["flags"] = {}): Record<string, str
   return Object.fromEntries(Object.entries(flags).map(([name, value]) => [name, String(value)]));
 }
 
-/** Returns a URL as text, and converts a path to a URL. A single letter before a colon is a drive of Windows. */
+/** Returns a URL as text, and converts a path to a URL. */
 function archiveUrl(value: unknown, name: string): string {
   const text = tagOf(value) === "URL" ? String(value) : string(value, name);
   if (text.trim() === "") throw new TypeError("archive must be a URL or a path, but it is empty");
-  return /^\s*[a-z][a-z\d+.-]+:/i.test(text) ? text.trim() : pathToFileURL(text).href;
+  return URL_SCHEME.test(text) ? text.trim() : pathToFileURL(text).href;
+}
+
+function dataPath(value: unknown, name: string): string {
+  if (tagOf(value) === "URL") return fileURLToPath(String(value));
+  const text = string(value, name);
+  if (!/^(?:file:\/|\w{2,}:\/\/)/i.test(text)) return text;
+  // Earlier releases took such a URL for a relative path.
+  if (isDataDirectory(text)) {
+    warnOnce(`dataDir is a URL, but its data is in ${resolve(text)}; move it, or pass that path`);
+    return text;
+  }
+  if (/^file:/i.test(text)) return fileURLToPath(text);
+  throw new TypeError('dataDir must be a path or a file: URL; pass a bucket as "archive"');
 }
 
 const RULES: Rules<MemberSettings> = {
   archive: archiveUrl,
-  dataDir: (value, name) =>
-    tagOf(value) === "URL" ? fileURLToPath(String(value)) : string(value, name),
+  dataDir: dataPath,
   port: nonNegative,
   flags: checkFlags,
   onLog: callback,
@@ -95,11 +112,15 @@ export function checkSettings(given: MemberSettings | undefined): MemberSettings
   return settings;
 }
 
-/** Returns the flags of a member that serves clients at this URL. */
-export function flagsOf(
-  { archive, dataDir, flags }: MemberSettings,
-  url: string,
-): Record<string, string> {
+/** Returns the options of a member that serves clients at this URL. Throws if a directory is of the wrong kind. */
+export function runOptionsOf(settings: MemberSettings, url: string): RunOptions {
+  const { onLog = warningPrinter(), onReplaced = ({ message }) => warnOnce(message) } = settings;
+  const flags = flagsOf(settings, url);
+  checkDirectories(flags);
+  return { flags, onLog, onReplaced };
+}
+
+function flagsOf({ archive, dataDir, flags }: MemberSettings, url: string): Record<string, string> {
   const all = {
     ...(dataDir === undefined ? { "in-memory": "true" } : { "data-dir": String(dataDir) }),
     ...(archive !== undefined && { archive: String(archive), "archive-sync": "true" }),

@@ -1,9 +1,9 @@
-import { warnOnce } from "../index.ts";
+import type { EmbeddedLink } from "../index.ts";
 import { type ConnectOptions, connect, type Kv } from "../public/index.ts";
 import { onFreePorts } from "./free-ports.ts";
 import { Keeper } from "./keeper.ts";
 import { MemberProcess } from "./member-process.ts";
-import { checkSettings, flagsOf, type MemberSettings } from "./member-settings.ts";
+import { checkSettings, type MemberSettings, runOptionsOf } from "./member-settings.ts";
 import { MemberThread, threadCode } from "./member-thread.ts";
 
 /** A running member. Like any server, it keeps the program alive until it is stopped. */
@@ -38,13 +38,22 @@ export async function startMember(given?: MemberSettings): Promise<LocalMember> 
 
 async function start(settings: MemberSettings, port: number): Promise<LocalMember> {
   const url = `http://127.0.0.1:${port}`;
-  const { onLog, onReplaced = ({ message }) => warnOnce(message) } = settings;
-  const options = { flags: flagsOf(settings, url), onLog, onReplaced };
-  // A thread ends with the program, and would have no time to finish its archive.
-  const code = options.flags.archive ? null : threadCode();
+  const options = runOptionsOf(settings, url);
+  // A thread ends with the program, and would have no time to finish its archive. One that fails would keep its
+  // data directory locked for as long as the program runs.
+  const { archive, "in-memory": inMemory } = options.flags;
+  const code = inMemory === "true" && !archive ? threadCode() : null;
   const member =
     code === null ? new MemberProcess(options, new Keeper("")) : new MemberThread(options, code);
   await member.ready;
+  const embedded: EmbeddedLink = {
+    async locate() {
+      // On a fixed port, the program may start another member for the same clients.
+      if (settings.port === undefined) member.signal.throwIfAborted();
+      return url;
+    },
+    awaitsReturn: (waitedMs, timeoutMs) => member.awaitsReturn(waitedMs, timeoutMs),
+  };
   const clients: Kv[] = [];
   const closeClients = () => Promise.all(clients.splice(0).map((kv) => kv.close()));
   // The watches would otherwise keep waiting for a member that never returns, while the data changes elsewhere.
@@ -65,7 +74,7 @@ async function start(settings: MemberSettings, port: number): Promise<LocalMembe
     url,
     signal: member.signal,
     connect(options) {
-      const kv = connect(url, options);
+      const kv = connect({ storeUrls: url, embedded }, options);
       clients.push(kv);
       return kv;
     },

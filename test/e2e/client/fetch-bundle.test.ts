@@ -20,7 +20,18 @@ test("it has the same exports, and needs nothing of Node", async () => {
   expect(readFileSync(library, "utf8").match(ofNode)).toBeNull();
 });
 
+test("its `open` takes only addresses", async () => {
+  const edge = await import(library.replace("client-fetch", "main-fetch"));
+  const node = await import("../../../src/client/embed/main.ts");
+  expect(Object.keys(edge).sort()).toEqual(Object.keys(node).sort());
+  expect(await edge.open("http://127.0.0.1:2379")).toBeInstanceOf(edge.Kv);
+  for (const location of ["./store", "s3://bucket/store", ":memory:"]) {
+    await expect(edge.open(location)).rejects.toThrow("cannot run a member");
+  }
+});
+
 test.each([
+  ["cairn-kv", "workerd"],
   ["cairn-kv/client", "workerd"],
   ["cairn-kv/client", "edge-light"],
   ["cairn-kv/client", "worker"],

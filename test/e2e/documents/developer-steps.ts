@@ -68,6 +68,11 @@ until cairn archive test-restore "file://$PWD/default.archive" --revision 4; do 
       "node_modules/.bin/cairn": { elsewhere: PACKAGES },
     },
   },
+  "docs/guides/embedding.md": {
+    steps: {
+      "node_modules/.bin/cairn": { elsewhere: "test/e2e/client/open.test.ts does the same" },
+    },
+  },
   "docs/guides/http.md": {
     before: ONE_MEMBER,
     steps: {

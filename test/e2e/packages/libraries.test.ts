@@ -36,7 +36,7 @@ test("Yarn extracts every package that may contain the executable", () => {
 });
 
 test("both builds have the same exports and recognize each other's errors", async () => {
-  for (const name of ["client", "member"]) await writeLibrary(name, directory, "cjs");
+  for (const name of ["main", "client", "member"]) await writeLibrary(name, directory, "cjs");
   const required = require(join(directory, "client.cjs"));
   const imported = await import("../../../src/client/public/index.ts");
   expect(Object.keys(required).sort()).toEqual(Object.keys(imported).sort());
@@ -52,6 +52,10 @@ test("both builds have the same exports and recognize each other's errors", asyn
   for (const other of [null, "text", new Error()]) expect(other instanceof Own).toBe(false);
   for (const other of [null, "text", {}]) expect(other instanceof required.KvError).toBe(false);
 
+  expect(require(join(directory, "main.cjs"))).toMatchObject({
+    Kv: required.Kv,
+    open: expect.any(Function),
+  });
   const member = join(directory, "member.cjs");
   expect(new (require(member).MemberError)("") instanceof MemberError).toBe(true);
   // A member's clients and entries must be instances of the classes that cairn-kv/client exports.

@@ -8,8 +8,8 @@ import { type ConnectOptions, connect, type Kv } from "../../public/index.ts";
 import { clock } from "../clock.ts";
 import { onFreePorts } from "../free-ports.ts";
 import { Keeper } from "../keeper.ts";
+import { MemberError } from "../member-error.ts";
 import { MemberProcess } from "../member-process.ts";
-import { MemberError } from "../member-run.ts";
 import { checkFlags, type MemberSettings, textsOf } from "../member-settings.ts";
 import { PeerLinks } from "./peer-links.ts";
 
@@ -107,6 +107,7 @@ class TestCluster implements Cluster {
       "data-dir": join(this.#folder, name),
       // The data is never older than this machine, so that it need not survive a power failure.
       "unsafe-no-fsync": "true",
+      "compact-when-full": "true",
       "listen-client-urls": this.urls[i]!,
       "advertise-client-urls": this.urls[i]!,
       "listen-peer-urls": `http://127.0.0.1:${peerPorts[i]}`,

@@ -1,0 +1,96 @@
+/**
+ * Runs the member that programs share when they call `open` with the same directory.
+ *
+ * The lock of the database decides which process may use the directory. A second lock beside the sockets keeps the
+ * members that programs start at the same moment from replacing each other's sockets. So a member that holds the second
+ * lock but cannot get the first one knows at once that the directory is in use by a process that it cannot share with.
+ */
+import { once } from "node:events";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { CONTROL_SUFFIX, ENDPOINT_FILE } from "../../base/embedding.ts";
+import { BunDisk } from "../../io/bun/index.ts";
+import type { RootLogger } from "../../io/bun/log/index.ts";
+import type { RunningMember } from "../../member/index.ts";
+import type { Config } from "../../member/settings/index.ts";
+import { logLockPath } from "../../wal/index.ts";
+import { AttachedPrograms } from "./attached-programs.ts";
+import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
+import { runMember } from "./run-member.ts";
+
+/** Time between two checks that the data directory and the sockets are still in place. */
+const CHECK_MS = 100;
+/** Time for pending calls at a stop. It is short, because programs retry them on the next member. */
+const STOP_GRACE_MS = 100;
+
+export class SharedHost {
+  readonly #programs = new AttachedPrograms(
+    () => this.#check(),
+    () => this.#stop(),
+  );
+  /** The client socket, the control socket and their lock. */
+  #socketFiles: readonly string[] = [];
+  #running: RunningMember | null = null;
+  #exitIfDataIsGone = (): void => {};
+  #isStopping = false;
+
+  /** An output for the member's log. */
+  readonly forwardLog = (line: string, level: string): void => {
+    if (level !== "info" && level !== "debug") this.#programs.warn(line);
+  };
+
+  /** Like `runMember`. Returns `EXIT_OK` if another member has the sockets. */
+  async run(config: Config, log: RootLogger): Promise<number> {
+    const url = config["listen-client-urls"][0]!;
+    if (!(await this.#listen(url.slice("unix://".length)))) return EXIT_OK;
+    const status = await runMember(config, log, undefined, (running) => {
+      this.#running = running;
+    });
+    if (status >= 0) return status;
+    const directory = config["data-dir"];
+    const identity = new BunDisk().open(logLockPath(config["wal-dir"]), { readOnly: true });
+    this.#exitIfDataIsGone = () => {
+      if (identity.isCurrent()) return;
+      // A clean stop would write into whatever directory has taken its place.
+      log.fatal("the data directory was removed or replaced while it was open", { directory });
+      process.exit(EXIT_FAILED);
+    };
+    writeFileSync(join(directory, ENDPOINT_FILE), `${url}\n`);
+    for (const signal of ["SIGTERM", "SIGINT"] as const) {
+      process.removeAllListeners(signal).on(signal, () => this.#stop());
+    }
+    setInterval(() => this.#check(), CHECK_MS);
+    this.#programs.admit();
+    return status;
+  }
+
+  async #listen(clientPath: string): Promise<boolean> {
+    const controlPath = clientPath + CONTROL_SUFFIX;
+    const lock = new BunDisk().open(`${clientPath}.lock`, { create: true });
+    if (!lock.tryLock() || !lock.isCurrent()) return false;
+    this.#socketFiles = [clientPath, controlPath, lock.path];
+    process.on("exit", () => {
+      if (lock.isCurrent()) for (const path of this.#socketFiles) rmSync(path, { force: true });
+    });
+    rmSync(controlPath, { force: true });
+    const server = createServer((socket) => this.#programs.accept(socket));
+    await once(server.listen(controlPath), "listening");
+    return true;
+  }
+
+  /** Returns whether the member continues. It makes way for another one if /tmp was cleaned up. */
+  #check(): boolean {
+    this.#exitIfDataIsGone();
+    // A member that restarts within this process closes its client socket for a moment.
+    const isListening = this.#running!.isServingClients && !this.#running!.isStopping;
+    if (isListening && !this.#socketFiles.every((path) => existsSync(path))) this.#stop();
+    return !this.#isStopping;
+  }
+
+  #stop(): void {
+    this.#exitIfDataIsGone();
+    this.#isStopping = true;
+    void this.#running!.stop(STOP_GRACE_MS).then(() => process.exit(EXIT_OK));
+  }
+}

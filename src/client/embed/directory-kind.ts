@@ -1,0 +1,45 @@
+/** Keeps a member from starting empty beside data of another kind, which the program would take for lost. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { memberPaths } from "../../base/member-paths.ts";
+import { warnOnce } from "../index.ts";
+import { MemberError } from "./member-error.ts";
+
+export function isDataDirectory(path: string): boolean {
+  return existsSync(memberPaths(path, "").databasePath);
+}
+
+function isArchive(path: string): boolean {
+  return existsSync(join(path, "archive")) && existsSync(join(path, "timelines"));
+}
+
+/** Throws a MemberError if the flags name an archive as the data directory, or a data directory as the archive. */
+export function checkDirectories(flags: Readonly<Record<string, string>>): void {
+  const data = flags["data-dir"] ? resolve(flags["data-dir"]) : null;
+  const archive = directoryOf(flags.archive ?? "");
+  if (data === archive) return;
+  if (data !== null && isArchive(data)) {
+    const text = `${data} contains an archive, which only startMember({ archive }) opens`;
+    report(text, isDataDirectory(data));
+  }
+  if (archive !== null && isDataDirectory(archive)) {
+    const text = `${archive} is a data directory, which only open() and startMember({ dataDir }) open`;
+    report(text, isArchive(archive));
+  }
+}
+
+/** Earlier releases have put both kinds into one directory, and each of them must still open. */
+function report(text: string, hasBothKinds: boolean): void {
+  if (!hasBothKinds) throw new MemberError(text);
+  warnOnce(`${text}; this member uses the other store in that directory`);
+}
+
+function directoryOf(archiveUrl: string): string | null {
+  try {
+    return resolve(fileURLToPath(archiveUrl));
+  } catch {
+    // This is a bucket, or an invalid URL that the member reports.
+    return null;
+  }
+}

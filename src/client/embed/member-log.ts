@@ -1,0 +1,80 @@
+/** Reads a member's log, and shows a program what an operator would be warned of. */
+import type { Readable } from "node:stream";
+import { clock } from "./clock.ts";
+
+interface LogEntry {
+  readonly level?: string;
+  readonly msg?: string;
+  readonly error?: string;
+  readonly [field: string]: unknown;
+}
+
+/** Minimum time between two warnings with the same message. */
+const REPEAT_MS = 600_000;
+const MESSAGES_MAX = 1000;
+/** The member logs this at the level "info", but the program would hang without a word. */
+const WAITING = "waiting for another process to release the db file";
+
+/** Beginnings of the warnings that are not printed. Any other warning is, including those of later releases. */
+const OMITTED: readonly string[] = [
+  // These are normal for an embedded member.
+  "simple token is not cryptographically signed",
+  "check file permission",
+  "this platform is suitable for development only",
+  "discarded a torn write",
+  "db file is flocked",
+  // These trace single slow operations.
+  "apply request took too long",
+  "request stats",
+  "waiting for ReadIndex response took too long",
+  // These reach the program as errors, or through `onReplaced`.
+  "failed to start etcd",
+  "failed to verify flags",
+  "discovery failed",
+  "this member was replaced",
+];
+
+export function readLines(stream: Readable, onLines: (lines: string[]) => void): void {
+  let rest = "";
+  stream.setEncoding("utf8").on("data", (text: string) => {
+    const lines = (rest + text).split("\n");
+    rest = lines.pop()!;
+    onLines(lines);
+  });
+}
+
+export function parseLine(line: string): LogEntry {
+  try {
+    return JSON.parse(line) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+export function describeEntry({ msg, error }: LogEntry): string | undefined {
+  // Like etcd, a member reports every failed start under this misleading message.
+  if (msg === "discovery failed") return error;
+  return error ? `${msg}: ${error}` : msg;
+}
+
+/** Returns a function that receives the lines of one member's log, and prints its warnings. */
+export function warningPrinter(): (line: string) => void {
+  const printedMs = new Map<string, number>();
+  return (line) => {
+    const { level, msg = "", ts: _ts, caller: _caller, ...fields } = parseLine(line);
+    const isWarning = level === "warn" || level === "error" || level === "fatal" || msg === WAITING;
+    if (!isWarning || OMITTED.some((start) => msg.startsWith(start))) return;
+    // Files such as .gitignore and .DS_Store are no sign of a wrong directory.
+    if (String(fields.filename).startsWith(".")) return;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - (printedMs.get(msg) ?? -REPEAT_MS) < REPEAT_MS) return;
+    if (printedMs.size >= MESSAGES_MAX) printedMs.clear();
+    printedMs.set(msg, nowMs);
+    const text =
+      msg === WAITING
+        ? "waiting for another member to release the data directory; use open() to share it"
+        : msg;
+    const details = Object.keys(fields).length === 0 ? "" : ` ${JSON.stringify(fields)}`;
+    console.warn(`cairn-kv: ${text}${details}`);
+  };
+}

@@ -1,0 +1,106 @@
+/** One location that this process has opened: its member, which is started on demand, and its clients. */
+import type { EmbeddedLink } from "../index.ts";
+import { type ConnectOptions, connect, type Kv } from "../public/index.ts";
+import { keepAliveDuring } from "./clock.ts";
+
+/** A running member that does not keep the program alive. */
+export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
+  readonly url: string;
+  /** Aborts with a MemberError when the member has exited. */
+  readonly signal: AbortSignal;
+  /** If the member's files are no longer those at its location, resolves only when it has exited. */
+  verify?(): Promise<void>;
+  /** Stops the member, unless other programs use it. */
+  release(): Promise<void>;
+}
+
+export interface StoreParts {
+  readonly start: () => Promise<StoreMember>;
+  /** Whether another member would continue with the same data. */
+  readonly isDurable: boolean;
+  readonly onClosed: () => void;
+}
+
+export class OpenStore {
+  readonly #parts: StoreParts;
+  #member: StoreMember | null = null;
+  #starting: Promise<StoreMember> | null = null;
+  #released: Promise<unknown> = Promise.resolve();
+  /** Callers without options share its connection, so that opening a store for every request leaks nothing. */
+  #client: Kv | null = null;
+  #openCount = 0;
+
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns a client that can be closed without affecting the others. Closing the last one releases the member. */
+  async open(options: ConnectOptions | undefined): Promise<Kv> {
+    this.#openCount++;
+    let kv: Kv;
+    try {
+      await keepAliveDuring(this.#member?.verify?.());
+      const { url } = await this.#runningMember();
+      this.#client ??= this.#connect(url);
+      kv = options === undefined ? this.#client.namespace("") : this.#connect(url, options);
+    } catch (error) {
+      await this.#leave();
+      throw error;
+    }
+    const closeClient = kv.close.bind(kv);
+    let closed: Promise<void> | null = null;
+    kv.close = () => {
+      closed ??= closeClient().finally(() => this.#leave());
+      return closed;
+    };
+    return kv;
+  }
+
+  #connect(url: string, options?: ConnectOptions): Kv {
+    const embedded: EmbeddedLink = {
+      locate: async () => (await this.#runningMember()).url,
+      awaitsReturn: (waitedMs, timeoutMs) =>
+        this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
+    };
+    return connect({ storeUrls: url, embedded, idempotencyKeys: this.#parts.isDurable }, options);
+  }
+
+  async #runningMember(): Promise<StoreMember> {
+    if (this.#member !== null) {
+      const { aborted, reason } = this.#member.signal;
+      if (!aborted) return this.#member;
+      // Another member would start empty, or take the archive away from its successor.
+      if (!this.#parts.isDurable || reason.code === "REPLACED") throw reason;
+    }
+    this.#starting ??= keepAliveDuring(this.#start());
+    return this.#starting;
+  }
+
+  async #start(): Promise<StoreMember> {
+    try {
+      await this.#released;
+      this.#member = await this.#parts.start();
+      return this.#member;
+    } finally {
+      this.#starting = null;
+    }
+  }
+
+  async #leave(): Promise<void> {
+    // A member that a call is starting must be released too. That call reports a failure.
+    while (this.#starting !== null) await this.#starting.catch(() => {});
+    if (--this.#openCount > 0) return;
+    const [client, member] = [this.#client, this.#member];
+    this.#client = null;
+    this.#member = null;
+    const released = keepAliveDuring(
+      Promise.resolve(client?.close()).then(() => member?.release()),
+    );
+    this.#released = released.catch(() => {});
+    try {
+      await released;
+    } finally {
+      if (this.#openCount === 0) this.#parts.onClosed();
+    }
+  }
+}

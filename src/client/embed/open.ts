@@ -1,0 +1,73 @@
+import { lstatSync, realpathSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { CAIRN_VERSION } from "../../base/version.ts";
+import { type ConnectOptions, connect, type Kv } from "../public/index.ts";
+import { type ParsedLocation, parseLocation, type StoreLocation, URL_SCHEME } from "./location.ts";
+import { MemberError } from "./member-error.ts";
+import { OpenStore, type StoreMember } from "./open-store.ts";
+import { startPrivateMember } from "./private-member.ts";
+import { attachSharedMember } from "./shared-member.ts";
+
+/** Options that would suggest that they configure the member, or that cannot reach a local one. */
+const MEMBER_OPTIONS = ["archive", "dataDir", "flags", "port", "onLog", "onReplaced"];
+const REMOTE_OPTIONS = ["fetch"];
+
+/**
+ * Opens a store, and returns a client for it. Programs of one user on one machine can open the same directory at once.
+ * An idle store does not keep the program running, so closing it is optional.
+ *
+ * @example
+ * const kv = await open("./store"); // or "s3://bucket/store", "https://db.example:2379" or ":memory:"
+ * await kv.put("greeting", "hello");
+ */
+export async function open(location: StoreLocation, options?: ConnectOptions): Promise<Kv> {
+  const { kind, text } = parseLocation(location);
+  const rejected = kind === "cluster" ? MEMBER_OPTIONS : [...MEMBER_OPTIONS, ...REMOTE_OPTIONS];
+  const option = rejected.find((name) => Object(options)[name] !== undefined);
+  if (option !== undefined) {
+    throw new TypeError(`open does not take the option "${option}" here; use startMember instead`);
+  }
+  if (kind === "cluster") return connect({ storeUrls: location }, options);
+  const name = kind === "directory" ? realDirectory(text) : text;
+  const stores = openStores();
+  const store =
+    stores.get(name) ??
+    new OpenStore({
+      start: () => startMemberFor({ kind, text: name }),
+      isDurable: kind !== "memory",
+      onClosed: () => stores.delete(name),
+    });
+  stores.set(name, store);
+  return store.open(options);
+}
+
+/** The stores are global, because a development server may evaluate this module again. */
+function openStores(): Map<string, OpenStore> {
+  const globals = globalThis as Record<symbol, Map<string, OpenStore>>;
+  const key = Symbol.for(`cairn-kv.stores.${CAIRN_VERSION}`);
+  globals[key] ??= new Map();
+  return globals[key];
+}
+
+function realDirectory(text: string): string {
+  const path = URL_SCHEME.test(text) ? fileURLToPath(text) : text;
+  try {
+    return realPathOf(resolve(path));
+  } catch (error) {
+    throw new MemberError(`cannot open ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** The path need not exist yet. Only the member creates it, because it also makes the new directory durable. */
+function realPathOf(path: string): string {
+  const isMissing =
+    lstatSync(path, { throwIfNoEntry: false }) === undefined && dirname(path) !== path;
+  return isMissing ? join(realPathOf(dirname(path)), basename(path)) : realpathSync.native(path);
+}
+
+function startMemberFor({ kind, text }: ParsedLocation): Promise<StoreMember> {
+  if (kind !== "directory") return startPrivateMember(kind === "bucket" ? { archive: text } : {});
+  if (process.platform === "win32") return startPrivateMember({ dataDir: text });
+  return attachSharedMember(text);
+}

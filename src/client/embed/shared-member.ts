@@ -1,0 +1,122 @@
+/** Attaches this program to the member of a directory, and starts that member if none is running. */
+import { existsSync, statSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { CONTROL_SUFFIX } from "../../base/embedding.ts";
+import { memberPaths } from "../../base/member-paths.ts";
+import { CAIRN_VERSION } from "../../base/version.ts";
+import { pause } from "../../io/index.ts";
+import { warnOnce } from "../index.ts";
+import { clock } from "./clock.ts";
+import { MemberError } from "./member-error.ts";
+import { readLines, warningPrinter } from "./member-log.ts";
+import { MemberProcess } from "./member-process.ts";
+import { runOptionsOf } from "./member-settings.ts";
+import type { StoreMember } from "./open-store.ts";
+import { isWritable, socketPathOf } from "./socket-path.ts";
+
+/** A start is repeated if its member is killed, or if another member is just starting or exiting. */
+const STARTS_MAX = 20;
+const PAUSE_MS = 10;
+const SLOW_START_MS = 10_000;
+
+/** `directory` is a real path. */
+export async function attachSharedMember(directory: string): Promise<StoreMember> {
+  const slow = clock.setTimer(SLOW_START_MS, () =>
+    warnOnce(`still waiting for the member of ${directory}, which is starting or is suspended`),
+  );
+  try {
+    let lastOutcome = "";
+    for (let starts = 0; starts < STARTS_MAX; starts++) {
+      const path = socketPathOf(directory);
+      const member = await attach(directory, path);
+      if (member !== null) return member;
+      if (starts > 0) await pause(clock, starts * PAUSE_MS);
+      lastOutcome = await start(directory, path);
+    }
+    throw new MemberError(`no member stayed up after ${STARTS_MAX} starts: ${lastOutcome}`);
+  } catch (error) {
+    throw new MemberError(`cannot open ${directory}: ${(error as Error).message}`);
+  } finally {
+    slow.cancel();
+  }
+}
+
+/** Returns a description of the outcome. Throws if another attempt would fail too. */
+async function start(directory: string, path: string): Promise<string> {
+  checkOwner(directory);
+  // The warnings arrive through the control socket.
+  const options = runOptionsOf({ dataDir: directory, onLog: () => {} }, `unix://${path}`);
+  const member = new MemberProcess(options, null, "shared");
+  try {
+    await member.ready;
+    member.disown();
+    return "the member was ready, but did not respond";
+  } catch (error) {
+    if (!member.isStopped && !member.wasKilled) throw error;
+    return (error as Error).message;
+  }
+}
+
+/** Root could open the files of any user, but would leave new ones that their owner cannot read. */
+function checkOwner(directory: string): void {
+  const { memberDirectory } = memberPaths(directory, "");
+  const path = [memberDirectory, directory].find((each) => existsSync(each));
+  if (path === undefined) return;
+  const [owner, user] = [statSync(path).uid, process.geteuid!()];
+  if (owner !== user && (!isWritable(path) || (user === 0 && path === memberDirectory))) {
+    throw new MemberError(`it belongs to user ${owner}, but this program runs as user ${user}`);
+  }
+}
+
+/** Resolves with null if no member is listening, or if it exits before it is ready. */
+function attach(directory: string, path: string): Promise<StoreMember | null> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ path: path + CONTROL_SUFFIX }, () =>
+      socket.write(`${CAIRN_VERSION}\n`),
+    );
+    const printWarning = warningPrinter();
+    let onLine = (version: string): void => {
+      onLine = printWarning;
+      if (version === CAIRN_VERSION) {
+        resolve(attachedMember(directory, path, socket));
+        return;
+      }
+      socket.destroy();
+      const text = `a program with cairn-kv ${version} has it open, but this one has ${CAIRN_VERSION}`;
+      reject(new MemberError(`${text}. Only programs with the same version can share a directory`));
+    };
+    readLines(socket, (lines) => {
+      for (const line of lines) onLine(line);
+    });
+    socket.on("error", () => {}); // The event "close" follows.
+    socket.on("close", () => resolve(null));
+  });
+}
+
+function attachedMember(directory: string, path: string, socket: Socket): StoreMember {
+  const exit = new AbortController();
+  let isReleased = false;
+  const closed = new Promise<void>((resolve) => {
+    socket.on("close", () => {
+      if (!isReleased) warnOnce(`the member of ${directory} has exited; the next call restarts it`);
+      exit.abort(new MemberError("the member has exited"));
+      resolve();
+    });
+  });
+  // The member keeps this file open, so no other file can get its inode, and exits when it is gone.
+  const lockPath = `${memberPaths(directory, "").walDirectory}/lock`;
+  const currentInode = (): number | undefined => statSync(lockPath, { throwIfNoEntry: false })?.ino;
+  const inode = currentInode();
+  socket.unref();
+  return {
+    url: `unix://${path}`,
+    signal: exit.signal,
+    awaitsReturn: () => true,
+    verify: async () => (currentInode() === inode ? undefined : closed),
+    release() {
+      isReleased = true;
+      socket.write("close\n");
+      return closed;
+    },
+  };
+}

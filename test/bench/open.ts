@@ -1,0 +1,41 @@
+/** `npm run bench:open` measures a Node script that opens a directory with 1,000 keys and reads one, until its exit. */
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { open } from "../../src/client/embed/main.ts";
+import { until } from "../support/until.ts";
+import { createProject, membersOf, startProgram } from "../support/user-project.ts";
+
+const RUNS = 11;
+const project = await createProject();
+const store = join(project, "store");
+const untilStopped = () => until(() => membersOf(store).length === 0);
+
+async function readKey() {
+  const script = startProgram(project, store, 'console.log(String(await kv.get("key/7")));');
+  assert.deepEqual([await script.exited, script.lines], [0, ["7"]], script.errors);
+}
+
+async function measure(name, run, prepare = () => {}) {
+  const times = [];
+  while (times.length < RUNS) {
+    await prepare();
+    const startMs = performance.now();
+    await run();
+    times.push(Math.round(performance.now() - startMs));
+  }
+  times.sort((one, other) => one - other);
+  console.log(`${name}: median ${times[RUNS >> 1]} ms (${times[0]} to ${times.at(-1)})`);
+}
+
+try {
+  await measure("empty script", () => Bun.spawn(["node", "--input-type=module", "-e", "0"]).exited);
+  const kv = await open(store);
+  await Promise.all(Array.from({ length: 1000 }, (_, at) => kv.put(`key/${at}`, String(at))));
+  await measure("member running (goal 100 ms)", readKey);
+  await kv.close();
+  await measure("member stopped (goal 300 ms)", readKey, untilStopped);
+  await untilStopped();
+} finally {
+  rmSync(project, { recursive: true });
+}
