@@ -1,6 +1,7 @@
 // Scripted runs with instances in memory that replace each other. `mutants.ts` has changes that make these tests fail.
 
 import { expect, test } from "bun:test";
+import { CLIENT_CONTEXT } from "../client-call.ts";
 import type { Instance } from "./instance.ts";
 import type { Mode } from "./profile.ts";
 import { runScenario, type Scenario } from "./scenario.ts";
@@ -115,6 +116,23 @@ test("lease renewals neither bring an instance back nor keep its successor in pl
     await renew(old, 60);
     expect([old.isReplaced, old.isUp]).toEqual([true, true]);
     await Promise.all([renew(successor, 30), expectReturn(run, old, 40_000)]);
+  }));
+
+test("watches bring an instance back only after its successor has stopped", () =>
+  afterTakeover("synced", async (run, old, successor) => {
+    const requests = { onMessage() {}, onEnd() {}, pause() {}, resume() {} };
+    const retryWatch = async (count: number) => {
+      for (let n = 0; n < count && old.isUp; n++) {
+        old.member!.api.watch.watch(requests, { context: CLIENT_CONTEXT, fail() {} });
+        await run.stage.sleep(1000);
+      }
+    };
+    await run.quiet(MINUTE_MS);
+    await retryWatch(60);
+    expect([old.isReplaced, old.isUp]).toEqual([true, true]);
+    await run.stop(successor);
+    await retryWatch(5);
+    expect(old.successor).not.toBeNull();
   }));
 
 test("a replaced instance without clients does not return", () =>

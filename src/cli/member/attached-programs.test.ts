@@ -1,0 +1,40 @@
+import { afterEach, beforeEach, expect, jest, mock, test } from "bun:test";
+import { EventEmitter } from "node:events";
+import { CAIRN_VERSION } from "../../base/version.ts";
+import { AttachedPrograms } from "./attached-programs.ts";
+
+beforeEach(() => jest.useFakeTimers());
+afterEach(() => jest.useRealTimers());
+
+function readyMember() {
+  const stop = mock();
+  const programs = new AttachedPrograms(() => stop.mock.calls.length === 0, stop);
+  programs.admit();
+  const attach = async (version = CAIRN_VERSION) => {
+    const methods = { setEncoding: () => socket, write: mock(), end: mock() };
+    const socket = Object.assign(new EventEmitter(), methods);
+    programs.accept(socket);
+    socket.emit("data", `${version}\n`);
+    await Promise.resolve();
+    return socket;
+  };
+  return { stop, attach };
+}
+
+test("a member stops if the program that started it never attaches", () => {
+  const { stop } = readyMember();
+  jest.runAllTimers();
+  expect(stop).toHaveBeenCalledTimes(1);
+});
+
+test("a member makes way for another version once its own programs have gone", async () => {
+  const { stop, attach } = readyMember();
+  const own = await attach();
+  expect((await attach("99.0.0")).end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
+  jest.runAllTimers();
+  own.emit("close");
+  expect(stop).not.toHaveBeenCalled();
+  await attach("99.0.0");
+  expect(stop).toHaveBeenCalledTimes(1);
+  expect((await attach()).write).not.toHaveBeenCalled();
+});
