@@ -25,7 +25,7 @@ function sessionStore(kv) {
     update(id, change) {
       return sessions.transaction(async (t) => {
         const entry = await t.get(id);
-        if (entry !== null) t.put(id, { json: change(entry.json()) }, { lease: entry.lease });
+        if (entry !== null) t.put(id, { json: change(entry.json()) }, { keepTtl: true });
         return entry !== null;
       });
     },

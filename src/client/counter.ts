@@ -6,6 +6,7 @@ import {
   type TxnRequestInit,
 } from "../api/index.ts";
 import { latin1Text, utf8 } from "../base/bytes.ts";
+import { expiryAfter } from "./expiring-write.ts";
 
 const COUNTER_BYTES_MAX = 32;
 
@@ -24,15 +25,16 @@ export function additionProblem(value: number, amount: number): string | null {
     : "the counter would be outside the range from -(2^53 - 1) to 2^53 - 1";
 }
 
-/** Returns a transaction that sets a counter unless it has changed. `lease` is used only if the key is created. */
+/** Returns a transaction that sets a counter unless it has changed. `ttlMs` is used only if the key is created. */
 export function counterWrite(
   key: Uint8Array,
   current: KeyValue | undefined,
   value: number,
-  lease: bigint = 0n,
+  ttlMs?: number,
 ): TxnRequestInit {
   const mod_revision = current?.mod_revision ?? 0;
-  const expiry = current === undefined ? { lease } : { ignore_lease: true };
+  const exists = current !== undefined;
+  const expiry = exists || ttlMs === undefined ? { ignore_lease: exists } : expiryAfter(ttlMs);
   return {
     compare: [{ key, target: CompareCompareTarget.MOD, mod_revision }],
     success: [{ request_put: { key, value: utf8(String(value)), ...expiry } }],

@@ -6,6 +6,14 @@ export { additionProblem, counterStep, counterValue, counterWrite } from "./coun
 export { dial, dialFailureText } from "./dial.ts";
 export { type Endpoint, type EndpointResult, parseEndpoint } from "./endpoint.ts";
 export { EtcdClient } from "./etcd-client.ts";
+export {
+  expiryAfter,
+  type LeaseCalls,
+  type PutExpiry,
+  refreshRequest,
+  sendExpiringPut,
+  sendExpiringTxn,
+} from "./expiring-write.ts";
 export { historyProblem, revisionAtRequest } from "./history.ts";
 export { type ChildrenRequest, childrenOf, type KeyChild } from "./key-tree.ts";
 export {

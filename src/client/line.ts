@@ -96,12 +96,13 @@ export async function takePlace(
   };
 }
 
-/** Waits until no older key is in the line. Returns true if it had to wait. `scan` reads the line. */
+/** Waits until no older key is in the line. Returns true if it had to wait. `scan` and `wait` make the requests. */
 export async function waitForTurn(
   client: EtcdClient,
   { prefix, revision }: Place,
   options?: CallOptions,
   scan = (request: RangeRequestInit): Promise<RangeResponse> => client.kv.range(request, options),
+  wait = (key: Uint8Array, from: number): Promise<void> => untilDeleted(client, key, from, options),
 ): Promise<boolean> {
   const newestOlder = {
     ...firstOf(prefix),
@@ -112,7 +113,7 @@ export async function waitForTurn(
     const { header, kvs } = await scan(newestOlder);
     const older = kvs[0];
     if (older === undefined) return hasWaited;
-    await untilDeleted(client, older.key, header!.revision + 1, options);
+    await wait(older.key, header!.revision + 1);
   }
 }
 

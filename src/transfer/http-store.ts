@@ -31,7 +31,7 @@ export function writeIdHeader(): Record<string, string> {
   // `crypto.randomUUID` is missing on pages that are served without TLS.
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   return {
-    "X-Console-Write": Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""),
+    "Idempotency-Key": Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""),
   };
 }
 

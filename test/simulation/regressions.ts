@@ -134,7 +134,7 @@ const ROWS: readonly Row[] = [
     "src/client/public/reads.test.ts",
     "continues with linearizable reads",
     "client/public/get-many.ts",
-    "{ key, revision, serializable }",
+    "{ key, revision, serializable, with_expiry: true }",
     "{ key, revision }",
   ],
   [

@@ -10,6 +10,10 @@ export const textOrBytes = z.union(
 /** A text, or its bytes in base64. */
 export type JsonBytes = z.output<typeof textOrBytes>;
 
+const expiresAt = z
+  .optional(z.iso.datetime())
+  .check(z.describe("Deadline of a key with a time to live, in a read of that single key."));
+
 /** Form of a key in answers. */
 export const entry = z.strictObject({
   key: textOrBytes,
@@ -18,6 +22,7 @@ export const entry = z.strictObject({
   created: z.int(),
   version: z.int(),
   lease: z.optional(z.string()),
+  expiresAt,
 });
 
 export const treePage = z.strictObject({
@@ -82,6 +87,7 @@ export const decodedValue = z.strictObject({
   created: z.int(),
   version: z.int(),
   lease: z.optional(z.string()),
+  expiresAt,
   type: z.enum(VALUE_FORMS),
   types: z
     .array(z.enum(VALUE_FORMS))

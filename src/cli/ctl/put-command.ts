@@ -1,6 +1,12 @@
 /** `put`: writes a key. The value comes from the command line or from standard input. */
 import type { PutRequestInit } from "../../api/index.ts";
 import {
+  expiryAfter,
+  type LeaseCalls,
+  type PutExpiry,
+  sendExpiringPut,
+} from "../../client/index.ts";
+import {
   badArguments,
   boolFlag,
   type Command,
@@ -39,24 +45,27 @@ export const putCommand: Command<ControlContext> = {
     const input = flags.words.length === 1 && !flags.flag("ignore-value");
     const value = input ? await readerOf(context.io.stdin).all() : new Uint8Array(0);
     const request = putRequest(flags, value);
-    const TTL = ttlSecondsOf(flags, request);
+    if (flags.changed("ttl")) Object.assign(request, expiryOf(flags, request));
     await withSession(context, flags, async ({ client, printer, bounded }) => {
-      // If the put fails, the lease has no key, and expires by itself.
-      if (TTL > 0)
-        request.lease = (await client.lease.leaseGrant({ TTL, has_deadline: true }, bounded)).ID;
-      const response = await client.kv.put(request, bounded);
-      context.io.stdout.write(printer.put(response));
+      const leases: LeaseCalls = {
+        grant: (grant) => client.lease.leaseGrant(grant, bounded),
+        // If the put fails, the lease has no key, and expires by itself.
+        revoke: async () => {},
+        isRejection: () => false,
+      };
+      const { header, prev_kv } = await sendExpiringPut(leases, request, (put) =>
+        client.kv.put(put, bounded),
+      );
+      context.io.stdout.write(printer.put({ header, prev_kv }));
     });
   },
 };
 
-/** Returns 0 without --ttl. */
-function ttlSecondsOf(flags: FlagSet, { lease, ignore_lease }: PutRequestInit): number {
-  if (!flags.changed("ttl")) return 0;
+function expiryOf(flags: FlagSet, { lease, ignore_lease }: PutRequestInit): PutExpiry {
   if (flags.number("ttl") <= 0) badArguments("--ttl must be positive");
   if (lease !== 0n || ignore_lease)
     badArguments("--ttl cannot be combined with --lease or --ignore-lease");
-  return Math.ceil(flags.number("ttl") / 1000);
+  return expiryAfter(flags.number("ttl"));
 }
 
 /** Builds the request from arguments and flags. `input` is the content of standard input. */

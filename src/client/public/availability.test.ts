@@ -72,7 +72,7 @@ test.each([
   });
   const lock = await client(endpoint, { user: "ann", password: "secret" }).lock("job");
   await until(() => lock.signal.aborted || counts.get("LeaseKeepAlive") >= 4);
-  expect([lock.signal.aborted, counts.get("LeaseGrant")]).toEqual([false, 3]);
+  expect([lock.signal.aborted, counts.get("LeaseGrant")]).toEqual([false, 2]);
   await lock.release();
   expect(withoutLeader).toEqual([]);
 });

@@ -16,7 +16,7 @@ import {
   UNSAFE_IN_DELETE,
 } from "./option-rules.ts";
 import type { Scope } from "./scope.ts";
-import type { TransactionLeases } from "./ttl.ts";
+import { expiryOf } from "./ttl.ts";
 import { type Duration, type Key, ownBytesOf, type Value } from "./values.ts";
 
 /**
@@ -103,10 +103,12 @@ export type ResultOf<Chosen> =
  * t.put("services/web/1", "10.0.0.1:80", { lease });
  */
 export interface PutOperationOptions {
-  /** Attach the key to this lease. Pass `entry.lease` to keep the expiry of a key that you have read. */
+  /** Attach the key to this lease. */
   readonly lease?: Lease | string | null | undefined;
   /** Delete the key after this time, as with `kv.put`. */
   readonly ttl?: Duration | undefined;
+  /** Keep the expiry that the key has, as with `kv.put`. */
+  readonly keepTtl?: boolean | undefined;
 }
 
 /**
@@ -118,11 +120,9 @@ export interface PutOperationOptions {
 export class Operations {
   readonly #scope: Scope;
   readonly #writes: Set<Operation<unknown>>;
-  readonly #leases: TransactionLeases;
 
   /** Every write that is created is added to `writes`. @internal */
-  constructor(scope: Scope, writes: Set<Operation<unknown>>, leases: TransactionLeases) {
-    this.#leases = leases;
+  constructor(scope: Scope, writes: Set<Operation<unknown>>) {
     this.#writes = writes;
     this.#scope = scope;
   }
@@ -136,7 +136,7 @@ export class Operations {
   get(key: Key, options?: never): Operation<Entry | null> {
     checkOptions<object>("t.get", options, NO_RULES);
     return {
-      request: { request_range: { key: this.#scope.ownKeyOf(key) } },
+      request: { request_range: { key: this.#scope.ownKeyOf(key), with_expiry: true } },
       resultOf: ({ response_range }) => {
         const kv = response_range?.kvs[0];
         return kv === undefined ? null : this.#scope.entryOf(kv);
@@ -151,8 +151,8 @@ export class Operations {
    * (t) => t.put("a", { json: [1, 2] })
    */
   put(key: Key, value: Value, options?: PutOperationOptions): Operation<void> {
-    const lease = this.#leases.leaseFor(checkPutOptions("t.put", options, PUT_OPERATION_RULES));
-    const request_put = { key: this.#scope.ownKeyOf(key), value: ownBytesOf(value), lease };
+    const expiry = expiryOf(checkPutOptions("t.put", options, PUT_OPERATION_RULES));
+    const request_put = { key: this.#scope.ownKeyOf(key), value: ownBytesOf(value), ...expiry };
     return this.#write({ request: { request_put }, resultOf: () => {} });
   }
 
@@ -193,14 +193,9 @@ const UNRETURNED =
   "a branch of kv.if runs only the writes that it returns: (t) => [t.put(…), t.delete(…)]";
 
 /** Runs the functions of both branches. A function may choose among its writes, but must not forget to return them. */
-export function branchesOf(
-  scope: Scope,
-  leases: TransactionLeases,
-  then: MakeBranch,
-  otherwise?: MakeBranch,
-): Branch[] {
+export function branchesOf(scope: Scope, then: MakeBranch, otherwise?: MakeBranch): Branch[] {
   const unused = new Set<Operation<unknown>>();
-  const operations = new Operations(scope, unused, leases);
+  const operations = new Operations(scope, unused);
   const branches = [then, otherwise ?? (() => [])].map((make) => {
     callback(make, "a branch of kv.if");
     branchDepth++;

@@ -19,6 +19,8 @@ export interface EntryJson {
   readonly created: number;
   readonly version: number;
   readonly lease: string | null;
+  /** The deadline in ISO 8601 format, if the entry has one. */
+  readonly expiresAt?: string;
 }
 
 /** Node, Bun, Deno and workerd call a method with this name to print an object. */
@@ -45,6 +47,11 @@ export class Entry {
   readonly version: number;
   /** ID of the lease that the key is attached to, or null. */
   readonly lease: string | null;
+  /**
+   * Time at which a key with a `ttl` is deleted, or null if `lease` is null. It is undefined if the time is not known:
+   * for a lease that is kept alive, in watch events and previous values, and with etcd or members before 0.5.0.
+   */
+  readonly expiresAt?: Date | null | undefined;
 
   /** Used by the client. @internal */
   constructor(kv: KeyValue, namespaceBytes: number) {
@@ -54,6 +61,8 @@ export class Entry {
     this.created = kv.create_revision;
     this.version = kv.version;
     this.lease = kv.lease === 0n ? null : leaseText(kv.lease);
+    if (kv.expires_ms !== undefined) this.expiresAt = new Date(kv.expires_ms);
+    else if (kv.lease === 0n) this.expiresAt = null;
   }
 
   /** The key as text. Throws if it is not UTF-8. */
@@ -124,7 +133,8 @@ export class Entry {
   toJSON(): EntryJson {
     const { revision, created, version, lease } = this;
     const key = readable(this.keyBytes);
-    return { key, value: readable(this.bytes), revision, created, version, lease };
+    const json = { key, value: readable(this.bytes), revision, created, version, lease };
+    return this.expiresAt ? { ...json, expiresAt: this.expiresAt.toISOString() } : json;
   }
 
   /** Prints the key and the value as text in `console.log`. @internal */

@@ -30,7 +30,7 @@ export async function getMany(
   while (entries.length < keys.length) {
     const success = keys
       .slice(entries.length, entries.length + batchKeys)
-      .map((key) => ({ request_range: { key, revision, serializable } }));
+      .map((key) => ({ request_range: { key, revision, serializable, with_expiry: true } }));
     try {
       const limits = scope.optionsOf({ ...remaining(), serializable });
       const { header, responses } = await scope.etcd.kv.txn({ success }, limits);

@@ -71,12 +71,12 @@ test.each([
 );
 
 test("only the increment that creates the key sets its TTL", async () => {
-  const { endpoint, state, count } = await counterMember();
+  const { endpoint, state } = await counterMember();
   const kv = client(endpoint);
   await kv.increment("n", 5, { ttl: "1m" });
-  const { lease } = state.kv;
+  expect(state.kv.ttl_ms).toBe(60_000);
   expect(await kv.increment("n", -7, { ttl: "1m" })).toBe(-2);
-  expect([lease !== 0n, state.kv.ignore_lease, count("LeaseGrant")]).toEqual([true, true, 1]);
+  expect([state.kv.ignore_lease, state.kv.ttl_ms]).toEqual([true, undefined]);
 });
 
 test.each(["text", "1.5", "", "9007199254740991"])(

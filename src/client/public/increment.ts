@@ -15,8 +15,8 @@ import { abortWith } from "./abort-with.ts";
 import { CanceledError, ConflictError, KvError, TimeoutError } from "./errors.ts";
 import type { IncrementOptions } from "./kv-options.ts";
 import type { CallOptions, Scope } from "./scope.ts";
-import { writeWithTtl } from "./ttl.ts";
-import type { Duration } from "./values.ts";
+import { sendTxn } from "./ttl.ts";
+import { type Duration, millisecondsOf } from "./values.ts";
 
 const POLL_MS_MAX = 20;
 const BACKOFF_MS_MAX = 2000;
@@ -46,7 +46,6 @@ interface Counter {
 interface Write {
   readonly key: Uint8Array;
   readonly current: KeyValue | undefined;
-  readonly lease: bigint;
   /** Amount that other clients have added since the previous attempt, or NaN if this is the first one. */
   readonly drift: number;
 }
@@ -116,10 +115,7 @@ async function sendBatch(scope: Scope, key: Uint8Array, counter: Counter): Promi
     const [current] = (await scope.calls.range({ key }, scope.optionsOf(limits()))).kvs;
     const drift = counter.conflicts === 0 ? Number.NaN : counterValue(current) - counter.lastRead;
     counter.lastRead = counterValue(current);
-    const write = (lease: bigint, options: CallOptions) =>
-      writeSum(scope, { key, current, lease, drift }, unsent(), options);
-    const ttl = current === undefined ? unsent()[0]?.ttl : undefined;
-    await (ttl === undefined ? write(0n, limits()) : writeWithTtl(scope, ttl, limits(), write));
+    await writeSum(scope, { key, current, drift }, unsent(), limits());
     counter.conflicts = 0;
   } catch (error) {
     if (error instanceof ConflictError) {
@@ -153,12 +149,13 @@ async function writeSum(
   }
   if (results.size === 0) throw new ConflictError("no increment is left to write");
   try {
-    const { key, current, lease } = write;
+    const { key, current } = write;
     let shift = 0;
     const values = likelyValues(write, [...results.values()]);
     if (values.length === 0) {
-      const request = counterWrite(key, current, sum, lease);
-      const { succeeded } = await scope.calls.txn(request, scope.optionsOf(options));
+      const { ttl } = increments[0]!;
+      const request = counterWrite(key, current, sum, ttl && millisecondsOf(ttl));
+      const { succeeded } = await sendTxn(scope, request, options);
       if (!succeeded) throw new ConflictError("the counter has changed");
     } else {
       const search = { request_txn: counterSearch(key, values, sum - read) };

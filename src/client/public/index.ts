@@ -35,6 +35,7 @@ export type {
   LockOptions,
   PutOptions,
   PutResult,
+  RefreshOptions,
   TryLockOptions,
 } from "./kv-options.ts";
 export { Lease } from "./lease.ts";

@@ -30,14 +30,16 @@ export interface GetOptions extends CallOptions {
 export interface PutOptions extends CallOptions {
   /**
    * Attach the key to this lease, given as a `Lease` or its ID. The key is deleted when the lease
-   * expires. Pass `entry.lease` to keep the expiry of a key that you have read.
+   * expires.
    */
   readonly lease?: Lease | string | null | undefined;
   /**
-   * Delete the key after this time, such as "10m", even if the program has exited. It is rounded up to whole seconds,
-   * and cannot be combined with `lease`.
+   * Delete the key after this time, such as "10m", even if the program has exited. It cannot be combined with `lease`.
+   * etcd and members before 0.5.0 round it up to whole seconds, and to at least two.
    */
   readonly ttl?: Duration | undefined;
+  /** Keep the expiry that the key has. If the key does not exist, the call fails with the code `INVALID`. */
+  readonly keepTtl?: boolean | undefined;
   /**
    * Write only if the key was last changed at this revision, and throw a `ConflictError` otherwise.
    * Pass 0 to require that the key does not exist. `undefined` makes the write unconditional, so
@@ -59,6 +61,17 @@ export interface PutResult {
   readonly revision: number;
   /** The previous entry; null if the key did not exist or `returnOld` was not set. */
   readonly old: Entry | null;
+}
+
+/**
+ * Options of `kv.refresh`.
+ *
+ * @example
+ * await kv.refresh("sessions/7", { ttl: "30d" });
+ */
+export interface RefreshOptions extends CallOptions {
+  /** Replace the key's TTL. A key that has no TTL of its own is written again with the same value. */
+  readonly ttl?: Duration | undefined;
 }
 
 /**

@@ -7,6 +7,7 @@ import type {
 } from "../../api/index.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { EtcdClient } from "../etcd-client.ts";
+import { sendExpiringPut } from "../expiring-write.ts";
 import { firstOf, linePrefix } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { checkOptions, reject } from "./arguments.ts";
@@ -38,9 +39,10 @@ import type {
   LockOptions,
   PutOptions,
   PutResult,
+  RefreshOptions,
   TryLockOptions,
 } from "./kv-options.ts";
-import { Lease, secondsOf } from "./lease.ts";
+import { Lease } from "./lease.ts";
 import { type Listing, type ListOptions, listingOf } from "./list.ts";
 import { Lock } from "./lock.ts";
 import {
@@ -48,11 +50,11 @@ import {
   checkPutOptions,
   DELETE_RULES,
   GET_RULES,
-  INCREMENT_RULES,
   LIST_RULES,
   LOCK_RULES,
   PUT_RULES,
   TRY_LOCK_RULES,
+  TTL_RULES,
   UNSAFE_IN_DELETE,
   UNSAFE_IN_DELETE_ALL,
   UNSAFE_IN_TRANSACTION,
@@ -60,7 +62,7 @@ import {
 } from "./option-rules.ts";
 import { type CallOptions, Scope } from "./scope.ts";
 import { runTransaction, type Transaction, type TransactionOptions } from "./transaction.ts";
-import { givenLease, refresh, TransactionLeases, writeWithTtl } from "./ttl.ts";
+import { expiryOf, refresh, sendTxn, WriteLeases } from "./ttl.ts";
 import {
   bytesOf,
   type Duration,
@@ -116,7 +118,7 @@ export class Kv {
   async get(key: Key, options?: GetOptions): Promise<Entry | null> {
     options = checkOptions("get", options, GET_RULES);
     const { at: revision = 0, mayBeOld = false, serializable = mayBeOld } = options;
-    const request = { key: this.#scope.keyOf(key), revision, serializable };
+    const request = { key: this.#scope.keyOf(key), revision, serializable, with_expiry: true };
     const { kvs } = await this.#scope.calls.range(request, this.#scope.optionsOf(options));
     return kvs.length === 0 ? null : this.#scope.entryOf(kvs[0]!);
   }
@@ -147,9 +149,12 @@ export class Kv {
     const isDeferred = ttl !== undefined || hasSchema(value);
     const encode = isDeferred ? ownBytesOf : bytesOf;
     const remaining = hasSchema(value) ? this.#scope.startDeadline(options) : null;
+    const { lease, ignore_lease, ttl_ms } = expiryOf(options);
     const request = {
       key: isDeferred ? this.#scope.ownKeyOf(key) : this.#scope.keyOf(key),
-      lease: givenLease(options),
+      lease,
+      ignore_lease,
+      ttl_ms,
       value: hasSchema(value) ? await validatedBytesOf(value) : encode(value),
       prev_kv,
     };
@@ -157,10 +162,11 @@ export class Kv {
     const limits = remaining?.() ?? options;
     if (remaining !== null && limits.timeout === 0)
       throw new TimeoutError("schema validation timed out");
-    const answer = await (ttl === undefined
+    const leases = ttl === undefined ? null : new WriteLeases(this.#scope, limits);
+    const answer = await (leases === null
       ? this.#send(request, ifRevision, limits)
-      : writeWithTtl(this.#scope, ttl, limits, (lease, rest) =>
-          this.#send({ ...request, lease }, ifRevision, rest),
+      : sendExpiringPut(leases, request, (each) =>
+          this.#send(each, ifRevision, leases.remaining()),
         ));
     const old = answer.prev_kv === undefined ? null : this.#scope.entryOf(answer.prev_kv);
     return { revision: answer.header!.revision, old };
@@ -168,14 +174,15 @@ export class Kv {
 
   /**
    * Reads a key and restarts its TTL, without writing the key. Returns null if the key does not exist. If the key
-   * shares a lease with other keys, they are refreshed too.
+   * shares a lease with other keys, they are refreshed too, unless a new `ttl` is given.
    *
    * @example
    * const session = await kv.refresh("sessions/7");
+   * await kv.refresh("sessions/7", { ttl: "30d" });
    */
-  async refresh(key: Key, options?: CallOptions): Promise<Entry | null> {
+  async refresh(key: Key, options?: RefreshOptions): Promise<Entry | null> {
     checkOutsideBranch("refresh");
-    options = checkPutOptions("refresh", options, CALL_RULES);
+    options = checkPutOptions("refresh", options, TTL_RULES);
     const current = await refresh(this.#scope, this.#scope.ownKeyOf(key), options);
     return current === undefined ? null : this.#scope.entryOf(current);
   }
@@ -189,10 +196,8 @@ export class Kv {
    */
   async increment(key: Key, amount: number = 1, options?: IncrementOptions): Promise<number> {
     checkOutsideBranch("increment");
-    options = checkPutOptions("increment", options, INCREMENT_RULES);
+    options = checkPutOptions("increment", options, TTL_RULES);
     if (!Number.isSafeInteger(amount)) reject("the amount of increment", "an integer", amount);
-    // An invalid TTL is rejected even if the key exists.
-    if (options.ttl !== undefined) secondsOf(options.ttl);
     return increment(this.#scope, this.#scope.ownKeyOf(key), amount, options);
   }
 
@@ -308,15 +313,14 @@ export class Kv {
     | { succeeded: false; result: ResultOf<Else>; revision: number }
   > {
     options = checkOptions("if", options, CALL_RULES, UNSAFE_IN_TRANSACTION);
-    const leases = new TransactionLeases(this.#scope);
-    const branches = branchesOf(this.#scope, leases, then, otherwise);
+    const branches = branchesOf(this.#scope, then, otherwise);
     const [success, failure] = branches.map(operationsOf);
     const request = {
       compare: comparesOf(conditions),
       success: success!.map(({ request }) => request),
       failure: failure!.map(({ request }) => request),
     };
-    const answer = await leases.send(request, options);
+    const answer = await sendTxn(this.#scope, request, options);
     const { succeeded } = answer;
     const ran = succeeded ? success! : failure!;
     const results = answer.responses.map((response, at) => ran[at]!.resultOf(response));
@@ -501,14 +505,14 @@ export class Kv {
   }
 
   #send(
-    request: PutRequestInit & { key: Uint8Array },
+    request: PutRequestInit,
     ifRevision: number | undefined,
     options: CallOptions,
   ): Promise<PutResponse> {
     if (ifRevision === undefined) {
       return this.#scope.calls.put(request, this.#scope.optionsOf(options));
     }
-    const response = this.#onlyAt(request.key, ifRevision, { request_put: request }, options);
+    const response = this.#onlyAt(request.key!, ifRevision, { request_put: request }, options);
     return response.then(({ response_put }) => response_put!);
   }
 

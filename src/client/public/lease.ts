@@ -1,4 +1,4 @@
-import { type EtcdError, errLeaseNotFound, errTimeout } from "../../api/index.ts";
+import { type EtcdError, errLeaseNotFound } from "../../api/index.ts";
 import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../lease-keeper.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { warnOnce } from "./arguments.ts";
@@ -45,10 +45,9 @@ export class Lease implements Held {
   /** Used by `kv.lease`. @internal */
   static async grant(scope: Scope, life: Duration, options: CallOptions): Promise<Lease> {
     const seconds = secondsOf(life);
+    const remaining = scope.startDeadline(options);
     try {
-      return await scope.persist(scope.optionsOf(options), (each) =>
-        Lease.#grant(scope, seconds, each),
-      );
+      return await Lease.#grant(scope, seconds, () => scope.optionsOf(remaining()));
     } catch (error) {
       throw publicError(error, false, options.signal);
     }
@@ -56,23 +55,33 @@ export class Lease implements Held {
 
   /** Waits for members that can grant it. Used by locks. @internal */
   static await(scope: Scope, life: Duration, signal: AbortSignal): Promise<Lease> {
-    const seconds = secondsOf(life);
-    return scope.persist({ signal }, (options) => Lease.#grant(scope, seconds, options));
+    return Lease.#grant(scope, secondsOf(life), () => ({ signal }));
   }
 
-  static async #grant(scope: Scope, seconds: number, options: EtcdCallOptions): Promise<Lease> {
-    // A lease too many, after an answer that was lost, ends by itself.
-    const request = { TTL: seconds };
-    const repeated = { ...options, mayRepeat: true };
-    const { ID } = await scope.etcd.lease.leaseGrant(request, repeated);
-    // The grant may have been repeated for a while, so only a renewal tells how much life is left.
-    const { clock } = scope.etcd;
-    const startMs = clock.monotonicMs();
-    const { TTL } = await renewLease(scope.etcd, ID, options).catch((error: Error) => {
-      // The lease expired before its first renewal, so another one is needed.
-      throw error.message === errLeaseNotFound.message ? errTimeout : error;
-    });
-    return new Lease(scope, ID, TTL * 1000 - (clock.monotonicMs() - startMs));
+  /** `limits` returns the options for the next request. */
+  static async #grant(
+    scope: Scope,
+    seconds: number,
+    limits: () => EtcdCallOptions,
+  ): Promise<Lease> {
+    const { etcd } = scope;
+    for (;;) {
+      // If a response is lost, the surplus lease expires by itself.
+      const { ID } = await scope.persist(limits(), (options) =>
+        etcd.lease.leaseGrant({ TTL: seconds }, { ...options, mayRepeat: true }),
+      );
+      try {
+        // The grant may have been retried for a while, so only a renewal shows how much time is left.
+        return await scope.persist(limits(), async (options) => {
+          const startMs = etcd.clock.monotonicMs();
+          const { TTL } = await renewLease(etcd, ID, options);
+          return new Lease(scope, ID, TTL * 1000 - (etcd.clock.monotonicMs() - startMs));
+        });
+      } catch (error) {
+        // If the lease expired before its first renewal, another one is needed.
+        if ((error as Error).message !== errLeaseNotFound.message) throw error;
+      }
+    }
   }
 
   /**

@@ -121,7 +121,8 @@ export async function* pagesOf(
   scope: Scope,
   range: KeyRange,
   options: ListOptions,
-  read = (request: RangeRequestInit) => scope.calls.range(request, scope.optionsOf(options)),
+  read = (request: RangeRequestInit) =>
+    scope.calls.range({ ...request, with_expiry: true }, scope.optionsOf(options)),
 ): AsyncGenerator<Page, void, void> {
   let revision = options.at ?? 0;
   let left = options.limit ?? Number.POSITIVE_INFINITY;

@@ -4,6 +4,7 @@ import {
   errLeaseNotFound,
   type KeyValue,
   type RangeRequestInit,
+  type RangeResponse,
 } from "../../api/index.ts";
 import { concatBytes, rangeOfPrefix, utf8, utf8Text } from "../../base/bytes.ts";
 import {
@@ -25,6 +26,8 @@ import { Lease, secondsOf } from "./lease.ts";
 import type { Scope } from "./scope.ts";
 
 const TTL_DEFAULT = "10s";
+/** Time for which a watch is retried from the same revision. After an outage, the cluster may have another history. */
+const WATCH_RETRY_MS = 5000;
 
 /** The key of a holder, and the revision in which it was created. */
 type Claim = Pick<Place, "key" | "revision">;
@@ -187,16 +190,17 @@ async function waitInLine(
   const { signal } = end;
   const forget = [waiting, lease.signal].map((each) => abortWith(end, each));
   try {
-    const place = await scope.persist({ signal }, async (options) => {
-      const taken = await takePlace(scope.etcd, newcomer, options);
-      await waitForTurn(scope.etcd, taken, options, async (request: RangeRequestInit) => {
-        const response = await scope.etcd.kv.range(request, options);
-        response.kvs.forEach(checkContender);
-        return response;
-      });
-      return (await revisionWith(scope, taken, options)) === null ? null : taken;
-    });
-    if (place !== null) return place;
+    const limits = { signal };
+    const place = await scope.persist(limits, (each) => takePlace(scope.etcd, newcomer, each));
+    const scan = async (request: RangeRequestInit): Promise<RangeResponse> => {
+      const response = await scope.persist(limits, (each) => scope.etcd.kv.range(request, each));
+      response.kvs.forEach(checkContender);
+      return response;
+    };
+    await waitForTurn(scope.etcd, place, limits, scan, (key, from) =>
+      awaitDeletion(scope, key, from, limits),
+    );
+    if ((await revisionWith(scope, place, limits)) !== null) return place;
   } catch (error) {
     const isExpired = lease.signal.aborted || (error as Error).message === errLeaseNotFound.message;
     const isLost = isExpired && !waiting.aborted;
@@ -215,17 +219,31 @@ async function revisionWith(
   { key, revision }: Claim,
   options: EtcdCallOptions,
 ): Promise<number | null> {
-  const { header, kvs } = await scope.etcd.kv.range({ key }, options);
+  const { header, kvs } = await scope.persist(options, (each) =>
+    scope.etcd.kv.range({ key }, each),
+  );
   return kvs[0]?.create_revision === revision ? header!.revision : null;
 }
 
 /** Resolves once the key of the place is deleted. */
-function untilGone(scope: Scope, place: Claim, limits: EtcdCallOptions): Promise<void> {
+async function untilGone(scope: Scope, place: Claim, limits: EtcdCallOptions): Promise<void> {
+  for (;;) {
+    const seen = await revisionWith(scope, place, limits);
+    if (seen === null) return;
+    await awaitDeletion(scope, place.key, seen + 1, limits);
+  }
+}
+
+/** Waits until the key may have been deleted. The caller must then read it again. */
+function awaitDeletion(
+  scope: Scope,
+  key: Uint8Array,
+  from: number,
+  limits: EtcdCallOptions,
+): Promise<void> {
+  const { clock } = scope.etcd;
+  const staleMs = clock.monotonicMs() + WATCH_RETRY_MS;
   return scope.persist(limits, async (options) => {
-    for (;;) {
-      const seen = await revisionWith(scope, place, options);
-      if (seen === null) return;
-      await untilDeleted(scope.etcd, place.key, seen + 1, options);
-    }
+    if (clock.monotonicMs() < staleMs) await untilDeleted(scope.etcd, key, from, options);
   });
 }

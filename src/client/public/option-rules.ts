@@ -9,6 +9,7 @@ import {
   reject,
   revisionOrNull,
   string,
+  warnOnce,
 } from "./arguments.ts";
 import type {
   DeleteOptions,
@@ -16,6 +17,7 @@ import type {
   IncrementOptions,
   LockOptions,
   PutOptions,
+  RefreshOptions,
   TryLockOptions,
 } from "./kv-options.ts";
 import type { ListOptions } from "./list.ts";
@@ -28,10 +30,14 @@ export function duration(value: unknown): unknown {
   return value;
 }
 
-/** Other stores take seconds here, so a small number is more likely a mistake than a number of milliseconds. */
+/** Other stores take seconds here, so a small number may be a mistake. It may also have been computed. */
 function ttl(value: unknown, name: string): unknown {
-  if (millisecondsOf(value as Duration) >= 1000 || typeof value === "string") return value;
-  return reject(name, `at least 1000 milliseconds, or a duration such as "60s"`, value);
+  const ttlMs = millisecondsOf(value as Duration);
+  if (ttlMs === 0) reject(name, "greater than 0", ttlMs);
+  if (ttlMs < 1000 && typeof value !== "string") {
+    warnOnce('a numeric ttl is in milliseconds; write a duration such as "60s" for seconds');
+  }
+  return value;
 }
 
 function bound(value: unknown): Uint8Array {
@@ -82,9 +88,19 @@ export const GET_RULES: Rules<GetOptions> = {
   mayBeOld: boolean,
 };
 export const DELETE_RULES: Rules<DeleteOptions> = { ...CALL_RULES, ifRevision: revisionOrNull };
-export const PUT_RULES: Rules<PutOptions> = { ...DELETE_RULES, lease, ttl, returnOld: boolean };
-export const INCREMENT_RULES: Rules<IncrementOptions> = { ...CALL_RULES, ttl };
-export const PUT_OPERATION_RULES: Rules<Pick<PutOptions, "lease" | "ttl">> = { lease, ttl };
+export const PUT_RULES: Rules<PutOptions> = {
+  ...DELETE_RULES,
+  lease,
+  ttl,
+  keepTtl: boolean,
+  returnOld: boolean,
+};
+export const TTL_RULES: Rules<IncrementOptions & RefreshOptions> = { ...CALL_RULES, ttl };
+export const PUT_OPERATION_RULES: Rules<Pick<PutOptions, "lease" | "ttl" | "keepTtl">> = {
+  lease,
+  ttl,
+  keepTtl: boolean,
+};
 export const LOCK_RULES: Rules<LockOptions> = { ttl: duration, signal: abortSignal };
 export const TRY_LOCK_RULES: Rules<TryLockOptions> = { ...LOCK_RULES, ...CALL_RULES };
 

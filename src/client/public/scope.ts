@@ -147,7 +147,10 @@ export class Scope {
     return () => ({ signal: options.signal, timeout: Math.max(0, endMs - clock.monotonicMs()) });
   }
 
-  /** Retries a step that is safe to repeat, until the options end it or the client is closed. */
+  /**
+   * Retries a step that is safe to repeat, until the options end it or the client is closed. A step must be a single
+   * request, because a sequence may never succeed as a whole behind a load balancer with a failed member.
+   */
   persist<Result>(
     options: EtcdCallOptions,
     step: (options: EtcdCallOptions) => Promise<Result>,

@@ -3,6 +3,7 @@ import type { KeyValue, RequestOpInit } from "../../api/index.ts";
 import { backoffDelayMs } from "../../base/backoff-delay.ts";
 import { latin1Text } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
+import type { PutExpiry } from "../expiring-write.ts";
 import { callback, checkOptions, clamped, type Rules, reject } from "./arguments.ts";
 import { compareRevision, type PutOperationOptions } from "./conditions.ts";
 import type { Entry } from "./entry.ts";
@@ -16,7 +17,7 @@ import {
   UNSAFE_IN_TRANSACTION,
 } from "./option-rules.ts";
 import type { CallOptions, Scope } from "./scope.ts";
-import { TransactionLeases } from "./ttl.ts";
+import { expiryOf, sendTxn } from "./ttl.ts";
 import { type Key, ownBytesOf, type Value } from "./values.ts";
 
 /**
@@ -54,7 +55,8 @@ export class Transaction {
   #revision: Promise<number> | null = null;
   readonly #reads = new Map<string, { readonly key: Uint8Array; readonly kv: KeyValue | null }>();
   readonly #writes = new Map<string, RequestOpInit>();
-  readonly #leases: TransactionLeases;
+  /** Expiries of the puts with a TTL, by the lease that `get` reports for them and that a later put may name. */
+  readonly #expiries = new Map<bigint | undefined, PutExpiry>();
   #isFinished = false;
   #isCompacted = false;
 
@@ -62,7 +64,6 @@ export class Transaction {
   constructor(scope: Scope, options: CallOptions) {
     this.#scope = scope;
     this.#options = options;
-    this.#leases = new TransactionLeases(scope);
   }
 
   /**
@@ -77,12 +78,15 @@ export class Transaction {
     const key = this.#scope.ownKeyOf(name);
     const id = latin1Text(key);
     const written = this.#writes.get(id);
-    if (written !== undefined) return this.#written(key, written);
+    const put = written?.request_put;
+    const keepsTtl = put?.ignore_lease && put.ttl_ms === undefined;
+    if (written !== undefined && !keepsTtl) return this.#written(key, written, null);
     let read = this.#reads.get(id);
     if (read === undefined) {
       read = { key, kv: await this.#read(key) };
       this.#reads.set(id, read);
     }
+    if (written !== undefined) return this.#written(key, written, read.kv);
     return read.kv === null ? null : this.#scope.entryOf(read.kv);
   }
 
@@ -94,9 +98,13 @@ export class Transaction {
    * t.put("reservations/ann", "1", { ttl: "15m" });
    */
   put(name: Key, value: Value, options?: PutOperationOptions): void {
-    const lease = this.#leases.leaseFor(checkPutOptions("t.put", options, PUT_OPERATION_RULES));
+    options = checkPutOptions("t.put", options, PUT_OPERATION_RULES);
+    const given = expiryOf(options);
+    if (given.ttl_ms !== undefined) this.#expiries.set(given.lease, given);
     const key = this.#scope.ownKeyOf(name);
-    this.#write(key, { request_put: { key, value: ownBytesOf(value), lease } });
+    const kept = options.keepTtl ? this.#writes.get(latin1Text(key))?.request_put : undefined;
+    const expiry = kept ?? this.#expiries.get(given.lease) ?? given;
+    this.#write(key, { request_put: { ...expiry, key, value: ownBytesOf(value) } });
   }
 
   /**
@@ -146,7 +154,7 @@ export class Transaction {
     );
     const request = { compare, success: [...this.#writes.values()], failure: [] };
     try {
-      return (await this.#leases.send(request, this.#options)).succeeded;
+      return (await sendTxn(this.#scope, request, this.#options)).succeeded;
     } catch (error) {
       // The branch is all that is needed of the response.
       if (error instanceof AppliedError && error.succeeded !== undefined) return error.succeeded;
@@ -157,7 +165,10 @@ export class Transaction {
   /** Reads that begin together wait for the first one, so that all see the same state. */
   async #read(key: Uint8Array): Promise<KeyValue | null> {
     const readAt = (revision: number) =>
-      this.#scope.calls.range({ key, revision }, this.#scope.optionsOf(this.#options));
+      this.#scope.calls.range(
+        { key, revision, with_expiry: true },
+        this.#scope.optionsOf(this.#options),
+      );
     const answer = this.#revision === null ? readAt(0) : this.#revision.then(readAt);
     if (this.#revision === null) {
       this.#revision = answer.then(({ header }) => header?.revision ?? 0);
@@ -173,13 +184,18 @@ export class Transaction {
     }
   }
 
-  #written(key: Uint8Array, { request_put: put }: RequestOpInit): Entry | null {
+  /** `kept` is the stored key, if the put keeps its expiry. */
+  #written(
+    key: Uint8Array,
+    { request_put: put }: RequestOpInit,
+    kept: KeyValue | null,
+  ): Entry | null {
     if (put === undefined) return null;
-    const { value, lease } = put as { value: Uint8Array; lease: bigint };
     return this.#scope.entryOf({
       key: key.slice(),
-      value: value.slice(),
-      lease,
+      value: put.value!.slice(),
+      lease: kept?.lease ?? put.lease ?? 0n,
+      expires_ms: kept?.expires_ms,
       mod_revision: 0,
       create_revision: 0,
       version: 0,

@@ -1,108 +1,77 @@
-/** Writes and refreshes keys that expire. Each such key gets a lease of its own, which is renewed only on request. */
+/** Writes and refreshes keys that expire. Each such key has a lease of its own, which is renewed only on request. */
 import {
-  type CompareInit,
   type EtcdError,
   errLeaseExist,
   errLeaseNotFound,
   type KeyValue,
-  type RequestOpInit,
+  type TxnRequestInit,
   type TxnResponse,
 } from "../../api/index.ts";
 import { UnsentError } from "../caller.ts";
+import {
+  expiryAfter,
+  forAll,
+  type Grant,
+  type LeaseCalls,
+  type PutExpiry,
+  refreshRequest,
+  sendExpiringTxn,
+} from "../expiring-write.ts";
 import { renewLease } from "../lease-keeper.ts";
 import { leaseId } from "./entry.ts";
-import { AppliedError, KvError, LeaseLostError, publicError } from "./errors.ts";
-import type { PutOptions } from "./kv-options.ts";
-import { secondsOf } from "./lease.ts";
+import { KvError, publicError } from "./errors.ts";
+import type { PutOptions, RefreshOptions } from "./kv-options.ts";
 import { tryToRevoke } from "./revocations.ts";
 import type { CallOptions, Scope } from "./scope.ts";
-import type { Duration } from "./values.ts";
+import { millisecondsOf } from "./values.ts";
 
-type Expiry = Pick<PutOptions, "lease" | "ttl">;
-
-/** Because the client chooses the ID, it can retry or revoke a grant whose response was lost. */
-interface Grant {
-  readonly ID: bigint;
-  readonly TTL: number;
-  state: "unsent" | "sent" | "granted";
+/** Returns the fields for a put with these options. */
+export function expiryOf({
+  lease,
+  ttl,
+  keepTtl,
+}: Pick<PutOptions, "lease" | "ttl" | "keepTtl">): PutExpiry {
+  const hasLease = lease !== undefined && lease !== null;
+  if (keepTtl && (hasLease || ttl !== undefined)) {
+    throw new TypeError('"keepTtl" cannot be combined with a "ttl" or a "lease"');
+  }
+  if (ttl !== undefined) {
+    if (hasLease) throw new TypeError('put takes either a "ttl" or a "lease", not both');
+    return expiryAfter(millisecondsOf(ttl));
+  }
+  return hasLease
+    ? { lease: leaseId(typeof lease === "string" ? lease : lease.id) }
+    : { ignore_lease: keepTtl };
 }
 
-/** Maximum number of concurrent grants or revocations of one call. */
-const PARALLEL_MAX = 16;
-
-/** Returns the lease that the options of a put name, or 0n. */
-export function givenLease({ lease, ttl }: Expiry): bigint {
-  if (lease === undefined || lease === null) return 0n;
-  if (ttl !== undefined) throw new TypeError('put takes either a "ttl" or a "lease", not both');
-  return leaseId(typeof lease === "string" ? lease : lease.id);
-}
-
-/** Grants a lease and calls `write` with it. */
-export function writeWithTtl<Result>(
+/** Sends a transaction whose puts may have a TTL. */
+export function sendTxn(
   scope: Scope,
-  ttl: Duration,
+  request: TxnRequestInit,
   options: CallOptions,
-  write: (lease: bigint, options: CallOptions) => Promise<Result>,
-): Promise<Result> {
-  const grant = newGrant(ttl);
-  return writeWithGrants(scope, [grant], options, (rest) => write(grant.ID, rest));
+): Promise<TxnResponse> {
+  const leases = new WriteLeases(scope, options);
+  return sendExpiringTxn(leases, request, (each) =>
+    scope.calls.txn(each, scope.optionsOf(leases.remaining())),
+  );
 }
 
-/** The leases for the puts of one transaction. They are granted only when the transaction is sent. */
-export class TransactionLeases {
-  readonly #scope: Scope;
-  readonly #grants = new Map<bigint, Grant>();
-
-  constructor(scope: Scope) {
-    this.#scope = scope;
-  }
-
-  /** Returns the lease for a put with these options. */
-  leaseFor(options: Expiry): bigint {
-    const given = givenLease(options);
-    if (options.ttl === undefined) return given;
-    const grant = newGrant(options.ttl);
-    this.#grants.set(grant.ID, grant);
-    return grant.ID;
-  }
-
-  /** Sends the transaction, and revokes the leases of the branch that did not run. */
-  async send(
-    request: { compare: CompareInit[]; success: RequestOpInit[]; failure: RequestOpInit[] },
-    options: CallOptions,
-  ): Promise<TxnResponse> {
-    const scope = this.#scope;
-    const txn = (limits: CallOptions) => scope.calls.txn(request, scope.optionsOf(limits));
-    if (this.#grants.size === 0) return txn(options);
-    const [success, failure] = [leasesOf(request.success), leasesOf(request.failure)];
-    const ids = [...new Set([...success, ...failure])];
-    const grants = ids.flatMap((id) => this.#grants.get(id) ?? []);
-    let succeeded: boolean | undefined;
-    try {
-      const hasOtherLeases = grants.length < ids.length;
-      const response = await writeWithGrants(scope, grants, options, txn, hasOtherLeases);
-      succeeded = response.succeeded;
-      return response;
-    } catch (error) {
-      if (error instanceof AppliedError) succeeded = error.succeeded;
-      throw error;
-    } finally {
-      const used = succeeded ? success : failure;
-      const unused = grants.filter(({ ID }) => succeeded !== undefined && !used.includes(ID));
-      await revoke(scope, unused);
-    }
-  }
-}
-
-/** Reads a key and renews its lease. */
+/** Gives a key a new TTL or restarts its current one, and returns the key. */
 export async function refresh(
   scope: Scope,
   key: Uint8Array,
-  options: CallOptions,
+  options: RefreshOptions,
 ): Promise<KeyValue | undefined> {
+  const request_range = { key, with_expiry: true };
+  if (options.ttl !== undefined) {
+    const request = refreshRequest(key, millisecondsOf(options.ttl), { request_range });
+    return (await sendTxn(scope, request, options)).responses[1]?.response_range?.kvs[0];
+  }
   const remaining = scope.startDeadline(options);
+  const read = async (): Promise<KeyValue | undefined> =>
+    (await scope.calls.range(request_range, scope.optionsOf(remaining()))).kvs[0];
   for (let lost = 0n; ; ) {
-    const [current] = (await scope.calls.range({ key }, scope.optionsOf(remaining()))).kvs;
+    const current = await read();
     if (current === undefined || current.lease === 0n) return current;
     // The keys of an expired lease can be read until the leader has revoked it.
     if (current.lease === lost) return undefined;
@@ -110,7 +79,8 @@ export async function refresh(
       await scope.persist(scope.optionsOf(remaining()), (each) =>
         renewLease(scope.etcd, current.lease, each),
       );
-      return current;
+      // A renewal does not report the new deadline.
+      return current.expires_ms === undefined ? current : read();
     } catch (error) {
       if (error !== errLeaseNotFound) throw publicError(error, false, options.signal);
       // The lease may have ended because the key was overwritten.
@@ -119,79 +89,55 @@ export async function refresh(
   }
 }
 
-/**
- * Grants the leases and calls `write`. They are revoked if the write has certainly failed. If the write may have
- * happened, they are left to expire, because revoking them would delete its keys.
- */
-async function writeWithGrants<Result>(
-  scope: Scope,
-  grants: readonly Grant[],
-  options: CallOptions,
-  write: (options: CallOptions) => Promise<Result>,
-  hasOtherLeases: boolean = false,
-): Promise<Result> {
-  const remaining = scope.startDeadline(options);
-  try {
-    for (;;) {
-      await forAll(grants, (each) => sendGrant(scope, each, remaining()));
-      try {
-        return await write(remaining());
-      } catch (error) {
-        // A short lease can expire while the write waits for a leader. The write had no effect then. The error does
-        // not name the lease, and one that the caller has lost would never come back.
-        if (!(error instanceof LeaseLostError) || error.mayHaveHappened || hasOtherLeases)
-          throw error;
-      }
-    }
-  } catch (failure) {
-    const error = publicError(failure, false, options.signal);
-    if (error instanceof KvError && !error.mayHaveHappened) {
-      await scope.cleanUpAfter(error, revoke(scope, grants));
-    }
-    throw error;
-  }
-}
+/** Grants and revokes the leases of one write to etcd or to older members, within the write's timeout. */
+export class WriteLeases implements LeaseCalls {
+  /** Returns the options for the write's next request. */
+  readonly remaining: () => CallOptions;
+  readonly #scope: Scope;
+  readonly #states = new Map<bigint, "sent" | "granted">();
 
-async function sendGrant(scope: Scope, grant: Grant, options: CallOptions): Promise<void> {
-  const request = { ID: grant.ID, TTL: grant.TTL, has_deadline: true };
-  await scope.persist(scope.optionsOf(options), async (each) => {
+  constructor(scope: Scope, options: CallOptions) {
+    this.#scope = scope;
+    this.remaining = scope.startDeadline(options);
+  }
+
+  /** Because the client chooses the ID, it can retry or revoke a grant whose response was lost. */
+  async grant(request: Grant): Promise<void> {
+    const [scope, states] = [this.#scope, this.#states];
+    const options = scope.optionsOf(this.remaining());
     try {
-      await scope.etcd.lease.leaseGrant(request, { ...each, mayRepeat: true });
+      await scope.persist(options, (each) =>
+        scope.etcd.lease
+          .leaseGrant(request, { ...each, mayRepeat: true })
+          .catch((error: EtcdError) => {
+            if (!(states.has(request.ID) || error instanceof UnsentError))
+              states.set(request.ID, "sent");
+            if (error.message !== errLeaseExist.message) throw error;
+          }),
+      );
     } catch (error) {
-      if (grant.state === "unsent" && !(error instanceof UnsentError)) grant.state = "sent";
-      if ((error as EtcdError).message !== errLeaseExist.message) throw error;
+      throw publicError(error, false, options.signal);
     }
-  });
-  grant.state = "granted";
-}
-
-/** After a failed attempt, the leases that certainly exist are left to the client's background revocations. */
-async function revoke(scope: Scope, grants: readonly Grant[]): Promise<void> {
-  let isUnavailable = false;
-  await forAll(grants, async ({ ID, state }) => {
-    if (state === "unsent" || (!isUnavailable && (await tryToRevoke(scope.etcd, ID)))) return;
-    isUnavailable = true;
-    if (state === "granted") scope.revocations.add(ID);
-  });
-}
-
-/** Throws the first error only when no call is under way, so that a revocation cannot overtake its grant. */
-async function forAll(
-  grants: readonly Grant[],
-  call: (grant: Grant) => Promise<void>,
-): Promise<void> {
-  for (let at = 0; at < grants.length; at += PARALLEL_MAX) {
-    const calls = grants.slice(at, at + PARALLEL_MAX).map(call);
-    await Promise.allSettled(calls);
-    await Promise.all(calls);
+    states.set(request.ID, "granted");
   }
-}
 
-function leasesOf(operations: readonly RequestOpInit[]): bigint[] {
-  return operations.flatMap(({ request_put }) => request_put?.lease || []);
-}
+  revoke(ids: readonly bigint[], error?: unknown): Promise<void> {
+    return this.#scope.cleanUpAfter(error, this.#revokeAll(ids));
+  }
 
-function newGrant(ttl: Duration): Grant {
-  const ID = (crypto.getRandomValues(new BigUint64Array(1))[0]! >> 1n) | 1n;
-  return { ID, TTL: secondsOf(ttl), state: "unsent" };
+  isRejection(error: unknown): boolean {
+    return error instanceof KvError && !error.mayHaveHappened;
+  }
+
+  /** After a failed attempt, the leases that certainly exist are left to the client's background revocations. */
+  async #revokeAll(ids: readonly bigint[]): Promise<void> {
+    const { etcd, revocations } = this.#scope;
+    const sent = ids.filter((id) => this.#states.has(id));
+    let isUnavailable = false;
+    await forAll(sent, async (id) => {
+      if (!isUnavailable && (await tryToRevoke(etcd, id))) return;
+      isUnavailable = true;
+      if (this.#states.get(id) === "granted") revocations.add(id);
+    });
+  }
 }

@@ -83,7 +83,7 @@ export function ownBytesOf(value: Value): Uint8Array {
 
 const FIELDS = ["json", "schema"];
 /** Options of `put` that have ended up in its value. */
-const UNSAFE_FIELDS = /^(?:ttl|lease|ifrevision|schema)$/;
+const UNSAFE_FIELDS = /^(?:ttl|keepttl|lease|ifrevision|schema)$/;
 
 function jsonOf(value: unknown): string {
   const { json } = Object(value) as { json?: unknown };

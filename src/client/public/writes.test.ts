@@ -13,6 +13,12 @@ const header = { revision: 5 };
 async function scripted(scripts = {}) {
   const seen = [];
   const endpoint = await member((name, request, call) => {
+    // Like etcd, this member does not know the field for a TTL.
+    const operations = [...(request.success ?? []), ...(request.failure ?? [])];
+    const puts = [request, ...operations.map(({ request_put }) => request_put)];
+    if (puts.some((put) => put?.ignore_lease && put.lease !== 0n)) {
+      return fail(3, "lease is provided")(call);
+    }
     seen.push({ name, ...request });
     const step = scripts[name]?.shift();
     if (step !== undefined) step(call, request);
@@ -206,3 +212,18 @@ test.each(["lock", "tryLock"])(
     expect(names()).toContain("LeaseRevoke");
   },
 );
+
+test("a lock is acquired although the first attempt of every request fails", async () => {
+  const noLeader = fail(14, "no leader");
+  const succeed = (call) => call.answer({ header, succeeded: true });
+  const own = (call) => call.answer({ header, kvs: [{ ...holder(10n), create_revision: 5 }] });
+  // The transport leaves this error to the caller's retries.
+  const busy = fail(2, "too many requests");
+  const { kv, seen } = await scripted({
+    LeaseKeepAlive: [noLeader],
+    Txn: [busy, succeed],
+    Range: [busy, succeed, busy, own, own],
+  });
+  await kv.lock("l");
+  expect([idsOf(seen, "LeaseGrant").length, idsOf(seen, "Txn").length]).toEqual([1, 2]);
+});

@@ -82,3 +82,26 @@ test("an increment is applied once, also if its first attempt meets a conflict",
   expect(await text("POST /increment/hits?by=2", once("1"))).toMatch(/^400 .*different request/);
   expect(await text("GET /kv/hits")).toBe("200 12");
 });
+
+test.each(["closed", "9007199254740991", null])(
+  "a repeated increment gets its first result although the key is now %p",
+  async (value) => {
+    const { text } = setup(start());
+    const increment = (key) => text("POST /increment/seats?ttl=1h", once(key));
+    const responses = [await increment("1"), await increment("2")];
+    await (value === null ? text("DELETE /kv/seats") : text("PUT /kv/seats", {}, value));
+    expect([await increment("1"), await increment("2")]).toEqual(responses);
+    expect(await increment("3")).toStartWith(value === null ? "200 " : "409 ");
+    expect(await text("GET /kv/seats")).toBe(`200 ${value ?? 1}`);
+  },
+);
+
+test("a repeated put with a TTL names the lease that it reused, and moves no deadline", async () => {
+  const { textNow: text, world } = setup(start());
+  await text("PUT /kv/a?ttl=1h", {}, "v");
+  const first = await text("PUT /kv/a?ttl=10s", once("1"), "w");
+  world.run(6000);
+  expect(await text("PUT /kv/a?ttl=10s", once("1"), "w")).toBe(first);
+  world.run(6000);
+  expect(await text("GET /kv/a")).toStartWith("404 ");
+});

@@ -4,13 +4,21 @@
  * separate transactions with their own users and idempotency keys.
  */
 import * as z from "zod/mini";
-import type { TxnRequestInit } from "../../api/index.ts";
+import { CompareCompareTarget, type TxnRequestInit } from "../../api/index.ts";
 import { latin1Text } from "../../base/bytes.ts";
-import { additionProblem, counterStep, counterValue, counterWrite } from "../../client/index.ts";
+import {
+  additionProblem,
+  counterStep,
+  counterValue,
+  counterWrite,
+  sendExpiringTxn,
+} from "../../client/index.ts";
 import { pause } from "../../io/index.ts";
-import { jsonAnswer, Refusal } from "./answers.ts";
+import { isRejection, jsonAnswer, Refusal } from "./answers.ts";
+import { leaseCallsOf } from "./expiry.ts";
 import {
   type Call,
+  duration,
   IDEMPOTENCY_HEADER,
   type MemberView,
   operation,
@@ -25,6 +33,7 @@ const YIELD_MS_MAX = 500;
 interface Increment {
   readonly call: Call;
   readonly amount: number;
+  readonly ttlMs: number | undefined;
   readonly endMs: number;
   readonly response: PromiseWithResolvers<Response>;
   hasConflicted: boolean;
@@ -45,6 +54,10 @@ export const incrementOperation = operation({
       ),
       "Amount to add, which may be negative. The default is 1, and a missing key counts as 0.",
     ),
+    ttl: optional(
+      duration,
+      "Time to live if this request creates the key. An existing key keeps its expiry.",
+    ),
   }),
   headers: IDEMPOTENCY_HEADER,
   makesAttempts: true,
@@ -59,6 +72,7 @@ export const incrementOperation = operation({
     const increment: Increment = {
       call,
       amount: call.query.by ?? 1,
+      ttlMs: call.query.ttl,
       endMs: call.client.clock.monotonicMs() + WAIT_MS_MAX,
       response: Promise.withResolvers(),
       hasConflicted: false,
@@ -90,7 +104,7 @@ async function drain(queue: Set<Increment>, onEmpty: () => void): Promise<void> 
       if (isApplied && queue.size > 0) await pause(clock, gapMs);
     } catch (error) {
       queue.delete(first);
-      first.response.reject(error);
+      first.response.resolve(replayOrReject(first.call, error));
     }
   }
   onEmpty();
@@ -109,7 +123,8 @@ async function sendBatch(queue: Set<Increment>, first: Increment): Promise<boole
     if (problem !== null && each === first) throw new Refusal(409, problem);
     if (problem !== null || attempts.length === BATCH_MAX) break;
     const sum = value + each.amount;
-    const write = each === first ? counterWrite(key, current, sum) : counterStep(key, value, sum);
+    const write =
+      each === first ? counterWrite(key, current, sum, each.ttlMs) : counterStep(key, value, sum);
     attempts.push(attempt(queue, each, write));
     value = sum;
   }
@@ -120,17 +135,13 @@ async function sendBatch(queue: Set<Increment>, first: Increment): Promise<boole
 async function attempt(
   queue: Set<Increment>,
   increment: Increment,
-  { compare, success }: TxnRequestInit,
+  write: TxnRequestInit,
 ): Promise<boolean> {
-  const { name: key, client, signal } = increment.call;
   try {
-    // A repeat is answered by the first request's write, so the value is read back.
-    const txn = { compare, success: [...success!, { request_range: { key } }] };
-    const { succeeded, header, responses } = await client.kv.txn(txn, { signal });
-    increment.hasConflicted = !succeeded;
-    if (!succeeded) return false;
-    const value = counterValue(responses[1]!.response_range!.kvs[0]);
-    increment.response.resolve(jsonAnswer({ value, revision: header!.revision }));
+    const response = await send(increment.call, write);
+    increment.hasConflicted = response === null;
+    if (response === null) return false;
+    increment.response.resolve(response);
     queue.delete(increment);
     return true;
   } catch (error) {
@@ -138,4 +149,28 @@ async function attempt(
     queue.delete(increment);
     return false;
   }
+}
+
+/** A rejection says that nothing was added, so a request with an idempotency key first looks for an earlier result. */
+async function replayOrReject(call: Call, error: unknown): Promise<Response> {
+  if (call.idempotencyKey === undefined || !isRejection(error)) throw error;
+  const { name: key } = call;
+  // No key has this version, so only a recorded outcome can make the transaction succeed.
+  const compare = [{ key, target: CompareCompareTarget.VERSION, version: -1 }];
+  const response = await send(call, { compare, success: [{ request_put: { key } }] });
+  if (response === null) throw error;
+  return response;
+}
+
+/** Returns null if the condition of the write has failed. */
+async function send(call: Call, { compare, success }: TxnRequestInit): Promise<Response | null> {
+  const { name: key, client, signal } = call;
+  // A repeat is answered by the first request's write, so the value is read back.
+  const txn = { compare, success: [...success!, { request_range: { key } }] };
+  const { succeeded, header, responses } = await sendExpiringTxn(leaseCallsOf(call), txn, (each) =>
+    client.kv.txn(each, { signal }),
+  );
+  if (!succeeded) return null;
+  const value = counterValue(responses[1]!.response_range!.kvs[0]);
+  return jsonAnswer({ value, revision: header!.revision });
 }

@@ -40,7 +40,6 @@ import {
   idempotencyKeyOf,
   namedIn,
 } from "./request-parts.ts";
-import { ResentWrites } from "./resent-writes.ts";
 import { restoreOperations } from "./restore.ts";
 import { transferOperations } from "./transfers.ts";
 import { txnOperation } from "./txn.ts";
@@ -122,14 +121,12 @@ export function restPart(options: RestOptions): Part {
 class Rest {
   readonly #options: RestOptions;
   readonly #users: Users;
-  readonly #resentWrites: ResentWrites;
   /** Ends when the last work that runs alone has ended. */
   #lastAlone: Promise<unknown> = Promise.resolve();
 
   constructor(options: RestOptions) {
     this.#options = options;
     this.#users = new Users(options);
-    this.#resentWrites = new ResentWrites(options);
   }
 
   async run(
@@ -190,9 +187,7 @@ class Rest {
           return discardLease(cleanup, id, member.keysOfLease(id), ownKey);
         };
         const parts = { ...call, body, client, encoded, caller, discardLease: discard } as never;
-        if (!isFromConsole || method === "GET") return operation.run(parts);
-        const write = { request, target: info.target, body, context };
-        return this.#resentWrites.run(write, () => operation.run(parts));
+        return operation.run(parts);
       };
       const attemptsFor = operation.makesAttempts ? `${method} ${info.target}` : undefined;
       const response = await this.#users.serve(request, info, act, { idempotencyKey, attemptsFor });

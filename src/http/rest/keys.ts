@@ -3,12 +3,12 @@ import * as z from "zod/mini";
 import { decodedValue, entry, history, treePage } from "../../api/answers/index.ts";
 import { CompareCompareResult, CompareCompareTarget, type TxnResponse } from "../../api/index.ts";
 import { prefixRangeEnd } from "../../base/bytes.ts";
-import type { EtcdClient } from "../../client/index.ts";
+import { type EtcdClient, sendExpiringPut } from "../../client/index.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { entityTag, jsonAnswer, Refusal } from "./answers.ts";
 import { changeIf, isNotModified } from "./conditions.ts";
 import { decodedOf, decodeQuery } from "./decoded.ts";
-import { putExpiring } from "./expiring-put.ts";
+import { expiryParser, KEEP_TTL_TEXT, leaseCallsOf, leaseResultOf, TTL_TEXT } from "./expiry.ts";
 import { answerHistory, pastFields, revisionOf } from "./history.ts";
 import { entryTexts, largeJsonResponse, RenderedJson } from "./json-texts.ts";
 import { answerList, listQuery } from "./lists.ts";
@@ -25,8 +25,6 @@ import {
   revision,
 } from "./operation.ts";
 import { answerTree } from "./tree.ts";
-
-const MS_PER_SECOND = 1000;
 
 const CONDITIONS = {
   "If-Match": 'Proceed only if the key has this revision, or, with "*", if the key exists.',
@@ -62,7 +60,7 @@ const readKey = operation({
     ),
   }),
   headers: {
-    Accept: "With application/json, return the value with its revision, version and lease.",
+    Accept: "With application/json, return the value with its revision, version, lease and expiry.",
     "If-Match": CONDITIONS["If-Match"],
     "If-None-Match": "Revision that the client has cached.",
   },
@@ -88,12 +86,14 @@ const readKey = operation({
     if (query.tree !== undefined) return answerTree(past);
     if (key.length === 0) throw new Refusal(400, "a key is required; add ?list to list the keys");
     if (query.history !== undefined) return answerHistory(call, revision);
-    const range = { key, revision, serializable: query.stale !== undefined };
+    const range = { key, revision, serializable: query.stale !== undefined, with_expiry: true };
     const found = (await encoded.range(range)).kvs[0];
     if (found === undefined)
       throw new Refusal(404, "there is no such key (add ?list to list keys with this prefix)");
     const headers = { ETag: entityTag(found.mod_revision), Vary: "Accept" };
-    if (isNotModified(request.headers, found.mod_revision)) {
+    // A refresh changes the expiry that the console shows, but not the revision.
+    const showsExpiry = query.decode !== undefined && found.expires_ms !== undefined;
+    if (isNotModified(request.headers, found.mod_revision) && !showsExpiry) {
       return new Response(null, { status: 304, headers });
     }
     if (query.decode !== undefined) {
@@ -114,7 +114,8 @@ const writeKey = operation({
   path: "/kv/{name}",
   summary: "Write a value",
   query: z.strictObject({
-    ttl: optional(duration, "Time to live. The key is deleted when this time has passed."),
+    ttl: optional(duration, TTL_TEXT),
+    "keep-ttl": optional(flag, KEEP_TTL_TEXT),
     lease: optional(leaseId, "Attach the key to this lease."),
   }),
   headers: { ...CONDITIONS, ...IDEMPOTENCY_HEADER },
@@ -131,20 +132,13 @@ const writeKey = operation({
   }),
   async run(call) {
     const { name: key, query, body: value, request, client } = call;
-    const { ttl } = query;
-    const write = async (lease: bigint | undefined) => {
-      const written = { request_put: { key, value, lease } };
-      const { header } = await changeIf(client, request.headers, key, written);
-      return header!.revision;
-    };
-    if (ttl === undefined) {
-      const written = await write(query.lease);
-      return jsonAnswer({ revision: written }, { ETag: entityTag(written) });
-    }
-    if (query.lease !== undefined) throw new Refusal(400, "ttl and lease are mutually exclusive");
-    const { revision, lease } = await putExpiring(call, Math.ceil(ttl / MS_PER_SECOND), write);
-    const answer = { revision, lease: lease.ID.toString(16), ttl: lease.TTL };
-    return jsonAnswer(answer, { ETag: entityTag(revision) });
+    const put = { key, value, ...(await expiryParser(call))(query) };
+    const { header, responses } = await sendExpiringPut(leaseCallsOf(call), put, (request_put) =>
+      changeIf(client, request.headers, key, { request_put }),
+    );
+    const { revision } = header!;
+    const lease = query.ttl === undefined ? {} : leaseResultOf(put, responses[0]!.response_put!);
+    return jsonAnswer({ revision, ...lease }, { ETag: entityTag(revision) });
   },
 });
 

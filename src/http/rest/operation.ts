@@ -87,12 +87,8 @@ export interface MemberView {
     key: Uint8Array,
     rangeEnd: Uint8Array,
   ): readonly { readonly start: Uint8Array; readonly end: Uint8Array | null }[];
-  /** Returns a number that changes with users, roles and permissions, and is -1 while authentication is off. */
-  authState(): number;
   /** Returns the keys of a lease with a character for each byte. The caller has found out whether the user may know. */
   keysOfLease(id: bigint): Iterable<Uint8Array>;
-  /** Returns the lease of a key, or 0n. The caller has found out whether the user may read the key. */
-  leaseOfKey(key: Uint8Array): bigint;
   readStatus(caller: TopCaller): MemberStatus;
   readCluster(caller: TopCaller): Promise<ClusterOverview | EtcdError>;
   /** Null if there is none. */

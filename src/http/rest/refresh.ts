@@ -1,22 +1,30 @@
-/** Restarts the time to live of a key by renewing its lease. */
+/** Restarts the time to live of a key by renewing its lease, or gives the key a new one. */
 import * as z from "zod/mini";
 import { errLeaseNotFound } from "../../api/index.ts";
-import { renewLease } from "../../client/index.ts";
+import { refreshRequest, renewLease, sendExpiringTxn } from "../../client/index.ts";
 import { jsonAnswer, Refusal } from "./answers.ts";
-import { operation } from "./operation.ts";
+import { leaseCallsOf, leaseResultOf } from "./expiry.ts";
+import { type Call, duration, operation, optional } from "./operation.ts";
 
 export const refreshOperation = operation({
   method: "POST",
   path: "/refresh/{name}",
   summary: "Restart a key's time to live without writing the key",
-  query: z.strictObject({}),
+  query: z.strictObject({
+    ttl: optional(
+      duration,
+      "New time to live. A key that has none of its own is written again with the same value.",
+    ),
+  }),
   answers: {
     200: "The key's lease was renewed. The body has no `ttl` if the key does not expire.",
     404: "The key does not exist.",
   },
   result: z.strictObject({ lease: z.optional(z.string()), ttl: z.optional(z.int()) }),
-  async run({ name: key, client, encoded, signal }) {
+  async run(call) {
+    const { name: key, query, client, encoded, signal } = call;
     if (key.length === 0) throw new Refusal(400, "a key is required");
+    if (query.ttl !== undefined) return replaceTtl(call, query.ttl);
     for (let lost = 0n; ; ) {
       const [current] = (await encoded.range({ key })).kvs;
       if (current?.lease === 0n) return jsonAnswer({});
@@ -34,3 +42,12 @@ export const refreshOperation = operation({
     }
   },
 });
+
+async function replaceTtl(call: Call, ttlMs: number): Promise<Response> {
+  const request = refreshRequest(call.name, ttlMs);
+  const { succeeded, responses } = await sendExpiringTxn(leaseCallsOf(call), request, (each) =>
+    call.client.kv.txn(each),
+  );
+  if (!succeeded) throw new Refusal(404, "there is no such key");
+  return jsonAnswer(leaseResultOf(request.success![0]!.request_put!, responses[0]!.response_put!));
+}

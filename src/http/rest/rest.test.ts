@@ -1,8 +1,11 @@
 import { expect, spyOn, test } from "bun:test";
 import { errNoLeader, errPermissionDenied, errTimeout, PermissionType } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { newBunDigest } from "../../io/bun/index.ts";
 import { secured } from "../../server/testing/auth-world.ts";
+import { MemberWorld } from "../../server/testing/member-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
+import { writeIdHeader } from "../../transfer/index.ts";
 import { HOST, setup } from "./testing/rest-setup.ts";
 
 test("keys and values may hold any bytes, and a listed name can be asked for as it is", async () => {
@@ -112,18 +115,18 @@ test("a heartbeat renews its lease instead of leaving one behind for each beat",
 });
 
 test("a time to live neither renews nor revokes a lease that others use", async () => {
-  const { text } = setup();
+  const { text, world } = setup();
   const leaseOf = async (line) => JSON.parse((await text(line, {}, "")).slice(4)).lease;
   const shared = await leaseOf("PUT /kv/a?ttl=1h");
   await text(`PUT /kv/b?lease=${shared}`, {}, "");
   const own = await leaseOf("PUT /kv/a?ttl=1h");
   expect(own).not.toBe(shared);
-  // The lease now has only the key b, but was not granted for it.
-  expect(await text(`PUT /kv/b?lease=${shared}`, {}, "")).toStartWith("200 ");
-  expect(await leaseOf("PUT /kv/b?ttl=1h")).not.toBe(shared);
-  // It has ended with its last key.
-  expect(await text(`PUT /kv/c?lease=${shared}`, {}, "")).toStartWith("404 ");
-  expect(await leaseOf("PUT /kv/a?ttl=2h")).not.toBe(own);
+  // The lease now has only the key b.
+  expect(await leaseOf("PUT /kv/b?ttl=1h")).toBe(shared);
+  expect(await leaseOf("PUT /kv/a?ttl=2h")).toBe(own);
+  world.member.state.lessor.grant(7n, 3600);
+  expect(await text("PUT /kv/c?lease=7", {}, "")).toStartWith("200 ");
+  expect(await leaseOf("PUT /kv/c?ttl=1h")).not.toBe("7");
 });
 
 interface ListPage {
@@ -431,48 +434,21 @@ test("parts of a request that cannot change its result are ignored", async () =>
 });
 
 test("a write that a browser resends for the console runs only once", async () => {
-  const { ask, text } = setup(undefined, undefined, false);
-  const from = (id) => ({ "x-requested-with": "console", "x-console-write": id.repeat(32) });
-  const create = () => text("PUT /kv/a", { ...from("1"), "if-none-match": "*" }, "v");
-  const remove = () => text("DELETE /kv/a", { ...from("2"), "if-match": "2" });
+  const { ask, text } = setup(
+    new MemberWorld({ newDigest: newBunDigest }).start(),
+    undefined,
+    false,
+  );
+  const from = () => ({ "x-requested-with": "console", ...writeIdHeader() });
+  const [first, second] = [from(), from()];
+  const create = () => text("PUT /kv/a", { ...first, "if-none-match": "*" }, "v");
+  const remove = () => text("DELETE /kv/a", { ...second, "if-match": "2" });
   const responses = [await create(), await remove()];
   expect(responses).toEqual(['200 {"revision":2}\n', '200 {"deleted":1,"revision":3}\n']);
   expect([await create(), await remove()]).toEqual(responses);
-  const again = await ask("PUT /kv/a", { ...from("1"), "if-none-match": "*" }, "v");
+  const again = await ask("PUT /kv/a", { ...first, "if-none-match": "*" }, "v");
   expect(again.headers.get("content-length")).toBe("15");
   expect(await text("GET /kv/a")).toStartWith("404 ");
-});
-
-const CONSOLE_WRITE = { "x-requested-with": "console", "x-console-write": "1".repeat(32) };
-
-test("a response is replayed only for the same request of a caller who is still accepted", async () => {
-  const world = secured();
-  const { text } = setup(world, undefined, false);
-  const as = (user) => ({ ...CONSOLE_WRITE, authorization: `Basic ${btoa(user)}` });
-  const [root, ann] = [as("root:secret"), as("ann:word")];
-  const txn = '{"then":[{"put":"secret","value":"x"},{"get":"secret"}]}';
-  const original = await text("POST /txn", root, txn);
-  expect(await text("POST /txn", root, txn)).toBe(original);
-  expect(await text("POST /txn", ann, txn)).toStartWith("403 ");
-  expect(await text("POST /txn", CONSOLE_WRITE, txn)).toStartWith("401 ");
-  for (const [name, value] of ["b1", "b2", "c2"]) {
-    await text(`PUT /kv/a/${name}`, ann, value);
-    expect(await text(`GET /kv/a/${name}`, ann)).toBe(`200 ${value}`);
-  }
-  const token = world.login("root", "secret");
-  world.call((call) => world.auth.roleAdd({ name: "other" }, call), { token });
-  expect(await text("PUT /kv/a/c", ann, "2")).toStartWith("503 ");
-  world.call((call) => world.auth.userDelete({ name: "ann" }, call), { token });
-  expect(await text("PUT /kv/a/c", ann, "2")).toStartWith("401 ");
-});
-
-test("a console write with a large response succeeds, and its duplicate does not run", async () => {
-  const { text, world } = setup(undefined, undefined, false);
-  world.put("big", "x".repeat(5000));
-  const txn = '{"then":[{"put":"n","value":"1"},{"get":"big"}]}';
-  expect(await text("POST /txn", CONSOLE_WRITE, txn)).toMatch(/^200 .*x{5000}/);
-  expect(await text("POST /txn", CONSOLE_WRITE, txn)).toStartWith("503 ");
-  expect(await text("GET /kv/n?list=json")).toContain('"version":1');
 });
 
 test("a transaction is read as UTF-8, with or without a byte order mark", async () => {

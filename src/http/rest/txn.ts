@@ -15,8 +15,16 @@ import {
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { prefixRangeEnd } from "../../base/bytes.ts";
+import { sendExpiringTxn } from "../../client/index.ts";
 import { textResponse } from "../fetch/streamed-response.ts";
 import { JSON_TYPE, Refusal } from "./answers.ts";
+import {
+  type ExpiryParser,
+  expiryParser,
+  KEEP_TTL_TEXT,
+  leaseCallsOf,
+  TTL_TEXT,
+} from "./expiry.ts";
 import { entryTexts } from "./json-texts.ts";
 import { HEADER_TAG, RANGE_TAGS, readKeyValue, readRevision } from "./member-calls.ts";
 import {
@@ -29,7 +37,6 @@ import {
   optional,
 } from "./operation.ts";
 import { checked, jsonOf } from "./request-parts.ts";
-import { writeWithLeases } from "./write-with-leases.ts";
 
 /** Maximum number of items in a condition or step, with those of the objects in it. */
 const STEP_ITEMS_MAX = 32;
@@ -82,7 +89,8 @@ const step = z.union(
       put: bytes,
       value: bytes,
       lease: z.optional(leaseId),
-      ttl: optional(duration, "Time to live. The key is deleted when this time has passed."),
+      ttl: optional(duration, TTL_TEXT),
+      "keep-ttl": optional(z.boolean(), KEEP_TTL_TEXT),
     }),
     z.strictObject({ get: bytes, prefix, limit: z.optional(number) }),
     z.strictObject({ delete: bytes, prefix }),
@@ -105,11 +113,8 @@ function bodyOf<Condition extends z.ZodMiniType, Step extends z.ZodMiniType>(
   });
 }
 
-/** A put that gets its lease just before the transaction is sent. */
-interface ExpiringPut {
-  readonly put: { lease: bigint | undefined };
-  readonly ttlSeconds: number;
-}
+/** Validated before the whole step, because the error of a union does not name the field. */
+const ttlOfStep = z.object({ ttl: duration });
 
 /** Form of the body without that of its items, which are validated one at a time. */
 const outline = bodyOf(z.unknown(), z.unknown());
@@ -137,17 +142,13 @@ export const txnOperation: Operation = operation({
   }),
   async run(call) {
     const { body, encoded, policy, memory, run } = call;
-    const expiring: ExpiringPut[] = [];
-    const request = await run(readRequest(body, policy.txnOperationsMax(), expiring));
-    const send = async (leases: readonly bigint[]) => {
-      for (const [at, { put }] of expiring.entries()) put.lease = leases[at];
-      const response = await encoded.response("Txn", request);
-      return { ...response, revision: (response.outline as TxnResponse).header!.revision };
-    };
-    const ttls = expiring.map(({ ttlSeconds }) => ttlSeconds);
-    const { pieces, outline } = await (ttls.length === 0
-      ? send([])
-      : writeWithLeases(call, ttls, send));
+    const request = await run(
+      readRequest(body, policy.txnOperationsMax(), await expiryParser(call)),
+    );
+    const { pieces, outline } = await sendExpiringTxn(leaseCallsOf(call), request, async (each) => {
+      const response = await encoded.response("Txn", each);
+      return { ...response, succeeded: (response.outline as TxnResponse).succeeded };
+    });
     const reader = new PieceReader(pieces);
     if (!memory.hold(reader.byteCount)) throw failedResponseError(outline!, errMemoryLimit);
     const texts = memory.releasing(reader, responseTexts(reader));
@@ -161,7 +162,7 @@ export const txnOperation: Operation = operation({
 function* readRequest(
   body: Uint8Array,
   operationsMax: number,
-  expiring: ExpiringPut[],
+  expiryOf: ExpiryParser,
 ): Steps<TxnRequestInit> {
   let stepItems = 0;
   const json = yield* jsonOf(body, (itemsBefore, depth) => {
@@ -174,8 +175,8 @@ function* readRequest(
   const given = checked(outline, json);
   return {
     compare: yield* eachChecked(condition, given.if, "if", compareOf),
-    success: yield* eachChecked(step, given.then, "then", (each) => requestOf(each, expiring)),
-    failure: yield* eachChecked(step, given.else, "else", (each) => requestOf(each, expiring)),
+    success: yield* eachChecked(step, given.then, "then", (each) => requestOf(each, expiryOf)),
+    failure: yield* eachChecked(step, given.else, "else", (each) => requestOf(each, expiryOf)),
   };
 }
 
@@ -187,6 +188,7 @@ function* eachChecked<Type extends z.ZodMiniType, Item>(
 ): Steps<Item[]> {
   const items: Item[] = [];
   for (const each of given) {
+    if ("ttl" in Object(each)) checked(ttlOfStep, each, [name, items.length]);
     items.push(convert(checked(type, each, [name, items.length])));
     budget.spend(STEP_UNITS);
     if (budget.isSpent()) yield;
@@ -208,14 +210,9 @@ function compareOf(given: z.output<typeof condition>): CompareInit {
   return { key, result, target: VERSION, version: 0 };
 }
 
-function requestOf(given: z.output<typeof step>, expiring: ExpiringPut[]): RequestOpInit {
+function requestOf(given: z.output<typeof step>, expiryOf: ExpiryParser): RequestOpInit {
   if ("put" in given) {
-    const put = { key: given.put, value: given.value, lease: given.lease };
-    if (given.ttl !== undefined) {
-      if (given.lease !== undefined) throw new Refusal(400, "ttl and lease are mutually exclusive");
-      expiring.push({ put, ttlSeconds: Math.ceil(given.ttl / 1000) });
-    }
-    return { request_put: put };
+    return { request_put: { key: given.put, value: given.value, ...expiryOf(given) } };
   }
   const key = "get" in given ? given.get : given.delete;
   const range_end = given.prefix ? prefixRangeEnd(key) : undefined;

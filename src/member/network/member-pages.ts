@@ -75,11 +75,9 @@ export function memberPages(parts: PageParts): MemberPages {
       bytesOfRange: (...asked) => member.state.store.survey().estimateBytes(...asked),
       prepareCounts: (...asked) => member.state.store.survey().prepareCounts(...asked),
       findKeys: (...asked) => member.state.store.survey().find(...asked),
-      authState: () => member.access.authState(),
       readableWithin: ({ context }, key, rangeEnd) =>
         member.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => member.state.lessor.keysOf(id),
-      leaseOfKey: (key) => member.state.lessor.leaseOf(key),
       readStatus: (caller) => readMemberStatus(parts, caller),
       readCluster: (caller) => cluster.read(caller),
       readArchive: (caller) => archive.read(caller),

@@ -22,8 +22,21 @@ const RELEASES = [
     commit: "1a4241d",
     entryPoints: ["index.ts"],
     scenarios: "test/e2e/client/scenarios.ts",
-    // These calls worked in 0.2.0, and work again. Number 14 passes a TTL to `t.put`, which now takes one.
-    outdated: "invalid call (?:2|12|13|14|24|27|29|35|38|43|44|49|61|63|64) is rejected",
+    // These calls worked in 0.2.0, and work again. Number 14 passes a TTL to `t.put`, which now takes one,
+    // and number 6 a TTL below one second.
+    outdated: "invalid call (?:2|6|12|13|14|24|27|29|35|38|43|44|49|61|63|64) is rejected",
+    edits: [
+      // Unlike every real server, the scripted member accepts a put with both of these fields.
+      [
+        "writes.test.ts",
+        "seen.push(",
+        `const put = request.success?.[0]?.request_put ?? request;
+        if (put.ignore_lease && put.lease) return fail(3, "lease is provided")(call);
+        seen.push(`,
+      ],
+      // A failed renewal is now retried without another grant.
+      ["availability.test.ts", "[false, 3]", "[false, 2]"],
+    ],
   },
 ];
 
@@ -53,7 +66,7 @@ async function runBun(cwd: string, args: readonly string[]): Promise<string> {
   return output;
 }
 
-for (const { commit, entryPoints, scenarios, outdated } of RELEASES) {
+for (const { commit, entryPoints, scenarios, outdated, edits = [] } of RELEASES) {
   describeLong(`today's packages pass what ${commit} had`, () => {
     const testIfCloned = test.skipIf(!hasCommit(commit));
     const directory = join(root, commit);
@@ -62,6 +75,10 @@ for (const { commit, entryPoints, scenarios, outdated } of RELEASES) {
     });
 
     testIfCloned("unit tests", async () => {
+      for (const [name, from, to] of edits) {
+        const file = Bun.file(join(directory, "src/client/public", name));
+        await Bun.write(file, (await file.text()).replace(from, to));
+      }
       const options = ["--timeout=600000", `--test-name-pattern=^(?!.*(?:${outdated}))`];
       const output = await runBun(directory, ["test", ...options, "./src/client/public"]);
       expect(output).toMatch(/^ *[1-9]\d+ pass$/m);

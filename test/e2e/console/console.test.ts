@@ -139,6 +139,8 @@ describeInBrowser("the console in a browser", (browser) => {
     expect(await read("config/shop/banner")).toBe("Free shipping until Monday");
     // It still vanishes with its lease.
     expect(await read("config/shop/?list=json")).toContain('"lease"');
+    await open("/keys?key=config/shop/till");
+    await page.locator(".line-of-facts", { hasText: /expires \d+ \w+ \d{4}/ }).waitFor();
   });
 
   test("a deletion takes no key that it has not shown", async () => {

@@ -22,6 +22,7 @@ import { runProgram } from "../../support/run-program.ts";
 import { FlakyProxy } from "../client/flaky-proxy.ts";
 
 const RELEASE_0_3_0 = "1a4241d";
+const RELEASE_0_4_0 = "ef3f055";
 
 const root = mkdtempSync(join(tmpdir(), "cairn-idempotency-"));
 const members: Member[] = [];
@@ -144,9 +145,12 @@ describeWithReference("records of idempotency keys and etcd", () => {
   });
 });
 
-describe.skipIf(!hasRelease(RELEASE_0_3_0))("release 0.3.0 after a crash", () => {
-  const writes = { "an idempotency key": ["", ONE], "a deadline": ["?ttl=1h", {}] } as const;
-  for (const [name, [query, headers]] of Object.entries(writes)) {
+describe.skipIf(!hasRelease(RELEASE_0_3_0))("an earlier release after a crash", () => {
+  const writes = {
+    "an idempotency key": [RELEASE_0_3_0, "", ONE],
+    "a TTL": [RELEASE_0_4_0, "?ttl=1h", {}],
+  } as const;
+  for (const [name, [release, query, headers]] of Object.entries(writes)) {
     longTest(`rejects a log with ${name}, and changes no file`, async () => {
       // The database does not commit, so only the log shows that the data is newer.
       const first = await start({ flags: ["--backend-batch-interval=1h"] });
@@ -162,7 +166,7 @@ describe.skipIf(!hasRelease(RELEASE_0_3_0))("release 0.3.0 after a crash", () =>
           .sort();
       const before = hashes();
       const flags = memberFlags({ kind: "cairn" }, ports, dataDirectory);
-      const cmd = [releasedProgram(RELEASE_0_3_0)!, "server", ...flags];
+      const cmd = [releasedProgram(release)!, "server", ...flags];
       expect((await runProgram({ cmd, limitMs: WAIT_MS })).stderr).toContain("newer version");
       expect(hashes()).toEqual(before);
       const member = await start({ directory, ports });

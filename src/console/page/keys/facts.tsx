@@ -3,7 +3,7 @@ import { byteSizeText } from "../../../base/byte-size.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { addressOf } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
-import { countText } from "../text/format.ts";
+import { countText, exactTime } from "../text/format.ts";
 
 interface FactsProps {
   readonly name: KeyName;
@@ -14,13 +14,14 @@ interface FactsProps {
 
 /** Shows the numbers of a key in one line. */
 export function Facts({ name, value, isPast }: FactsProps) {
-  const { revision, created, version, lease, bytes } = value;
+  const { revision, created, version, lease, expiresAt, bytes } = value;
   return (
     <p class="line-of-facts">
       <span>revision {countText(revision)}</span>
       <span>version {countText(version)}</span>
       <span>created at revision {countText(created)}</span>
       <span>{byteSizeText(bytes)}</span>
+      {expiresAt !== undefined && !isPast && <span>expires {exactTime(new Date(expiresAt))}</span>}
       {lease !== undefined && (
         <span>
           attached to lease <a href={addressOf("leases", { lease })}>{lease}</a>

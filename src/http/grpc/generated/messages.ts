@@ -102,7 +102,7 @@ export function encodeHealthList(writer: ProtoWriter, message: HealthListInit): 
 }
 
 export interface HealthListEntry {
-  service: string | undefined;
+  service?: string | undefined;
   response: HealthResponse | undefined;
 }
 export interface HealthListEntryInit {
@@ -111,7 +111,6 @@ export interface HealthListEntryInit {
 }
 function readHealthListEntry(end: number): HealthListEntry {
   const message: HealthListEntry = {
-    service: undefined,
     response: undefined,
   };
   while (reader.position < end) {

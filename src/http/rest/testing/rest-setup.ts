@@ -44,11 +44,9 @@ export function setup(
       bytesOfRange: (...asked) => world.member.state.store.survey().estimateBytes(...asked),
       prepareCounts: (...asked) => world.member.state.store.survey().prepareCounts(...asked),
       findKeys: (...asked) => world.member.state.store.survey().find(...asked),
-      authState: () => world.member.edge.access.authState(),
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
       keysOfLease: (id) => world.member.state.lessor.keysOf(id),
-      leaseOfKey: (key) => world.member.state.lessor.leaseOf(key),
       readStatus: () => {
         throw errPermissionDenied;
       },
@@ -96,5 +94,10 @@ export function setup(
     const response = await ask(...request);
     return `${response.status} ${await done(response.text())}`;
   };
-  return { world, answers, shutdownHooks, done, send, ask, text };
+  /** Like `text`, but no simulated time passes. */
+  const textNow = async (...request: Parameters<Ask>) => {
+    const response = await world.complete(send(...request));
+    return `${response.status} ${await world.complete(response.text())}`;
+  };
+  return { world, answers, shutdownHooks, done, send, ask, text, textNow };
 }
