@@ -2,7 +2,7 @@
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { writeFetchLibrary } from "../../../build/client/main.ts";
-import { spawnChild } from "../../bench/compare/cluster.ts";
+import { MemberProcess } from "../../support/member-process.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { until } from "../../support/until.ts";
@@ -28,15 +28,14 @@ async function bundle(directory, main, settings, options) {
 }
 
 async function serve(command, port, directory) {
-  const child = spawnChild(command, join(directory, "runtime.log"));
+  const child = new MemberProcess({ command, directory, logPath: join(directory, "runtime.log") });
   const url = `http://127.0.0.1:${port}/`;
   await until(() => fetch(url).then(Boolean, () => false));
   return {
     url,
     run: async (name) => (await fetch(`${url}?${new URLSearchParams({ name })}`)).text(),
     async [Symbol.asyncDispose]() {
-      child.kill("SIGKILL");
-      await child.exited;
+      await child.kill();
     },
   };
 }
