@@ -80,3 +80,36 @@ test("marks go with the compaction", () => {
   expect(at(1, newest, newest - 900)).toBe("compacted");
   expect(times.secondOf(3 * 500)).toBe(0);
 });
+
+/** Writes one revision in each of the seconds, beginning with revision 2. */
+function writtenAt(seconds: number[]) {
+  const times = new WriteTimes(openTestDatabase(new FaultDisk()));
+  for (const [i, second] of seconds.entries()) {
+    if (second < times.latestSecond()) times.noteStep(i + 1);
+    times.note(second, i + 1, NONE);
+  }
+  expect(seconds.map((_, i) => times.secondOf(i + 2))).toEqual(seconds);
+  const span = { revision: seconds.length + 1, compactRevision: NONE };
+  return (second: number, nowSecond: number) => times.revisionAt(second, span, nowSecond);
+}
+
+test.each([
+  ["was behind for a moment", [500, 520, 10, 530], 510, 540, 2],
+  ["is still behind", [500, 520, 10], 510, 15, 2],
+  ["was behind twice", [500, 520, 100, 10, 530], 510, 540, 2],
+  ["was behind before the first write", [500, 520, 10, 530], 400, 540, { knownFrom: 521 }],
+  ["was ahead earlier", [500, 9000, 520], 530, 540, 4],
+  ["was ahead later", [500, 510, 9000, 520], 505, 540, 2],
+  ["has passed the second twice", [500, 520, 540, 510, 535], 530, 600, { knownFrom: 541 }],
+])(
+  "a time is resolved only if it is unambiguous: the clock %s",
+  (_, seconds, second, now, found) => {
+    expect(writtenAt(seconds)(second, now)).toEqual(found);
+  },
+);
+
+test("only the latest steps of the clock are searched", () => {
+  const at = writtenAt(Array.from({ length: 200 }, (_, i) => 100 + 10 * i - 15 * (i % 2)));
+  expect(at(150, 3000)).toEqual({ knownFrom: expect.any(Number) });
+  expect(at(2070, 3000)).toBe(199);
+});

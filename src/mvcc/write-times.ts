@@ -10,11 +10,18 @@
  * Older releases make no marks. Revisions that they wrote follow a mark with the negative second of
  * the mark before: they are not older than that, and nothing else is known.
  *
+ * The row `cairnClockSteps` lists the revisions after which the clock went back, as a CBOR array. These
+ * steps divide the revisions into runs, and the seconds ascend only within a run.
+ *
  * Nothing is kept in memory, so a received snapshot brings its own times.
  */
-import { concatBytes, equalBytes } from "../base/bytes.ts";
+import { concatBytes, equalBytes, utf8 } from "../base/bytes.ts";
+import { decodeCbor, encodeCbor } from "../base/cbor.ts";
 import { type Cursor, type Database, META_WRITE_TIMES, uint64Bytes } from "../database/index.ts";
 
+const META_CLOCK_STEPS = utf8("cairnClockSteps");
+/** Once there are this many steps, the revisions before the oldest one can no longer be found by their time. */
+const STEPS_MAX = 64;
 const MARKS_PER_ROW = 128;
 /** Most rows that one new mark may drop. */
 const DROPPED_ROWS_MAX = 16;
@@ -29,6 +36,17 @@ interface Mark {
 export interface RevisionSpan {
   readonly revision: number;
   readonly compactRevision: number;
+}
+
+/** The point at which the clock reached a given second within one run. */
+interface Crossing {
+  /** Latest revision before that second. */
+  readonly revision: number;
+  /** Seconds of the writes on both sides of the point, and at both ends of the run. */
+  readonly before: number;
+  readonly after: number;
+  readonly runStart: number;
+  readonly runEnd: number;
 }
 
 interface Row {
@@ -51,6 +69,17 @@ export class WriteTimes {
     this.#forget(compactRevision);
   }
 
+  /** Notes that the clock has gone back, so that no later mark changes the times up to this revision. */
+  noteStep(revision: number): void {
+    const steps = [...this.#steps().filter((step) => step < revision), revision];
+    this.#database.put("meta", META_CLOCK_STEPS, encodeCbor(steps.slice(-STEPS_MAX)));
+  }
+
+  /** Returns the second of the latest mark, or 0. */
+  latestSecond(): number {
+    return this.#earliestSecondOf(NEWEST);
+  }
+
   /**
    * Notes that a new leader begins, which may be of a release that makes no marks. `appliedTerm` is
    * that of the entry before.
@@ -66,11 +95,12 @@ export class WriteTimes {
   #add(newest: Row | null, second: number, revision: number, term: number): void {
     let row = newest;
     let from = revision;
+    const latestStep = this.#steps().at(-1) ?? 0;
     for (;;) {
       const last = row?.marks.at(-1);
-      if (row === null || last === undefined) break;
+      if (row === null || last === undefined || last.revision < latestStep) break;
       if (Math.abs(last.second) <= Math.abs(second) && last.revision < from) break;
-      // Nothing was written after that mark, or the clock was ahead and has been set back.
+      // Nothing was written after that mark, or the clock of a leader of 0.4.0 or earlier has gone back.
       from = Math.min(from, last.revision);
       row.marks.pop();
       if (row.marks.length > 0) continue;
@@ -107,22 +137,65 @@ export class WriteTimes {
   revisionAt(
     second: number,
     { revision, compactRevision }: RevisionSpan,
+    nowSecond: number = Infinity,
   ): number | "compacted" | { readonly knownFrom: number } {
     const first = this.#first();
     if (first === null) return { knownFrom: 0 };
-    let low = Math.min(first.revision, revision);
-    let high = revision;
-    while (low < high) {
-      const middle = Math.ceil((low + high) / 2);
-      if (Math.abs(this.#signedSecondOf(middle)) < second) low = middle;
-      else high = middle - 1;
+    const steps = this.#steps().filter((step) => step > first.revision);
+    const starts =
+      steps.length < STEPS_MAX ? [Math.min(first.revision, revision), ...steps] : steps;
+    const crossings = this.#crossings(second, starts, revision, nowSecond);
+    const low = resolveCrossings(crossings);
+    if (low === null) {
+      return { knownFrom: 1 + Math.max(...crossings.slice(0, -1).map(({ runEnd }) => runEnd)) };
     }
+    if (steps.length === STEPS_MAX && low === steps[0]) return { knownFrom: this.#knownAfter(low) };
     // Before its first write a store has revision 1, however long that was ago.
     const isEarlier = low === first.revision && low > 1 && second < first.second;
     if (low < compactRevision || (isEarlier && low === compactRevision)) return "compacted";
     const isKnown = !isEarlier && this.#signedSecondOf(low) >= 0;
     if (isKnown || Math.abs(this.#signedSecondOf(low + 1)) === second) return low;
     return { knownFrom: this.#knownAfter(low) };
+  }
+
+  /** Searches each run, given the revisions after which the runs start. Returns at least one crossing. */
+  #crossings(
+    second: number,
+    starts: readonly number[],
+    latest: number,
+    nowSecond: number,
+  ): Crossing[] {
+    const crossings: Crossing[] = [];
+    for (const [i, start] of starts.entries()) {
+      const end = starts[i + 1] ?? latest;
+      const runStart = this.#earliestSecondOf(start + 1);
+      if (i > 0 && Math.min(runStart, this.#earliestSecondOf(start)) >= second) continue;
+      let low = start;
+      for (let high = end; low < high; ) {
+        const middle = Math.ceil((low + high) / 2);
+        if (this.#earliestSecondOf(middle) < second) low = middle;
+        else high = middle - 1;
+      }
+      if (low === end && i < starts.length - 1) continue;
+      const present = second <= nowSecond + 1 ? nowSecond : Infinity;
+      crossings.push({
+        revision: low,
+        before: this.#earliestSecondOf(low),
+        after: low < end ? this.#earliestSecondOf(low + 1) : present,
+        runStart,
+        runEnd: this.#earliestSecondOf(end),
+      });
+    }
+    return crossings;
+  }
+
+  #steps(): number[] {
+    const value = this.#database.get("meta", META_CLOCK_STEPS);
+    return value === undefined ? [] : (decodeCbor(value) as number[]);
+  }
+
+  #earliestSecondOf(revision: number): number {
+    return Math.abs(this.#signedSecondOf(revision));
   }
 
   /** Returns the second of the next mark with a known one, or 0. */
@@ -161,6 +234,20 @@ export class WriteTimes {
     const numbers = [term, ...marks.flatMap(({ revision, second }) => [revision, second])];
     this.#database.put("meta", key, new Uint8Array(new Float64Array(numbers).buffer));
   }
+}
+
+/**
+ * After a step back, two runs overlap in time, and the clock was wrong in one of them. A run that has writes on both
+ * sides of a second, within the overlap, has really passed through that second, whereas another run may have jumped
+ * over it. Returns the revision of the only such run, or null if the second is ambiguous.
+ */
+function resolveCrossings(crossings: readonly Crossing[]): number | null {
+  const passed = crossings.filter(
+    ({ before, after }, i) =>
+      crossings.slice(0, i).every(({ runEnd }) => after < runEnd) &&
+      crossings.slice(i + 1).every(({ runStart }) => before > runStart),
+  );
+  return passed.length === 1 ? passed[0]!.revision : null;
 }
 
 function rowKey(revision: number): Uint8Array {

@@ -58,6 +58,17 @@ export class ArchiveFiles {
     this.tools = tools;
   }
 
+  /** Returns the same archive with a clock that takes the time of day from another source. */
+  withWallClock(wallMs: () => number): ArchiveFiles {
+    const { store, tools, clock } = this;
+    return new ArchiveFiles(store, tools, {
+      monotonicMs: () => clock.monotonicMs(),
+      wallMs,
+      setTimer: (delayMs, fire) => clock.setTimer(delayMs, fire),
+      soon: (fire) => clock.soon(fire),
+    });
+  }
+
   /**
    * Writes the object that names the format, if it is missing. The last try must find it: a store
    * that ignores conditions would let two members overwrite each other. An archive may have been

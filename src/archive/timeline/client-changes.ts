@@ -21,6 +21,7 @@ const HOUSEKEEPING: readonly number[] = [
   CommandKind.leaseCheckpoint,
   CommandKind.deadlineUpdate,
   CommandKind.boundedExpiry,
+  CommandKind.clockStep,
   CommandKind.alarm,
   CommandKind.clusterVersionSet,
   CommandKind.memberAttributesSet,

@@ -1,8 +1,7 @@
 /** Reads the store's clock, as a second opinion on the time. */
 
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import type { Clock } from "../../io/index.ts";
-import { ArchiveFiles } from "../format/archive-files.ts";
+import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError, unlessDamaged, unlessKeyIsMissing } from "../format/archive-problem.ts";
 import { CLOCK_PROBES, type LogFile, timelineObject } from "../format/names.ts";
 import { endOfTimeline, type Position } from "./timeline-end.ts";
@@ -36,20 +35,14 @@ export async function withMemberClock(
   archive: ArchiveFiles,
   timeline: string,
 ): Promise<ArchiveFiles> {
-  const { store, tools, clock } = archive;
+  const { clock } = archive;
   const storeMs = await readStoreTime(archive);
   const offsetMs = storeMs - clock.wallMs();
   if (storeMs === 0 || Math.abs(offsetMs) <= AGREEMENT_MS) return archive;
   const { wallMs = 0, number } = await endOfTimeline(archive, timeline);
   const last = (await archive.listing(timeline, "log")).logs.find(({ first }) => first === number);
   if (last === undefined || Math.abs(last.modifiedMs - wallMs) > AGREEMENT_MS) return archive;
-  const corrected: Clock = {
-    monotonicMs: () => clock.monotonicMs(),
-    wallMs: () => clock.wallMs() + offsetMs,
-    setTimer: (delayMs, fire) => clock.setTimer(delayMs, fire),
-    soon: (fire) => clock.soon(fire),
-  };
-  return new ArchiveFiles(store, tools, corrected);
+  return archive.withWallClock(() => clock.wallMs() + offsetMs);
 }
 
 /** Returns the age of the last log object by the store's clock, or 0 if the store does not tell. */

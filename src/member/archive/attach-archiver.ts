@@ -112,9 +112,12 @@ export function attachArchiver(options: AttachOptions): AttachedArchiver {
     };
     if (await standBy(parts)) options.restart();
   };
+  const archive = options.archive.withWallClock(() => feed.nowMs());
   const archiver: Archiver = new Archiver({
     ...options,
     ...start,
+    archive,
+    clock: archive.clock,
     onProgress: () => {
       feed.resume();
       if (archiver.isReady()) ready.resolve();

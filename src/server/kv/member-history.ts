@@ -15,12 +15,13 @@ import {
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { copyBytes, EMPTY_BYTES } from "../../base/bytes.ts";
-import type { Background, Clock } from "../../io/index.ts";
+import type { Background } from "../../io/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import type { Need } from "../../state/auth/index.ts";
 import { rangeNeed } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { Reads } from "../replication/reads.ts";
+import type { ClusterClock } from "../requests/cluster-clock.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 
 /** An answer ends behind so much, so that none takes long. */
@@ -39,7 +40,7 @@ export interface MemberHistoryParts {
   readonly reads: Reads;
   readonly access: Access;
   readonly headers: HeaderFactory;
-  readonly clock: Clock;
+  readonly clusterClock: Pick<ClusterClock, "nowMs">;
   readonly background: Background;
   readonly archive: ArchiveAddress | undefined;
   readonly instruments: Pick<MemberInstruments, "archive">;
@@ -121,10 +122,11 @@ export class MemberHistory implements HistoryService {
   }
 
   #revisionAt(second: number, context: CallContext): RevisionAtResponseInit {
-    const { store, times, headers, clock } = this.#parts;
+    const { store, times, headers, clusterClock } = this.#parts;
+    const nowSecond = Math.ceil(clusterClock.nowMs() / 1000);
     const archive = this.#refusal(context, "root") === null ? this.#parts.archive : undefined;
     const span = { revision: store.revision(), compactRevision: store.compactRevision() };
-    const found = times.revisionAt(second, span);
+    const found = times.revisionAt(second, span, nowSecond);
     const answer = {
       header: headers.header(span.revision),
       archive: archive?.url,
@@ -135,6 +137,6 @@ export class MemberHistory implements HistoryService {
     };
     if (found === "compacted") return answer;
     if (typeof found === "number") return { ...answer, revision: found };
-    return { ...answer, known_from: found.knownFrom || Math.ceil(clock.wallMs() / 1000) };
+    return { ...answer, known_from: found.knownFrom || nowSecond };
   }
 }

@@ -22,10 +22,10 @@ import {
   kindOf,
 } from "../../state/machine/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
+import type { ClusterClock } from "../requests/cluster-clock.ts";
 import type { KnownCommands } from "../requests/known-commands.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import { originOf, type Proposer } from "../requests/proposer.ts";
-import type { ClusterClock } from "./cluster-clock.ts";
 import { PendingDeadlines } from "./pending-deadlines.ts";
 
 const CHECK_MS = 500;
@@ -207,12 +207,9 @@ export class Deadlines {
 
   /** Keeps the cluster's clock current on every member, and expires what is due on the leader. */
   #check(): void {
-    const { lessor, clusterClock, node } = this.#parts;
+    const { lessor, node } = this.#parts;
     this.#timer = null;
-    if (!this.#hasDeadlines()) {
-      clusterClock.forget();
-      return;
-    }
+    if (!this.#hasDeadlines()) return;
     this.#scheduleCheck();
     this.#refresh();
     if (node.isLeader() && this.hasPassed(lessor.nextDeadlineMs)) this.#expireInBackground();

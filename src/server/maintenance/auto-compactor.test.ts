@@ -28,8 +28,9 @@ function setup(retention: Retention) {
   } as unknown as Store;
   const times = noTimes();
   const node = { isLeader: () => state.isLeader };
+  const clusterClock = { reachedMs: () => clock.wallMs() };
   const compactor = new AutoCompactor(
-    { store, times, proposer: proposer.asProposer, node, clock, logger },
+    { store, times, proposer: proposer.asProposer, node, clock, clusterClock, logger },
     retention,
   );
   compactor.start();
@@ -146,7 +147,16 @@ function shortLived(retention: Retention) {
   const run = (lifeMs: number, offMs: number) => {
     let isLeader = false;
     const node = { isLeader: () => isLeader };
-    const parts = { store, times, proposer, node, clock, logger: new RecordingLogger() };
+    const clusterClock = { reachedMs: () => clock.wallMs() };
+    const parts = {
+      store,
+      times,
+      proposer,
+      node,
+      clock,
+      clusterClock,
+      logger: new RecordingLogger(),
+    };
     const compactor = new AutoCompactor(parts, retention);
     compactor.start();
     clock.advance(150);

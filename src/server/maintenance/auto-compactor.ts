@@ -13,6 +13,7 @@ import { type Clock, every, type Logger, type Timer } from "../../io/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
+import type { ClusterClock } from "../requests/cluster-clock.ts";
 import type { Proposer } from "../requests/proposer.ts";
 
 export type Retention =
@@ -26,6 +27,7 @@ export interface AutoCompactorParts {
   readonly proposer: Proposer;
   readonly node: Pick<NodeView, "isLeader">;
   readonly clock: Clock;
+  readonly clusterClock: Pick<ClusterClock, "reachedMs">;
   readonly logger: Logger;
 }
 
@@ -139,10 +141,12 @@ export class AutoCompactor {
 
   /** Returns the latest revision that is known to be at least this old, or 0. */
   #revisionAgo(ageMs: number): number {
-    const { store, times, clock } = this.#parts;
-    const second = Math.floor((clock.wallMs() - ageMs) / 1000);
+    const { store, times, clusterClock } = this.#parts;
+    const nowMs = clusterClock.reachedMs();
+    if (Number.isNaN(nowMs)) return 0;
+    const second = Math.floor((nowMs - ageMs) / 1000);
     const span = { revision: store.revision(), compactRevision: store.compactRevision() };
-    const revision = times.revisionAt(second, span);
+    const revision = times.revisionAt(second, span, nowMs / 1000);
     // Revisions that etcd or an older release wrote have no time, and may be recent.
     return typeof revision === "number" && times.secondOf(revision) > 0 ? revision : 0;
   }

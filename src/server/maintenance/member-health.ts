@@ -2,7 +2,6 @@
 import { type ActiveAlarm, ALARM_NAMES, alarmText, type HealthService } from "../../api/index.ts";
 import { CAIRN_VERSION, ETCD_VERSION } from "../../base/version.ts";
 import type { Alarms, Membership } from "../../state/cluster/index.ts";
-import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
@@ -13,7 +12,7 @@ export interface HealthParts {
   readonly alarms: Alarms;
   readonly membership: Membership;
   readonly reads: Reads;
-  readonly corruption: Pick<CorruptionGuard, "report">;
+  readonly corruption: { report(): string | null };
   readonly serving: ServingState;
   readonly memberId: bigint;
   readonly stalledDiskMs: () => number;

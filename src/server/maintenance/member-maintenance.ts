@@ -38,7 +38,6 @@ import { type KeyValueHash, KeyValueHashTask, type Store } from "../../mvcc/inde
 import { type Alarms, hexId, type Membership } from "../../state/cluster/index.ts";
 import { CommandKind, errorOfRevision, type StateMachine } from "../../state/machine/index.ts";
 import { type LongRead, LongReads } from "../background/long-reads.ts";
-import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import type { QuotaGuard } from "../quotas/quota-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -58,7 +57,7 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly headers: HeaderFactory;
   readonly quota: QuotaGuard;
   readonly divergence?: { statusError(): string | null };
-  readonly corruption: Pick<CorruptionGuard, "rejection">;
+  readonly corruption: { readonly rejection: { readonly message: string } | null };
   readonly defragmenter: Defragmenter;
   readonly memberId: bigint;
   /** Returns the expiry dates of certificates and the like. */

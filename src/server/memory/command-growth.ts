@@ -65,6 +65,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   idempotentWrite: NONE,
   expiringWrite: ASKED_BY_SERVICE,
   boundedExpiry: NONE,
+  clockStep: NONE,
 };
 
 const BY_KIND: Growth[] = [];

@@ -22,7 +22,6 @@ import type { Counter, Labelled } from "../../base/metrics.ts";
 import { type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { networkOf, SharedPlaces } from "../access/shared-places.ts";
-import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import {
   ANYBODY,
   METHOD_RULES,
@@ -50,7 +49,7 @@ export interface CallGateParts {
   readonly electionTimeoutMs: number;
   /** Counts calls by type and by the API version that the client reports. */
   readonly clientRequests: Labelled<Counter>;
-  readonly corruption: Pick<CorruptionGuard, "errorOf">;
+  readonly corruption: { errorOf(error: unknown): EtcdError };
   readonly serving: Pick<ServingState, "check">;
 }
 

@@ -1,23 +1,49 @@
 import { expect, test } from "bun:test";
 import { decodeLeaseCheckpointRequest } from "../../api/index.ts";
-import { SimClock } from "../../io/testing/sim-clock.ts";
-import { decodeCommand } from "../../state/machine/index.ts";
-import { newSecondMarks } from "./second-marks.ts";
+import { ENTRY_COMMAND } from "../../raft/index.ts";
+import { CommandKind, decodeCommand } from "../../state/machine/index.ts";
+import { SecondMarks } from "./second-marks.ts";
+
+const START = Date.UTC(2024) / 1000;
+
+/** Returns a function that appends the mark for a time to a log that is never applied, and describes it. */
+function leader(isStepKnown: boolean) {
+  const log = [];
+  let nowMs = 0;
+  const marks = new SecondMarks({
+    clusterClock: { nowMs: () => nowMs },
+    node: {
+      memberId: 7n,
+      storage: { firstLoadedIndex: () => 1 },
+      appliedIndex: () => 0,
+      lastIndex: () => log.length,
+      entriesFrom: (index) => [log[index - 1]],
+    },
+    times: { latestSecond: () => START },
+    knownCommands: { isKnownToAll: () => isStepKnown, ask() {} },
+  });
+  return (seconds: number, term = 1) => {
+    nowMs = (START + seconds) * 1000;
+    const data = marks.next(term);
+    if (data === null) return null;
+    log.push({ kind: ENTRY_COMMAND, data });
+    const { kind, request } = decodeCommand(data);
+    const second = decodeLeaseCheckpointRequest(request).second - START;
+    return kind === CommandKind.clockStep ? `step to ${second}` : second;
+  };
+}
 
 test("a leader marks the first command of each second, and of its term", () => {
-  const clock = new SimClock(0);
-  const marks = newSecondMarks(clock, 7n);
-  const secondOf = (term: number): number | null => {
-    const mark = marks(term);
-    return mark && decodeLeaseCheckpointRequest(decodeCommand(mark)!.request).second;
-  };
-  const start = clock.wallMs() / 1000;
-  expect([secondOf(1), secondOf(1), secondOf(2)]).toEqual([start, null, start]);
-  clock.advance(999);
-  expect(secondOf(2)).toBeNull();
-  clock.advance(1);
-  expect(secondOf(2)).toBe(start + 1);
+  const mark = leader(true);
+  expect([mark(0), mark(0.9), mark(0.9, 2), mark(1, 2)]).toEqual([0, null, 0, 1]);
   // Nobody has told this machine the time yet.
-  clock.wallMs = () => 5000;
-  expect(secondOf(2)).toBeNull();
+  expect(mark(5 - START, 2)).toBeNull();
+});
+
+test.each([
+  [true, [0, 60, 60, "step to 20", 21]],
+  [false, [0, 60, 60, 60, 60]],
+])("only a step goes back in time (all members know that command: %p)", (isKnown, expected) => {
+  const mark = leader(isKnown);
+  expect([mark(-1), mark(60), mark(58), mark(20, 2), mark(21, 2)]).toEqual(expected);
 });

@@ -4,8 +4,6 @@
  * and then serves only what all of them allow.
  */
 import { EtcdError, errNoLeader, GrpcCode, type MethodName } from "../../api/index.ts";
-import type { CorruptionGuard } from "../corruption/corruption-guard.ts";
-import type { DivergenceWatch } from "../corruption/divergence-watch.ts";
 import type { Fence } from "../replication/fence.ts";
 
 /** An RPC, a step of a live restore, or a health probe. */
@@ -13,8 +11,8 @@ export type Operation = MethodName | "Restore" | "Liveness" | "Readiness";
 
 export interface ServingStateParts {
   readonly fence: Pick<Fence, "rejection" | "writeRejection" | "servesOnlyStatus">;
-  readonly corruption: Pick<CorruptionGuard, "rejection" | "servesReads">;
-  readonly divergence: Pick<DivergenceWatch, "rejection">;
+  readonly corruption: { readonly rejection: EtcdError | null; readonly servesReads: boolean };
+  readonly divergence: { readonly rejection: EtcdError | null };
   readonly awaitsRestore: () => boolean;
 }
 

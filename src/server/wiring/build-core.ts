@@ -13,7 +13,6 @@ import { CorruptionGuard } from "../corruption/corruption-guard.ts";
 import { DivergenceRecords } from "../corruption/divergence-records.ts";
 import { DivergenceWatch } from "../corruption/divergence-watch.ts";
 import { repairPeers } from "../corruption/repair-peers.ts";
-import { ClusterClock } from "../lease/cluster-clock.ts";
 import { Deadlines } from "../lease/deadlines.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
@@ -29,6 +28,7 @@ import { LogBacklog } from "../replication/log-backlog.ts";
 import type { LogReader } from "../replication/log-readers.ts";
 import { RaftLoop } from "../replication/raft-loop.ts";
 import { Reads } from "../replication/reads.ts";
+import { ClusterClock } from "../requests/cluster-clock.ts";
 import { ForwardedCommands } from "../requests/forwarded-commands.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import { IdempotencyKeys } from "../requests/idempotency-keys.ts";
@@ -38,6 +38,7 @@ import { PeerRequests } from "../requests/peer-requests.ts";
 import { ProposalQueue } from "../requests/proposal-queue.ts";
 import { originOf, Proposer } from "../requests/proposer.ts";
 import { RequestTimes } from "../requests/request-times.ts";
+import { SecondMarks } from "../requests/second-marks.ts";
 import { SlowCalls } from "../requests/slow-calls.ts";
 import { neverProposed, timeoutError } from "../requests/timeout-error.ts";
 import { RestoreApplier } from "../restore/restore-applier.ts";
@@ -78,9 +79,10 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
   const { clock, logger, random, disk, transport, electionTimeoutMs } = options;
 
   // First the state on disk, which every other part builds on.
-  const state = openState(options, (term, command): Uint8Array | null =>
-    deadlines.expiryBefore(term, command),
-  );
+  const state = openState(options, {
+    commandBefore: (term): Uint8Array | null => secondMarks.next(term),
+    prerequisiteOf: (term, command): Uint8Array | null => deadlines.expiryBefore(term, command),
+  });
   const { storage, store, hub, lessor, membership, alarms, auth, tokens } = state;
   const { stateMachine, node, instruments } = state;
   const { database, wal, memberId, clusterId } = storage;
@@ -408,18 +410,27 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     times,
   });
   parts.add(proposer);
+  const clusterClock = new ClusterClock({
+    clock,
+    transport,
+    peerRequests,
+    memberId,
+    voters: () => raft.configuration.voters,
+    timeoutMs: electionTimeoutMs,
+    onSample: () => reads.onApplied(node.appliedIndex()),
+  });
+  parts.add(clusterClock);
+  const secondMarks: SecondMarks = new SecondMarks({
+    clusterClock,
+    node,
+    times: state.times,
+    knownCommands,
+    corruption,
+  });
   const deadlines: Deadlines = new Deadlines({
     lessor,
     clock,
-    clusterClock: new ClusterClock({
-      clock,
-      transport,
-      peerRequests,
-      memberId,
-      voters: () => raft.configuration.voters,
-      timeoutMs: electionTimeoutMs,
-      onSample: () => reads.onApplied(node.appliedIndex()),
-    }),
+    clusterClock,
     node,
     proposer,
     knownCommands,
@@ -461,6 +472,7 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     applier,
     loop,
     proposer,
+    clusterClock,
     deadlines,
     node,
   };

@@ -375,7 +375,7 @@ export function buildServices(
       reads,
       access,
       headers,
-      clock,
+      clusterClock: core.clusterClock,
       background,
       archive: options.archive,
       instruments,

@@ -100,7 +100,15 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
   // The checkpointer is stopped after the last commit.
   parts.add({ onApplied: () => checkpointer.onApplied() });
   const autoCompactor = new AutoCompactor(
-    { store, times: core.state.times, proposer, node, clock, logger },
+    {
+      store,
+      times: core.state.times,
+      proposer,
+      node,
+      clock,
+      clusterClock: core.clusterClock,
+      logger,
+    },
     options.retention,
   );
   parts.add(autoCompactor);

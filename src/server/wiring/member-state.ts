@@ -6,6 +6,7 @@ import { MemberInstruments } from "../../api/index.ts";
 import { CheckpointFile, type Database, isCorruption } from "../../database/index.ts";
 import { attempt } from "../../io/index.ts";
 import { WatchHub } from "../../mvcc/watch/index.ts";
+import type { RaftOptions } from "../../raft/index.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
 import {
   etcdVersionNumber,
@@ -19,7 +20,6 @@ import { startCollector } from "../memory/memory-guard.ts";
 import { warnOfSlowSync } from "../replication/delay-warnings.ts";
 import { logLimits } from "../replication/log-limits.ts";
 import { RaftNode } from "../replication/raft-node.ts";
-import { newSecondMarks } from "../requests/second-marks.ts";
 import { type Bootstrapped, bootstrap } from "../start/bootstrap.ts";
 import { keepOutFirstRelease } from "../start/older-and-newer.ts";
 import {
@@ -37,10 +37,10 @@ export interface MemberState extends ReplicatedState {
   readonly node: RaftNode;
 }
 
-/** See `Deadlines.expiryBefore`. */
-type ExpiryBefore = (term: number, command: Uint8Array) => Uint8Array | null;
+/** Supply the entries that a leader inserts before a command. */
+type LeaderHooks = Pick<RaftOptions, "commandBefore" | "prerequisiteOf">;
 
-export function openState(options: MemberOptions, expiryBefore?: ExpiryBefore): MemberState {
+export function openState(options: MemberOptions, hooks: LeaderHooks = {}): MemberState {
   const instruments = new MemberInstruments();
   const storage = bootstrap({
     ...options,
@@ -59,7 +59,7 @@ export function openState(options: MemberOptions, expiryBefore?: ExpiryBefore): 
   });
   try {
     const state = loadState(options, storage, instruments);
-    return { ...state, node: openNode(options, storage, expiryBefore) };
+    return { ...state, node: openNode(options, storage, hooks) };
   } catch (error) {
     // The process may continue with a repair, which needs the files.
     if (isCorruption(error)) {
@@ -123,11 +123,7 @@ function loadState(
   return { ...state, instruments, storage, hub, tokens };
 }
 
-function openNode(
-  options: MemberOptions,
-  storage: Bootstrapped,
-  expiryBefore: ExpiryBefore | undefined,
-): RaftNode {
+function openNode(options: MemberOptions, storage: Bootstrapped, hooks: LeaderHooks): RaftNode {
   const { random, preVote, readMode, clockDriftMax, clock, logger, disk, walDirectory } = options;
   const { windowBytes } = logLimits(options.memoryLimitBytes);
   return new RaftNode({
@@ -145,8 +141,7 @@ function openNode(
       inflightBytesMax: windowBytes,
       applyingBytesMax: windowBytes,
       electionTimeoutTicks: electionTimeoutTicks(options),
-      commandBefore: newSecondMarks(clock, storage.memberId),
-      prerequisiteOf: expiryBefore,
+      ...hooks,
       random: (below) => Math.floor((random.uint32() / 2 ** 32) * below),
     },
   });

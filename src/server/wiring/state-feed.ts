@@ -79,6 +79,11 @@ export class StateFeed {
     this.#segmentsMax = Math.ceil(KEPT_BYTES_MAX / segmentBytes);
   }
 
+  /** Returns the time of day by the cluster's clock. */
+  nowMs(): number {
+    return this.#core.clusterClock.nowMs();
+  }
+
   /** Keeps the log from now on for as long as a reader needs it. */
   keepFor(reader: LogReader): void {
     const { wal } = this.#core.state.storage;

@@ -44,6 +44,8 @@ export const CommandKind = {
   expiringWrite: 32,
   /** Like `deadlineUpdate`, but it deletes the keys in as many revisions as `revision_bytes_max` requires. */
   boundedExpiry: 33,
+  /** A time mark that is earlier than the previous one. Its request is that of `leaseCheckpoint`. */
+  clockStep: 34,
 } as const;
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
@@ -141,4 +143,5 @@ export const COMMAND_NAMES: readonly string[] = [
   "IdempotentWrite",
   "ExpiringWrite",
   "LeaseCheckpoint",
+  "ClockStep",
 ];

@@ -75,8 +75,9 @@ export class LeaseCommands {
     return writer.end({});
   }
 
-  checkpoint({ request }: Command): object {
-    const { store, lessor } = this.#parts;
+  checkpoint({ kind, request }: Command): object {
+    const { store, lessor, times } = this.#parts;
+    if (kind === CommandKind.clockStep) times.noteStep(store.revision());
     const { checkpoints, second } = decodeLeaseCheckpointRequest(request);
     for (const { ID, remaining_TTL } of checkpoints) lessor.checkpoint(ID, remaining_TTL);
     if (second > 0) this.#noteSecond(second);

@@ -325,6 +325,7 @@ export class StateMachine {
       case CommandKind.leaseRevoke:
         return this.#beginSteps(entry, command, this.#leases.revoke(command));
       case CommandKind.leaseCheckpoint:
+      case CommandKind.clockStep:
         return this.#leases.checkpoint(command);
       case CommandKind.alarm:
         return this.#alarm(command);

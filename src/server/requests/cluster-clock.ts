@@ -1,15 +1,17 @@
 /**
- * Estimates the time of day from the clocks of the voters, so that one wrong clock cannot expire a key early.
+ * Estimates the time of day from the clocks of the voters, so that one wrong clock cannot expire a key early, change
+ * the time of a write, or make the history look older than it is.
  *
  * The time is the median of the member's own clock and of those that have responded. If their number is even, a
  * deadline is set by the later of the two in the middle, and expired by the earlier one. A sole voter trusts
  * its own clock.
  */
-import type { Clock } from "../../io/index.ts";
+import { type Clock, every, type Timer } from "../../io/index.ts";
 import type { PeerAnswer, PeerTransport } from "../../peer/index.ts";
-import type { PeerRequests } from "../requests/peer-requests.ts";
+import type { PeerRequests } from "./peer-requests.ts";
 
 const WALL_CLOCK = "wall-clock";
+const REFRESH_MS = 1000;
 const TIME_BYTES = 8;
 /** Number of rounds for which a sample counts if its member does not respond again. */
 const SAMPLE_ROUNDS = 3;
@@ -42,6 +44,9 @@ export class ClusterClock {
   #highs: number[] = [];
   /** Difference between this member's own clocks at the start of the latest round. */
   #ownOffsetMs = 0;
+  /** Differences of `nowMs` and `reachedMs` from the monotonic clock; null until a quorum has responded. */
+  #agreed: { readonly nowMs: number; readonly reachedMs: number } | null = null;
+  #timer: Timer | null = null;
   #round = 0;
   /** Callbacks that wait for the end of the round; null between rounds. */
   #waiting: (() => void)[] | null = null;
@@ -53,6 +58,37 @@ export class ClusterClock {
       new DataView(body.buffer).setFloat64(0, parts.clock.wallMs());
       respond({ status: 0, body });
     });
+  }
+
+  start(): void {
+    this.#timer = every(this.#parts.clock, REFRESH_MS, () => this.refresh());
+    this.refresh();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Reads the clock of a member that has just connected, so that the time is known before an election. */
+  onConnected(id: bigint): void {
+    if (this.#parts.voters().includes(id)) this.#read(id, () => {});
+  }
+
+  /**
+   * Returns the time for a timestamp, which cannot wait for the other clocks. It advances with the monotonic clock, and
+   * is only corrected when a quorum contradicts it. Until a quorum has responded, it is this member's own time.
+   */
+  nowMs(): number {
+    const { clock } = this.#parts;
+    if (this.#agreed === null || this.#isSoleVoter()) return clock.wallMs();
+    return Math.round(clock.monotonicMs() + this.#agreed.nowMs);
+  }
+
+  /** Returns a time that the clocks of a quorum have reached, or NaN until a quorum has responded. */
+  reachedMs(): number {
+    const { clock } = this.#parts;
+    if (this.#isSoleVoter()) return clock.wallMs();
+    return clock.monotonicMs() + (this.#agreed?.reachedMs ?? Number.NaN);
   }
 
   /** Returns a time that has certainly been reached, or NaN if no other voter's clock is known. */
@@ -78,24 +114,31 @@ export class ClusterClock {
     this.#waiting ??= [];
     if (done !== undefined) this.#waiting.push(done);
     if (isRunning) return;
-    const { clock, transport, memberId, voters, timeoutMs } = this.#parts;
+    const { clock, memberId, voters } = this.#parts;
     const sentMs = clock.monotonicMs();
-    if (this.#hasStepped(sentMs)) this.forget();
+    if (this.#hasStepped(sentMs)) this.#forget();
     this.#ownOffsetMs = clock.wallMs() - sentMs;
     this.#round++;
     const peers = voters().filter((id) => id !== memberId);
     let pendingCount = peers.length;
     if (pendingCount === 0) this.#endRound();
     for (const id of peers) {
-      transport.request(id, WALL_CLOCK, new Uint8Array(0), timeoutMs, (response) => {
-        this.#addSample(id, sentMs, response);
+      this.#read(id, () => {
         if (--pendingCount === 0) this.#endRound();
       });
     }
   }
 
-  /** Drops all samples. The owner calls this when it stops refreshing them. */
-  forget(): void {
+  #read(id: bigint, done: () => void): void {
+    const { clock, transport, timeoutMs } = this.#parts;
+    const sentMs = clock.monotonicMs();
+    transport.request(id, WALL_CLOCK, new Uint8Array(0), timeoutMs, (response) => {
+      this.#addSample(id, sentMs, response);
+      done();
+    });
+  }
+
+  #forget(): void {
     this.#samples.clear();
     this.#sort();
   }
@@ -127,13 +170,35 @@ export class ClusterClock {
     const samples = [...this.#samples.values()];
     this.#lows = samples.map(({ lowMs }) => lowMs).sort((one, other) => one - other);
     this.#highs = samples.map(({ highMs }) => highMs).sort((one, other) => one - other);
+    this.#agree();
+  }
+
+  /** Every quorum includes a correct clock, so the time is neither before nor after all clocks of a quorum. */
+  #agree(): void {
+    const { clock, memberId, voters } = this.#parts;
+    const ownMs = clock.wallMs() - clock.monotonicMs();
+    const own = { lowMs: ownMs, highMs: ownMs };
+    const known = voters().flatMap((id) => (id === memberId ? own : (this.#samples.get(id) ?? [])));
+    const quorum = Math.floor(voters().length / 2) + 1;
+    if (known.length < quorum) return;
+    const lowMs = known.map((each) => each.lowMs).sort((one, other) => other - one)[quorum - 1]!;
+    const highMs = known.map((each) => each.highMs).sort((one, other) => one - other)[quorum - 1]!;
+    // Without an earlier estimate, the later bound is the safe one, because it makes no write look older.
+    const previousMs = this.#agreed?.nowMs ?? highMs;
+    // If the member's own clock agrees, it is more precise than a sample.
+    const estimateMs = Math.abs(ownMs - previousMs) <= STEP_MS ? ownMs : previousMs;
+    this.#agreed = { nowMs: Math.min(highMs, Math.max(lowMs, estimateMs)), reachedMs: lowMs };
+  }
+
+  #isSoleVoter(): boolean {
+    const voters = this.#parts.voters();
+    return voters.length === 1 && voters[0] === this.#parts.memberId;
   }
 
   /** Returns the time at a zero-based position among the other clocks and this member's own. */
   #rank(offsets: readonly number[], position: number): number {
-    const { clock, memberId, voters } = this.#parts;
-    const all = voters();
-    if (all.length === 1 && all[0] === memberId) return clock.wallMs();
+    const { clock } = this.#parts;
+    if (this.#isSoleVoter()) return clock.wallMs();
     const nowMs = clock.monotonicMs();
     if (offsets.length === 0 || this.#hasStepped(nowMs)) return Number.NaN;
     const lowMs = nowMs + (offsets[position - 1] ?? Number.NEGATIVE_INFINITY);
