@@ -444,6 +444,15 @@ const MUTANTS: readonly [name: string, finder: Mode | NamedTest, ...edits: Edit[
       "confirmedMs > arrivedMs - 1000",
     ),
   ],
+  [
+    "an outdated disk is rejected instead of restored",
+    "backup",
+    edit(
+      "member/data/plan-start.ts",
+      'if (facts.isSelfManaged) return { kind: "set-aside", reason };',
+      'if (comparison.kind === "rolled-back") return reject(reason);',
+    ),
+  ],
 ];
 
 export const archiveMutants: readonly Incident[] = MUTANTS.map(([name, finder, ...edits], at) => ({

@@ -106,20 +106,46 @@ export class Rejections {
   }
 
   /** Checks the start of an instance of production that has just ended with an error. */
-  checkStart({ name, options, startMs, endMs, reason }: Instance): void {
+  checkStart(instance: Instance): void {
+    const { name, options, startMs, endMs, reason } = instance;
     const what = `the start of ${name} failed: ${reason}`;
     if (isAmbiguous(reason)) {
       this.checkAmbiguity(what, Number.POSITIVE_INFINITY, startMs);
       return;
     }
     const isCluster = options.deployment.memberNames.length > 1;
-    const mayBeReplaced = this.#ledger.hasOverlapped || this.switches.length > 0;
+    const users = this.#earlierUsersOf(instance);
+    // The error must name the cause that the records show.
     const causes = {
-      "empty members": isCluster && options.disk === null && !options.hasPeer,
-      "replaced disk": !isCluster && options.disk !== null && mayBeReplaced,
-      "faulty store": !this.#stage.isCalm(startMs, endMs),
+      "empty members":
+        reason.includes("no other member is running") &&
+        isCluster &&
+        !options.hasPeer &&
+        users.every(({ member }) => member === null),
+      "replaced disk":
+        reason.includes("To take the cluster back") &&
+        users.some((user) => this.#wasReplaced(user)),
+      "disk from before a promotion":
+        reason.includes("To continue the current timeline") &&
+        users.some((user) => this.switches.some(({ toMs }) => user.startMs <= toMs)),
+      "faulty store": reason.startsWith("--archive: ") && !this.#stage.isCalm(startMs, endMs),
     };
     this.#judge(what, Object.entries(causes).find(([, holds]) => holds)?.[0] ?? null);
+  }
+
+  /** Returns the instances that have run on the disk with which an instance started, or on its originals. */
+  #earlierUsersOf({ options }: Instance): Instance[] {
+    const previous = this.#production.instances.find(({ disk }) => disk === options.disk);
+    return previous === undefined ? [] : [previous, ...this.#earlierUsersOf(previous)];
+  }
+
+  /** Returns whether an instance has given way, and another one has written to the store since it started. */
+  #wasReplaced(instance: Instance): boolean {
+    const isRival = ({ process, startMs }: Instance): boolean =>
+      process !== instance.process &&
+      startMs <= instance.endMs &&
+      (this.#activeMs.get(process) ?? -1) >= instance.startMs;
+    return instance.isReplaced && this.#production.instances.some(isRival);
   }
 
   #judge(what: string, cause: string | null): void {
