@@ -7,6 +7,7 @@ import type { MemberArchive } from "./archive/archive-member.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
 import { liftFence } from "./archive/lift-fence.ts";
+import { warnIfArchiveIsOmitted } from "./archive/outdated-archive.ts";
 import { PlannedStart } from "./data/follow-plan.ts";
 import { clearMarker, readMarkers } from "./data/markers.ts";
 import type { MemberLocks } from "./data/member-locks.ts";
@@ -56,6 +57,7 @@ export async function prepareStart(
   // A follower's log is etcd's, and its flags do not name the cluster that it will become.
   const isFollower = peers.settings.followsEtcd === true;
   if (isFollower && config.archive !== "") log.info("archiving begins after the cutover");
+  if (config.archive === "") warnIfArchiveIsOmitted(options);
   const archiving =
     config.archive === "" || isFollower ? null : await import("./archive/archive-member.ts");
   const archive = archiving && new archiving.MemberArchive(environment, options, host);

@@ -6,7 +6,7 @@ import * as z from "zod/mini";
 import type { Disk } from "../../io/index.ts";
 import { readJsonFile, writeJsonFile } from "../data/json-file.ts";
 
-const FILE = "archive.json";
+export const EPOCH_FILE = "archive.json";
 
 /**
  * `takenOver` says who took the cluster over while this member ran. `needsArchive` says that these
@@ -25,11 +25,11 @@ export type StoredEpoch = z.infer<typeof STORED>;
 
 /** Returns null if the member never archived. Throws DiskError, NewerFormat. */
 export function readEpoch(disk: Disk, memberDirectory: string): StoredEpoch | null {
-  return readJsonFile(disk, memberDirectory, FILE, STORED);
+  return readJsonFile(disk, memberDirectory, EPOCH_FILE, STORED);
 }
 
 export function writeEpoch(disk: Disk, memberDirectory: string, epoch: StoredEpoch): void {
-  writeJsonFile(disk, memberDirectory, FILE, epoch);
+  writeJsonFile(disk, memberDirectory, EPOCH_FILE, epoch);
 }
 
 /** Returns whether the previous run has promised to wait for the archive. In 0.2.0, every restored member did. */

@@ -29,7 +29,7 @@ import { initialClusterOf, parseInitialCluster } from "../../state/cluster/index
 import { LogReader } from "../../wal/index.ts";
 import { compareLog } from "../archive/compare-log.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
-import { readStopRecord } from "../self-managed/sleep.ts";
+import { readStopFile } from "../archive/stop-file.ts";
 import { readMarkers } from "./markers.ts";
 import type {
   ArchiveFact,
@@ -65,7 +65,7 @@ export function inspectStart(
     isSynced,
     allowsTakeover,
     epoch: readEpoch(options.disk, `${options.dataDirectory}/member`),
-    stopRecord: readStopRecord(options),
+    stopRecord: readStopFile(options)?.record ?? null,
     founding: hasLog || options.initialClusterState !== "new" ? null : inspectFounding(options),
   };
 }

@@ -9,7 +9,7 @@ import {
 import { ArchivedLog, ArchivingMember } from "../../archive/testing/archived-log.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { newBunDigest } from "../../io/bun/index.ts";
-import { MemoryDisk } from "../../io/index.ts";
+import { MemoryDisk, ObjectStoreError } from "../../io/index.ts";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
 import { FaultStore } from "../../io/testing/fault-store.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
@@ -55,6 +55,31 @@ test("a member in memory goes on from the archive", async () => {
   const { epoch } = await takeOver(archive, options, false);
   expect(epoch).toMatchObject({ timeline, epoch: (await endOfTimeline(archive, timeline)).epoch });
   expect(options.disk.exists("/memory/member/snap/db")).toBe(true);
+});
+
+test.each([
+  [2, "succeeds"],
+  [3, "fails"],
+])("a restore with %d transient errors after long downloads %s", async (errorCount, expected) => {
+  const { archive, store, options } = await archivedCluster(1);
+  let elapsedMs = 0;
+  let errorsLeft = errorCount;
+  const clock = {
+    monotonicMs: () => elapsedMs,
+    wallMs: () => options.clock.wallMs(),
+    setTimer: (_delayMs, fire) => queueMicrotask(fire),
+  };
+  const read = store.read.bind(store);
+  store.read = async (name) => {
+    if (!name.includes("/part/") || errorsLeft === 0) return read(name);
+    errorsLeft--;
+    elapsedMs += 60_000;
+    throw new ObjectStoreError("503 SlowDown", { isTransient: true });
+  };
+  const start = takeOver(archive, { ...options, clock }, false);
+  if (expected === "fails") await expect(start).rejects.toThrow("--archive: 503 SlowDown");
+  else expect((await start).started).toBeDefined();
+  expect(errorsLeft).toBe(0);
 });
 
 test("an empty member that may not take over changes nothing", async () => {

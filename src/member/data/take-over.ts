@@ -25,8 +25,10 @@ import {
   type StartPlan,
 } from "./plan-start.ts";
 
-/** Time for which a start is retried while the store responds with transient errors. */
+/** Time after the first transient error of the store for which a start is retried. */
 const RETRY_FOR_MS = 30_000;
+/** Minimum number of retries, because one download may take longer than that time. */
+const RETRIES_MIN = 2;
 const RETRY_MS_MIN = 500;
 const RETRY_MS_MAX = 5000;
 
@@ -54,7 +56,8 @@ export class Takeover {
   readonly #allowsTakeover: boolean;
   readonly #instance: Instance;
   readonly #backoff: Backoff;
-  readonly #untilMs: number;
+  #untilMs: number | undefined;
+  #retries = 0;
 
   /** `isSynced` says that nothing is acknowledged before it is archived. */
   constructor(
@@ -68,7 +71,6 @@ export class Takeover {
     this.#allowsTakeover = allowsTakeover;
     this.#instance = { id: archive.randomId(), host: hostname(), isSynced };
     this.#backoff = new Backoff(RETRY_MS_MIN, options.random);
-    this.#untilMs = options.clock.monotonicMs() + RETRY_FOR_MS;
   }
 
   inspect(local: LocalFacts): ArchiveFacts {
@@ -92,9 +94,11 @@ export class Takeover {
       // A store that cannot be reached at all is more likely misconfigured than busy.
       const isBusy =
         error instanceof ObjectStoreError && error.isTransient && error.code !== UNREACHABLE;
-      if (!isBusy || clock.monotonicMs() >= this.#untilMs) {
+      this.#untilMs ??= clock.monotonicMs() + RETRY_FOR_MS;
+      if (!isBusy || (this.#retries >= RETRIES_MIN && clock.monotonicMs() >= this.#untilMs)) {
         throw new StartProblem(`--archive: ${error.message}`);
       }
+      this.#retries++;
       logger.warn("failed to open the archive; retrying", { error: error.message });
       await pause(clock, this.#backoff.nextMs(RETRY_MS_MAX));
       return null;
@@ -111,7 +115,7 @@ export class Takeover {
       case "inspect":
         return addFact({ archive, options, needsArchive }, facts, plan.fact as ArchiveFact);
       case "resume":
-        return { ...facts, laterWake: await resumeAfterStop(archive, options, facts.stopRecord!) };
+        return { ...facts, laterWake: await resumeAfterStop(archive, options) };
       case "join":
         return { instance, epoch: null, needsArchive: isSynced, hasJoined: true };
       case "restart":

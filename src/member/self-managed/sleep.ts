@@ -2,7 +2,6 @@
  * Records in the archive that a member has stopped together with its cluster, so that members with empty
  * disks can continue from there. `clean-stop.ts` explains why the records are sufficient.
  */
-import * as z from "zod/mini";
 import {
   type ArchiveFiles,
   findLaterWake,
@@ -18,12 +17,10 @@ import { Backoff, pause } from "../../io/index.ts";
 import type { StopRecord } from "../../self-managed/index.ts";
 import type { Member, MemberOptions } from "../../server/index.ts";
 import { readEpoch } from "../archive/epoch-file.ts";
-import { readJsonFile, removeFile, writeJsonFile } from "../data/json-file.ts";
+import { warnOfMovedArchive } from "../archive/outdated-archive.ts";
+import { readStopFile, removeStopFile, writeStopFile } from "../archive/stop-file.ts";
 import { tokenDigest } from "./token-digest.ts";
 
-/** Names the record that must be withdrawn before the member takes part again. */
-const FILE = "stopped.json";
-const STORED = z.object({ record: z.string() });
 const RECORD_MS = 5000;
 const RETRY_MS_MIN = 200;
 const RETRY_MS_MAX = 30_000;
@@ -86,7 +83,7 @@ export class Sleeper {
     if (own === null || own.takenOver !== undefined) return false;
     const name = newStopName(this.#archive, own.timeline, own.epoch);
     return this.#retry(async () => {
-      writeJsonFile(disk, memberDirectory, FILE, { record: name });
+      writeStopFile(this.#member.options, { record: name, url: this.#archive.store.url });
       await Promise.all([this.#recordToken(), writeStop(this.#archive, name, record)]);
     }, RETRY_MS_MIN);
   }
@@ -114,20 +111,17 @@ export class Sleeper {
   }
 }
 
-/** Returns the name of the record of this member's last stop, or null if there is none to withdraw. */
-export function readStopRecord({ disk, dataDirectory }: MemberOptions): string | null {
-  return readJsonFile(disk, `${dataDirectory}/member`, FILE, STORED)?.record ?? null;
-}
-
 /**
  * Withdraws the record of this member's last stop. Returns a description of the wake if the cluster has
  * been woken without this member, and otherwise null. Throws the errors of the archive.
  */
 export async function resumeAfterStop(
   archive: ArchiveFiles,
-  { disk, dataDirectory, logger }: MemberOptions,
-  record: string,
+  options: MemberOptions,
 ): Promise<string | null> {
+  const { disk, dataDirectory, logger } = options;
+  const { record, url = archive.store.url } = readStopFile(options)!;
+  if (url !== archive.store.url) warnOfMovedArchive(options, url);
   const { memberDirectory } = memberPaths(dataDirectory, "");
   logger.info(
     "clearing the record of the last clean stop; the archive must be reachable for this step",
@@ -136,6 +130,6 @@ export async function resumeAfterStop(
   const own = readEpoch(disk, memberDirectory);
   const wake = own && (await findLaterWake(archive, own.timeline, own.epoch));
   if (wake !== null) return new TakenOver(wake.takeover).message;
-  removeFile(disk, memberDirectory, FILE);
+  removeStopFile(options);
   return null;
 }
