@@ -75,6 +75,8 @@ export interface Surroundings extends Pick<Environment, "objectsPerMerge" | "has
   readonly network: SimNetwork;
   /** Null for a member without --archive. */
   readonly bucket: Bucket | null;
+  /** Whether the member runs as `cairn follow` runs it. */
+  readonly followsEtcd?: boolean;
   /** Needed with --self-managed. */
   readonly finder?: PeerFinder;
   /** Returns what the running members report about their cluster. */
@@ -129,6 +131,8 @@ export abstract class SupervisedMember {
   member: Member | null = null;
   /** The next member of the same process. */
   successor: this | null = null;
+  /** See `PeerSide.opened`. */
+  cutOver: (() => Promise<void>) | null = null;
   endMs = Number.POSITIVE_INFINITY;
   readonly #clientPort = new SimListener();
   #peerPort: { listener: SimListener; respond: ListenerHooks["respondToSurvey"] } | null = null;
@@ -288,8 +292,16 @@ export abstract class SupervisedMember {
 
   #createEnvironment({ config, onRemoved }: StartRequest, host: MemberHost): Environment {
     const { process } = this;
-    const { network, bucket, finder, remoteCluster, hasQuorum, objectsPerMerge, options } =
-      this.surroundings();
+    const {
+      network,
+      bucket,
+      finder,
+      remoteCluster,
+      hasQuorum,
+      objectsPerMerge,
+      followsEtcd,
+      options,
+    } = this.surroundings();
     const transport = new ClusterTransport(process, network, { sent() {} });
     this.#transport = transport;
     const identify = (memberId: bigint, clusterId: bigint): void => {
@@ -320,9 +332,12 @@ export abstract class SupervisedMember {
         ...options,
       },
       peers: {
-        settings: {},
+        settings: { followsEtcd },
         identify,
-        opened: ({ memberId, clusterId }) => identify(memberId, clusterId),
+        opened: ({ memberId, clusterId }, cutOver) => {
+          identify(memberId, clusterId);
+          this.cutOver = cutOver;
+        },
       },
       surveys: config["self-managed"] ? surveys : null,
       objectsPerMerge,

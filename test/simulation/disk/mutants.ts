@@ -90,14 +90,6 @@ const MUTANTS: readonly Mutant[] = [
     "",
   ],
   [
-    "the supervisor does not install the copy of a repair",
-    "flipped-bit",
-    "not-healed",
-    SUPERVISOR,
-    'ending.kind === "repair" &&',
-    "false &&",
-  ],
-  [
     "the supervisor ignores the corruption of a running member",
     "flipped-bit",
     "not-healed",

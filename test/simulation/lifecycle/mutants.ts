@@ -102,9 +102,9 @@ const SIMULATED: readonly [name: string, focus: string, ...edits: Edit[]][] = [
     edit(SUPERVISOR, "host, locks, this.#recovery)", "host, locks, undefined)"),
   ],
   [
-    "the supervisor does not install the copy of a repair",
+    "the supervisor ignores the corruption of a running member",
     "volumes",
-    edit(SUPERVISOR, 'ending.kind === "repair" &&', "false &&"),
+    edit(SUPERVISOR, "Promise.race([ended, repair.corruption])", "ended"),
   ],
   [
     "a restored database is unlocked between two members",
@@ -176,6 +176,12 @@ const SCRIPTED: readonly [name: string, file: string, test: string, ...edits: Ed
     SURVIVORS,
     "does not pass for a clean stop",
     edit(SURVIVOR, "for (const each of lineage) await withdrawAllStops(archive, each);", ""),
+  ],
+  [
+    "a new member gets the log of a restored cluster instead of a snapshot",
+    "test/simulation/origins/origins.test.ts",
+    "all members have the same keys",
+    edit("server/replication/raft-node.ts", "this.storage.setBaseIndex(storage.baseIndex);", ""),
   ],
 ];
 

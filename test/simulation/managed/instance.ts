@@ -57,6 +57,7 @@ export class Instance extends SupervisedMember {
       network,
       bucket,
       objectsPerMerge: 20,
+      followsEtcd: machine.followsEtcd,
       finder: site.finderOf(this),
       remoteCluster: () => site.remoteCluster(),
       hasQuorum: async (url) =>

@@ -43,6 +43,7 @@ export interface Machine {
   diskChangedMs: number;
   /** Replaces flags of the processes on this machine. */
   flags: Partial<Config>;
+  followsEtcd?: boolean;
 }
 
 export function peerUrlOf(name: string): string {
