@@ -2070,9 +2070,11 @@ export function encodeMemberUpdateResponse(writer: ProtoWriter, message: MemberU
 
 export interface MemberListRequest {
   linearizable: boolean;
+  check_ID?: bigint | undefined;
 }
 export interface MemberListRequestInit {
   linearizable?: boolean | undefined;
+  check_ID?: bigint | undefined;
 }
 function readMemberListRequest(end: number): MemberListRequest {
   const message: MemberListRequest = {
@@ -2082,6 +2084,7 @@ function readMemberListRequest(end: number): MemberListRequest {
     const tag = reader.tag(end);
     switch (tag) {
       case 8: message.linearizable = reader.bool(end); break;
+      case 8000: message.check_ID = reader.bigUint64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -2093,15 +2096,18 @@ export function decodeMemberListRequest(bytes: Uint8Array, start = 0, end = byte
 }
 export function encodeMemberListRequest(writer: ProtoWriter, message: MemberListRequestInit): void {
   if (message.linearizable !== undefined && message.linearizable) { writer.varint32(8); writer.varint32(1); }
+  if (message.check_ID !== undefined) { writer.varint32(8000); writer.bigInt64(message.check_ID); }
 }
 
 export interface MemberListResponse {
   header: ResponseHeader | undefined;
   members: Member[];
+  is_unknown_ID?: boolean | undefined;
 }
 export interface MemberListResponseInit {
   header?: ResponseHeaderInit | undefined;
   members?: readonly (MemberInit)[] | undefined;
+  is_unknown_ID?: boolean | undefined;
 }
 function readMemberListResponse(end: number): MemberListResponse {
   const message: MemberListResponse = {
@@ -2113,6 +2119,7 @@ function readMemberListResponse(end: number): MemberListResponse {
     switch (tag) {
       case 10: message.header = readNested(readResponseHeader, end); break;
       case 18: message.members.push(readNested(readMember, end)); break;
+      case 8000: message.is_unknown_ID = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -2125,6 +2132,7 @@ export function decodeMemberListResponse(bytes: Uint8Array, start = 0, end = byt
 export function encodeMemberListResponse(writer: ProtoWriter, message: MemberListResponseInit): void {
   if (message.header !== undefined) { { writer.varint32(10); const at = writer.beginNested(); encodeResponseHeader(writer, message.header); writer.endNested(at); } }
   if (message.members !== undefined) for (const item of message.members) { { writer.varint32(18); const at = writer.beginNested(); encodeMember(writer, item); writer.endNested(at); } }
+  if (message.is_unknown_ID !== undefined) { writer.varint32(8000); writer.varint32(message.is_unknown_ID ? 1 : 0); }
 }
 
 export interface MemberPromoteRequest {

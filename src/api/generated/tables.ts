@@ -280,10 +280,12 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
   ],
   MemberListRequest: [
     { name: "linearizable", number: 1, type: "bool", repeated: false },
+    { name: "check_ID", number: 1000, type: "big:uint64", repeated: false, optional: true },
   ],
   MemberListResponse: [
     { name: "header", number: 1, type: "message:ResponseHeader", repeated: false },
     { name: "members", number: 2, type: "message:Member", repeated: true },
+    { name: "is_unknown_ID", number: 1000, type: "bool", repeated: false, optional: true },
   ],
   MemberPromoteRequest: [
     { name: "ID", number: 1, type: "big:uint64", repeated: false },

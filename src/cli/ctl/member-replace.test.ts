@@ -102,6 +102,17 @@ test.each([
   expect([code, ...calls]).toEqual([1, "MemberList"]);
 });
 
+test("a mistyped ID is not reported as replaced", async () => {
+  const members = [{ ...member(2n, URLS[0]), name: "m2" }];
+  const fake = await FakeMember.start((_name, { check_ID }, call: FakeCall) =>
+    call.answer({ members, is_unknown_ID: check_ID === 9n }),
+  );
+  const args = ["member", "replace", "9", `--peer-urls=${URLS}`];
+  const { code, stderr } = await runOurs({ args }, fake.endpoint);
+  await fake.stop();
+  expect([code, stderr]).toEqual([1, "Error: 9 is not a member, and never was one\n"]);
+});
+
 const ADD = ["member", "add", "new", `--peer-urls=${URLS}`];
 
 test.each([

@@ -147,9 +147,16 @@ class Replacement {
 
   async #next(): Promise<boolean> {
     const { client, bounded } = this.#session;
-    const { members } = await askVoter(() =>
-      client.cluster.memberList({ linearizable: true }, bounded),
+    const { members, is_unknown_ID } = await askVoter(() =>
+      client.cluster.memberList({ linearizable: true, check_ID: this.#oldId }, bounded),
     );
+    // Otherwise a mistyped ID would look like a member that an earlier run has removed.
+    if (is_unknown_ID === true) {
+      throw new ExitError(
+        ExitCode.error,
+        `${hexId(this.#oldId)} is not a member, and never was one`,
+      );
+    }
     const old = members.find((member) => member.ID === this.#oldId);
     if (this.#name === "") this.#name = old?.name ?? "";
     const successor = successorOf(members, this.#oldId, this.#urls);

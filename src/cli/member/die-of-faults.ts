@@ -21,7 +21,7 @@ export const DAMAGED_DATA =
 const EXIT_OF_QUIT = 2;
 const AFTER_FORK =
   "decide which history to keep; stop the members that have a different history, and start the rest; then run " +
-  "`cairn util repair --from-peers --replace=member` for each stopped member (docs/guides/corruption.md)";
+  "`cairn util repair --from-peers --replace=member` for each stopped member (docs/guides/recovery.md)";
 
 const AFTER_LOSS =
   "to rejoin as a new member, run `cairn ctl member replace` " +

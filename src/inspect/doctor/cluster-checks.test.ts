@@ -381,7 +381,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       report({
         corruption: "etcdserver: corrupt database file: db: page 7: why; this member waits",
       }),
-      [["corruption", /^m3 has a corrupt database file: db: page 7: why\.$/, /snapshot restore/]],
+      [["corruption", /^m3 has a corrupt database file: db: page 7: why\.$/, /ctl restore/]],
     ],
     [
       "members have diverged",

@@ -1,8 +1,10 @@
 /** The checks, each with advice on how to solve the problem. */
+
 import type { Management } from "../../api/answers/index.ts";
 import { AlarmType } from "../../api/index.ts";
 import { byteSizeText } from "../../base/byte-size.ts";
 import { hexId } from "../../base/hex-id.ts";
+import { rebuildAdvice } from "../../base/recovery-advice.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import { archive } from "./archive-checks.ts";
 import type { ClusterFacts, MemberFacts, MemberReport } from "./cluster-facts.ts";
@@ -154,7 +156,7 @@ export function lostQuorumFinding(
       ? recoveryAdvice(survivor)
       : "run this command on the machine of the most up-to-date survivor: cairn util " +
         "recover-quorum --data-dir DIR. If no member has usable data, " +
-        "start an empty cluster with --await-restore, and run: cairn ctl restore --from ARCHIVE, or --snapshot FILE");
+        rebuildAdvice());
   return { severity: "fault", what, remedy };
 }
 
@@ -225,7 +227,7 @@ const size: ClusterCheck = {
       `no more failures than a cluster of ${count - 1}.`;
     const remedy = isSelfManaged(facts)
       ? "Unless a member is about to join or leave, choose an odd size: cairn ctl cluster resize N"
-      : "Add a member to get an odd number: cairn ctl member add NAME --peer-urls=URL";
+      : "Add a member to get an odd number: cairn ctl member add NAME --peer-urls=URL --promote";
     return [{ severity: "risk", what, remedy }];
   },
 };
@@ -411,7 +413,7 @@ const corruption = each("corruption", "Is every database file intact?", (report,
   const remedy =
     "Check the member's disk. The member's log lists the affected keys. It repairs itself if a " +
     "peer or its archive has an intact copy, or if only its last commit is lost. If it logs that " +
-    "this failed, save the keys that you need and restore a snapshot: cairn util snapshot restore FILE";
+    `this failed, save the keys that you need and restore a snapshot: ${rebuildAdvice()}`;
   return { severity: "fault", what, remedy };
 });
 

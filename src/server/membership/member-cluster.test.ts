@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 
-test("a member can be added again within the second of its removal", () => {
+test("a member can be added again within the second of its removal, and its old IDs stay known", () => {
   const world = new MemberWorld().start();
   const request = (method, body) => {
     const call = newTestCall();
@@ -19,5 +19,7 @@ test("a member can be added again within the second of its removal", () => {
     ids.add(ID);
   }
   expect([ids.size, Math.floor(world.clock.wallMs() / 1000)]).toEqual([3, second]);
+  const isUnknown = (check_ID) => request("memberList", { check_ID }).is_unknown_ID;
+  expect([...ids, 99n].map(isUnknown)).toEqual([false, false, false, true]);
   world.stop();
 });

@@ -92,8 +92,11 @@ export class MemberCluster implements ClusterService {
 
   memberList(request: MemberListRequest, call: UnaryCall<MemberListResponseInit>): void {
     const { membership, reads, headers } = this.#parts;
+    const { check_ID } = request;
     const serve = () => {
-      call.succeed({ header: headers.header(0), members: membership.members().map(wireMember) });
+      const members = membership.members().map(wireMember);
+      const is_unknown_ID = check_ID ? !membership.hasHad(check_ID) : undefined;
+      call.succeed({ header: headers.header(0), members, is_unknown_ID });
     };
     if (!request.linearizable) {
       serve();

@@ -1,6 +1,8 @@
 /** Checks of `doctor` for the data directory of a stopped member. */
+
 import { statSync } from "node:fs";
 import { type MemberPaths, memberPaths } from "../../../base/member-paths.ts";
+import { rebuildAdvice } from "../../../base/recovery-advice.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import type { Check, Finding } from "../../../inspect/doctor/index.ts";
 import { type Disk, leastFreeBytes } from "../../../io/index.ts";
@@ -103,7 +105,7 @@ export const DIRECTORY_CHECKS: readonly Check<DirectoryFacts>[] = [
               remedy: recoversAtStart
                 ? "Start the member, which repeats the lost write from its log."
                 : `Run: ${repairCommand(paths)}. If this is the only member, restore a ` +
-                  "snapshot instead: cairn util snapshot restore FILE",
+                  `snapshot instead: ${rebuildAdvice()}`,
             },
           ],
   },
