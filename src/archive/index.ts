@@ -46,7 +46,7 @@ export {
   type Claim,
   type Instance,
 } from "./timeline/begin-epoch.ts";
-export { type Moment, timelineOf } from "./timeline/find-moment.ts";
+export { hasDatabase, type Moment, timelineOf } from "./timeline/find-moment.ts";
 export type { DatabaseImage, LogSource, StateHash } from "./timeline/log-source.ts";
 export { storedAge } from "./timeline/store-time.ts";
 export {

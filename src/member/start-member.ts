@@ -2,7 +2,13 @@
 import { byteSizeText } from "../base/byte-size.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
-import { Member, type MemberEdge, type MemberOptions, waitForDatabase } from "../server/index.ts";
+import {
+  Member,
+  type MemberEdge,
+  type MemberOptions,
+  StartProblem,
+  waitForDatabase,
+} from "../server/index.ts";
 import type { MemberArchive } from "./archive/archive-member.ts";
 import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
@@ -52,7 +58,7 @@ export async function prepareStart(
     surveys &&
     new (await import("./self-managed/managed-start.ts")).ManagedStart(config, host, surveys);
   const paths = memberPaths(plain.dataDirectory, plain.walDirectory);
-  const guarded = { ...plain, disk: locks.guard(plain.disk, paths) };
+  const guarded = { ...plain, disk: locks.guard(plain.disk, paths), embedding: host.embedding };
   const options = managed?.manage(guarded) ?? guarded;
   // A follower's log is etcd's, and its flags do not name the cluster that it will become.
   const isFollower = peers.settings.followsEtcd === true;
@@ -131,6 +137,7 @@ export function openMember(
 ): RunningMember {
   const { log } = host;
   const member = new Member({ ...options, ...peers.settings });
+  if (host.embedding !== undefined) rejectWithoutPeers(config, member);
   log.info("bootstrap successfully");
   sayFreeSpace(config["bootstrap-defrag-threshold-megabytes"], member.edge, log);
   const { listeners, tracing } = createListeners(member, {
@@ -145,6 +152,16 @@ export function openMember(
   });
   host.opened(running);
   return running;
+}
+
+/** A member of a larger cluster that does not listen for its peers would wait for a quorum forever. */
+function rejectWithoutPeers(config: Config, { state }: Member): void {
+  const voters = state.membership.members().filter(({ isLearner }) => !isLearner).length;
+  if (voters < 2 || config["listen-peer-urls"].length > 0 || config["force-new-cluster"]) return;
+  throw new StartProblem(
+    `${config["data-dir"]} belongs to a cluster of ${voters} members. Connect to that cluster, ` +
+      "or restore its snapshot into another directory",
+  );
 }
 
 /**

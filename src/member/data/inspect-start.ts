@@ -5,6 +5,7 @@ import {
   clusterOf,
   type Epoch,
   findEnd,
+  hasDatabase,
   isArchiveError,
   isSameTimeline,
   isTakenOver,
@@ -115,7 +116,10 @@ async function compare(start: Start, facts: ArchiveFacts): Promise<Comparison | 
   const { epoch: own, isSynced } = facts;
   const { appliedIndex } = facts.database!;
   const { isForkPending } = readMarkers(options.dataDirectory, options.disk);
-  const end = await awaitArchive(start, findOwnEnd(archive, isForkPending ? null : own));
+  // An embedded member has no operator who would promote a second timeline.
+  const mayFork = options.embedding === undefined || isForkPending || facts.isForced;
+  const end = await awaitArchive(start, findOwnEnd(archive, isForkPending ? null : own, mayFork));
+  if (end === "unrelated") return { kind: end };
   if (own === null || end === null) return null;
   if (end.takeover?.isPromotion === true) {
     return { kind: "promoted", description: new TakenOver(end.takeover).message };
@@ -142,12 +146,19 @@ async function indexAtTakeover(archive: ArchiveFiles, end: Position): Promise<nu
   return (takeover ?? end).last.index;
 }
 
-/** Returns null if the archive does not have the member's timeline. */
-async function findOwnEnd(archive: ArchiveFiles, own: Epoch | null): Promise<Position | null> {
+/** Returns null if the archive does not have the member's timeline, and the member may begin one. */
+async function findOwnEnd(
+  archive: ArchiveFiles,
+  own: Epoch | null,
+  mayFork: boolean,
+): Promise<Position | "unrelated" | null> {
   await archive.prepare();
   const isKnown = own !== null && isSameTimeline(own, await timelineOf(archive, own.timeline));
   const end = isKnown ? await findEnd(archive, own.timeline) : null;
   if (end === null) await checkKeys(archive);
+  for (const timeline of isKnown || mayFork ? [] : await archive.timelines()) {
+    if (await hasDatabase(archive, timeline)) return "unrelated";
+  }
   return end;
 }
 
@@ -159,10 +170,10 @@ export function idleSince({ state, wallMs }: Position, nowMs: number): number {
  * Waits for the archive. A member whose disk is the source of truth also starts while the archive does
  * not respond; the result is null then.
  */
-async function awaitArchive(
+async function awaitArchive<End>(
   { archive, options: { clock, logger }, needsArchive }: Start,
-  end: Promise<Position | null>,
-): Promise<Position | null> {
+  end: Promise<End>,
+): Promise<End | null> {
   if (needsArchive) return end;
   const late = Promise.withResolvers<never>();
   const timer = clock.setTimer(ANSWER_MS, () => {

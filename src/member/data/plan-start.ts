@@ -81,6 +81,8 @@ export interface DatabaseFacts {
 /** The member's timeline compared with its files. Both agree at most up to the entry `agreedIndex`. */
 export type Comparison =
   | { readonly kind: "contained"; readonly idleMs: number }
+  /** The archive has data, but not the member's timeline. Only an embedded member checks for this. */
+  | { readonly kind: "unrelated" }
   | { readonly kind: "promoted"; readonly description: string }
   | { readonly kind: "ahead" | "taken-over" | "rolled-back"; readonly agreedIndex: number };
 
@@ -200,6 +202,12 @@ function planWithLog(facts: ArchiveFacts): StartPlan {
     return { kind: "restart", hasPeers: true, mustFork, idleMs: 0, reason: "the member has peers" };
   }
   if (comparison === undefined) return inspect("comparison");
+  if (comparison?.kind === "unrelated") {
+    return reject(
+      `the data directory and ${archiveUrl} contain different histories. To continue from the ` +
+        "archive, use an empty data directory. To keep the directory's data, use an empty archive",
+    );
+  }
   if (epoch === null || comparison === null) return restart("no timeline contradicts the disk");
   if (comparison.kind === "contained") {
     return restart("the disk has every archived write", comparison.idleMs);

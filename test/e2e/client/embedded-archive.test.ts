@@ -1,6 +1,6 @@
 // An embedded member that keeps its data in an archive.
 import { afterAll, expect, mock, spyOn, test } from "bun:test";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -8,21 +8,14 @@ import { startMember } from "../../../src/client/embed/index.ts";
 import { longTest } from "../../support/long-test.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
+import { processesWith } from "../../support/user-project.ts";
 
 const root = mkdtempSync(join(tmpdir(), "cairn-embedded-"));
 afterAll(() => rmSync(root, { recursive: true }));
 
 /** Returns the ID of the member's process that uses an archive, or null if it has exited. */
 function memberOf(archive: string): number | null {
-  const flag = `--archive=${pathToFileURL(archive)}\0`;
-  for (const pid of readdirSync("/proc").filter(Number)) {
-    try {
-      if (readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(flag)) return Number(pid);
-    } catch {
-      // The process has just exited.
-    }
-  }
-  return null;
+  return processesWith(`--archive=${pathToFileURL(archive)}`)[0] ?? null;
 }
 
 /** Starts a program with an embedded member, and resolves when it has written a key. */
@@ -113,9 +106,38 @@ longTest("members in memory that start at once all start, and each serves in the
   expect((await Promise.all(counts)).sort()).toEqual([1, 2, 3]);
 });
 
+longTest("a directory of another kind or history is rejected, and stays intact", async () => {
+  const [archive, dataDir] = [join(root, "orders"), join(root, "experiment")];
+  for (const settings of [{ archive }, { dataDir: pathToFileURL(dataDir).href }]) {
+    await using member = await startMember(settings);
+    await member.connect().put("a", Object.keys(settings)[0]);
+  }
+  await expect(startMember({ archive: dataDir })).rejects.toThrow("is a data directory");
+  await expect(startMember({ dataDir: archive })).rejects.toThrow("contains an archive");
+  await expect(startMember({ archive, dataDir })).rejects.toThrow("different histories");
+  const empty = join(root, "empty");
+  await (await startMember({ archive: empty, dataDir })).stop();
+  await expect(startMember({ archive, dataDir })).rejects.toThrow("different histories");
+  expect([await readBack(archive), await readBack(empty)]).toEqual(["archive", "dataDir"]);
+});
+
+test("a member's warnings are printed, and so is its wait for a directory", async () => {
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  const dataDir = join(root, "contended");
+  const first = await startMember({ dataDir, flags: { "archive-interval": "1h" } });
+  expect(warn.mock.calls[0]).toEqual([
+    "cairn-kv: --archive-interval has no effect without --archive",
+  ]);
+  const second = startMember({ dataDir });
+  await until(() => warn.mock.calls.join().includes("use open() to share it"));
+  await first.stop();
+  await (await second).stop();
+});
+
 test("a member that exits because it is idle has not failed", async () => {
   const member = await startMember({ flags: { "idle-exit": "100ms" } });
   await until(() => member.signal.aborted);
+  await expect(member.connect().get("a")).rejects.toThrow("the member has shut down");
   await expect(member.stop()).resolves.toBeUndefined();
 });
 
@@ -127,6 +149,7 @@ test.each([
   { archive: "store", flags: { archive: "file:///other" } },
   { dataDir: "data", flags: { "config-file": "member.yaml" } },
   { path: "data" },
+  { dataDir: "s3://bucket/store" },
 ])("the settings %j are rejected", async (settings) => {
   await expect(startMember(settings)).rejects.toBeInstanceOf(TypeError);
 });

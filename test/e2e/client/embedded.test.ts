@@ -1,10 +1,13 @@
 // Members inside a program: cairn-kv/member and cairn-kv/testing.
 import { expect, test } from "bun:test";
-import { existsSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MemberError, startMember } from "../../../src/client/embed/index.ts";
 import { startCluster } from "../../../src/client/embed/testing/index.ts";
 import { connect, type Kv } from "../../../src/client/public/index.ts";
+import { cairnCommand } from "../../support/cairn-command.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { longTest } from "../../support/long-test.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { until } from "../../support/until.ts";
@@ -120,6 +123,46 @@ test("a cluster heals and stops while a test has replaced the timers and fetch",
     console.log("stopped");`;
   const child = Bun.spawn([process.execPath, "-e", program]);
   expect(await new Response(child.stdout).text()).toBe("stopped\n");
+});
+
+test("only pages of this machine, or those that the flags allow, reach a member", async () => {
+  await using member = await startMember();
+  await using listed = await startMember({ flags: { cors: "https://app.example" } });
+  const write = async ({ url }, headers) => {
+    const body = JSON.stringify({ key: btoa(headers.origin) });
+    const response = await fetch(`${url}/v3/kv/put`, { method: "POST", body, headers });
+    return [response.status, response.headers.get("access-control-allow-origin")];
+  };
+  for (const origin of ["http://localhost:5173", "http://[::1]:3000"]) {
+    expect(await write(member, { origin })).toEqual([200, origin]);
+  }
+  for (const origin of ["https://app.example", "http://localhost.example", "null"]) {
+    expect(await write(member, { origin })).toEqual([403, null]);
+  }
+  expect(await write(member, { origin: "http://a.example", host: "a.example" })).toEqual([
+    403,
+    null,
+  ]);
+  expect(await member.connect().count("")).toBe(2);
+  const origin = "https://app.example";
+  expect(await write(listed, { origin })).toEqual([200, origin]);
+  expect(await write(listed, { origin: "https://other.example" })).toEqual([403, null]);
+});
+
+longTest("the directory of a larger cluster is rejected", async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "cairn-embedded-"));
+  const cluster = await ClusterProcesses.start({ command: cairnCommand("server"), size: 2 });
+  try {
+    await cluster.settle();
+    await cluster.members[0].kill();
+    cpSync(cluster.members[0].dataDirectory, dataDir, { recursive: true });
+    await expect(startMember({ dataDir })).rejects.toThrow("belongs to a cluster of 2 members");
+    // The failed member must not have kept the directory locked.
+    await expect(startMember({ dataDir })).rejects.toThrow("belongs to a cluster of 2 members");
+  } finally {
+    await cluster.remove();
+    rmSync(dataDir, { recursive: true });
+  }
 });
 
 test("a misspelled setting is rejected", async () => {
