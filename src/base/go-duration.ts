@@ -1,47 +1,16 @@
 /** Durations in Go's notation: 5s, 1h30m, 100ms, 883.061µs. Unlike Go, the parser also accepts days and weeks. */
 
+import { scanDurationMs } from "./duration.ts";
 import type { Parsed } from "./go-number.ts";
 import { goQuoteText } from "./go-quote-text.ts";
 
-const UNIT_NANOSECONDS: Readonly<Record<string, number>> = {
-  ns: 1,
-  us: 1e3,
-  µs: 1e3,
-  μs: 1e3,
-  ms: 1e6,
-  s: 1e9,
-  m: 60e9,
-  h: 3600e9,
-  d: 86_400e9,
-  w: 604_800e9,
-};
-
-/** Parses a duration into milliseconds, with fractions. */
-export function parseDurationMs(text: string, limitNs: number = 2 ** 63): Parsed<number> {
-  const invalid = { failure: `time: invalid duration ${goQuoteText(text)}` };
-  const signed = /^([+-]?)(.*)$/s.exec(text)!;
-  let rest = signed[2]!;
-  if (rest === "0") return { value: 0 };
-  if (rest === "") return invalid;
-  let nanoseconds = 0;
-  while (rest !== "") {
-    const number = /^([0-9]*)(?:\.([0-9]*))?/.exec(rest)!;
-    const digits = `${number[1]}${number[2] ?? ""}`;
-    if (digits === "") return invalid;
-    rest = rest.slice(number[0].length);
-    const unit = /^[^0-9.]*/.exec(rest)![0];
-    if (unit === "") return { failure: `time: missing unit in duration ${goQuoteText(text)}` };
-    const size = UNIT_NANOSECONDS[unit];
-    if (typeof size !== "number") {
-      return {
-        failure: `time: unknown unit ${goQuoteText(unit)} in duration ${goQuoteText(text)}`,
-      };
-    }
-    rest = rest.slice(unit.length);
-    nanoseconds += Number(`${number[1] || "0"}.${number[2] || "0"}`) * size;
-  }
-  if (nanoseconds >= limitNs) return invalid;
-  return { value: (signed[1] === "-" ? -nanoseconds : nanoseconds) / 1e6 };
+/** Parses a duration into milliseconds, with the range and the errors of Go. */
+export function parseDurationMs(text: string): Parsed<number> {
+  const result = scanDurationMs(text);
+  if (typeof result === "number" && Math.abs(result) <= 2 ** 63 / 1e6) return { value: result };
+  if (typeof result !== "string") return { failure: `time: invalid duration ${goQuoteText(text)}` };
+  const reason = result === "" ? "missing unit" : `unknown unit ${goQuoteText(result)}`;
+  return { failure: `time: ${reason} in duration ${goQuoteText(text)}` };
 }
 
 /** Formats a duration like Go's Duration.String. */

@@ -2,7 +2,7 @@
  * Parses points in time as people write them: a date, a time of today or both, each with an optional
  * zone, or a duration before now. A text that does not name exactly one instant is an error.
  */
-import { parseDurationMs } from "./go-duration.ts";
+import { scanDurationMs } from "./duration.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -37,8 +37,8 @@ export function parsePointInTime(given: string, nowMs: number): number | string 
 
 /** Parses a duration such as `90m`, `1d12h` or `2w ago`. Returns null if the text is not one. */
 export function parseAgeMs(text: string): number | null {
-  const parsed = parseDurationMs(text.replace(/ +ago$/i, ""), Number.POSITIVE_INFINITY);
-  return "value" in parsed ? parsed.value : null;
+  const ms = scanDurationMs(text.replace(/ +ago$/i, ""));
+  return typeof ms === "number" ? ms : null;
 }
 
 function parseTimestamp(text: string, nowMs: number): number | string {

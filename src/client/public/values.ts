@@ -1,7 +1,7 @@
 /** Texts, bytes and JSON as keys and values, and lengths of time. */
 
 import { utf8 } from "../../base/bytes.ts";
-import { parseDurationMs } from "../../base/go-duration.ts";
+import { scanDurationMs } from "../../base/duration.ts";
 import { tagOf, unknownOption, warnOnce } from "./arguments.ts";
 import { parseAsync, parseSync, type Schema } from "./schema.ts";
 
@@ -142,11 +142,9 @@ export function keyBytesOf(key: Key): Uint8Array {
 }
 
 export function millisecondsOf(duration: Duration): number {
-  const parsed = ["number", "bigint"].includes(typeof duration)
-    ? { value: Number(duration) }
-    : parseDurationMs(String(duration), Number.POSITIVE_INFINITY);
-  const ms = "value" in parsed ? parsed.value : Number.NaN;
-  if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) invalid(duration);
+  const isNumber = typeof duration === "number" || typeof duration === "bigint";
+  const ms = isNumber ? Number(duration) : scanDurationMs(String(duration));
+  if (typeof ms !== "number" || !(ms >= 0 && ms < Number.POSITIVE_INFINITY)) invalid(duration);
   return ms;
 }
 
