@@ -25,6 +25,7 @@ const WITHOUT_MEANING: ReadonlySet<number> = new Set([
   CommandKind.settingSet,
   CommandKind.prefixQuotaSet,
   CommandKind.clusterSizeSet,
+  CommandKind.compactWhenFullSet,
   CommandKind.clockStep,
   // A member of etcd that makes no checkpoints would go by this one for good.
   CommandKind.leaseCheckpoint,

@@ -15,6 +15,7 @@ import { retentionOf, retentionWarning } from "../settings/retention.ts";
 
 export const RUNTIME_FLAGS = [
   "quota-backend-bytes",
+  "compact-when-full",
   "auto-disarm",
   "max-request-bytes",
   "max-txn-ops",

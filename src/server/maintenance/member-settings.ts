@@ -15,7 +15,7 @@ import {
 } from "../../api/index.ts";
 import type { Logger } from "../../io/index.ts";
 import { CLUSTER_SIZE, CLUSTER_SIZE_MAX, type ClusterSettings } from "../../state/cluster/index.ts";
-import { CommandKind } from "../../state/machine/index.ts";
+import { CommandKind, settingCommandKind } from "../../state/machine/index.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -162,7 +162,7 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
       succeed: () => call.succeed({ header: headers.header(0), setting: this.#setting(name) }),
       fail: (error: EtcdError) => call.fail(error),
     };
-    proposer.propose(CommandKind.settingSet, encodeSettingSetRequest, request, call, waiter);
+    proposer.propose(settingCommandKind(name), encodeSettingSetRequest, request, call, waiter);
   }
 
   /** The leader records the first size, which could otherwise overwrite that of an operator. */

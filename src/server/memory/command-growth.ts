@@ -58,6 +58,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   prefixQuotaSet: ({ prefix, limit_bytes, puts_per_second }: PrefixQuotaSetRequest) =>
     limit_bytes === 0 && puts_per_second === 0 ? 0 : ITEM_BYTES + prefix.length,
   clusterSizeSet: NONE,
+  compactWhenFullSet: NONE,
   restore: ASKED_BY_SERVICE,
   raiseRevision: NONE,
   deadlineGrant: ASKED_BY_SERVICE,

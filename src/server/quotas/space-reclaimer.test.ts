@@ -15,6 +15,7 @@ import {
   ProtoWriter,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import { FIXED_SETTINGS } from "../maintenance/member-settings.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 
@@ -118,6 +119,21 @@ test("a store that history has filled accepts the first write after a start with
   world.start();
   expect(errorOf(world, send(world, "leaseGrant", { TTL: 60 }))).toBeNull();
   expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+});
+
+test("turning the setting on at run time repairs a full store, and keeps out release 0.4.0", () => {
+  const settings = {
+    ...FIXED_SETTINGS,
+    known: [{ name: "compact-when-full" }],
+    read: (values) => ({ compactsWhenFull: values.size > 0, retention: { mode: "off" } }),
+  };
+  const world = start({ compactsWhenFull: false, settings });
+  expect(fill(world, () => "key")).toBe(errNoSpace);
+  const call = newTestCall();
+  world.member.services.settings.settingSet({ name: "compact-when-full", value: "true" }, call);
+  expect(errorOf(world, call)).toBeNull();
+  expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+  expect(world.member.state.membership.neededRelease.get().version).toBe("0.5.0");
 });
 
 test("the alarm of a member that is gone is disarmed", () => {

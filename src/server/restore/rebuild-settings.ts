@@ -12,7 +12,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import type { Membership } from "../../state/cluster/index.ts";
-import { CommandKind } from "../../state/machine/index.ts";
+import { CommandKind, settingCommandKind } from "../../state/machine/index.ts";
 import type { SettingsReader } from "../maintenance/member-settings.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { SourceSettings } from "./restore-ports.ts";
@@ -103,7 +103,7 @@ export async function applySettings(
       proposer.proposeAs(MEMBER_ITSELF, kind, encode, request, { succeed, fail }),
     );
   for (const [name, value] of plan.values) {
-    await propose(CommandKind.settingSet, encodeSettingSetRequest, { name, value });
+    await propose(settingCommandKind(name), encodeSettingSetRequest, { name, value });
   }
   for (const quota of plan.prefixQuotas) {
     await propose(CommandKind.prefixQuotaSet, encodePrefixQuotaSetRequest, quota);

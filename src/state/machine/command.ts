@@ -46,7 +46,14 @@ export const CommandKind = {
   boundedExpiry: 33,
   /** A time mark that is earlier than the previous one. Its request is that of `leaseCheckpoint`. */
   clockStep: 34,
+  /** Like `settingSet`. Release 0.4.0 would ignore all settings if it found this one among them. */
+  compactWhenFullSet: 35,
 } as const;
+
+/** Returns the kind of the command that changes the setting with this flag name. */
+export function settingCommandKind(name: string): number {
+  return name === "compact-when-full" ? CommandKind.compactWhenFullSet : CommandKind.settingSet;
+}
 
 /** Newest command that this version can apply. See base/releases.ts before you add one. */
 export const NEWEST_COMMAND = Math.max(...Object.values(CommandKind));

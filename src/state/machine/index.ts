@@ -5,6 +5,7 @@ export {
   CommandKind,
   NEWEST_COMMAND,
   NEWEST_OLD_COMMAND,
+  settingCommandKind,
 } from "./command.ts";
 export {
   decodeCommand,

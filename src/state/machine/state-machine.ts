@@ -340,6 +340,7 @@ export class StateMachine {
         return {};
       }
       case CommandKind.clusterSizeSet:
+      case CommandKind.compactWhenFullSet:
       case CommandKind.settingSet: {
         const { name, value } = decodeSettingSetRequest(command.request);
         this.#parts.membership.settings.set(name, value);
