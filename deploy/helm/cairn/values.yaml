@@ -127,8 +127,10 @@ podAnnotations: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
+# Annotations for the pods of the members only, such as those that inject a sidecar, which would keep a hook from ending.
+memberAnnotations: {}
 affinity: {}
-# If this is empty, the members are spread evenly over nodes, and over zones where possible.
+# If this is empty, the members are spread evenly over all selected nodes, even tainted ones, and over zones where possible.
 # A constraint without a labelSelector selects the members.
 topologySpreadConstraints: []
 

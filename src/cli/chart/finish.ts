@@ -1,18 +1,17 @@
 /** The hook that runs after the manifests are applied, and ends when the cluster matches them. */
 import { pause } from "../../io/index.ts";
-import { ExitCode, ExitError } from "../args/index.ts";
 import { enableAuthentication } from "./authentication.ts";
 import type { Pod } from "./kubernetes.ts";
 import { forbidBootstrap, requireArchived, requireArchiveFound } from "./last-copy.ts";
-import { isEmpty, isReady } from "./member-pods.ts";
-import type { Hook } from "./release.ts";
+import { hasRevision, isEmpty, isReady, schedulingError } from "./member-pods.ts";
+import { type Hook, rejection } from "./release.ts";
 import { nextRolloutStep, type PodState } from "./rollout.ts";
 import { recordPassword, requireJoinSecret, stalePods, updateCertificates } from "./secrets.ts";
 
 const POLL_MS = 1000;
 const STALL_MS = 30_000;
 /** Maximum time without any change. It is longer than the startup probe allows a member. */
-const GIVE_UP_MS = 15 * 60_000;
+const GIVE_UP_MS = 60 * 60_000;
 
 export async function finish(hook: Hook): Promise<void> {
   const { size, paused } = hook.release;
@@ -26,12 +25,13 @@ export async function finish(hook: Hook): Promise<void> {
   await enableAuthentication(hook);
 }
 
-/** Replaces the outdated pods, and returns the pods once all of them are ready. */
+/** Replaces the outdated pods, and returns the pods once none is left to replace or to wait for. */
 async function rollOut(hook: Hook): Promise<Pod[]> {
   const { release, kubernetes, clock } = hook;
   const { name, size, hasVolumes } = release;
   const replicas = release.paused ? 0 : size;
   const stale = await stalePods(hook);
+  const evicted = new Set<number>();
   let hasSetSize = release.paused;
   let last = { state: "", sinceMs: clock.monotonicMs() };
   let activity = "";
@@ -47,24 +47,34 @@ async function rollOut(hook: Hook): Promise<Pod[]> {
     }
     const found = await kubernetes.pods(name);
     const stateOf = async (pod: Pod): Promise<PodState> => {
-      const { labels, uid } = pod.metadata;
-      const isOutdated = labels?.["controller-revision-hash"] !== revision || stale.includes(uid);
-      return { health: await healthOf(hook, pod, isOutdated), isOutdated };
+      const { creationTimestamp, uid } = pod.metadata;
+      const isOutdated = !hasRevision(pod, revision) || stale.includes(uid);
+      const health = await healthOf(hook, pod, isOutdated);
+      const isNew = clock.wallMs() < Date.parse(creationTimestamp) + STALL_MS;
+      return { health, isOutdated, isStarting: isNew && schedulingError(pod) === undefined };
     };
     const pods = await Promise.all(found.map((pod) => pod && stateOf(pod)));
-    const state = JSON.stringify(pods);
+    const state = JSON.stringify(pods, ["health", "isOutdated"]);
     if (state !== last.state) last = { state, sinceMs: clock.monotonicMs() };
     const isStalled = clock.monotonicMs() >= last.sinceMs + STALL_MS;
-    const step = nextRolloutStep({ name, replicas, hasVolumes, pods, isStalled });
-    if (step.kind === "done") return found.filter((pod) => pod !== null);
+    const step = nextRolloutStep({ name, replicas, hasVolumes, pods, isStalled, evicted });
+    const existing = found.filter((pod) => pod !== null);
+    if (step.kind === "done") {
+      for (const pod of existing.filter((each) => !isReady(each))) {
+        hook.log(`Warning: ${schedulingError(pod) ?? `${pod.metadata.name} is not ready`}`);
+      }
+      return existing;
+    }
     if (step.kind !== "wait") {
       if (replicas === 1 && !hasVolumes) await requireArchived(hook, [found[0]!]);
       const isAccepted = await kubernetes[step.kind](found[step.ordinal]!);
+      if (isAccepted && step.kind === "evict") evicted.add(step.ordinal);
       const pod = `${name}-${step.ordinal}`;
       report(isAccepted ? `replacing ${pod}` : `waiting for Kubernetes to allow stopping ${pod}`);
       continue;
     }
-    report(`waiting for ${step.reason}`);
+    const errors = existing.flatMap((pod) => schedulingError(pod) ?? []);
+    report([`waiting for ${step.reason}`, ...errors].join("; "));
     // Additional pods become ready only once the cluster has room for them.
     if (!hasSetSize && pods.some((pod) => pod?.health === "ready")) {
       hasSetSize = await hook.ctl("cluster", "resize", String(size)).then(
@@ -73,10 +83,8 @@ async function rollOut(hook: Hook): Promise<Pod[]> {
       );
     }
   }
-  throw new ExitError(
-    ExitCode.error,
-    `timed out ${activity}. Before a rollback to chart 0.3.0, see "Upgrades" in the chart's README`,
-  );
+  // Another attempt would not know which pods this one has evicted, and could report success without them.
+  throw rejection(`timed out ${activity}`);
 }
 
 /** Returns the revision that new pods get, or undefined until the controller has seen this release's manifest. */

@@ -12,6 +12,7 @@ import {
 } from "../args/index.ts";
 import { runControl } from "../ctl/index.ts";
 import type { CommandIo, Environment } from "../output/index.ts";
+import { checkRelease } from "./check-release.ts";
 import { finish } from "./finish.ts";
 import { Kubernetes } from "./kubernetes.ts";
 import { prepare } from "./prepare.ts";
@@ -51,7 +52,7 @@ function hookCommand(
             .catch(() => ""),
         async ctl(...words) {
           if ((await runControl(words, environment, io)) === 0) return;
-          throw new ExitError(ExitCode.error, `cairn ctl ${words[0]} ${words[1]} failed`);
+          throw new ExitError(ExitCode.error, `cairn ctl ${words.slice(0, 2).join(" ")} failed`);
         },
       });
     },
@@ -74,6 +75,7 @@ export const chartProgram: Program<ChartContext> = {
     commands: [
       hookCommand("prepare", "Creates the secrets, and removes surplus members", prepare),
       hookCommand("finish", "Replaces outdated pods one at a time, and sets the size", finish),
+      hookCommand("test", "Checks the pods and their placement, and runs the doctor", checkRelease),
     ],
   },
   helpText: (path) => `${path.at(-1)!.short}\n\n${cobraHelp(path)}`,

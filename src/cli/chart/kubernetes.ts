@@ -21,6 +21,7 @@ interface Metadata {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation?: number;
+  readonly creationTimestamp: string;
   readonly deletionTimestamp?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -29,6 +30,7 @@ interface Metadata {
 export interface Pod {
   readonly metadata: Metadata;
   readonly spec: {
+    readonly nodeName?: string;
     readonly containers: readonly { readonly command?: readonly string[] }[];
     readonly volumes?: readonly {
       readonly name: string;
@@ -37,7 +39,11 @@ export interface Pod {
   };
   readonly status: {
     readonly phase: string;
-    readonly conditions?: readonly { readonly type: string; readonly status: string }[];
+    readonly conditions?: readonly {
+      readonly type: string;
+      readonly status: string;
+      readonly message?: string;
+    }[];
   };
 }
 
@@ -57,7 +63,10 @@ interface StatefulSet {
 }
 
 interface Resources {
-  readonly configmaps: { readonly metadata: Metadata };
+  readonly configmaps: {
+    readonly metadata: Metadata;
+    readonly data?: Readonly<Record<string, string>>;
+  };
   readonly pods: Pod;
   readonly secrets: Secret;
   readonly statefulsets: StatefulSet;
@@ -99,14 +108,20 @@ export class Kubernetes {
     await this.#call("APPLY", "secrets", `/${name}?fieldManager=cairn-${randomUUID()}`, body);
   }
 
-  /** Applies a JSON merge patch, in which null removes a field. The statuses in `ignored` are not errors. */
+  /** Creates or updates a ConfigMap that belongs to the hooks. */
+  async applyConfigMap(name: string, fields: object): Promise<void> {
+    const body = { apiVersion: "v1", kind: "ConfigMap", ...fields };
+    await this.#call("APPLY", "configmaps", `/${name}?fieldManager=cairn&force=true`, body);
+  }
+
+  /** Applies a JSON merge patch, in which null removes a field. */
   async patch(
     kind: keyof Resources,
     name: string,
     body: object,
-    ignored: readonly number[] = [],
+    fieldManager = "cairn",
   ): Promise<void> {
-    await this.#call("PATCH", kind, `/${name}`, body, ignored);
+    await this.#call("PATCH", kind, `/${name}?fieldManager=${fieldManager}`, body);
   }
 
   /** Tries a merge patch without storing the result. Resolves to false if the object exists and would be invalid. */

@@ -24,7 +24,7 @@ function run(step, paused, pageAt) {
     pods: async () => [POD],
     get: async () => STATEFUL_SET,
     allowsPatch: async () => true,
-    patch: () => Promise.reject(new Error(STOPPED)),
+    applyConfigMap: () => Promise.reject(new Error(STOPPED)),
     evict: () => Promise.reject(new Error(STOPPED)),
   };
   const release = { name: "a", size: 1, certificates: [], hasVolumes: false, paused };
@@ -57,16 +57,22 @@ test.each([
 });
 
 test("members without volumes are forbidden to bootstrap once one of them has been ready", async () => {
-  const patchesFor = async (hasVolumes, pods) => {
-    const patches = [];
-    const kubernetes = { patch: async (...words) => patches.push(words) };
+  const appliedFor = async (hasVolumes, pods, data = {}) => {
+    const applied = [];
+    const kubernetes = {
+      get: async (_, name) => ({ metadata: { name, uid: "uid" }, data }),
+      applyConfigMap: async (_, fields) => applied.push(fields),
+    };
     await forbidBootstrap({ release: { name: "a", hasVolumes }, kubernetes }, pods);
-    return patches;
+    return applied;
   };
   const data = { ETCD_FORBID_BOOTSTRAP: "true" };
-  expect(await patchesFor(false, [POD])).toEqual([["configmaps", "a-members", { data }, [404]]]);
-  expect(await patchesFor(false, [{ ...POD, status: { phase: "Pending" } }])).toEqual([]);
-  expect(await patchesFor(true, [POD])).toEqual([]);
+  const metadata = { name: "a-forbid-bootstrap", ownerReferences: [{ name: "a-members" }] };
+  expect(await appliedFor(false, [POD])).toMatchObject([{ metadata, data }]);
+  // This is a paused release of chart 0.4.0.
+  expect(await appliedFor(false, [], data)).toMatchObject([{ metadata, data }]);
+  expect(await appliedFor(false, [{ ...POD, status: { phase: "Pending" } }])).toEqual([]);
+  expect(await appliedFor(true, [POD])).toEqual([]);
 });
 
 test("a rollout fails at once if an updated member has found the archive empty", async () => {

@@ -16,16 +16,27 @@ const FAULTS = [
 
 /**
  * Tells all future members that the cluster exists. Whichever setting leads them to an empty archive, they then wait
- * instead of bootstrapping. The variable is in no manifest, so it outlasts upgrades and rollbacks, but not the release.
+ * instead of bootstrapping. The ConfigMap is in no manifest, so it outlasts upgrades and rollbacks, even forced ones.
+ * Kubernetes deletes it together with the release's own ConfigMap.
  */
 export async function forbidBootstrap(
   { release, kubernetes }: Hook,
   pods: readonly Pod[],
 ): Promise<void> {
-  if (release.hasVolumes || !pods.some(isReady)) return;
-  const data = { ETCD_FORBID_BOOTSTRAP: "true" };
+  if (release.hasVolumes) return;
+  const members = await kubernetes.get("configmaps", `${release.name}-members`);
   // If somebody has deleted the ConfigMap, the upgrade must continue so that it creates a new one.
-  await kubernetes.patch("configmaps", `${release.name}-members`, { data }, [404]);
+  if (members === null) return;
+  // Chart 0.4.0 kept the variable in the release's ConfigMap, and its cluster may be paused.
+  if (!pods.some(isReady) && members.data?.ETCD_FORBID_BOOTSTRAP === undefined) return;
+  const { name, uid } = members.metadata;
+  await kubernetes.applyConfigMap(`${release.name}-forbid-bootstrap`, {
+    metadata: {
+      name: `${release.name}-forbid-bootstrap`,
+      ownerReferences: [{ apiVersion: "v1", kind: "ConfigMap", name, uid }],
+    },
+    data: { ETCD_FORBID_BOOTSTRAP: "true" },
+  });
 }
 
 /** Rejects if a member with the release's settings has found the archive empty, so that a rollback can follow soon. */

@@ -15,6 +15,17 @@ export function isReady({ status }: Pod): boolean {
   );
 }
 
+export function hasRevision({ metadata }: Pod, revision: string | undefined): boolean {
+  return metadata.labels?.["controller-revision-hash"] === revision;
+}
+
+/** Returns the reason why the scheduler has found no node for a pod, or undefined if it has reported none. */
+export function schedulingError({ metadata, status }: Pod): string | undefined {
+  const condition = status.conditions?.find(({ type }) => type === "PodScheduled");
+  if (condition?.status !== "False") return undefined;
+  return `${metadata.name} has no node (see "Placement" in the chart's README): ${condition.message}`;
+}
+
 /** Whether the member has never started, or says that it has no data. */
 export async function isEmpty(hook: Hook, pod: Pod): Promise<boolean> {
   return pod.status.phase === "Pending" || WAITING.test(await hook.page(pod, "/readyz"));

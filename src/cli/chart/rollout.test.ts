@@ -11,7 +11,7 @@ function stepOf(letters: string, options = {}) {
       : { health: HEALTH[letter.toLowerCase()], isOutdated: letter === letter.toLowerCase() },
   );
   const rollout = { name: "a", replicas: pods.length, hasVolumes: false, isStalled: false, pods };
-  return nextRolloutStep({ ...rollout, ...options });
+  return nextRolloutStep({ ...rollout, evicted: new Set(), ...options });
 }
 
 test.each([
@@ -54,4 +54,11 @@ test("members with volumes and without a quorum are updated, but not during an e
 test("surplus pods must be gone before another one stops", () => {
   expect(stepOf("r-t", { replicas: 1 })).toEqual({ kind: "wait", reason: "a-2 to stop" });
   expect(stepOf("---", { replicas: 0 })).toEqual({ kind: "done" });
+});
+
+test("a rollout ends without a member only if there is a quorum and no pod is outdated", () => {
+  const kinds = ["RUR", "R-R", "RTR", "UUR", "U", "rUR", "RtR"].map(
+    (letters) => stepOf(letters, { isStalled: true }).kind,
+  );
+  expect(kinds).toEqual(["done", "done", "done", "wait", "wait", "wait", "wait"]);
 });

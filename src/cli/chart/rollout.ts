@@ -7,6 +7,8 @@ export interface PodState {
   /** `empty` means that the member has never started, or says that it has no data. */
   readonly health: "ready" | "unready" | "empty" | "terminating";
   readonly isOutdated: boolean;
+  /** Whether the pod is so new that it is expected to become ready soon. */
+  readonly isStarting: boolean;
 }
 
 export interface Rollout {
@@ -17,6 +19,8 @@ export interface Rollout {
   readonly pods: readonly (PodState | null)[];
   /** Whether the pods have been in this state for longer than an election takes. */
   readonly isStalled: boolean;
+  /** Ordinals of the pods that this rollout has stopped while they were ready. */
+  readonly evicted: ReadonlySet<number>;
 }
 
 export type RolloutStep =
@@ -26,7 +30,7 @@ export type RolloutStep =
   | { readonly kind: "evict" | "delete"; readonly ordinal: number };
 
 export function nextRolloutStep(rollout: Rollout): RolloutStep {
-  const { name, replicas, hasVolumes, pods, isStalled } = rollout;
+  const { name, replicas, hasVolumes, pods, isStalled, evicted } = rollout;
   const surplus = pods.findLastIndex((pod) => pod !== null);
   if (surplus >= replicas) return { kind: "wait", reason: `${name}-${surplus} to stop` };
   const ordinals = Array.from({ length: replicas }, (_, ordinal) => ordinal);
@@ -39,8 +43,15 @@ export function nextRolloutStep(rollout: Rollout): RolloutStep {
     // By going upwards, a stalled rollout leaves it no pod to replace above that one.
     return outdated.length === 0 ? { kind: "done" } : { kind: "evict", ordinal: outdated[0]! };
   }
+  const hasQuorum = down.length < replicas / 2;
+  // With nothing left to replace, a member that is down for another reason must not fail the upgrade or its rollback.
+  const isAwaited = (ordinal: number): boolean =>
+    evicted.has(ordinal) || (!isStalled && (pods[ordinal]?.isStarting ?? true));
+  if (hasQuorum && !pods.some((pod) => pod?.isOutdated) && !down.some(isAwaited)) {
+    return { kind: "done" };
+  }
   // The update may be what repairs a pod that is down. A single member with a volume has nobody to wait for.
-  const isRedundant = (replicas === 1 && hasVolumes) || down.length < replicas / 2;
+  const isRedundant = (replicas === 1 && hasVolumes) || hasQuorum;
   const broken = outdated.filter((ordinal) => down.includes(ordinal));
   const ordinal = broken.findLast(
     (each) => pods[each]!.health === "empty" || isRedundant || (hasVolumes && isStalled),

@@ -58,7 +58,9 @@ export async function updateCertificates(hook: Hook): Promise<void> {
     const hasNames = (metadata.annotations?.[DNS_NAMES] ?? "") === annotations[DNS_NAMES];
     if (hasNames && data?.["ca.crt"] === authority["tls.crt"]) continue;
     const patch = { metadata: { annotations }, data: issue(hook, each, authority) };
-    await kubernetes.patch("secrets", each.secret, patch);
+    // Old revisions of a release from chart 0.3.0 contain the secret. A rollback to them fails if another field manager
+    // has changed it.
+    await kubernetes.patch("secrets", each.secret, patch, "helm");
     hook.log(`issued a new certificate in the secret ${each.secret}`);
   }
 }

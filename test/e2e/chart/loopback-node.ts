@@ -266,6 +266,7 @@ function programOf(image, [program, ...words]) {
     return [program === "etcd" ? referenceProgram("etcd") : program, ...words];
   const role = program === "cairn" ? words.shift() : { etcd: "server", etcdctl: "ctl" }[program];
   if (role === undefined) throw new Error(`the image has no ${program}`);
-  if (image === `cairn:v${PREVIOUS.version}`) return [previousProgram(), role, ...words];
+  const version = image.slice("cairn:v".length);
+  if (version in PREVIOUS) return [previousProgram(version), role, ...words];
   return [...cairnCommand(role), ...words];
 }

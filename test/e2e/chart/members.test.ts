@@ -21,6 +21,7 @@ async function upgradeWithPendingPod(cluster) {
 
   const release = await cluster.keepPending("cairn-0");
   const before = await uids();
+  await cluster.shell(UPGRADE);
   const upgraded = cluster.shell(`${UPGRADE} --set quota=1Gi`);
   const isWaiting = until(() => cluster.logs().includes("replacing cairn-0\nwaiting for cairn-0"));
   await Promise.race([isWaiting, upgraded]);

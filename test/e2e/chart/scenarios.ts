@@ -7,7 +7,6 @@ import { Pages } from "../../soak/engines/machines.ts";
 import { allCommandBlocks } from "../documents/command-blocks.ts";
 import { ENGINES } from "../documents/page-steps.ts";
 import { stepOf } from "../documents/steps.ts";
-import { PREVIOUS } from "./previous-release.ts";
 
 export interface Cluster {
   /** Runs shell commands in a folder with deploy/helm, test/e2e/chart and the other charts. Rejects if one fails. */
@@ -26,6 +25,7 @@ const UNINSTALL = `helm uninstall cairn
   kubectl wait --for=delete pod -l app.kubernetes.io/component=member --timeout=5m`;
 const DELETE_DATA = "kubectl delete pvc,secret --all";
 const FROM_PREVIOUS = "helm upgrade cairn deploy/helm/cairn --reset-then-reuse-values --wait";
+const OTHER_ARCHIVE = `--set-json 'extraVolumes=[{"name":"archive","hostPath":{"path":"/shared/other"}}]'`;
 const ETCD_CHART = "test/e2e/chart/bitnami-layout";
 const ETCD_ENDPOINT = "my-etcd-0.my-etcd-headless.default.svc.cluster.local:2379";
 
@@ -40,12 +40,6 @@ export const STORAGE_CLASS = {
   allowVolumeExpansion: true,
 };
 
-/** With this rule, a member whose node is cordoned has nowhere else to run. */
-const ONE_PER_NODE = {
-  topologyKey: "kubernetes.io/hostname",
-  labelSelector: { matchLabels: { "app.kubernetes.io/component": "member" } },
-};
-
 /** Returns the command that installs a chart without volumes, with an archive of that name. */
 export function installWithoutVolumes(archive: string, chart = "deploy/helm/cairn"): string {
   const values = {
@@ -53,9 +47,6 @@ export function installWithoutVolumes(archive: string, chart = "deploy/helm/cair
     archive: { url: `file:///archive/${archive}` },
     extraVolumes: [{ name: "archive", hostPath: { path: "/shared/archive" } }],
     extraVolumeMounts: [{ name: "archive", mountPath: "/archive" }],
-    affinity: {
-      podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [ONE_PER_NODE] },
-    },
   };
   return `echo '${JSON.stringify(values)}' | helm install cairn ${chart} --values - --wait`;
 }
@@ -194,23 +185,29 @@ function scenariosOf(cluster: Cluster) {
       await expectCluster(1);
     },
     async "no empty cluster starts if a setting leads to another archive"() {
-      const elsewhere = `--set-json 'extraVolumes=[{"name":"archive","hostPath":{"path":"/shared/other"}}]'`;
-      await expectRejection(`${UPGRADE} ${elsewhere}`, "finish");
+      await expectRejection(`${UPGRADE} ${OTHER_ARCHIVE}`, "finish");
       await shell("helm rollback cairn --wait");
       await expectCluster(1);
       await shell(`${UPGRADE} --set size=3; ${UPGRADE} --set paused=true`);
-      await expectRejection(`${UPGRADE} --set paused=false ${elsewhere}`, "finish");
-      await shell(`${UPGRADE} --set paused=false ${elsewhere.replace("other", "archive")}`);
+      await expectRejection(`${UPGRADE} --set paused=false ${OTHER_ARCHIVE}`, "finish");
+      await shell(`${UPGRADE} --set paused=false ${OTHER_ARCHIVE.replace("other", "archive")}`);
       await expectCluster(3);
     },
   };
   const pending = {
-    async "an upgrade stops no member while one pod is pending, and continues afterwards"() {
+    async "while one pod is pending, only an upgrade that must stop a member waits"() {
       await shell(installWithoutVolumes("pending"));
       await etcdctl("cairn-0", "put greeting hello");
       const release = await cluster.keepPending("cairn-0");
       const before = await podIds("cairn-1 cairn-2");
-      await assert.rejects(shell(`${UPGRADE} --set quota=1Gi --timeout=1m`), /post-upgrade/);
+      await shell(UPGRADE);
+      const change = `${UPGRADE} --set quota=1Gi --timeout=1m`;
+      await assert.rejects(shell(`${change} --rollback-on-failure`), /has been rolled back/);
+      // Revision 3 has the change, so this rollback cannot finish.
+      await assert.rejects(shell("helm rollback cairn 3 --timeout=5s"));
+      await assert.rejects(shell(change), /another operation/);
+      await documented("kubectl delete secret -l owner=helm");
+      await assert.rejects(shell(change), /post-upgrade/);
       assert.equal(await podIds("cairn-1 cairn-2"), before);
       assert.equal(await etcdctl("cairn-2", "put during upgrade"), "OK\n");
       release();
@@ -240,9 +237,9 @@ function scenariosOf(cluster: Cluster) {
     },
   };
   const upgrade = {
-    async "a release of the previous chart is upgraded with its certificates, and rolled back"() {
+    async "a release of chart 0.3.0 is upgraded with its certificates, and rolled back"() {
       const values = "auth.rootPassword=secret,extraArgs={--data-dir=/var/lib/etcd/own}";
-      await shell(`helm install cairn previous/chart --set '${values}' --wait`);
+      await shell(`helm install cairn 0.3.0/chart --set '${values}' --wait`);
       await etcdctl("cairn-0", "put greeting hello");
       const before = [await memberIds(), await secrets()];
       await shell(`${FROM_PREVIOUS}; helm test cairn`);
@@ -250,13 +247,16 @@ function scenariosOf(cluster: Cluster) {
       await expectCluster(3);
       assert.deepEqual([await memberIds(), await secrets()], before);
       await assert.rejects(shell(`${UPGRADE} --set-json 'extraArgs=[]'`), /etcd\/own in extraArgs/);
-      await shell("helm rollback cairn --wait; kubectl rollout status statefulset/cairn");
-      await expectVersion(PREVIOUS.version);
+      await shell(`${UPGRADE} --set 'service.extraDnsNames={kv.example}'`);
+      assert.doesNotMatch(await shell("helm get manifest cairn"), /kubernetes.io\/tls/);
+      assert.equal(await secrets(), before[1]);
+      await shell("helm rollback cairn 1 --wait; kubectl rollout status statefulset/cairn");
+      await expectVersion("0.3.0");
       await expectCluster(3);
       await shell(`${UNINSTALL}; ${DELETE_DATA}`);
     },
     async "a release without volumes and without peer TLS gets a join secret, and is rolled back"() {
-      await shell(`${installWithoutVolumes("upgrade", "previous/chart")} --set tls.peers=false`);
+      await shell(`${installWithoutVolumes("upgrade", "0.3.0/chart")} --set tls.peers=false`);
       await etcdctl("cairn-0", "put greeting hello");
       await shell(`${UPGRADE} --timeout=9m; helm test cairn`);
       await expectVersion(CAIRN_VERSION);
@@ -264,7 +264,7 @@ function scenariosOf(cluster: Cluster) {
       const secret = await shell("kubectl get secret cairn-join -o 'jsonpath={.data.secret}'");
       assert.match(atob(secret), /^[0-9a-f]{64}$/);
       await shell(`${UPGRADE} --set paused=true; helm rollback cairn 1 --no-hooks --wait`);
-      await expectVersion(PREVIOUS.version);
+      await expectVersion("0.3.0");
       await expectCluster(3);
     },
     async "it is upgraded again, although the join secret already exists"() {
@@ -273,10 +273,30 @@ function scenariosOf(cluster: Cluster) {
       await expectCluster(3);
     },
   };
+  const forced = {
+    async "a release of chart 0.4.0 is upgraded"() {
+      await shell(installWithoutVolumes("forced", "0.4.0/chart"));
+      await etcdctl("cairn-0", "put greeting hello");
+      const before = await secrets();
+      await shell(`${UPGRADE}; helm test cairn`);
+      await expectVersion(CAIRN_VERSION);
+      await expectCluster(3);
+      assert.equal(await secrets(), before);
+    },
+    async "no empty cluster starts after Helm has replaced the objects of a paused release"() {
+      await shell(`${UPGRADE} --set paused=true --force-replace --server-side=false`);
+      await expectRejection(`${UPGRADE} --set paused=false ${OTHER_ARCHIVE}`, "finish");
+    },
+    async "the release is rolled back to chart 0.4.0"() {
+      await shell("helm rollback cairn 1 --wait");
+      await expectVersion("0.4.0");
+      await expectCluster(3);
+    },
+  };
   const parent = {
     async "two copies in a parent chart select only their own pods after an upgrade"() {
       const values = "first.fullnameOverride=cairn,second.fullnameOverride=other,second.size=1";
-      await shell(`helm install cairn previous/parent --set ${values} --wait`);
+      await shell(`helm install cairn 0.3.0/parent --set ${values} --wait`);
       await etcdctl("cairn-0", "put greeting hello");
       await shell("helm upgrade cairn ./parent --reset-then-reuse-values --wait");
       await expectVersion(CAIRN_VERSION);
@@ -320,7 +340,7 @@ function scenariosOf(cluster: Cluster) {
       await shell("kubectl delete pod client");
     },
   };
-  return { volumes, diskless, pending, restore, upgrade, parent, bitnami };
+  return { volumes, diskless, pending, restore, upgrade, forced, parent, bitnami };
 }
 
 /** Runs the scenarios with these names, or all of them. Rejects at the first step that fails. */

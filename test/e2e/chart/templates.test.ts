@@ -191,6 +191,43 @@ describeWithProgram("helm", "conda-forge", "with Helm", () =>
       }
     });
 
+    test("keeps the members' annotations from the hooks", () => {
+      const pods = podsOf(render({ memberAnnotations: { inject: "true" } }));
+      const annotated = pods.filter(({ metadata }) => metadata.annotations.inject === "true");
+      expect(annotated.map(({ spec }) => spec.containers[0].command[0])).toEqual(["etcd", "etcd"]);
+    });
+
+    test("changes an object that Argo CD compares if only a hook uses a value", () => {
+      const compared = [
+        {},
+        { service: { extraDnsNames: ["kv.example"] } },
+        { exportToEtcd: EXPORT },
+        { exportToEtcd: { ...EXPORT, shellImage: "shell:2" } },
+      ].map((values) =>
+        render({ ...values, paused: true }).filter(
+          ({ metadata }) => !metadata.annotations?.["helm.sh/hook"],
+        ),
+      );
+      expect(new Set(compared.map((each) => JSON.stringify(each))).size).toBe(4);
+    });
+
+    test("supports the hooks of an image that is pinned to 0.4", () => {
+      const manifests = render({ ...DISKLESS, image: { tag: "v0.4.0" } });
+      expect(find(manifests, "Pod").spec.containers[0].command).toEqual(["cairn", "ctl", "doctor"]);
+      expect(find(manifests, "Role", "demo-cairn-finish").rules).toContainEqual(
+        expect.objectContaining({ resourceNames: ["demo-cairn-members"], verbs: ["patch"] }),
+      );
+    });
+
+    test("counts a drained node when it spreads the members", () => {
+      const { spec } = find(renderCase("defaults"), "StatefulSet").spec.template;
+      expect(spec.topologySpreadConstraints[0]).toMatchObject({
+        topologyKey: "kubernetes.io/hostname",
+        whenUnsatisfiable: "DoNotSchedule",
+        nodeTaintsPolicy: "Ignore",
+      });
+    });
+
     test("asks cert-manager for every secret that the members mount", () => {
       const manifests = renderCase("an issuer");
       const certificates = manifests

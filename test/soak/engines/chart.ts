@@ -42,11 +42,11 @@ function replaceVolumes(): void {
   control.do(`kubectl delete -f volumes.yaml; echo '${list}' | kubectl apply -f -`);
 }
 
-function writePreviousImage(outfile: string): void {
-  const executable = previousProgram();
+function writePreviousImage(version: string, outfile: string): void {
+  const executable = previousProgram(version);
   const architecture = process.arch === "x64" ? "amd64" : "arm64";
   const cLibrary = installedCLibrary(executable, architecture);
-  const common = { version: PREVIOUS.version, time: 0 };
+  const common = { version, time: 0 };
   const image = buildImage({ executable, cLibrary, documents: {}, architecture, ...common });
   writeImageArchive([image], { ...common, outfile });
 }
@@ -60,11 +60,12 @@ try {
   startKubernetes();
   replaceVolumes();
   for (const name of ["archive", "other"]) sharedDirectory(name);
-  writePreviousImage(join(shared, "previous.tar"));
+  const versions = Object.keys(PREVIOUS);
+  for (const version of versions) writePreviousImage(version, join(shared, `${version}.tar`));
   const image = readdirSync(dirname(release)).find((name) => name.includes("-image-"))!;
   cpSync(join(dirname(release), image), join(shared, image));
   for (const node of nodes) {
-    for (const file of ["previous.tar", image])
+    for (const file of [...versions.map((version) => `${version}.tar`), image])
       node.do(`ctr -n k8s.io images import /shared/${file}`);
   }
   cpSync(join(programs, "helm"), control.path("usr/local/bin/helm"));

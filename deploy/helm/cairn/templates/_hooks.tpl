@@ -1,6 +1,6 @@
 {{/*
 The spec of a pod that runs a command of cairn with the credentials of an administrator. The argument is a dict with
-root, words, and optionally account and isEarly. An early pod runs before the secrets of a new release exist.
+root, words, account, and optionally isEarly. An early pod runs before the secrets of a new release exist.
 */}}
 {{- define "cairn.commandPod" -}}
 {{- $isEarly := .isEarly | default false -}}
@@ -13,10 +13,8 @@ root, words, and optionally account and isEarly. An early pod runs before the se
 {{- end -}}
 {{ include "cairn.pod" .root }}
 restartPolicy: Never
-automountServiceAccountToken: {{ not (empty .account) }}
-{{- with .account }}
-serviceAccountName: {{ . }}
-{{- end }}
+automountServiceAccountToken: true
+serviceAccountName: {{ .account }}
 containers:
   - name: cairn
     {{- include "cairn.container" .root | nindent 4 }}

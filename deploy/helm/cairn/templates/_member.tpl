@@ -12,7 +12,7 @@
 - --quota-backend-bytes={{ include "cairn.quotaBytes" . }}
 - --auto-compaction-retention={{ .Values.compactionRetention }}
 - --auto-disarm
-{{- if not (regexMatch "^v?0\\.4\\." .Values.image.tag) }}
+{{- if not (include "cairn.hasOldImage" .) }}
 - --compact-when-full
 {{- end }}
 {{- if .Values.tls.clients }}
@@ -100,3 +100,23 @@
 
 {{/* The time in which the last member must archive the remaining writes. */}}
 {{- define "cairn.graceSeconds" -}}60{{- end -}}
+
+{{/*
+With Ignore, a drained or failed node still counts as an empty node, so its member waits instead of joining another one.
+Earlier charts used Honor. Their releases keep it until each member has a node of its own, because a cluster with too
+few untainted nodes could not schedule the replaced pods.
+*/}}
+{{- define "cairn.nodeTaintsPolicy" -}}
+{{- $policy := "Ignore" -}}
+{{- range dig "spec" "template" "spec" "topologySpreadConstraints" list (include "cairn.installed" . | fromJson) -}}
+  {{- if and (eq .topologyKey "kubernetes.io/hostname") (eq (get . "nodeTaintsPolicy") "Honor") -}}
+    {{- $nodes := list -}}
+    {{- range until (int $.Values.size) -}}
+      {{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" (include "cairn.name" $) .) -}}
+      {{- $nodes = append $nodes (dig "spec" "nodeName" "" $pod) -}}
+    {{- end -}}
+    {{- if lt (compact $nodes | uniq | len) (len $nodes) }}{{ $policy = "Honor" }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- $policy -}}
+{{- end -}}

@@ -24,7 +24,7 @@
   {{- fail "the chart's hooks require cairn 0.4.0 or later: clear image.tag, or set it to a newer release" -}}
 {{- end -}}
 {{- $account := .Values.serviceAccount -}}
-{{- if and $account.create (has $account.name (list "default" (printf "%s-prepare" $name) (printf "%s-finish" $name))) -}}
+{{- if and $account.create (has $account.name (list "default" (printf "%s-prepare" $name) (printf "%s-finish" $name) (printf "%s-doctor" $name))) -}}
   {{- fail (printf "serviceAccount.name cannot be %s, because another service account has that name" $account.name) -}}
 {{- end -}}
 {{- range keys (.Values.monitoring.labels | default dict) -}}

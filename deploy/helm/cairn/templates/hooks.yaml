@@ -1,4 +1,4 @@
-{{- /* Both jobs run `cairn chart`, whose source in src/cli/chart explains their steps. */}}
+{{- /* The two jobs and the test run `cairn chart`, whose source in src/cli/chart explains their steps. */}}
 {{- $name := include "cairn.name" . }}
 {{- $size := printf "--size=%d" (int .Values.size) }}
 {{- $certificates := include "cairn.certificates" . | fromJson }}
@@ -41,10 +41,13 @@
 {{- $finish := list (merge (dict "verbs" (list "get" "delete")) $onPods) (merge $evict $onPods) }}
 {{- $finish = append $finish (merge (dict "verbs" (list "get")) $onSet) }}
 {{- if not .Values.persistence.enabled }}
-  {{- $onMembers := dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list (printf "%s-members" $name)) }}
-  {{- $_ := set $onMembers "verbs" (list "patch") }}
-  {{- $prepare = append $prepare $onMembers }}
-  {{- $finish = append $finish $onMembers }}
+  {{- $onMaps := dict "apiGroups" (list "") "resources" (list "configmaps") }}
+  {{- $members := merge (dict "verbs" (list "get") "resourceNames" (list (printf "%s-members" $name))) $onMaps }}
+  {{- if include "cairn.hasOldImage" . }}{{ $_ := set $members "verbs" (list "patch") }}{{ end }}
+  {{- /* Some clusters require the right to delete an object from those who change its owner. */}}
+  {{- $guard := merge (dict "verbs" (list "patch" "create" "delete") "resourceNames" (list (printf "%s-forbid-bootstrap" $name))) $onMaps }}
+  {{- $prepare = concat $prepare (list $members $guard) }}
+  {{- $finish = concat $finish (list $members $guard) }}
 {{- end }}
 {{- $onSecrets := dict "apiGroups" (list "") "resources" (list "secrets") }}
 {{- if .Values.tls.peers }}
@@ -74,7 +77,27 @@
 {{- $hook := dict "root" . "name" "finish" "events" "post-install,post-upgrade,post-rollback" "phase" "Sync" }}
 {{- $words := list "chart" "finish" $size (toJson $release) }}
 {{- $pod := include "cairn.commandPod" (dict "root" . "words" $words "account" (printf "%s-finish" $name)) }}
+{{- $job := include "cairn.hookJob" (merge (dict "weight" 0 "pod" $pod) $hook) }}
+{{- /* Argo CD does not compare hooks. This account is not a hook, so it shows a change that only the jobs would have. */}}
+{{- $checksum := print $job (include (print .Template.BasePath "/export.yaml") .) | sha256sum }}
+{{- $annotations := dict "annotations" (dict "cairn/hooks-checksum" $checksum) | toYaml }}
 ---
-{{ include "cairn.hookAccount" (merge (dict "rules" $finish "annotations" "") $hook) }}
+{{ include "cairn.hookAccount" (merge (dict "rules" $finish "annotations" $annotations) $hook) }}
 ---
-{{ include "cairn.hookJob" (merge (dict "weight" 0 "pod" $pod) $hook) }}
+{{ $job }}
+
+{{- $read := dict "verbs" (list "get") }}
+{{- $rules := list (merge dict $read $onPods) (merge dict $read $onSet) }}
+{{- $metadata := include "cairn.metadata" (list . "-doctor") | fromYaml }}
+{{- $annotations := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
+{{- $words := list "chart" "test" $size (toJson $release) }}
+{{- if include "cairn.hasOldImage" . }}{{ $words = list "ctl" "doctor" }}{{ end }}
+---
+{{ include "cairn.hookAccount" (dict "root" . "name" "doctor" "rules" $rules "annotations" "") }}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  {{- merge $metadata (include "cairn.podMetadata" (list . "hook" $annotations) | fromYaml) | toYaml | nindent 2 }}
+spec:
+  {{- include "cairn.commandPod" (dict "root" . "words" $words "account" $metadata.name) | nindent 2 }}

@@ -7,7 +7,6 @@
   {{- $founders = append $founders (printf "%s=%s" $pod (include "cairn.peerUrl" (list $ $pod))) }}
 {{- end }}
 # Only a member with an empty disk reads the founders. They are not in the pod template, so that 3 and 5 share it.
-# Without volumes, the hooks add ETCD_FORBID_BOOTSTRAP once the cluster exists.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -35,7 +34,7 @@ spec:
     metadata:
       {{- /* A member that was the only founder must restart when the cluster grows, so that it learns the others. */}}
       {{- $single := eq (int .Values.size) 1 | ternary (dict "cairn/single-founder" "true") dict }}
-      {{- include "cairn.podMetadata" (list . "member" $single) | nindent 6 }}
+      {{- include "cairn.podMetadata" (list . "member" (merge $single (.Values.memberAnnotations | default dict))) | nindent 6 }}
     spec:
       {{- include "cairn.pod" . | nindent 6 }}
       {{- $account := .Values.serviceAccount }}
@@ -51,14 +50,16 @@ spec:
         {{- range .Values.topologySpreadConstraints }}
         - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $members) | toJson }}
         {{- else }}
-        {{- $actions := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
-        {{- range $key, $action := $actions }}
-        - topologyKey: {{ $key }}
+        - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: {{ $action }}
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: {{ include "cairn.nodeTaintsPolicy" $ }}
+          labelSelector: {{ toJson $members }}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
           nodeTaintsPolicy: Honor
           labelSelector: {{ toJson $members }}
-        {{- end }}
         {{- end }}
       containers:
         - name: cairn
@@ -71,6 +72,10 @@ spec:
             {{- end }}
           envFrom:
             - configMapRef: { name: {{ $name }}-members }
+            {{- if not .Values.persistence.enabled }}
+            # The hooks create this ConfigMap once the cluster exists.
+            - configMapRef: { name: {{ $name }}-forbid-bootstrap, optional: true }
+            {{- end }}
             {{- with .Values.archive.credentialsSecret }}
             - secretRef: { name: {{ quote . }} }
             {{- end }}
