@@ -8,7 +8,7 @@ import type { Embedding } from "../base/embedding.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { Timer } from "../io/index.ts";
-import type { FetchedState, Member } from "../server/index.ts";
+import type { Member, VerifiedDatabase } from "../server/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -123,7 +123,11 @@ export type Ending =
   /** A received snapshot does not fit into memory beside the current state. A start adopts it, as after a crash. */
   | { readonly kind: "load-snapshot" }
   /** The database is corrupt. Without `fetched`, the archive is restored once the memory of the member is free. */
-  | { readonly kind: "repair"; readonly cause: Corruption; readonly fetched: FetchedState | null }
+  | {
+      readonly kind: "repair";
+      readonly cause: Corruption;
+      readonly fetched: VerifiedDatabase | null;
+    }
   | Leave
   /** A member in memory was replaced, but its successor is gone. The next one starts without data, and takes over. */
   | { readonly kind: "take-over" }

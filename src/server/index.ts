@@ -10,7 +10,6 @@ export { checkSpace, removeStaged, StagedFile } from "./install/staged-file.ts";
 export { switchDatabase } from "./install/switch-database.ts";
 export {
   type VerifiedDatabase,
-  type VerifiedDatabase as FetchedState,
   verifyDatabase,
 } from "./install/verify-database.ts";
 export type { ChangingLimits, SettingsReader } from "./maintenance/member-settings.ts";

@@ -32,7 +32,6 @@ export interface RestoreApplierParts {
   readonly replacement: Pick<StateReplacement, "replaceNow">;
   readonly database: Database;
   readonly disk: Disk;
-  readonly directory: string;
   readonly databasePath: string;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -19,7 +19,7 @@ import type { AgreedMembers } from "../../state/cluster/index.ts";
 import type { EntryChain } from "../../state/machine/index.ts";
 import type { WriteAheadLog } from "../../wal/index.ts";
 import { contradictsChain, OTHER_HISTORY } from "../install/compare-history.ts";
-import { removeStaged, StagedFile } from "../install/staged-file.ts";
+import { removeStaged, StagedFile, type StagingDisk } from "../install/staged-file.ts";
 import { type VerifiedDatabase, verifyDatabase } from "../install/verify-database.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import { correctDatabase } from "./correct-database.ts";
@@ -34,8 +34,8 @@ export interface SnapshotReceiverParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
-  readonly reservedBytes: number;
-  readonly chain?: EntryChain;
+  readonly staging: StagingDisk;
+  readonly chain: EntryChain;
   readonly memory: Pick<MemoryGuard, "isExhausted">;
   /** Returns an unpredictable seed for the new key index. */
   readonly hashSeed: () => number;
@@ -91,15 +91,11 @@ export class SnapshotReceiver {
   }
 
   #create({ message, sizeBytes }: SnapshotTransfer): StagedFile | null {
-    const { files, logger, reservedBytes, clock, instruments } = this.#parts;
+    const { files, logger, staging, clock, instruments } = this.#parts;
     const { index } = message.snapshot;
     const path = files.partPathOf(index);
     try {
-      const file = new StagedFile(
-        { disk: files.disk, walSegmentBytes: reservedBytes },
-        path,
-        sizeBytes,
-      );
+      const file = new StagedFile(staging, path, sizeBytes);
       file.observeSync = () => {
         const startMs = clock.monotonicMs();
         return () =>
@@ -304,7 +300,7 @@ class Arriving implements SnapshotSink {
 
   #mismatch(found: VerifiedDatabase): string | null {
     const { snapshot } = this.#transfer.message;
-    if (this.#parts.chain && contradictsChain(found, this.#parts.chain)) return OTHER_HISTORY;
+    if (contradictsChain(found, this.#parts.chain)) return OTHER_HISTORY;
     if (found.index !== snapshot.index || found.term !== snapshot.term) {
       return (
         `it contains the state at index ${found.index} (term ${found.term}), but ` +

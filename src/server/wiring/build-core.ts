@@ -6,7 +6,6 @@
 import { AlarmType, errStopped } from "../../api/index.ts";
 import { Background, type Pacing } from "../../io/index.ts";
 import type { MembershipChange, SnapshotMetadata } from "../../raft/index.ts";
-import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { Access } from "../access/access.ts";
 import { DatabaseCommitter } from "../background/database-committer.ts";
 import { CorruptionGuard } from "../corruption/corruption-guard.ts";
@@ -50,12 +49,6 @@ import { StateReplacement } from "../snapshots/state-replacement.ts";
 import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
 import { openState } from "./member-state.ts";
 import type { PartList } from "./part-list.ts";
-
-/**
- * Segments' worth of disk space that an arriving snapshot must leave free, because the log
- * continues meanwhile.
- */
-const RESERVED_SEGMENTS = 1;
 
 /** Heartbeat intervals for which proposals that were sent to a dead leader wait for the next one. */
 const ORPHAN_WAIT_HEARTBEATS = 2;
@@ -239,7 +232,8 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     clock,
     logger,
     instruments,
-    reservedBytes: RESERVED_SEGMENTS * (options.walSegmentBytes ?? DEFAULT_SEGMENT_BYTES),
+    staging: options,
+    chain: stateMachine.chain,
     memory,
     hashSeed: () => random.uint32(),
     commitIndex: () => node.commit(),
@@ -290,7 +284,6 @@ export function buildCore(options: MemberOptions, events: MemberEvents, parts: P
     replacement: stateReplacement,
     database,
     disk,
-    directory: storage.snapshotDirectory,
     databasePath: storage.databasePath,
     clock,
     logger,

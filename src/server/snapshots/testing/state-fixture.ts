@@ -64,7 +64,7 @@ export class StateFixture {
       clock,
       logger,
       instruments: state.instruments,
-      reservedBytes: RESERVED_BYTES,
+      staging: { disk, walSegmentBytes: RESERVED_BYTES },
       chain: state.stateMachine.chain,
       memory,
       hashSeed: () => 5,
