@@ -3,6 +3,7 @@
  * if its disk is empty or another instance went on without it. So for a cluster of one the disk is only a
  * cache, and any machine can be the next one. The decision depends only on its argument.
  */
+import { rebuildAdvice } from "../../base/recovery-advice.ts";
 import { nextStep, type Observation, type Step } from "../../self-managed/index.ts";
 import type { StoredEpoch } from "../archive/epoch-file.ts";
 
@@ -284,7 +285,7 @@ function planFounder({ archiveUrl: url, timelines }: ArchiveFacts, founding: Fou
   return reject(
     `${url} contains the data of a cluster (${timelines.at(-1)}), but this member has no ` +
       "data and no other member is running. If the others still have their data, start them " +
-      `first. If all disks are lost, restore each member: cairn util restore --from ${url}. ` +
+      `first. If all disks are lost, ${rebuildAdvice(`--from ${url}`)}. ` +
       `For a new cluster, choose another location, such as ${url}/new`,
   );
 }
@@ -293,7 +294,7 @@ function restore({ archivedIds = [] }: ArchiveFacts, timeline: string, reason: s
   if (archivedIds.length < 2) return { kind: "restore", timeline, reason };
   return reject(
     `the archive contains a cluster of ${archivedIds.length} members, which ` +
-      "a single member cannot take over: use cairn util restore",
+      `a single member cannot take over. To rebuild it, ${rebuildAdvice("--from ARCHIVE")}`,
   );
 }
 
