@@ -47,6 +47,7 @@ export type {
   Dial,
   EmbeddedLink,
   PeerAddresses,
+  StoreTarget,
   TlsOptions,
 } from "./options.ts";
 export { isTlsByDefault } from "./options.ts";

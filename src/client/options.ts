@@ -46,6 +46,14 @@ export interface EmbeddedLink {
   awaitsReturn(waitedMs: number, timeoutMs: number): boolean;
 }
 
+/** The argument of `connect` with which `open` and `startMember` create their clients. @internal */
+export interface StoreTarget {
+  readonly storeUrls: unknown;
+  readonly embedded?: EmbeddedLink;
+  /** Default for the option of the same name. */
+  readonly idempotencyKeys?: boolean;
+}
+
 export interface ClientOptions {
   readonly embedded?: EmbeddedLink | undefined;
   readonly clock: Clock;

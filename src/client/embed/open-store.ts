@@ -1,7 +1,8 @@
 /** One location that this process has opened: its member, which is started on demand, and its clients. */
 import type { EmbeddedLink } from "../index.ts";
-import { type ConnectOptions, connect, type Kv } from "../public/index.ts";
+import type { ConnectOptions, Kv } from "../public/index.ts";
 import { keepAliveDuring } from "./clock.ts";
+import { connectStore } from "./connect-store.ts";
 
 /** A running member that does not keep the program alive. */
 export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
@@ -62,7 +63,10 @@ export class OpenStore {
       awaitsReturn: (waitedMs, timeoutMs) =>
         this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     };
-    return connect({ storeUrls: url, embedded, idempotencyKeys: this.#parts.isDurable }, options);
+    return connectStore(
+      { storeUrls: url, embedded, idempotencyKeys: this.#parts.isDurable },
+      options,
+    );
   }
 
   async #runningMember(): Promise<StoreMember> {

@@ -2,7 +2,8 @@ import { lstatSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { CAIRN_VERSION } from "../../base/version.ts";
-import { type ConnectOptions, connect, type Kv } from "../public/index.ts";
+import type { ConnectOptions, Kv } from "../public/index.ts";
+import { connectStore } from "./connect-store.ts";
 import { type ParsedLocation, parseLocation, type StoreLocation, URL_SCHEME } from "./location.ts";
 import { MemberError } from "./member-error.ts";
 import { OpenStore, type StoreMember } from "./open-store.ts";
@@ -28,7 +29,7 @@ export async function open(location: StoreLocation, options?: ConnectOptions): P
   if (option !== undefined) {
     throw new TypeError(`open does not take the option "${option}" here; use startMember instead`);
   }
-  if (kind === "cluster") return connect({ storeUrls: location }, options);
+  if (kind === "cluster") return connectStore({ storeUrls: location }, options);
   const name = kind === "directory" ? realDirectory(text) : text;
   const stores = openStores();
   const store =

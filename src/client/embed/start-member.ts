@@ -1,5 +1,6 @@
 import type { EmbeddedLink } from "../index.ts";
-import { type ConnectOptions, connect, type Kv } from "../public/index.ts";
+import type { ConnectOptions, Kv } from "../public/index.ts";
+import { connectStore } from "./connect-store.ts";
 import { onFreePorts } from "./free-ports.ts";
 import { Keeper } from "./keeper.ts";
 import { MemberProcess } from "./member-process.ts";
@@ -74,7 +75,7 @@ async function start(settings: MemberSettings, port: number): Promise<LocalMembe
     url,
     signal: member.signal,
     connect(options) {
-      const kv = connect({ storeUrls: url, embedded }, options);
+      const kv = connectStore({ storeUrls: url, embedded }, options);
       clients.push(kv);
       return kv;
     },

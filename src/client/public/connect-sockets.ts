@@ -1,18 +1,10 @@
 /** `connect` for Node, Bun and Deno. */
 import { SystemClock } from "../../io/index.ts";
 import { Client } from "../client.ts";
-import type { EmbeddedLink } from "../options.ts";
+import type { StoreTarget } from "../options.ts";
 import { type ConnectOptions, connectWith, type NewClient } from "./connect.ts";
 import { newFetchClient } from "./connect-fetch.ts";
 import type { Kv } from "./kv.ts";
-
-/** The argument of `connect` with which `open` and `startMember` create their clients. @internal */
-interface StoreTarget {
-  readonly storeUrls: unknown;
-  readonly embedded?: EmbeddedLink;
-  /** Default for the option of the same name. */
-  readonly idempotencyKeys?: boolean;
-}
 
 const newClient: NewClient = (options, fetch) => {
   // Frameworks that bundle for Node also deploy to Workers, where sockets lack most options.
@@ -21,8 +13,6 @@ const newClient: NewClient = (options, fetch) => {
   return new Client({ ...options, clock: new SystemClock() });
 };
 
-/** @internal */
-export function connect(target: StoreTarget, options?: ConnectOptions): Kv;
 /**
  * Creates a client for a cluster. It connects on the first request, over gRPC if the runtime has
  * sockets, and otherwise with `fetch`.
@@ -33,10 +23,9 @@ export function connect(target: StoreTarget, options?: ConnectOptions): Kv;
 export function connect(
   urls: string | URL | readonly (string | URL)[],
   options?: ConnectOptions,
-): Kv;
-export function connect(urls: unknown, options?: ConnectOptions): Kv {
+): Kv {
   if (!("storeUrls" in Object(urls))) return connectWith(newClient, urls, options);
-  const target = urls as StoreTarget;
+  const target = urls as unknown as StoreTarget;
   const newStoreClient: NewClient = (settings, fetch) => {
     const { idempotencyKeys = target.idempotencyKeys } = settings;
     const client = newClient({ ...settings, embedded: target.embedded, idempotencyKeys }, fetch);
