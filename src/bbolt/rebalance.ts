@@ -6,6 +6,7 @@ import { compareBytes } from "../base/bytes.ts";
 import type { Unit } from "./cursor.ts";
 import { Node } from "./node.ts";
 import type { Page } from "./page.ts";
+import { PACKED_FILL_MIN } from "./spill.ts";
 
 /** Part of the running transaction that rebalancing needs. */
 export interface NodeStore {
@@ -20,7 +21,8 @@ export interface NodeStore {
 const UNDERFULL_DIVISOR = 4;
 
 /** Returns the root of the balanced tree. */
-export function rebalance(root: Node, store: NodeStore): Node {
+export function rebalance(root: Node, store: NodeStore, fillPercent: number): Node {
+  if (fillPercent >= PACKED_FILL_MIN) joinShrunkLeaves(root, store);
   balanceChildren(root, store);
   let top = root;
   while (!top.isLeaf && top.count <= 1) {
@@ -61,6 +63,23 @@ export function readNeighbour(parent: Node, index: number, store: NodeStore): vo
   const leaf = parent.children[index]!;
   if (leaf.count === 0 || parent.count < 2 || !isUnderfull(leaf, store.pageBytes)) return;
   childNode(parent, index > 0 ? index - 1 : 1, store);
+}
+
+/**
+ * Joins adjacent leaves that have lost entries, so that they are written as fewer, full pages. The gaps are never
+ * filled again in a bucket with ascending keys, so scattered removals would otherwise free no space.
+ */
+function joinShrunkLeaves(node: Node, store: NodeStore): void {
+  for (let index = 0; index < node.children.length; index++) {
+    const child = node.children[index];
+    if (!child) continue;
+    if (!child.isLeaf) joinShrunkLeaves(child, store);
+    else if (index > 0 && child.shrunk && child.encodedBytes < store.pageBytes) {
+      const left = node.children[index - 1];
+      if (left?.shrunk && left.hasRoom(child.encodedBytes))
+        index = joinNeighbour(node, index, store);
+    }
+  }
 }
 
 function balanceChildren(node: Node, store: NodeStore): void {

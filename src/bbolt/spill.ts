@@ -23,7 +23,7 @@ export interface PageSpace {
 const BRANCH_KEYS_MIN = 2;
 const FILL_MIN = 0.1;
 /** Fill from which large entries share a run of pages, and the part of the run that they should fill. */
-const PACKED_FILL_MIN = 0.9;
+export const PACKED_FILL_MIN = 0.9;
 /** A leaf is extended only if it has at most this many entries. Smaller entries already fill a page well. */
 const LARGE_ENTRIES_MAX = 2;
 /** Longest run that entries share. Reading any one of them reads the whole run. */

@@ -206,7 +206,7 @@ export class TreeWriter implements BucketWriter, TreeView {
     let value: Uint8Array | null = null;
     if (this.#root !== null) {
       this.#store.onStage("rebalance");
-      const root = rebalance(this.#root, this.#store);
+      const root = rebalance(this.#root, this.#store, this.fillPercent);
       this.#store.onStage("spill");
       if (!isRootBucket && fitsInline(root, this.#store.pageBytes)) {
         if (root.pageCount > 0) this.#store.free(root.pageId, root.pageCount);

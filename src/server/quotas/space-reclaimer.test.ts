@@ -102,6 +102,18 @@ test("live data raises the alarm, and a small deletion disarms it without a furt
   expect(errorOf(world, world.put("other", VALUE))).toBeNull();
 });
 
+test("deleting small keys that are scattered over all pages makes room", () => {
+  const world = start({ quotaBytes: 200_000 });
+  const value = "v".repeat(300);
+  for (let round = 0; round < 200 && !hasAlarm(world); round++) {
+    const calls = Array.from({ length: 10 }, (_, i) => world.put(`${i % 5}/${round}/${i}`, value));
+    for (const call of calls) errorOf(world, call);
+  }
+  expect(hasAlarm(world)).toBe(true);
+  errorOf(world, send(world, "deleteRange", { key: utf8("0"), range_end: utf8("1") }));
+  expect(errorOf(world, world.put("key", "v".repeat(10_000)))).toBeNull();
+});
+
 test("the tombstones of the latest revision do not keep an empty store full", () => {
   const world = start();
   expect(fill(world, (i) => `k${i}${VALUE}`, "")).toBe(errNoSpace);
