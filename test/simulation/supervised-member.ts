@@ -98,6 +98,7 @@ class ClusterTransport extends SimTransport {
 
 class SimListener implements MemberListener {
   readonly address = { path: "" };
+  readonly abortCalls: (() => void)[] = [];
   idleMs = 0;
   #isStarted = false;
   #isStopped = false;
@@ -116,6 +117,7 @@ class SimListener implements MemberListener {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
+    for (const abort of this.abortCalls.splice(0)) abort();
   }
 
   refuseClients(isRefusing: boolean): void {
@@ -186,6 +188,11 @@ export abstract class SupervisedMember {
   /** Responds to a survey. Returns null while nothing listens on the peer port. */
   respond(request: SurveyRequest): PeerState | null {
     return this.#peerPort?.listener.isOpen ? this.#peerPort.respond(request) : null;
+  }
+
+  /** Registers a call that ends when the client listeners close their connections. */
+  onDisconnect(abort: () => void): void {
+    this.#clientPort.abortCalls.push(abort);
   }
 
   kill(): void {

@@ -121,23 +121,36 @@ export class Clients {
   /** Saves a snapshot as `etcdctl snapshot save` does. */
   backUp(instance: Instance): void {
     const blobs: Uint8Array[] = [];
+    let isOpen = true;
+    let onAbort = (): void => {};
     const call = {
       context: CLIENT_CONTEXT,
       aborted: false,
       send: ({ blob }) => blobs.push(blob) > 0,
       end: () => {
+        isOpen = false;
         // The last blob is the digest.
         const bytes = new Uint8Array(Buffer.concat(blobs.slice(0, -1)));
         this.#stage.world.after(0, () =>
           this.#copies.check("backup", instance.machine.name, bytes),
         );
       },
-      fail: () => this.#stage.count("failed: backup"),
+      fail: () => {
+        isOpen = false;
+        this.#stage.count("failed: backup");
+      },
       onDrain() {},
-      onAbort() {},
+      onAbort: (listener) => {
+        onAbort = listener;
+      },
     };
     instance.process.input(1, () => {
-      if (instance.isServing) instance.member!.api.maintenance.snapshot({}, call);
+      if (!instance.isServing) return;
+      instance.onDisconnect(() => {
+        call.aborted = isOpen;
+        if (isOpen) onAbort();
+      });
+      instance.member!.api.maintenance.snapshot({}, call);
     });
   }
 
