@@ -346,7 +346,7 @@ describeLong("a member with a flipped bit", () => {
       expect(await page(member, "/metrics")).toContain("\ncairn_database_corrupt 1\n");
       const cmd = [...cairnCommand("ctl"), `--endpoints=${member.endpoint}`, "doctor"];
       const { stdout } = await runProgram({ cmd, limitMs: TEST_MS });
-      expect(stdout).toMatch(/corrupt database file.*snapshot\s+restore/s);
+      expect(stdout).toMatch(/corrupt database file.*ctl\s+restore/s);
       expect(member.log()).toMatch(/"keys":\[[^\]]*"account"/);
       expect(await member.terminate()).toBe(true);
 
