@@ -10,9 +10,10 @@ import { startLoopbackCluster } from "./loopback-cluster.ts";
 import { installWithoutVolumes } from "./scenarios.ts";
 
 const UPGRADE = "helm upgrade cairn deploy/helm/cairn --reuse-values";
+const TIMEOUTS = ["--dial-timeout=1m", "--command-timeout=1m"];
 
 async function upgradeWithPendingPod(cluster) {
-  const etcdctl = (pod, ...words) => cluster.exec(pod, ["etcdctl", ...words]);
+  const etcdctl = (pod, ...words) => cluster.exec(pod, ["etcdctl", ...TIMEOUTS, ...words]);
   const uidOf = async (pod) => (await cluster.lookUp("Pod", pod)).metadata.uid;
   const uids = () => Promise.all(["cairn-1", "cairn-2"].map(uidOf));
   await cluster.shell(`${installWithoutVolumes("a")} --set 'auth.rootPassword=a:b $(c)'`);
