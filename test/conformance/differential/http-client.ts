@@ -115,7 +115,7 @@ function ordered(line: string): Json {
 }
 
 /** Omits the fields that Debian's etcd 3.5 lacks. json-legacy.test.ts checks them. */
-function withoutAddedField(this: JsonObject, name: string, value: Json): Json | undefined {
+export function withoutAddedField(this: JsonObject, name: string, value: Json): Json | undefined {
   const isAdded = ["leader_id", "grpc_code", "http_code", "http_status"].includes(name);
   return isAdded || (name === "error" && value === this.message) ? undefined : value;
 }

@@ -4,6 +4,7 @@
 import { ChunkedResponse } from "../../support/http-chunks.ts";
 import { until } from "../../support/until.ts";
 import { type Cases, differentialArea } from "./harness.ts";
+import { withoutAddedField } from "./http-client.ts";
 import type { Side } from "./side.ts";
 
 const post = (side: Side, path: string, body: object) =>
@@ -15,7 +16,9 @@ const framingOf = ({ head }: ChunkedResponse) => /content-length|chunked/.exec(h
 
 async function noteUnary(side: Side, path: string, body: object): Promise<void> {
   const response = await post(side, path, body).finished();
-  const fields = response.messages().map((message) => Object.keys(message).sort());
+  const fields = response
+    .messages()
+    .map((message) => Object.keys(JSON.parse(JSON.stringify(message, withoutAddedField))).sort());
   side.note(path, null, { framing: framingOf(response), fields });
 }
 

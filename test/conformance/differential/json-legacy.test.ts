@@ -2,7 +2,7 @@
 // that of later versions. cairn must accept the same requests, and its responses must have at least the same fields.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { describeLong } from "../../support/long-test.ts";
 import { describeWithProgram } from "../../support/other-program.ts";
 
@@ -48,7 +48,7 @@ describeLong("the JSON gateway", () =>
   describeWithProgram("etcd-3.4", "conda-forge's package etcd", "and that of etcd 3.4", () => {
     beforeAll(async () => {
       for (const command of [["etcd-3.4"], cairnCommand("server")]) {
-        clusters.push(await ClusterProcesses.start({ command, size: 1, ...quickCluster }));
+        clusters.push(await ClusterProcesses.start({ command, size: 1 }));
       }
     });
     afterAll(() => Promise.all(clusters.map((cluster) => cluster.remove())));

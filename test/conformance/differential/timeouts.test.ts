@@ -60,7 +60,10 @@ async function startBesideSilentPeer(kind, state, heldPath, boundMs, flags = [])
   await new Promise((resolve) => server.listen(peerPort, "127.0.0.1", resolve));
   const cluster = [`--initial-cluster=m1=${own},o=${other}`, `--initial-cluster-state=${state}`];
   const member = spawnMember({ kind, flags: [...cluster, ...flags] }, newDirectory(), ports);
-  cleanups.push(member.kill, () => server.close());
+  cleanups.push(
+    () => member.kill(),
+    () => server.close(),
+  );
   return { member, waitedMs: waited.promise };
 }
 

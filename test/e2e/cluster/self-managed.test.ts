@@ -163,7 +163,7 @@ describe("a self-managed cluster", () => {
         "--consistency=s",
         "--command-timeout=2s",
       ]);
-      expect(read.code).not.toBe(0);
+      expect(read).toEqual({ code: 1, text: expect.stringContaining("etcdserver: no leader") });
       expect((await cluster.probe(survivor)).status).toBe(503);
       expect([request, `${request}.accepted`].filter((path) => existsSync(path))).toEqual([]);
       expect(await recover()).toEqual({ code: 0, text: expect.stringContaining("Wipe the disks") });
@@ -253,7 +253,9 @@ describe("a self-managed cluster", () => {
       cluster.flags = ["--self-managed"];
       for (const member of founders) {
         await write(member);
-        expect((await cluster.run("ctl", ["cluster", "resize", "5"])).code).not.toBe(0);
+        const resize = await cluster.run("ctl", ["cluster", "resize", "5"]);
+        const cause = /cluster-size cannot change|requires all members to run with --self-managed/;
+        expect(resize).toEqual({ code: 1, text: expect.stringMatching(cause) });
         await member.terminate();
         member.command = cairnCommand("server");
         cluster.start(member);

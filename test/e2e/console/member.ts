@@ -7,18 +7,20 @@ export interface ConsoleMember extends AsyncDisposable {
   readonly url: string;
 }
 
+let runningCount = 0;
+
 /** Starts a member whose store has made-up keys. */
 export async function startFilled(...flags: readonly string[]): Promise<ConsoleMember> {
   const own = await memberFlags();
   const url = own.find((flag) => flag.startsWith("--listen-client-urls="))!.split("=")[1]!;
   const member = await start([...own, "--in-memory", ...flags]);
+  runningCount++;
   await fillStore(url);
   return {
     url,
     async [Symbol.asyncDispose]() {
-      member.signal("SIGTERM");
-      await member.ended;
-      removeServerDirectories();
+      await member.stop();
+      if (--runningCount === 0) removeServerDirectories();
     },
   };
 }

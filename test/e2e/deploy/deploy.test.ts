@@ -155,6 +155,7 @@ testWithProgram("shellcheck", "shellcheck", "shellcheck finds nothing in the scr
     "test/e2e/deploy/stand-ins.sh",
     ".ci/run",
     ".ci/checkers",
+    ".ci/delay-archive",
     ...engines,
   ];
   expect(complaints(["shellcheck", ...scripts], root)).toBe("");

@@ -65,9 +65,13 @@ describeLong("a nearly full member", () => {
   onLinux(
     "restarts to load a snapshot",
     async () => {
-      // The next leader has never sent entries to this member, so it keeps none for it.
       const member = await fullLeader();
       await member.terminate();
+      // A leader that has never heard from this member keeps no entries for it.
+      const leader = await cluster.waitForLeader();
+      const next = cluster.othersOf(leader).find(({ isRunning }) => isRunning);
+      const targetID = (await next.status()).memberId;
+      await cluster.ask(method("Maintenance", "MoveLeader"), { targetID });
       for (let n = 0; n < 30; n++) await cluster.ask(method("KV", "DeleteRange"), { key: "none" });
       await cluster.settle();
       restartWithLimit(member);

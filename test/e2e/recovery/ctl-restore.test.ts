@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type CairnRole, cairnCommand } from "../../support/cairn-command.ts";
 import { checkSameState } from "../../support/cluster/cluster-checks.ts";
-import { ClusterProcesses, quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { send } from "../../support/cluster/live-restore.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { WAIT_MS } from "../../support/limits.ts";
@@ -46,7 +46,7 @@ function filesIn(root: string): string[] {
 /** Replaces the previous cluster of the test, if there is one. */
 async function start(size: number, flags: string[] = [], command = serverCommand("cairn")) {
   await cluster?.remove();
-  cluster = await ClusterProcesses.start({ command, size, flags, ...quickCluster });
+  cluster = await ClusterProcesses.start({ command, size, flags });
 }
 
 const run = (role: CairnRole, ...words: string[]) =>
@@ -100,10 +100,7 @@ longTest(
     expect(await ctl("restore", source, "--dry-run")).toContain('1 key changed: "a"');
     expect(await rejection("restore", source)).toContain("add --yes");
     expect(await value()).toBe("new");
-    await cluster.wait(
-      "a base",
-      async () => (await run("archive", "test-restore", archive, keyFlag)).code === 0,
-    );
+    await cluster.settle();
     const environment = { ETCDCTL_ENDPOINTS: endpoint(), ETCDCTL_COMMAND_TIMEOUT: "60s" };
     const runInShell = async (words: string[]) => {
       const cmd = [...cairnCommand("ctl"), ...words, "--yes", "-w=json"];

@@ -49,6 +49,8 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
     "--env-file=test/support/runtime.env",
     `--parallel=${Math.min(availableParallelism(), WORKERS_MAX)}`,
     "--no-isolate",
+    // Concurrent tests of one file each start their own members.
+    "--max-concurrency=4",
     `--timeout=${TEST_MS}`,
     "--pass-with-no-tests",
     `--files-from=${list}`,

@@ -33,7 +33,7 @@ export function runReference(invocation: Invocation, endpoint: string): Promise<
     child.stderr.on("data", (chunk) => err.push(chunk));
     child.stdin.on("error", () => {}); // the program may end before it reads its input
     child.stdin.end(invocation.input ?? "");
-    child.on("close", (code) => resolve(outcome(out, err, code)));
+    child.on("close", (code) => resolve(outcome(invocation, out, err, code)));
   });
 }
 
@@ -50,7 +50,7 @@ export async function runOurs(invocation: Invocation, endpoint: string): Promise
       stderr: { write: (data) => err.push(Buffer.from(data)) },
     },
   );
-  return outcome(out, err, code);
+  return outcome(invocation, out, err, code);
 }
 
 async function* chunks(input: Uint8Array): AsyncGenerator<Uint8Array, void, void> {
@@ -66,13 +66,32 @@ function environmentOf(invocation: Invocation, endpoint: string): Record<string,
   };
 }
 
+const HEADER_TAG = 0x0a;
+const LEADER_ID_TAG = 0x28;
+
+/** Removes the last field of a response's header if it is `leader_id`, which etcd sends only since 3.8. */
+function withoutLeaderId(message: Buffer): Buffer {
+  if (message[0] !== HEADER_TAG) return message;
+  const end = 2 + message[1];
+  let at = 2;
+  // Each field of the header is a tag of one byte and a varint.
+  while (at < end && message[at] !== LEADER_ID_TAG) {
+    at++;
+    while (message[at++] >= 0x80);
+  }
+  const prefix = Buffer.of(HEADER_TAG, at - 2);
+  return Buffer.concat([prefix, message.subarray(2, at), message.subarray(end)]);
+}
+
 /** Bytes that are not UTF-8 are decoded as Latin-1, so that no difference is lost. */
 function outcome(
+  { args }: Invocation,
   out: readonly Uint8Array[],
   err: readonly Uint8Array[],
   code: number | null,
 ): Outcome {
-  const bytes = Buffer.concat(out);
+  const printed = Buffer.concat(out);
+  const bytes = args.includes("protobuf") ? withoutLeaderId(printed) : printed;
   const text = bytes.toString("utf8");
   return {
     stdout: normalOutput(text.includes("\ufffd") ? bytes.toString("latin1") : text),
