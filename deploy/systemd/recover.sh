@@ -267,7 +267,7 @@ restore() {
   if [ -n "$snapshot" ]; then
     [ -z "$at" ] || fail "--at and --snapshot cannot be used together"
     [ -f "$snapshot" ] || fail "the snapshot $snapshot does not exist"
-    [[ $bump =~ ^(0|[1-9][0-9]*)$ ]] || fail "--snapshot requires --bump-revision with a number; see docs/guides/backup-and-restore.md"
+    [[ $bump =~ ^(0|[1-9][0-9]*)$ ]] || fail "--snapshot requires --bump-revision with a number; see docs/reference/offline-recovery.md"
   else
     [ -z "$bump" ] || fail "--bump-revision requires --snapshot, because the archive determines the bump"
   fi

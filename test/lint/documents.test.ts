@@ -71,6 +71,15 @@ test("every page that the source or a released version names exists", () => {
   expect(wrong).toEqual([]);
 });
 
+test("no message or alert names a page that has moved", () => {
+  const moved = documents.filter(({ text }) => text.startsWith("# Moved\n"));
+  const wrong = files
+    .filter(({ path }) => /^(src|deploy)\//.test(path))
+    .filter(({ text }) => moved.some((page) => text.includes(page.path)));
+  expect(moved).not.toEqual([]);
+  expect(wrong.map(({ path }) => path)).toEqual([]);
+});
+
 test("of the pages for users, only the changelog and the upgrade guide name old releases", () => {
   const wrong = documents
     .filter(({ path }) => /^(README|deploy\/|docs\/(?!internals\/|guides\/upgrading))/.test(path))

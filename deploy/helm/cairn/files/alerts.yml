@@ -157,7 +157,7 @@ groups:
           severity: critical
         annotations:
           summary: The data is inconsistent between members.
-          description: 'Cluster {{ $labels.job }}: a CORRUPT alarm is active for member {{ $labels.server_id }}. See docs/guides/corruption.md for the recovery steps.'
+          description: 'Cluster {{ $labels.job }}: a CORRUPT alarm is active for member {{ $labels.server_id }}. See docs/guides/recovery.md#repair-a-member for the recovery steps.'
 
       - alert: CairnArchiveLate
         expr: cairn_archive_lag_seconds{job=~".*(etcd|cairn).*"} > 60

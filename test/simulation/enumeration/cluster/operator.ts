@@ -61,7 +61,7 @@ function checkMeetings(state: State): void {
 }
 
 /**
- * Returns whether the doctor would report two histories (docs/guides/corruption.md). That may happen only if the
+ * Returns whether the doctor would report two histories (docs/guides/recovery.md). That may happen only if the
  * operator has left members running that a recovery abandoned, because two leaders can then add the same applicant.
  */
 function hasDiverged(state: State, leader: Machine, follower: Machine): boolean {
