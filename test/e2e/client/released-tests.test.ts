@@ -10,6 +10,17 @@ import { repositoryDirectory } from "../../support/reference.ts";
 import { extractRelease, hasCommit } from "../../support/released-program.ts";
 import { serveFaults } from "./serve-faults.ts";
 
+/** Every real server without `ttl_ms` rejects a put with both of these fields, but the scripted members did not. */
+const REJECT_TTL = `
+  const puts = [request, ...[request.success ?? [], request.failure ?? []].flat().map((op) => op.request_put)];
+  if (puts.some((put) => put?.ignore_lease && put.lease)) return call.finish(3, "etcdserver: lease is provided");`;
+
+const EDITS = [
+  ["writes.test.ts", "seen.push(", `${REJECT_TTL} seen.push(`],
+  // A failed renewal is now retried without another grant.
+  ["availability.test.ts", "[false, 3]", "[false, 2]"],
+];
+
 const RELEASES = [
   {
     commit: "3a1f89b",
@@ -25,18 +36,15 @@ const RELEASES = [
     // These calls worked in 0.2.0, and work again. Number 14 passes a TTL to `t.put`, which now takes one,
     // and number 6 a TTL below one second.
     outdated: "invalid call (?:2|6|12|13|14|24|27|29|35|38|43|44|49|61|63|64) is rejected",
-    edits: [
-      // Unlike every real server, the scripted member accepts a put with both of these fields.
-      [
-        "writes.test.ts",
-        "seen.push(",
-        `const put = request.success?.[0]?.request_put ?? request;
-        if (put.ignore_lease && put.lease) return fail(3, "lease is provided")(call);
-        seen.push(`,
-      ],
-      // A failed renewal is now retried without another grant.
-      ["availability.test.ts", "[false, 3]", "[false, 2]"],
-    ],
+    edits: EDITS,
+  },
+  {
+    commit: "ef3f055",
+    entryPoints: ["index.ts"],
+    scenarios: "test/e2e/client/scenarios.ts",
+    // These calls are now valid: number 5 passes a TTL below one second, and number 12 a TTL to `refresh`.
+    outdated: "invalid call (?:5|12) is rejected",
+    edits: [...EDITS, ["increment.test.ts", "calls.push(", `${REJECT_TTL} calls.push(`]],
   },
 ];
 
@@ -89,10 +97,10 @@ for (const { commit, entryPoints, scenarios, outdated, edits = [] } of RELEASES)
         name.endsWith(".mjs"),
       );
       expect(names.length).toBeGreaterThan(0);
-      // In every release, a sale of this example can fail before the example handles its promise.
+      // Before 0.4.0, a sale of this example can fail before the example handles its promise.
       const racy = join(directory, "examples", "cluster.test.mjs");
       const kill = "await cluster.kill(0);";
-      const handled = `void Promise.allSettled(sales); ${kill}`;
+      const handled = `void Promise.allSettled([sales].flat()); ${kill}`;
       await Bun.write(racy, (await Bun.file(racy).text()).replace(kill, handled));
       for (const name of names) {
         const command = name.includes(".test.") ? ["test", "--timeout=600000"] : [];
