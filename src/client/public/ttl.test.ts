@@ -55,6 +55,10 @@ memberTest("a window of a fraction of a second ends on time", async (kv, world) 
   expect([counts, await kv.get("n")]).toEqual([[1, 2, 1, 2, 1, 2], null]);
 });
 
+memberTest("the error for a TTL without a unit shows that it is a string", async (kv) => {
+  expect(await kv.put("a", "", { ttl: "30" }).catch(String)).toEndWith('not "30"');
+});
+
 memberTest("every read reports the deadline", async (kv, world) => {
   await kv.put("a", "", { ttl: "90m" });
   await kv.put("b", "");

@@ -149,8 +149,9 @@ export function millisecondsOf(duration: Duration): number {
 }
 
 function invalid(duration: Duration): never {
+  const given = typeof duration === "string" ? JSON.stringify(duration) : duration;
   throw new TypeError(
-    `a duration must be a number of milliseconds or a string such as "10s", not ${duration}`,
+    `a duration must be a number of milliseconds or a string such as "10s", not ${given}`,
   );
 }
 
