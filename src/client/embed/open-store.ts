@@ -11,6 +11,8 @@ export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
   readonly signal: AbortSignal;
   /** If the member's files are no longer those at its location, resolves only when it has exited. */
   verify?(): Promise<void>;
+  /** Throws if the data is gone, so that a restart would continue with an empty store. */
+  checkRestart?(): void;
   /** Stops the member, unless other programs use it. */
   release(): Promise<void>;
 }
@@ -59,7 +61,10 @@ export class OpenStore {
 
   #connect(url: string, options?: ConnectOptions): Kv {
     const embedded: EmbeddedLink = {
-      locate: async () => (await this.#runningMember()).url,
+      locate: async () => {
+        if (this.#member?.signal.aborted && this.#starting === null) this.#member.checkRestart?.();
+        return (await this.#runningMember()).url;
+      },
       awaitsReturn: (waitedMs, timeoutMs) =>
         this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
     };

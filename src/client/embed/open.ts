@@ -60,7 +60,7 @@ function realDirectory(text: string): string {
   }
 }
 
-/** The path need not exist yet. Only the member creates it, because it also makes the new directory durable. */
+/** The path need not exist yet. */
 function realPathOf(path: string): string {
   const isMissing =
     lstatSync(path, { throwIfNoEntry: false }) === undefined && dirname(path) !== path;

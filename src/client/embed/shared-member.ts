@@ -7,6 +7,7 @@ import { CAIRN_VERSION } from "../../base/version.ts";
 import { pause } from "../../io/index.ts";
 import { warnOnce } from "../index.ts";
 import { clock } from "./clock.ts";
+import { ensureDirectory } from "./directory-identity.ts";
 import { MemberError } from "./member-error.ts";
 import { readLines, warningPrinter } from "./member-log.ts";
 import { MemberProcess } from "./member-process.ts";
@@ -27,7 +28,7 @@ export async function attachSharedMember(directory: string): Promise<StoreMember
   try {
     let lastOutcome = "";
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      const path = socketPathOf(directory);
+      const path = socketPathOf(ensureDirectory(directory));
       const member = await attach(directory, path);
       if (member !== null) return member;
       if (starts > 0) await pause(clock, starts * PAUSE_MS);
@@ -113,6 +114,13 @@ function attachedMember(directory: string, path: string, socket: Socket): StoreM
     signal: exit.signal,
     awaitsReturn: () => true,
     verify: async () => (currentInode() === inode ? undefined : closed),
+    checkRestart() {
+      if (existsSync(memberPaths(directory, "").memberDirectory)) return;
+      throw new MemberError(
+        `${directory} was removed or moved while it was open. ` +
+          "Put it back, or call open() again to create an empty store",
+      );
+    },
     release() {
       isReleased = true;
       socket.write("close\n");

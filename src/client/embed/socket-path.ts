@@ -19,9 +19,12 @@ export function isWritable(path: string): boolean {
   }
 }
 
-/** `directory` is a real path. TMPDIR is only a fallback, because a service and a shell often differ in it. */
+/**
+ * `identity` comes from `ensureDirectory`.
+ * TMPDIR is only a fallback, because a service and a shell often differ in it.
+ */
 export function socketPathOf(
-  directory: string,
+  identity: string,
   temporary: string = isWritable("/tmp") ? "/tmp" : tmpdir(),
 ): string {
   const user = process.geteuid!();
@@ -35,5 +38,5 @@ export function socketPathOf(
   if (!found.isDirectory() || found.uid !== user || (found.mode & 0o777) !== PRIVATE_MODE) {
     throw new MemberError(`${parent} must be a directory that only user ${user} can enter`);
   }
-  return join(parent, createHash("sha256").update(directory).digest("hex").slice(0, 24));
+  return join(parent, createHash("sha256").update(identity).digest("hex").slice(0, 24));
 }

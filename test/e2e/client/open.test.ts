@@ -1,7 +1,15 @@
 // `open`, within one process and from several programs.
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { CAIRN_VERSION } from "../../../src/base/version.ts";
@@ -68,6 +76,7 @@ test("a directory that another kind of member has locked is an error, but its ad
 test("options of a member and unusable paths are rejected", async () => {
   await expect(open(project, { archive: "s3://bucket" })).rejects.toThrow('"archive"');
   await expect(open("/dev/null/store")).rejects.toThrow("cannot open /dev/null/store");
+  await expect(open(import.meta.path)).rejects.toThrow("it is not a directory");
 });
 
 describeLong("open", () => {
@@ -119,6 +128,35 @@ describeLong("open", () => {
     await using second = await open(store);
     expect(await second.get("a")).toBeNull();
     expect(warn.mock.calls.join()).toMatch(/has exited.*found invalid file.*photo\.jpg/);
+  });
+
+  test("calls fail while the directory is moved away, and continue when it is back", async () => {
+    const store = join(project, "new", "parents", "moved");
+    await using kv = await open(store, { timeout: "1m" });
+    const changes = kv.watch("a", { after: (await kv.put("a", "1")).revision });
+    const change = changes.next();
+    renameSync(store, `${store}.away`);
+    await until(() => warn.mock.calls.join().includes(`${store} has exited`));
+    await expect(kv.get("a")).rejects.toThrow("removed or moved");
+    expect(existsSync(store)).toBe(false);
+    renameSync(`${store}.away`, store);
+    expect(await kv.increment("a")).toBe(2);
+    expect(String((await change).value.entry)).toBe("2");
+  });
+
+  const unshare = ["unshare", "--map-current-user", "--keep-caps", "--mount"];
+  const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...unshare, "true"]).success;
+  test.skipIf(!canMount)("containers that share /tmp each get their own directory", async () => {
+    const [store, volume] = [join(project, "mounted"), join(project, "volume")];
+    await using kv = await open(store);
+    await kv.put("a", "10");
+    mkdirSync(volume);
+    const code = `import { open } from "cairn-kv";
+      await using kv = await open("mounted");
+      console.log(String(await kv.increment("a")));`;
+    const mount = ["sh", "-c", 'mount --bind volume mounted && exec "$@"', "sh"];
+    const child = Bun.spawn([...unshare, ...mount, process.execPath, "-e", code], { cwd: project });
+    expect([await child.stdout.text(), String(await kv.get("a"))]).toEqual(["1\n", "10"]);
   });
 
   test("another version is rejected while the directory is in use", async () => {
