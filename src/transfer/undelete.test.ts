@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { latin1Bytes, latin1Text } from "../base/bytes.ts";
+import { scan } from "./reads.ts";
 import { MemoryStore } from "./testing/memory-store.ts";
 import { undelete } from "./undelete.ts";
 
@@ -65,4 +66,19 @@ test.each([false, true])("a deletion spares a newer write; lost response: %p", a
   const result = await undelete(store, writes(), {});
   expect(store.dump()).toEqual({ b: "newer" });
   expect(result).toMatchObject({ written: 0, deleted: 1, conflicts: 1, transactions: 1 });
+});
+
+test("all keys are restored although the first transaction compacts their revision", async () => {
+  const pairs = (value) =>
+    Object.fromEntries(Array.from({ length: 400 }, (_, i) => [`k${i}`, value]));
+  const store = new MemoryStore().put(pairs("old")).put(pairs("new"));
+  store.around = (apply) => (store.compacted = apply());
+  async function* writes() {
+    const selection = { key: latin1Bytes("k"), isPrefix: true };
+    for await (const { records } of scan(store, selection, { revision: 2 })) {
+      for (const record of records) yield { ...record, expected: 3 };
+    }
+  }
+  await undelete(store, writes(), {});
+  expect(store.dump()).toEqual(pairs("old"));
 });

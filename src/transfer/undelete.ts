@@ -5,6 +5,9 @@ import { type Store, TransferError } from "./store.ts";
 
 /** Maximum number of keys that an error names. */
 const NAMED_KEYS_MAX = 10;
+const READ_AHEAD_BYTES_MAX = 64 << 20;
+/** Estimated memory that a write takes besides its key and value. */
+const WRITE_OVERHEAD_BYTES = 256;
 
 /** A key is skipped if it was modified after it was read ("conflicts"), or if its lease has ended ("expired"). */
 export type UndeleteOutcome = "written" | "deleted" | "conflicts" | "expired";
@@ -20,6 +23,8 @@ export interface UndeleteProgress extends Readonly<Record<UndeleteOutcome, numbe
 
 export interface UndeleteOptions {
   readonly signal?: AbortSignal;
+  /** Stores all writes and then yields them. It is called only if they are too large to keep in memory. */
+  readonly spool?: (writes: AsyncIterable<Write>) => AsyncIterable<Write>;
   /** Called once for each key. `count` is the number of keys with this outcome so far, including this one. */
   readonly onKey?: (key: Uint8Array, outcome: UndeleteOutcome, count: number) => void;
   /** Called after transactions were committed, and at the end, even after a failure. */
@@ -33,7 +38,7 @@ export interface UndeleteOptions {
 export async function undelete(
   store: Store,
   writes: AsyncIterable<Write>,
-  { signal, onKey, onProgress }: UndeleteOptions,
+  { signal, spool, onKey, onProgress }: UndeleteOptions,
 ): Promise<UndeleteProgress> {
   const counts = { written: 0, deleted: 0, conflicts: 0, expired: 0 };
   const writer = new BatchWriter<Write>(store, ({ key, isDeletion }, result) => {
@@ -51,7 +56,7 @@ export async function undelete(
     return { ...counts, transactions, revision, isInDoubt };
   };
   try {
-    for await (const write of writes) {
+    for await (const write of readAhead(writes, spool)) {
       signal?.throwIfAborted();
       const { transactions } = writer;
       await writer.add([write], signal);
@@ -69,5 +74,39 @@ export async function undelete(
     );
   } finally {
     onProgress?.(progress());
+  }
+}
+
+/**
+ * Reads the writes before it yields the first. With --compact-when-full, applying them can compact the very revision
+ * that they come from. Without `spool`, those that exceed the memory limit are read later.
+ */
+async function* readAhead(
+  writes: AsyncIterable<Write>,
+  spool: UndeleteOptions["spool"],
+): AsyncGenerator<Write, void, void> {
+  const iterator = copies(writes);
+  const buffered: Write[] = [];
+  for (let bytes = 0; bytes < READ_AHEAD_BYTES_MAX; ) {
+    const next = await iterator.next();
+    if (next.done) {
+      yield* buffered;
+      return;
+    }
+    const { key, value } = next.value;
+    buffered.push(next.value);
+    bytes += WRITE_OVERHEAD_BYTES + key.length + value.length;
+  }
+  async function* all(): AsyncGenerator<Write, void, void> {
+    yield* buffered.splice(0);
+    yield* iterator;
+  }
+  yield* spool?.(all()) ?? all();
+}
+
+/** Keys and values may be views of a response, which must not be kept or spooled with each of them. */
+async function* copies(writes: AsyncIterable<Write>): AsyncGenerator<Write, void, void> {
+  for await (const write of writes) {
+    yield { ...write, key: new Uint8Array(write.key), value: new Uint8Array(write.value) };
   }
 }

@@ -10,6 +10,7 @@ import {
 } from "../../../transfer/index.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import type { Session } from "../session.ts";
+import { spoolItems } from "../transfer/files.ts";
 import { GrpcStore } from "../transfer/grpc-store.ts";
 import { changedKeys, differences } from "./compare-states.ts";
 import type { PastState } from "./past-state.ts";
@@ -66,6 +67,7 @@ export async function writeAgain(
 ): Promise<UndeleteProgress> {
   try {
     return await undelete(new GrpcStore(session), lost, {
+      spool: spoolItems,
       onKey(_key, outcome, count) {
         if (outcome === "written") onWritten(count);
       },

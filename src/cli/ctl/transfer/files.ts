@@ -1,8 +1,18 @@
-/** The files and streams that `export` writes and `import` reads. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { type FileHandle, open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
+/** The files and streams of `export`, `import` and `undelete`. */
+import { constants, mkdtempSync, rmSync } from "node:fs";
+import {
+  access,
+  type FileHandle,
+  open,
+  readlink,
+  realpath,
+  rename,
+  rm,
+  stat,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { deserialize, serialize } from "node:v8";
 import { fileErrorText } from "../../../base/file-error-text.ts";
 import type { ImportFile } from "../../../transfer/index.ts";
 import { ExitCode, ExitError } from "../../args/index.ts";
@@ -11,6 +21,7 @@ import type { CommandInput } from "../../output/index.ts";
 const CHUNK_BYTES = 256 * 1024;
 /** Values may be secrets. */
 const OWNER_ONLY = 0o600;
+const LENGTH_BYTES = 4;
 const LINKS_MAX = 40;
 const DESCRIPTOR = /^\/(?:dev|proc\/[^/]+)\/fd\/\d+$/;
 
@@ -61,6 +72,49 @@ export async function withInputFile(
   } finally {
     for (const each of new Set([given, file])) await each?.close();
   }
+}
+
+/** Stores all items in a temporary file, and then yields them. Without a writable directory, it passes them through. */
+export async function* spoolItems<Item>(
+  items: AsyncIterable<Item>,
+): AsyncGenerator<Item, void, void> {
+  try {
+    await access(tmpdir(), constants.W_OK);
+  } catch {
+    yield* items;
+    return;
+  }
+  const file = await spool(encodeItems(items));
+  try {
+    let rest = Buffer.alloc(0);
+    for await (const chunk of chunksOf(file, tmpdir(), 0)) {
+      rest = Buffer.concat([rest, chunk]);
+      while (rest.length >= LENGTH_BYTES) {
+        const end = LENGTH_BYTES + rest.readUInt32BE();
+        if (end > rest.length) break;
+        yield deserialize(rest.subarray(LENGTH_BYTES, end));
+        rest = rest.subarray(end);
+      }
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Yields chunks in which each item follows its length. */
+async function* encodeItems(items: AsyncIterable<unknown>): AsyncGenerator<Uint8Array, void, void> {
+  const parts: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const item of items) {
+    const [length, body] = [Buffer.alloc(LENGTH_BYTES), serialize(item)];
+    length.writeUInt32BE(body.length);
+    parts.push(length, body);
+    bytes += body.length;
+    if (bytes < CHUNK_BYTES) continue;
+    yield Buffer.concat(parts.splice(0));
+    bytes = 0;
+  }
+  yield Buffer.concat(parts);
 }
 
 /** Copies a stream into a temporary file that has no name, so that nothing is left behind. */
