@@ -372,6 +372,18 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
       [["history", /--compact-when-full compacted.*100 revisions remain/, /quota-backend-bytes/]],
     ],
     [
+      "live data fills a store that compacts by itself",
+      {
+        ...report({ compactedWhenFullSeconds: NOW_MS / 1000, inUseBytes: 990, quotaBytes: 1000 }),
+        alarms: [{ memberID: 3n, alarm: AlarmType.NOSPACE }],
+      },
+      [
+        ["alarms", /rejects writes/, /resume by themselves/],
+        ["space", /99%/, /^Delete unused keys/],
+        ["history", /was full/, /No action/],
+      ],
+    ],
+    [
       "the memory limit is reached",
       report({ isMemoryFull: true }),
       [["memory", /m3 has reached its memory limit/, /compaction.*--memory-limit/]],

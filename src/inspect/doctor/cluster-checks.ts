@@ -297,6 +297,10 @@ function hasRoom(facts: ClusterFacts): boolean {
   return !facts.isOfEtcd && !reporting(facts).some(({ report }) => isSpaceScarce(report));
 }
 
+function wasCompactedWhenFull(report: MemberReport, facts: ClusterFacts): boolean {
+  return facts.nowMs - report.compactedWhenFullSeconds * 1000 < COMPACTION_REPORT_MS;
+}
+
 const alarms: ClusterCheck = {
   name: "alarms",
   question: "Is an alarm active?",
@@ -311,10 +315,12 @@ const alarms: ClusterCheck = {
       }
       if (alarm === AlarmType.NOSPACE) {
         const what = `The cluster rejects writes, because ${name} has exceeded its space quota.`;
-        const remedy =
-          "Either raise the quota (cairn ctl config set " +
-          "quota-backend-bytes SIZE), or delete keys and compact (cairn " +
-          "ctl compaction REVISION). Then run: cairn ctl alarm disarm";
+        const remedy = reporting(facts).some(({ report }) => wasCompactedWhenFull(report, facts))
+          ? "Either raise the quota (cairn ctl config set quota-backend-bytes SIZE), or delete keys. " +
+            "With --compact-when-full, writes then resume by themselves."
+          : "Either raise the quota (cairn ctl config set " +
+            "quota-backend-bytes SIZE), or delete keys and compact (cairn " +
+            "ctl compaction REVISION). Then run: cairn ctl alarm disarm";
         return { severity: "fault", what, remedy };
       }
       const what = `The cluster rejects writes, because the data of ${name} differs from that of the other members.`;
@@ -344,9 +350,10 @@ const space = each(
       first === undefined
         ? ""
         : ` To limit the largest prefix, run: cairn ctl quota set ${shellWord(first.name)} SIZE`;
-    const remedy =
-      "Compact the history: cairn ctl compaction REVISION. Then delete unused keys, or " +
-      `raise the quota: cairn ctl config set quota-backend-bytes SIZE.${limit}`;
+    const cleanup = wasCompactedWhenFull(report, facts)
+      ? "Delete unused keys"
+      : "Compact the history: cairn ctl compaction REVISION. Then delete unused keys";
+    const remedy = `${cleanup}, or raise the quota: cairn ctl config set quota-backend-bytes SIZE.${limit}`;
     return { severity: "risk", what, remedy };
   },
 );
@@ -371,7 +378,7 @@ const quotas: ClusterCheck = {
 const history = each("history", "Is the history being compacted?", (report, name, facts) => {
   const { revision, compactRevision, keys } = report;
   const kept = revision - Math.max(0, compactRevision);
-  if (facts.nowMs - report.compactedWhenFullSeconds * 1000 < COMPACTION_REPORT_MS) {
+  if (wasCompactedWhenFull(report, facts)) {
     const what =
       `${name} was full within the last hour, so --compact-when-full compacted the oldest history. ` +
       `The latest ${kept} revisions remain.`;
