@@ -27,6 +27,8 @@ type Action =
 
 const path = fc.array(fc.nat(2), { maxLength: 3 });
 const run = { key: fc.nat(600), count: fc.nat(200), step: fc.integer({ min: 1, max: 7 }) };
+/** The default, and the fill of the key bucket, whose leaves are repacked. */
+const fills = fc.constantFrom(0.5, 0.9);
 const small = fc.integer({ min: 0, max: 60 });
 const valueBytes = fc.oneof(small, small, small, fc.integer({ min: 0, max: 5000 }));
 const actions: fc.Arbitrary<Action> = fc.oneof(
@@ -132,6 +134,7 @@ function sweep(
 class Twin {
   readonly file = new MemoryFile();
   readonly #freelistBytesMax: number;
+  readonly #fillPercent: number;
   tree: TreeFile;
   write: WriteTransaction;
   committed = new BucketModel();
@@ -141,7 +144,8 @@ class Twin {
   current = new BucketModel();
   readers: { read: ReadTransaction; model: BucketModel }[] = [];
 
-  constructor(freelistBytesMax: number) {
+  constructor(freelistBytesMax: number, fillPercent: number) {
+    this.#fillPercent = fillPercent;
     this.#freelistBytesMax = freelistBytesMax;
     this.tree = this.#open();
     this.write = this.tree.beginWrite();
@@ -250,6 +254,7 @@ class Twin {
       model = inner;
       bucket = bucket.bucket(nameOf(n))!;
     }
+    bucket.fillPercent = this.#fillPercent;
     if (action.kind === "setSequence") {
       bucket.setSequence(action.sequence);
       model.sequence = action.sequence;
@@ -301,8 +306,8 @@ for (const [stored, freelistBytesMax] of [
 ] as const) {
   test(`TreeFile does what maps do, ${stored}`, () => {
     fc.assert(
-      fc.property(fc.array(actions, { maxLength: 60, size: "max" }), (list) => {
-        const twin = new Twin(freelistBytesMax);
+      fc.property(fc.array(actions, { maxLength: 60, size: "max" }), fills, (list, fill) => {
+        const twin = new Twin(freelistBytesMax, fill);
         for (const action of list) twin.do(action);
         twin.do({ kind: "commit" });
         twin.reopen();
