@@ -58,7 +58,8 @@ export function runtimeSettings(
       );
       if (warning !== null) log.warn(warning);
     },
-    checkChange: (before, after) => reinterpretationError(config, before, after),
+    checkChange: (before, after, keepsHistory = false) =>
+      reinterpretationError(config, before, after, keepsHistory),
     storedText(text) {
       const parsed = parseDurationMs(text);
       return "value" in parsed && /[dw]/.test(text) ? durationText(parsed.value) : text;
@@ -92,8 +93,11 @@ function reinterpretationError(
   config: Config,
   before: ReadonlyMap<string, string>,
   after: ReadonlyMap<string, string>,
+  keepsHistory: boolean,
 ): string | null {
   const [mode, retention] = ["auto-compaction-mode", "auto-compaction-retention"] as const;
+  // The two settings are changed one at a time, in either order. A flag's number was meant for the flag's mode.
+  if (keepsHistory && after.has(retention)) return null;
   const amount = after.get(retention) ?? config[retention];
   const returnsToFlag = before.has(retention) && !after.has(retention);
   const oldMode = returnsToFlag ? config[mode] : (before.get(mode) ?? config[mode]);

@@ -75,6 +75,18 @@ export class AutoCompactor {
     if (this.#isStarted) this.start();
   }
 
+  /** Returns whether another retention would keep all existing history that the current one keeps. */
+  keepsHistoryWith(retention: Retention): boolean {
+    const compacted = Math.max(1, this.#parts.store.compactRevision());
+    return this.#oldestKept(retention) <= Math.max(compacted, this.#oldestKept(this.#retention));
+  }
+
+  #oldestKept(retention: Retention): number {
+    if (retention.mode === "off") return 0;
+    if (retention.mode === "revision") return this.#parts.store.revision() - retention.revisions;
+    return this.#revisionAgo(retention.periodMs, this.#parts.clock.wallMs());
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#firstCheck?.cancel();
@@ -140,9 +152,8 @@ export class AutoCompactor {
   }
 
   /** Returns the latest revision that is known to be at least this old, or 0. */
-  #revisionAgo(ageMs: number): number {
-    const { store, times, clusterClock } = this.#parts;
-    const nowMs = clusterClock.reachedMs();
+  #revisionAgo(ageMs: number, nowMs: number = this.#parts.clusterClock.reachedMs()): number {
+    const { store, times } = this.#parts;
     if (Number.isNaN(nowMs)) return 0;
     const second = Math.floor((nowMs - ageMs) / 1000);
     const span = { revision: store.revision(), compactRevision: store.compactRevision() };

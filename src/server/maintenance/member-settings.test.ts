@@ -24,6 +24,7 @@ function world() {
     const parts = {
       settings,
       logger: silentLogger,
+      autoCompactor: { keepsHistoryWith: () => true },
       headers: { header: () => ({}) },
       reads: { wait: (done: (failure: null) => void) => done(null) },
       proposer: {

@@ -19,7 +19,7 @@ import { CommandKind, settingCommandKind } from "../../state/machine/index.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
-import type { Retention } from "./auto-compactor.ts";
+import type { AutoCompactor, Retention } from "./auto-compactor.ts";
 
 /** Limits that can change at any time, so parts read them again at each use. */
 export interface ChangingLimits {
@@ -51,10 +51,14 @@ export interface SettingsReader {
    * wrong value.
    */
   read(values: ReadonlyMap<string, string>): RuntimeLimits | string;
-  /** Returns an error if changing one setting would change the meaning of another one. */
+  /**
+   * Returns an error if changing one setting would change the meaning of another one. `keepsHistory` means that the
+   * change is known to remove none of the existing history.
+   */
   checkChange(
     before: ReadonlyMap<string, string>,
     after: ReadonlyMap<string, string>,
+    keepsHistory?: boolean,
   ): string | null;
   /** Returns a value in a form that members of earlier releases can read, too. */
   storedText(value: string): string;
@@ -74,6 +78,7 @@ export const FIXED_SETTINGS: SettingsReader = {
 export interface MemberSettingsParts {
   readonly reader: SettingsReader;
   readonly settings: ClusterSettings;
+  readonly autoCompactor: Pick<AutoCompactor, "keepsHistoryWith">;
   readonly reads: Reads;
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
@@ -131,7 +136,7 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
   }
 
   settingSet(request: SettingSetRequest, call: UnaryCall<SettingSetResponseInit>): void {
-    const { settings, reader, proposer, headers } = this.#parts;
+    const { settings, reader, proposer, headers, autoCompactor } = this.#parts;
     const { name, value } = request;
     const known = reader.known.map((each) => each.name);
     const fail = (why: string): void => {
@@ -152,7 +157,13 @@ export class MemberSettings implements Pick<SettingsService, "settingList" | "se
     else values.set(name, value);
     const limits = reader.read(values);
     const error =
-      typeof limits === "string" ? limits : reader.checkChange(settings.values(), values);
+      typeof limits === "string"
+        ? limits
+        : reader.checkChange(
+            settings.values(),
+            values,
+            autoCompactor.keepsHistoryWith(limits.retention),
+          );
     if (error !== null) {
       fail(error);
       return;

@@ -46,7 +46,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
       membership: state.membership,
       reader: options.settings ?? FIXED_SETTINGS,
       proposer: built.proposer,
-      awaitsRestore: () => options.awaitsRestore === true && state.store.revision() === 1,
+      awaitsRestore: built.awaitsRestore,
     },
     catchUp,
     flushOwnArchive: async () => (await built.fence.splitGuard?.flushArchive()) ?? false,

@@ -98,6 +98,7 @@ export function buildServices(
     },
   });
   const settings = new MemberSettings({
+    autoCompactor,
     reader: options.settings ?? FIXED_SETTINGS,
     settings: membership.settings,
     isSelfManaged: options.isSelfManaged === true,
@@ -325,12 +326,13 @@ export function buildServices(
     headers,
     store,
   });
+  // A restore raises the revision, and so does the first write to a cluster without the flag.
+  const awaitsRestore = (): boolean => options.awaitsRestore === true && store.revision() === 1;
   const serving = new ServingState({
     fence: core.fence,
     corruption: core.corruption,
     divergence: core.divergence,
-    // A restore raises the revision, and so does the first write to a cluster without the flag.
-    awaitsRestore: () => options.awaitsRestore === true && store.revision() === 1,
+    awaitsRestore,
   });
   const health = new MemberHealth({
     serving,
@@ -455,6 +457,7 @@ export function buildServices(
     manager,
     services,
     isLearner,
+    awaitsRestore,
     gate,
     auditLog,
     load,
