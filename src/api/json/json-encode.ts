@@ -214,7 +214,7 @@ export function encodeJsonError(
   details?: readonly object[],
 ): string {
   const quoted = plainText(message);
-  const text = message === "" ? "" : `, "message":${quoted}, "error":${quoted}`;
+  const text = message === "" ? "" : `, "error":${quoted}, "message":${quoted}`;
   return `{"code":${code}${text}${details ? `, "details":${JSON.stringify(details)}` : ""}}`;
 }
 

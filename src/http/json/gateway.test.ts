@@ -37,22 +37,22 @@ test("errors carry code and message, and the status of the code", async () => {
       "/v3/kv/put",
       "",
       400,
-      '{"code":3, "message":"etcdserver: key is not provided", "error":"etcdserver: key is not provided"}',
+      '{"code":3, "error":"etcdserver: key is not provided", "message":"etcdserver: key is not provided"}',
     ],
-    ["/v3/kv/put", "{", 400, '{"code":3, "message":"unexpected EOF", "error":"unexpected EOF"}'],
+    ["/v3/kv/put", "{", 400, '{"code":3, "error":"unexpected EOF", "message":"unexpected EOF"}'],
     [
       "/v3/kv/put",
       '{"key":"!!"}',
       400,
-      '{"code":3, "message":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\"", "error":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\""}',
+      '{"code":3, "error":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\"", "message":"proto:\u00a0(line 1:8): invalid value for bytes field key: \\"!!\\""}',
     ],
-    ["/v3/nothing", "{}", 404, '{"code":5, "message":"Not Found", "error":"Not Found"}'],
-    ["/v3/kv/range/", "{}", 404, '{"code":5, "message":"Not Found", "error":"Not Found"}'],
+    ["/v3/nothing", "{}", 404, '{"code":5, "error":"Not Found", "message":"Not Found"}'],
+    ["/v3/kv/range/", "{}", 404, '{"code":5, "error":"Not Found", "message":"Not Found"}'],
     [
       "/v3/kv/txn",
       "x",
       400,
-      `{"code":3, "message":"invalid character 'x' looking for beginning of value", "error":"invalid character 'x' looking for beginning of value"}`,
+      `{"code":3, "error":"invalid character 'x' looking for beginning of value", "message":"invalid character 'x' looking for beginning of value"}`,
     ],
   ];
   for (const [path, body, status, text] of cases) {
@@ -64,7 +64,7 @@ test("errors carry code and message, and the status of the code", async () => {
     const text =
       method === "HEAD"
         ? ""
-        : '{"code":12, "message":"Method Not Allowed", "error":"Method Not Allowed"}';
+        : '{"code":12, "error":"Method Not Allowed", "message":"Method Not Allowed"}';
     expect(await response.text()).toBe(text);
   }
 });
@@ -102,13 +102,13 @@ test("deadlines end calls that wait, and tell the service", async () => {
   clock.advance(500);
   expect(await waiting).toEqual([
     504,
-    '{"code":4, "message":"context deadline exceeded", "error":"context deadline exceeded"}',
+    '{"code":4, "error":"context deadline exceeded", "message":"context deadline exceeded"}',
   ]);
   expect([aborted, fake.held[0]!.aborted, clock.pendingCount]).toEqual([1, true, 0]);
   fake.held[0]!.succeed({});
   expect(await post("/v3/kv/put", "{}", timeout("x"))).toEqual([
     400,
-    '{"code":3, "message":"invalid grpc-timeout: x", "error":"invalid grpc-timeout: x"}',
+    '{"code":3, "error":"invalid grpc-timeout: x", "message":"invalid grpc-timeout: x"}',
   ]);
   const answered = post("/v3/kv/compaction", "{}", timeout("1H"));
   await until(() => fake.held.length === 2);
@@ -136,7 +136,7 @@ test("messages over the limit are refused, whatever their spelling", async () =>
   expect((await post("/v3/kv/put", body(990)))[0]).toBe(200);
   expect(await post("/v3/kv/put", body(1200))).toEqual([
     429,
-    '{"code":8, "message":"grpc: received message larger than max (1206 vs. 1000)", "error":"grpc: received message larger than max (1206 vs. 1000)"}',
+    '{"code":8, "error":"grpc: received message larger than max (1206 vs. 1000)", "message":"grpc: received message larger than max (1206 vs. 1000)"}',
   ]);
   const endless = new ReadableStream<Uint8Array>({
     pull: (controller) => controller.enqueue(Buffer.alloc(500, " ")),
@@ -157,7 +157,7 @@ test("a body has five minutes to arrive, however it dribbles", async () => {
   clock.advance(5 * 60_000);
   const late = [
     504,
-    '{"code":4, "message":"context deadline exceeded", "error":"context deadline exceeded"}',
+    '{"code":4, "error":"context deadline exceeded", "message":"context deadline exceeded"}',
   ] as const;
   expect([await dribbling, await announced] as unknown).toEqual([late, late]);
   expect([fake.store.size, clock.pendingCount]).toEqual([0, 0]);

@@ -75,7 +75,7 @@ test("an error before the first result sets the status", async () => {
   app.fake.streamError = errNoLeader;
   expect(await app.post("/v3/watch", "{}")).toEqual([503, `${NO_LEADER}\n`]);
   expect((await app.post("/v3/maintenance/snapshot", "[")).join(" ")).toBe(
-    '400 {"code":3, "message":"unexpected EOF", "error":"unexpected EOF"}',
+    '400 {"code":3, "error":"unexpected EOF", "message":"unexpected EOF"}',
   );
 });
 

@@ -71,9 +71,9 @@ test("a unary call is answered after one message, errors too", async () => {
     [
       "/v3beta/kv/put",
       "{}",
-      /^{"code":3, "message":"etcdserver: key is not provided", "error":"etcdserver: key is not provided"}$/,
+      /^{"code":3, "error":"etcdserver: key is not provided", "message":"etcdserver: key is not provided"}$/,
     ],
-    ["/v3/nothing", "{}", /^{"code":5, "message":"Not Found", "error":"Not Found"}$/],
+    ["/v3/nothing", "{}", /^{"code":5, "error":"Not Found", "message":"Not Found"}$/],
   ] as const) {
     const { client, heard, closed } = await open(port, path);
     client.send(message);
