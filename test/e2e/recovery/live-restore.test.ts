@@ -127,7 +127,10 @@ longTest("a member that learns of a restore from a snapshot cancels its watches"
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line).result);
-  expect(responses).toMatchObject([{ created: true }, { compact_revision: String(revision) }]);
+  expect(responses, absent!.logTail()).toMatchObject([
+    { created: true },
+    { compact_revision: String(revision) },
+  ]);
   await expectRestored();
   expect(absent!.log()).toContain("applied snapshot");
 });

@@ -476,8 +476,11 @@ describeLong("a member that no peer can repair", () => {
   test(
     "keeps the writes that its archive lacks if it is repaired at its start",
     async () => {
-      await startArchived(1, ["--archive-interval=1h"]);
+      await startArchived(1, []);
       const member = cluster.members[0]!;
+      await member.terminate();
+      member.spawn([...cluster.flagsOf("existing"), "--archive-interval=1h"]);
+      await cluster.waitHealthy();
       await cluster.ask(PUT, { key: "unarchived", value: "v" });
       const revision = await revisionOf(member);
       await expectRepair(member, async () => {

@@ -93,7 +93,8 @@ export class ClusterProcesses {
       listenPort: place.advertisedPort,
       targetPort: place.peerPort,
       links: this.links,
-      callerOf: (port) => (this.options.ignoresLinks ? null : this.#callerOf(port)),
+      callerOf: (port) =>
+        this.options.ignoresLinks ? null : this.#callerOf(port, place.advertisedPort),
     });
     await proxy.start();
     this.#proxies.set(name, proxy);
@@ -258,10 +259,10 @@ export class ClusterProcesses {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  #callerOf(port: number): string | null {
+  #callerOf(port: number, toPort: number): string | null {
     const pids = new Map<number, string>();
     for (const { pid, name } of this.members) if (pid !== null) pids.set(pid, name);
-    const owner = ownerOf(port, pids.keys());
+    const owner = ownerOf(port, toPort, pids.keys());
     return owner === null ? null : pids.get(owner)!;
   }
 }

@@ -6,9 +6,10 @@ import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 const loopbackHex = "0100007F";
 const establishedHex = "01";
 
-/** The process among `pids` that holds the socket bound to 127.0.0.1:`port`; null when none does (any more). */
-export function ownerOf(port: number, pids: Iterable<number>): number | null {
-  const inode = inodeOf(port);
+/** The process among `pids` that holds the connection from `port` to `toPort`; null when none does (any more). */
+export function ownerOf(port: number, toPort: number, pids: Iterable<number>): number | null {
+  // The kernel can omit a row if the table changes while it is read.
+  const inode = inodeOf(port, toPort) ?? inodeOf(port, toPort);
   if (inode === null) return null;
   const wanted = `socket:[${inode}]`;
   for (const pid of pids) if (holds(pid, wanted)) return pid;
@@ -16,9 +17,12 @@ export function ownerOf(port: number, pids: Iterable<number>): number | null {
 }
 
 /** Reads one line of the table: it can have thousands, and a proxy asks for every connection. */
-function inodeOf(port: number): string | null {
-  const hex = port.toString(16).toUpperCase().padStart(4, "0");
-  const row = new RegExp(`: ${loopbackHex}:${hex} [0-9A-F:]+ ${establishedHex} .*`);
+function inodeOf(port: number, toPort: number): string | null {
+  // Connections to different destinations can share a source port.
+  const [from, to] = [port, toPort].map(
+    (each) => `${loopbackHex}:${each.toString(16).toUpperCase().padStart(4, "0")}`,
+  );
+  const row = new RegExp(`: ${from} ${to} ${establishedHex} .*`);
   const found = row.exec(readFileSync("/proc/net/tcp", "utf8"));
   return found?.[0].trim().split(/\s+/)[9] ?? null;
 }
