@@ -26,6 +26,12 @@ import {
 } from "./operation.ts";
 import { answerTree } from "./tree.ts";
 
+/**
+ * A restored key keeps its create revision, but its mod revision is a billion above the revision at which the restore
+ * was prepared. Half of that allows for the writes since the preparation.
+ */
+const RESTORED_REVISION_GAP = 500_000_000;
+
 const CONDITIONS = {
   "If-Match": 'Proceed only if the key has this revision, or, with "*", if the key exists.',
   "If-None-Match": 'With "*", proceed only if the key does not exist.',
@@ -150,7 +156,7 @@ const deleteKey = operation({
     prefix: optional(flag, "Delete all keys that begin with the name."),
     seen: optional(
       revision,
-      "With prefix: delete only if none of the keys was created after this revision.",
+      "With prefix: delete only if none of the keys was created or restored after this revision.",
     ),
   }),
   headers: { ...CONDITIONS, ...IDEMPOTENCY_HEADER },
@@ -206,19 +212,24 @@ function checkReadOptions(query: Readonly<Record<string, unknown>>, headers: Hea
   if (has("after") && has("history")) throw new Refusal(400, "?after requires ?list or ?tree");
 }
 
-/** Deletes the keys of a prefix unless one of them was created after the revision. */
+/** Deletes the keys of a prefix unless one of them was created or restored after the revision. */
 async function deleteSeen(
   client: EtcdClient,
   range: { readonly key: Uint8Array; readonly range_end: Uint8Array | undefined },
   seen: number,
 ): Promise<TxnResponse> {
-  const [target, result] = [CompareCompareTarget.CREATE, CompareCompareResult.LESS];
-  const compare = [{ ...range, target, result, create_revision: seen + 1 }];
+  const { CREATE, MOD } = CompareCompareTarget;
+  const result = CompareCompareResult.LESS;
+  const restoredRevision = Math.min(seen + RESTORED_REVISION_GAP, Number.MAX_SAFE_INTEGER);
+  const compare = [
+    { ...range, target: CREATE, result, create_revision: seen + 1 },
+    { ...range, target: MOD, result, mod_revision: restoredRevision },
+  ];
   const response = await client.kv.txn({ compare, success: [{ request_delete_range: range }] });
   if (response.succeeded) return response;
   throw new Refusal(
     412,
-    `nothing was deleted, because a key in this range was created after revision ${seen}; ` +
-      "list the keys again and retry",
+    "nothing was deleted, because a key in this range was created or restored after " +
+      `revision ${seen}; list the keys again and retry`,
   );
 }

@@ -2,6 +2,7 @@ import { expect, spyOn, test } from "bun:test";
 import { errNoLeader, errPermissionDenied, errTimeout, PermissionType } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { newBunDigest } from "../../io/bun/index.ts";
+import { prepare, request } from "../../server/restore/testing/prepared-restore.ts";
 import { secured } from "../../server/testing/auth-world.ts";
 import { MemberWorld } from "../../server/testing/member-world.ts";
 import { newTestCall } from "../../server/testing/test-call.ts";
@@ -486,6 +487,17 @@ test("the deletion of a prefix can spare keys that the client has not seen", asy
   expect(await text("DELETE /kv/p/?prefix&seen=2")).toStartWith("412 ");
   expect(await text("DELETE /kv/p/a?seen=3")).toStartWith("400 ");
   expect(await text("DELETE /kv/p/?prefix&seen=3")).toContain('"deleted":2');
+});
+
+test("the deletion of a prefix spares keys that were restored since the client saw it", async () => {
+  const { world, id } = await prepare();
+  const { text } = setup(world);
+  await text("DELETE /kv/a");
+  const seen = world.member.state.store.revision();
+  await request(world, { action: "commit", id, withUsers: false });
+  expect(await text(`DELETE /kv/a?prefix&seen=${seen}`)).toStartWith("412 ");
+  const current = world.member.state.store.revision();
+  expect(await text(`DELETE /kv/a?prefix&seen=${current}`)).toContain('"deleted":1');
 });
 
 test("a free lock is taken however short the wait", async () => {
