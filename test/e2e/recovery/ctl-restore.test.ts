@@ -100,6 +100,7 @@ longTest(
     expect(await ctl("restore", source, "--dry-run")).toContain('1 key changed: "a"');
     expect(await rejection("restore", source)).toContain("add --yes");
     expect(await value()).toBe("new");
+    await send(endpoint(), "PUT", "/kv/late", "1");
     await cluster.settle();
     const environment = { ETCDCTL_ENDPOINTS: endpoint(), ETCDCTL_COMMAND_TIMEOUT: "60s" };
     const runInShell = async (words: string[]) => {
@@ -115,6 +116,9 @@ longTest(
     );
     const undone = await runInShell(undo.split(" ").slice(2));
     expect([await value(), undone.warnings]).toEqual(["new", []]);
+    expect(await ctl("history", "late", "--oneline", `--archive=${archive}`, keyFlag)).toContain(
+      `\n${revision} deleted\n`,
+    );
     expect(await checkSameState(cluster)).toEqual([]);
     for (const command of ["list", "test-restore"]) {
       const { stdout, stderr } = await run("archive", command, archive, keyFlag);

@@ -1,5 +1,6 @@
 /** Reads the changes of a key, the newest first. */
 import {
+  decodeKeyValue,
   errCompacted,
   errTimeout,
   type KeyChange,
@@ -44,11 +45,13 @@ export async function* changesOf(
       .catch((error: unknown) => (isUnknownCall(error) ? null : Promise.reject(error)))
       .then((known) => known ?? watchedChanges(session, key, newest));
     yield* page.changes;
+    const isAbsent = page.changes.length === 0 && (newest === 0 || newest >= page.compact_revision);
     const revision = revisionBefore(page.changes, page.compact_revision);
     newest = newest > 0 ? Math.min(newest, revision) : revision;
     if (page.more) continue;
     if (page.compact_revision > 0 && newest > 1 && readsArchive(flags)) {
-      yield* archivedChanges(session, flags, key, { revision: newest });
+      const absentAt = isAbsent ? page.compact_revision : 0;
+      yield* archivedChanges(session, flags, key, { revision: newest }, absentAt);
     }
     return;
   }
@@ -64,24 +67,35 @@ function revisionBefore(changes: readonly KeyChange[], compacted: number): numbe
   return (oldest === undefined ? compacted : oldest.event!.kv!.mod_revision) - 1;
 }
 
+/** `absentAt` is the revision after `newest` if the key is known not to exist there, or 0. */
 async function* archivedChanges(
   session: Session,
   flags: FlagSet,
   key: Uint8Array,
   newest: Moment,
+  absentAt = 0,
 ): AsyncGenerator<KeyChange, void, void> {
   const place = archivePlace(flags, await knownPast(session), errCompacted);
   const { openArchivedState } = await import("./archived-state.ts");
-  for (let moment = newest; ; ) {
+  for (let moment = newest, removedAt = absentAt; ; ) {
     const state = await openArchivedState(session, flags, place, moment, true);
     const changes = state.changes(key);
     state.close();
+    // A restore removes keys without recording their deletion.
+    if (removedAt > 0 && changes[0]?.event?.type === 0) yield deletionOf(key, removedAt);
     yield* changes;
     const { compactRevision } = state;
+    const isKnown = changes.some(({ event }) => event!.kv!.mod_revision <= compactRevision);
+    removedAt = isKnown ? 0 : compactRevision;
     const revision = Math.min(revisionBefore(changes, compactRevision), compactRevision - 1);
     if (revision <= 1) return;
     moment = { revision };
   }
+}
+
+function deletionOf(key: Uint8Array, revision: number): KeyChange {
+  const kv = { ...decodeKeyValue(new Uint8Array(0)), key, mod_revision: revision };
+  return { event: { type: 1, kv, prev_kv: undefined }, second: 0 };
 }
 
 /** Returns the address of the archive, if it may have changes that the members have compacted. */
