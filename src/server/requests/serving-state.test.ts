@@ -1,7 +1,11 @@
 import { expect, test } from "bun:test";
 import { EtcdError, GrpcCode } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { SeededRandom } from "../../io/testing/seeded-random.ts";
+import { backUp, request, upload } from "../restore/testing/prepared-restore.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall, TestStream } from "../testing/test-call.ts";
+import { isBlank } from "./serving-state.ts";
 
 const error = new EtcdError(GrpcCode.Unavailable, "not serving");
 const OPERATIONS = [
@@ -43,4 +47,26 @@ test("a cluster that awaits its restore can be administered, but gives out no sn
   expect(call.error.message).toContain("--await-restore");
   world.member.parts.fence.writeRejection = error;
   expect(allowed(world)).toEqual(["Status", "HashKV"]);
+});
+
+test("a raised revision does not end the wait for a restore, but an empty backup does", async () => {
+  const world = new MemberWorld({ awaitsRestore: true, random: new SeededRandom(1) }).start();
+  world.member.state.store.raise(1000);
+  expect(allowed(world)).not.toContain("Range");
+  const { id } = await upload(world, backUp(new MemberWorld().start()));
+  await request(world, { action: "commit", id, withUsers: false });
+  expect(allowed(world)).toEqual(OPERATIONS);
+});
+
+test("a cluster whose keys were all deleted and compacted is not blank", () => {
+  const world = new MemberWorld().start();
+  world.put("a");
+  world.run();
+  const deletion = { key: utf8("a"), range_end: new Uint8Array(0), prev_kv: false };
+  world.member.services.kv.deleteRange(deletion, newTestCall());
+  world.run();
+  const { store, membership } = world.member.state;
+  store.scheduleCompaction(store.revision());
+  while (store.isCompacting()) store.compactionStep();
+  expect([store.keyCount(), isBlank(store, membership)]).toEqual([0, false]);
 });

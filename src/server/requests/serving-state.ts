@@ -4,6 +4,8 @@
  * and then serves only what all of them allow.
  */
 import { EtcdError, errNoLeader, GrpcCode, type MethodName } from "../../api/index.ts";
+import type { Store } from "../../mvcc/index.ts";
+import type { Membership } from "../../state/cluster/index.ts";
 import type { Fence } from "../replication/fence.ts";
 
 /** An RPC, a step of a live restore, or a health probe. */
@@ -100,6 +102,17 @@ const STATES: readonly State[] = [
     allows: [...DIAGNOSIS, ...KEY_READS, "Snapshot"],
   },
 ];
+
+/**
+ * Returns whether a cluster has neither been restored nor has any trace of a key. The revision does not show that,
+ * because a quorum recovery or a takeover also raises it.
+ */
+export function isBlank(store: Store, membership: Membership): boolean {
+  if (store.revision() === 1) return true;
+  if (membership.restores.last !== null || store.indexSize().entries > 0) return false;
+  // If clients have deleted every key, the latest deletion outlasts any compaction.
+  return store.readChanges(store.revision(), 0, () => false) === "end";
+}
 
 export class ServingState {
   readonly #parts: ServingStateParts;

@@ -35,7 +35,7 @@ import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
 import { CallGate } from "../requests/call-gate.ts";
-import { ServingState } from "../requests/serving-state.ts";
+import { isBlank, ServingState } from "../requests/serving-state.ts";
 import { CallUsage } from "../usage/call-usage.ts";
 import { LoadHistory } from "../usage/load-history.ts";
 import { MemberUsage } from "../usage/member-usage.ts";
@@ -326,8 +326,7 @@ export function buildServices(
     headers,
     store,
   });
-  // A restore raises the revision, and so does the first write to a cluster without the flag.
-  const awaitsRestore = (): boolean => options.awaitsRestore === true && store.revision() === 1;
+  const awaitsRestore = (): boolean => options.awaitsRestore === true && isBlank(store, membership);
   const serving = new ServingState({
     fence: core.fence,
     corruption: core.corruption,

@@ -79,7 +79,7 @@ export async function clusterFacts(session: Session, unchecked: string[]): Promi
     alarms: alarms?.alarms ?? [],
     hasQuorum,
     awaitsRestore:
-      members.some(({ report }) => report?.revision === 1) && (await awaitsRestore(session)),
+      members.some(({ report }) => report?.keys === 0) && (await awaitsRestore(session)),
     downIds,
     isAuthEnabled: auth,
     isAskedAnonymously: !client.options.tls?.cert,
