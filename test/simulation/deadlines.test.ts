@@ -120,7 +120,7 @@ test("a key is neither removed before its deadline nor seen a second after it", 
       if (exists && !hasWrongClock) expect(beganMs).toBeLessThanOrEqual(latestMs + 1050);
       quiet.rest(3000);
     }
-    expect(quiet.cluster.disagreement()).toBeNull();
+    quiet.until("the agreement of the members", () => quiet.cluster.disagreement() === null);
   });
   expect([seen.has(true), seen.has(false)]).toEqual([true, true]);
 });

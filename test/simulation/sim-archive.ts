@@ -9,6 +9,7 @@ import {
   RetryingStore,
   silentLogger,
 } from "../../src/io/index.ts";
+import { PowerCut } from "../../src/io/testing/fault-disk.ts";
 import { SimClock } from "../../src/io/testing/sim-clock.ts";
 import { attachArchiver } from "../../src/member/archive/attach-archiver.ts";
 import type { ArchivedStart } from "../../src/member/data/take-over.ts";
@@ -86,7 +87,9 @@ export class SimArchive {
   attach(process: SimProcess, member: Member): (done: () => void) => void {
     const { intervalMs, retentionMs, objectsPerMerge } = this.#settings;
     const life = new Life(process);
-    const { disk, dataDirectory } = member.options;
+    const { dataDirectory } = member.options;
+    let isAttached = false;
+    const disk = reportingPowerCuts(member.options.disk, () => isAttached);
     const feed = member.openFeed();
     const { begin, stop } = attachArchiver({
       archive: this.filesIn(this.#storeOf(process, life), life.clock),
@@ -111,9 +114,30 @@ export class SimArchive {
           throw new ProcessExit(`${error.name}: ${error.message}`);
         }),
     });
+    isAttached = true;
     void begin();
     return (done) => void stop(false).then(() => life.soon(done));
   }
+}
+
+/**
+ * Wraps a disk or a file so that a power failure is a disk error, at which the archiver's loop ends instead of
+ * rejecting a promise that nobody awaits. The disk has already scheduled the end of the process.
+ */
+function reportingPowerCuts(target, isEnabled: () => boolean) {
+  const call = (name, args) => {
+    try {
+      const result = target[name](...args);
+      return name === "open" ? reportingPowerCuts(result, isEnabled) : result;
+    } catch (error) {
+      if (!(error instanceof PowerCut && isEnabled())) throw error;
+      throw new DiskError(name, "", "EIO", error.message);
+    }
+  };
+  return new Proxy(target, {
+    get: (_, name) =>
+      typeof target[name] === "function" ? (...args) => call(name, args) : target[name],
+  });
 }
 
 function keysOf(world: SimWorld): ObjectKeys {

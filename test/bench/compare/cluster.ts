@@ -268,7 +268,7 @@ export class Cluster {
     const endMs = performance.now() + START_LIMIT_MS;
     const scheme = this.certificates === null ? "http" : "https";
     while (performance.now() < endMs) {
-      if (this.#children.some(({ isRunning }) => !isRunning)) break;
+      if (this.#children.some(({ exitStatus }) => typeof exitStatus?.code === "number")) break;
       const states = this.#ports.map((port) =>
         this.#fetch(`${scheme}://127.0.0.1:${port}`, "/v3/maintenance/status", {
           method: "POST",

@@ -2,7 +2,8 @@
 
 import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { followerFlags, newFollower } from "../../support/follow-process.ts";
+import { quickCluster } from "../../support/cluster/cluster-processes.ts";
+import { newFollower } from "../../support/follow-process.ts";
 import { Group } from "./group.ts";
 import { expectAgreement, expectState, type Move, Refused, run } from "./move.ts";
 import { ofMembers, type State, stateOf } from "./state.ts";
@@ -17,7 +18,7 @@ export async function moveByFollowing(move: Move, steps: number): Promise<Group>
   if (history.withUsers) await history.makeRoot();
   const login = history.users.length > 0 ? ["--from-user=root"] : [];
   const follower = await newFollower(source.processes, login);
-  const group = new Group([follower], () => followerFlags);
+  const group = new Group([follower], () => [`--election-timeout=${quickCluster.electionMs}`]);
   move.beside.push(follower);
   await group.start();
   for (let part = 0; part < 3; part++) {
