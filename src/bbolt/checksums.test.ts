@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { budget, STEP_UNITS } from "../base/budget.ts";
 import { utf8 } from "../base/bytes.ts";
 import { DiskError } from "../io/index.ts";
-import { isTried } from "../io/testing/test-seed.ts";
+import { isTried, runs } from "../io/testing/test-seed.ts";
 import { TailMove, TreeCheck, TreeDamage, TreeFile, TreeScrub } from "./index.ts";
 import { hasChecksum } from "./page-checksum.ts";
 import { removeChecksums, storedRuns } from "./testing/edit-pages.ts";
@@ -124,7 +124,7 @@ test("a flipped bit is never read, copied or made permanent, and the scrub finds
     tree.beginWrite().commitNow();
     expect([bit, problemsOf(tree)]).toEqual([bit, []]);
   }
-  expect(detected).toBeGreaterThan(1000);
+  expect(detected).toBeGreaterThan(runs(4000));
 });
 
 test("pages without checksums are read, and get theirs while other writes continue", () => {

@@ -23,7 +23,7 @@ export function describeLongWithReference(name: string, body: () => void): void 
   else describe.skip(name, body);
 }
 
-/** Returns whether this run tries a case that has a name. `npm test` tries a quarter of them, chosen by `CAIRN_SEED`. */
+/** Returns whether this run tries a case that has a name. `npm test` tries an eighth of them, chosen by `CAIRN_SEED`. */
 export function isChosen(name: string): boolean {
   return isTried(Bun.hash.crc32(name));
 }

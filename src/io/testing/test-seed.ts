@@ -19,7 +19,7 @@ function readSeed(): number {
  * Fraction of the cases that long tests try: of random runs, and of places where something may happen.
  * CI tries all of them, as `CAIRN_SHARE=1` does.
  */
-export const testShare = Number(process.env.CAIRN_SHARE || (process.env.CI ? 1 : 0.25));
+export const testShare = Number(process.env.CAIRN_SHARE || (process.env.CI ? 1 : 0.125));
 
 /** Returns the number of runs for a random test that has `count` on CI. */
 export function runs(count: number): number {

@@ -196,7 +196,7 @@ test("WatchHub keeps W1-W9 through transactions, compactions, slow consumers and
 });
 
 test("WatchHub keeps W1-W9 over the real store", () => {
-  holds(RUNS / 4, (model) => {
+  holds(Math.ceil(RUNS / 4), (model) => {
     let batch: ChangeBatch | null = null;
     const database = openTestDatabase();
     const store = Store.open({

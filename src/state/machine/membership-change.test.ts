@@ -4,7 +4,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { FaultDisk } from "../../io/testing/fault-disk.ts";
-import { runs } from "../../io/testing/test-seed.ts";
 import type { MembershipChange } from "../../raft/index.ts";
 import { encodeMembershipEntry, type MembershipEntry } from "./membership-entry.ts";
 import { MachineFixture } from "./testing/machine-fixture.ts";
@@ -123,7 +122,7 @@ test("membership changes follow etcd's rules, alike on every machine", () => {
       benches[0]!.open();
       checkAgainst(model, benches[0]!);
     }),
-    { numRuns: runs(150) },
+    { numRuns: 150 },
   );
   const errors = [EXISTS, URL_EXISTS, NOT_FOUND, NOT_LEARNER, TOO_MANY, NOT_STARTED];
   const changes = ["add-voter", "add-learner", "promote", "remove", "update"];

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { START_ENVIRONMENT } from "../../../src/base/start-environment.ts";
 import { parseArguments } from "../../../src/cli/member/parse-arguments.ts";
-import { runs } from "../../../src/io/testing/test-seed.ts";
 import { makeConfig } from "../../../src/member/settings/config.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { hasSchemas, schemaError, schemasHint } from "../../conformance/kubernetes/schemas.ts";
+import { longTest } from "../../support/long-test.ts";
 import { complaints, describeWithProgram, testWithProgram } from "../../support/other-program.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { newDirectory, removeServerDirectories, start } from "../../support/server-process.ts";
@@ -110,31 +110,27 @@ test("the on-demand unit has limits, and compacts before it exits", () => {
 
 afterAll(removeServerDirectories);
 
-// They differ in flags alone, so one does while working.
-for (const [at, [file, { command }]] of Object.entries(WITHOUT_DISK).entries()) {
-  test.skipIf(at >= runs(4))(
-    `the member of ${file} goes on where the last one was killed`,
-    async () => {
-      const archive = `file://${newDirectory()}`;
-      for (const status of [404, 200]) {
-        const url = `127.0.0.1:${await freePort()}`;
-        const own = command
-          .slice(1)
-          .filter((flag) => !flag.startsWith("--archive-endpoint"))
-          .map((flag) => flag.replace(/(?:s3|gs):.*/, archive).replace("0.0.0.0:2379", url))
-          .map((flag) => flag.replace("0.0.0.0:2381", "127.0.0.1:0"));
-        const member = await start([
-          ...own,
-          `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
-        ]);
-        expect((await fetch(`http://${url}/kv/greeting`)).status).toBe(status);
-        const put = await fetch(`http://${url}/kv/greeting`, { method: "PUT", body: "hello" });
-        expect(put.ok).toBe(true);
-        member.signal("SIGKILL");
-        await member.ended;
-      }
-    },
-  );
+for (const [file, { command }] of Object.entries(WITHOUT_DISK)) {
+  longTest(`the member of ${file} goes on where the last one was killed`, async () => {
+    const archive = `file://${newDirectory()}`;
+    for (const status of [404, 200]) {
+      const url = `127.0.0.1:${await freePort()}`;
+      const own = command
+        .slice(1)
+        .filter((flag) => !flag.startsWith("--archive-endpoint"))
+        .map((flag) => flag.replace(/(?:s3|gs):.*/, archive).replace("0.0.0.0:2379", url))
+        .map((flag) => flag.replace("0.0.0.0:2381", "127.0.0.1:0"));
+      const member = await start([
+        ...own,
+        `--listen-peer-urls=http://127.0.0.1:${await freePort()}`,
+      ]);
+      expect((await fetch(`http://${url}/kv/greeting`)).status).toBe(status);
+      const put = await fetch(`http://${url}/kv/greeting`, { method: "PUT", body: "hello" });
+      expect(put.ok).toBe(true);
+      member.signal("SIGKILL");
+      await member.ended;
+    }
+  });
 }
 
 test("image and unit give a member the environment that it would give itself", () => {

@@ -44,10 +44,12 @@ async function bun(...words: string[]): Promise<boolean> {
 async function runFiles(phase: string, files: readonly string[]): Promise<void> {
   const [list, report] = [join(scratch, `${phase}.txt`), join(scratch, `${phase}.xml`)];
   writeFileSync(list, files.map((file) => `./${file}\n`).join(""));
+  // Some unit tests wait for a socket, and a spare worker uses that time.
+  const workerCount = availableParallelism() + (phase === "deterministic" ? 1 : 0);
   await bun(
     "test",
     "--env-file=test/support/runtime.env",
-    `--parallel=${Math.min(availableParallelism(), WORKERS_MAX)}`,
+    `--parallel=${Math.min(workerCount, WORKERS_MAX)}`,
     "--no-isolate",
     // Concurrent tests of one file each start their own members.
     "--max-concurrency=4",
