@@ -4,16 +4,30 @@ import { cairnCommand } from "../../support/cairn-command.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Figures } from "./load.ts";
 
-const TIMEOUT_MS = 400_000;
+export const TIMEOUT_MS = 400_000;
+const SMALL_PUTS = ["--conns=3", "--val-size=256", "--key-space-size=1000"];
 
 /** Counts of failed requests, by their error. */
 type Errors = Readonly<Record<string, number>>;
 
-export async function lightPuts(cluster: Cluster, scale: number): Promise<Figures> {
-  const { report, cost } = await runBench<{ latency: LatencyJson; errors: Errors }>(cluster, [
-    ...["put", "--rate=100", `--duration=${20 * scale}s`, "--conns=3", "--clients=12"],
-    ...["--val-size=256", "--key-space-size=1000"],
+export function lightPuts(cluster: Cluster, scale: number): Promise<Figures> {
+  return runPuts(cluster, [
+    "--rate=100",
+    `--duration=${20 * scale}s`,
+    "--clients=12",
+    ...SMALL_PUTS,
   ]);
+}
+
+/** Sends as many puts as five minutes of the light load would, and lets the members settle. */
+export async function warmUp(cluster: Cluster, scale: number): Promise<void> {
+  await runPuts(cluster, [`--total=${30_000 * scale}`, "--clients=3", ...SMALL_PUTS]);
+  await Bun.sleep(6000 * scale);
+}
+
+export async function runPuts(cluster: Cluster, flags: readonly string[]): Promise<Figures> {
+  const args = ["put", ...flags];
+  const { report, cost } = await runBench<{ latency: LatencyJson; errors: Errors }>(cluster, args);
   rejectErrors(report.errors);
   return { ...cost, p99Ms: report.latency.percentiles_ms[99]! };
 }
@@ -46,7 +60,11 @@ async function runBench<Report>(
   ]);
   if (status !== 0) throw new Error(`cairn bench exited with status ${status}: ${errors}`);
   const cpuSeconds = (cluster.cpuMs() - startCpuMs) / 1000;
+  return { report: JSON.parse(output), cost: { cpuSeconds, anonymousMiB: anonymousMiB(cluster) } };
+}
+
+/** Returns the mean of the members' anonymous memory. */
+export function anonymousMiB(cluster: Cluster): number {
   const kibibytes = cluster.readProcesses("status", "RssAnon");
-  const anonymousMiB = kibibytes.reduce((a, b) => a + b) / kibibytes.length / 1024;
-  return { report: JSON.parse(output), cost: { cpuSeconds, anonymousMiB } };
+  return kibibytes.reduce((a, b) => a + b) / kibibytes.length / 1024;
 }

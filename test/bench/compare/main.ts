@@ -17,8 +17,9 @@ const NAMES = SCENARIOS.map(({ name }) => name);
 const HELP = `npm run bench:compare -- [options]
 
 Runs the same work on etcd and on cairn in turns and compares them. Needs the reference programs: CAIRN_REFERENCE_DIR,
-or npm run fetch-reference. The slow disk needs strace. A whole run takes about 20 minutes and 30 GB of disk space,
-and writes docs/benchmarks.md. A run with --quick or --only just prints its results.
+or npm run fetch-reference. The slow disk needs strace. A whole run takes about 35 minutes and 30 GB of disk space,
+and writes docs/benchmarks.md. A run with --quick or --only just prints its results. The scenario pods reads
+through RangeStream, or in pages if etcd is older than 3.7.
 
   --quick       check that the benchmark works: one round, with a tenth of the durations and sizes
   --only NAMES  run only these scenarios, separated by commas:

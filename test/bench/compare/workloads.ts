@@ -8,7 +8,7 @@ import {
 import { utf8 } from "../../../src/base/bytes.ts";
 import { envelope, type RequestSource } from "../../../src/cli/bench/load/request-source.ts";
 import type { Cluster } from "./cluster.ts";
-import { kubernetesNodes, lightPuts } from "./everyday.ts";
+import { kubernetesNodes, lightPuts, warmUp } from "./everyday.ts";
 import * as large from "./large-values.ts";
 import { killLeader } from "./leader-kill.ts";
 import {
@@ -20,6 +20,7 @@ import {
   ROUND_SECONDS,
   VALUE,
 } from "./load.ts";
+import { readPods } from "./pods.ts";
 import { DELAY_SYNCS, readsDuringWrites, SYNC_DELAY_MS } from "./slow-disk.ts";
 import { restart } from "./starts.ts";
 import * as steady from "./steady.ts";
@@ -132,6 +133,37 @@ export const SCENARIOS: readonly Scenario[] = [
         name: "300 Kubernetes nodes for 30 s",
         rows: [CPU, ANONYMOUS].map(headline),
         measure: kubernetesNodes,
+      },
+    ],
+  },
+  {
+    name: "warm",
+    members: 3,
+    isCold: true,
+    prepare: warmUp,
+    measurements: [
+      {
+        name: "100 puts/s for 20 s, after 30,000 puts",
+        rows: [CPU, P99, ANONYMOUS].map(headline),
+        measure: lightPuts,
+      },
+    ],
+  },
+  {
+    name: "pods",
+    members: 1,
+    isCold: true,
+    measurements: [
+      {
+        name: "one member with 150,000 values of 10 KB",
+        rows: [
+          headline({ ...SECONDS, unit: "seconds for three clients to read all" }),
+          headline({ key: "peakMiB", unit: "peak anonymous memory in MiB", digits: 0 }),
+          { key: "aloneSeconds", unit: "seconds for one client to read all", digits: 2 },
+          { key: "restMiB", unit: "anonymous memory at rest in MiB", digits: 0 },
+          { key: "diskMiB", unit: "disk space in MiB", digits: 0 },
+        ],
+        measure: readPods,
       },
     ],
   },

@@ -24,6 +24,7 @@ export interface ListPlan {
   readonly ratePerSecond: number;
   /** Lists that have not started after this time are reported as errors. */
   readonly deadlineMs: number;
+  readonly pageTimeoutMs?: number;
 }
 
 const CLIENTS = 4 * API_SERVERS;
@@ -192,8 +193,9 @@ export class Lister implements CallListener {
     const message = envelope((writer) => encodeRangeRequest(writer, request));
     connection.start(slot, message);
     connection.flush();
-    const timer = this.#clock.setTimer(PAGE_TIMEOUT_MS, () => {
-      this.#connections.abandon(slot % API_SERVERS, `no response in ${PAGE_TIMEOUT_MS / 1000} s`);
+    const { pageTimeoutMs = PAGE_TIMEOUT_MS } = this.#plan;
+    const timer = this.#clock.setTimer(pageTimeoutMs, () => {
+      this.#connections.abandon(slot % API_SERVERS, `no response in ${pageTimeoutMs / 1000} s`);
     });
     const error = await page.ended.promise;
     timer.cancel();
