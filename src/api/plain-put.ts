@@ -2,7 +2,7 @@
  * Puts of a key and a value, maybe with a lease, and without other options, like most puts. Their
  * parts are found without creating an object for the request, and copied only if needed.
  */
-import { copyPart } from "../base/bytes.ts";
+import { copyPart, readablePart } from "../base/bytes.ts";
 import { decodePutRequest, encodePutRequest, type PutRequest } from "./generated/messages.ts";
 import { FieldSpan, isNumber } from "./protobuf/field-span.ts";
 import { ProtoReader } from "./protobuf/reader.ts";
@@ -61,7 +61,7 @@ export class ReceivedPut extends ReceivedWrite<PutRequest> implements PutRequest
   }
 
   get value(): Uint8Array {
-    return this.bytes.subarray(this.#valueStart, this.#valueEnd);
+    return readablePart(this.bytes, this.#valueStart, this.#valueEnd);
   }
 
   get prev_kv(): boolean {

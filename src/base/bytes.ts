@@ -70,6 +70,26 @@ export function copyPart(bytes: Uint8Array, start: number, end: number): Uint8Ar
   return part;
 }
 
+/** Length up to which the runtime keeps a typed array without an ArrayBuffer. */
+const BUFFERLESS_BYTES_MAX = 1000;
+
+/**
+ * Returns bytes[start, end) for reading. Parts of a short array are copied, because a view would
+ * give it an ArrayBuffer, which is slow to create and to collect.
+ */
+export function readablePart(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  if (bytes.length > BUFFERLESS_BYTES_MAX) return bytes.subarray(start, end);
+  return copyPart(bytes, start, end);
+}
+
+/** Writes the low 32 bits of a number in little-endian order. */
+export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+}
+
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let total = 0;
   for (const part of parts) total += part.length;

@@ -40,12 +40,7 @@ export const KEY_BYTES_MAX = 32768;
 const HEADER_WORDS = 4;
 const PREFIX_COUNT_MIN = 32;
 
-export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
+export { writeUint32 } from "../base/bytes.ts";
 
 export function readInt32(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);

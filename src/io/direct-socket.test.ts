@@ -63,7 +63,7 @@ describe.each([
       const size = [7, 900_001, 300, 16_385, 70_000][count % 5];
       const length = sent.copy(buffer, 0, at, at + size);
       at += length;
-      const isAccepted = writeDirectly(writer, buffer.subarray(0, length));
+      const isAccepted = writeDirectly(writer, buffer, undefined, length);
       if (writer.writableLength > 0) buffer = Buffer.alloc(1 << 20);
       if (isAccepted) continue;
       waits++;

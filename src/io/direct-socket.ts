@@ -18,7 +18,7 @@ interface WritableSocket {
   readonly writableLength: number;
   readonly writable?: boolean;
   /** Bun's own socket. `write` returns the number of bytes that it took, or -1 after a close. */
-  readonly _handle?: { write?(bytes: Uint8Array): number } | null;
+  readonly _handle?: { write?(bytes: Uint8Array, offset: number, length: number): number } | null;
 }
 
 /** Works like `socket.on("data", listener)`, for the only listener of a socket. */
@@ -37,14 +37,15 @@ export function readDirectly<Chunk>(
   };
 }
 
-/** Works like `socket.write(bytes, done)`, but calls `done` only if some bytes had to wait. */
+/** Writes the first `length` bytes like `socket.write`, but calls `done` only if some of them had to wait. */
 export function writeDirectly(
   socket: WritableSocket,
   bytes: Uint8Array,
   done?: () => void,
+  length: number = bytes.length,
 ): boolean {
   const isIdle = socket.writableLength === 0 && socket.writable === true;
-  const written = isIdle ? (socket._handle?.write?.(bytes) ?? 0) : 0;
-  if (written === bytes.length) return true;
-  return socket.write(written > 0 ? bytes.subarray(written) : bytes, done);
+  const written = isIdle ? (socket._handle?.write?.(bytes, 0, length) ?? 0) : 0;
+  if (written === length) return true;
+  return socket.write(bytes.subarray(Math.max(written, 0), length), done);
 }

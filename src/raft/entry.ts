@@ -17,6 +17,8 @@ export const ENTRY_OVERHEAD_BYTES = 24;
 
 export const NO_DATA = new Uint8Array(0);
 
+export const NO_ENTRIES: readonly Entry[] = [];
+
 export function entryBytes(entry: Entry): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES;
 }
@@ -29,6 +31,7 @@ export function entriesBytes(entries: readonly Entry[]): number {
 
 /** Copies entries[start, end) one by one, because `slice` makes compiled code slow here. */
 export function copyOfEntries(entries: readonly Entry[], start: number, end: number): Entry[] {
+  if (end - start === 1) return [entries[start]!];
   const copy: Entry[] = [];
   for (let i = start; i < end; i++) copy.push(entries[i]!);
   return copy;

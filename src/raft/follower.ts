@@ -70,11 +70,11 @@ export function flushFollower(core: RaftCore): void {
 
 /** Handles entries of the leader (thesis 3.5, figure 3.1 "AppendEntries RPC"). */
 function handleAppend(core: RaftCore, message: Append): void {
-  const { log } = core;
-  const header = { from: core.id, to: message.from, term: core.term };
+  const { log, id: from, term } = core;
+  const to = message.from;
   if (message.previousIndex < log.commit) {
     // The message is late: all committed entries are known to agree.
-    core.hold({ kind: "append-accepted", ...header, index: log.commit });
+    core.hold({ kind: "append-accepted", from, to, term, index: log.commit });
     return;
   }
   const { previousIndex, previousTerm } = message;
@@ -93,7 +93,9 @@ function handleAppend(core: RaftCore, message: Append): void {
     const hint = log.lastAtOrBelowTerm(Math.min(previousIndex, log.lastIndex), previousTerm);
     core.send({
       kind: "append-rejected",
-      ...header,
+      from,
+      to,
+      term,
       index: previousIndex,
       hintIndex: hint.index,
       hintTerm: hint.term,
@@ -111,7 +113,7 @@ function handleAppend(core: RaftCore, message: Append): void {
   // Entries after `last` may come from another term, so nothing after it is committed yet (figure
   // 3.1, rule 5).
   log.commitTo(Math.min(message.commit, last));
-  core.hold({ kind: "append-accepted", ...header, index: last });
+  core.hold({ kind: "append-accepted", from, to, term, index: last });
 }
 
 /**

@@ -39,7 +39,9 @@ export class Inflights {
 
   /** Notes a message that was sent, whose last entry is `lastIndex`. */
   add(lastIndex: number, bytes: number): void {
-    assert(!this.isFull(), `a full window takes no message: ${this.#count}, ${this.#bytes} B`);
+    if (this.isFull()) {
+      assert(false, `a full window takes no message: ${this.#count}, ${this.#bytes} B`);
+    }
     const capacity = this.#lastIndexes.length;
     if (this.#count === capacity) this.#grow(capacity * 2);
     const tail = (this.#head + this.#count) % this.#lastIndexes.length;

@@ -38,7 +38,7 @@ import type { Leader } from "./roles.ts";
 export function beginLeading(core: RaftCore): void {
   const leader = core.becomeLeader();
   const { term, log } = core;
-  alignProgress(core, leader.progress, leader.termStartIndex);
+  alignProgress(core, leader, leader.termStartIndex);
   log.push({ term, index: leader.termStartIndex, kind: ENTRY_COMMAND, data: NO_DATA });
 }
 
@@ -240,7 +240,7 @@ export function configurationChanged(core: RaftCore, leader: Leader): void {
     return;
   }
   // The leader first sends a new member the last entry, to find out what it has.
-  alignProgress(core, leader.progress, Math.max(core.log.lastIndex, 1));
+  alignProgress(core, leader, Math.max(core.log.lastIndex, 1));
   if (leader.transferTarget !== 0n && !isVoter(core.configuration, leader.transferTarget)) {
     leader.transferTarget = 0n;
   }

@@ -156,8 +156,8 @@ export class MemoryLog implements LogStorage {
     assert(index <= this.#snapshot.index, `compaction at ${index} beyond the snapshot`);
     if (index <= this.#previousIndex) return;
     this.#previousTerm = this.termAt(index);
-    this.#entries = this.#entries.slice(index - this.#previousIndex);
-    this.#totals = this.#totals.slice(index - this.#previousIndex);
+    this.#entries.splice(0, index - this.#previousIndex);
+    this.#totals.splice(0, index - this.#previousIndex);
     this.#previousIndex = index;
   }
 }

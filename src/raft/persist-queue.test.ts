@@ -28,7 +28,7 @@ test("a disk that hangs costs a bounded number of records, and no report vouches
     for (;;) {
       const report = queue.take(sequence);
       if (report === null) break;
-      released += report.released.length;
+      released += report.held.length;
       // Nothing leaves before the report that covers it.
       expect(released).toBeLessThanOrEqual(sequence);
       expect(report.lastIndex).toBeLessThanOrEqual(sequence);

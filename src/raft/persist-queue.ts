@@ -23,13 +23,6 @@ export interface PersistRecord {
   held: Message[];
 }
 
-export interface PersistReport {
-  readonly lastIndex: number;
-  readonly snapshotIndex: number;
-  readonly commit: number;
-  readonly released: readonly Message[];
-}
-
 export class PersistQueue {
   readonly #records: PersistRecord[] = [];
 
@@ -72,16 +65,11 @@ export class PersistQueue {
   }
 
   /** Returns the next record that `persisted(sequence)` covers, oldest first, or null. */
-  take(sequence: number): PersistReport | null {
+  take(sequence: number): PersistRecord | null {
     const first = this.#records[0];
     if (first === undefined || first.sequence > sequence) return null;
     this.#records.shift();
-    return {
-      lastIndex: first.lastIndex,
-      snapshotIndex: first.snapshotIndex,
-      commit: first.commit,
-      released: first.held,
-    };
+    return first;
   }
 
   /** Leaves ticks out of the age of all writes. */

@@ -154,7 +154,9 @@ export class Progress {
 
   /** Notes how far the leader's own disk is. Its own row needs no messages. */
   ownPersisted(persistedIndex: number): void {
-    assert(persistedIndex >= this.match, `the disk forgot ${persistedIndex}..${this.match}`);
+    if (persistedIndex < this.match) {
+      assert(false, `the disk forgot ${persistedIndex}..${this.match}`);
+    }
     this.state = "replicate";
     this.match = persistedIndex;
     this.next = Math.max(this.next, persistedIndex + 1);

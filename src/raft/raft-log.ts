@@ -6,7 +6,7 @@
  * entries up to commit never change.
  */
 import { assert, verify } from "../base/assert.ts";
-import { ENTRY_MEMBERSHIP, type Entry, entriesBytes } from "./entry.ts";
+import { ENTRY_MEMBERSHIP, type Entry, entriesBytes, NO_ENTRIES } from "./entry.ts";
 import { ForkedHistory } from "./forked-history.ts";
 import type { LogStorage } from "./log-storage.ts";
 import { LostLog } from "./lost-log.ts";
@@ -14,7 +14,6 @@ import type { SnapshotMetadata } from "./message.ts";
 import { UnstableLog } from "./unstable-log.ts";
 
 const SCAN_BYTES = 1024 * 1024;
-const NO_ENTRIES: readonly Entry[] = [];
 
 export interface RaftLogLimits {
   /** Size of the committed entries in one Ready. */
@@ -156,7 +155,7 @@ export class RaftLog {
         `the leader's entry ${first.index} conflicts with this log, which is committed up to ${this.#commit}`,
       );
     }
-    verify(() => assertConsecutive(entries));
+    if (entries.length > 1) verify(() => assertConsecutive(entries));
     this.#persisted = Math.min(this.#persisted, first.index - 1);
     this.unstable.replaceFrom(at === 0 ? entries : entries.slice(at));
     const last = entries[entries.length - 1]!;
@@ -270,12 +269,10 @@ export class RaftLog {
     if (index <= this.#applied) return;
     this.#applied = index;
     const pages = this.#applyingPages;
-    let done = 0;
-    while (done < pages.length && pages[done]! <= index) {
-      this.#applyingBytes -= pages[done + 1]!;
-      done += 2;
+    while (pages.length > 0 && pages[0]! <= index) {
+      pages.shift();
+      this.#applyingBytes -= pages.shift()!;
     }
-    if (done > 0) this.#applyingPages = pages.slice(done);
   }
 
   /**

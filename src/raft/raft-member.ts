@@ -41,6 +41,8 @@ import { sendAcknowledgedCommits, sendCommits, sendHeartbeat } from "./replicati
 import { stepRole, tickRole } from "./role-rules.ts";
 import type { HardState } from "./types.ts";
 
+const NONE: readonly never[] = [];
+
 export class RaftMember {
   readonly #core: RaftCore;
   #sequence = 0;
@@ -221,20 +223,20 @@ export class RaftMember {
     ) {
       return null;
     }
-    core.outgoing = [];
-    core.reads = [];
-    core.abortedReads = [];
+    if (messages.length > 0) core.outgoing = [];
+    if (reads.length > 0) core.reads = [];
+    if (abortedReads.length > 0) core.abortedReads = [];
     this.#sequence++;
     return {
       sequence: this.#sequence,
-      messages,
+      messages: messages.length > 0 ? messages : NONE,
       snapshot,
       entries,
       hardState: hardState?.value ?? null,
       mustSync,
       committed,
-      reads,
-      abortedReads,
+      reads: reads.length > 0 ? reads : NONE,
+      abortedReads: abortedReads.length > 0 ? abortedReads : NONE,
     };
   }
 
@@ -251,7 +253,7 @@ export class RaftMember {
       if (report.snapshotIndex > 0) core.log.snapshotPersisted(report.snapshotIndex);
       if (report.lastIndex > 0) core.log.persistedTo(report.lastIndex);
       core.log.commitPersisted(report.commit);
-      this.#release(report.released);
+      this.#release(report.held);
     }
     if (core.role.kind === "leader") ownEntriesPersisted(core, core.role);
   }

@@ -20,8 +20,7 @@ import type { Leader } from "./roles.ts";
 export function sendAppends(core: RaftCore, leader: Leader): void {
   const { commit } = core.log;
   const { commitsWait } = core.options;
-  for (const [member, progress] of leader.progress) {
-    if (member === core.id) continue;
+  for (const { member, progress } of leader.followers) {
     while (sendAppend(core, member, progress, false));
     if (!progress.wantsCommit(commit)) continue;
     if (!commitsWait) sendAppend(core, member, progress, true);
@@ -35,8 +34,8 @@ export function sendAppends(core: RaftCore, leader: Leader): void {
  */
 export function sendCommits(core: RaftCore, leader: Leader, since: number): boolean {
   let isSent = false;
-  for (const [member, progress] of leader.progress) {
-    if (member === core.id || !progress.wantsCommit(since)) continue;
+  for (const { member, progress } of leader.followers) {
+    if (!progress.wantsCommit(since)) continue;
     isSent = sendCommit(core, member, progress) || isSent;
   }
   return isSent;
@@ -48,9 +47,9 @@ export function sendCommits(core: RaftCore, leader: Leader, since: number): bool
  */
 export function sendAcknowledgedCommits(core: RaftCore, leader: Leader): boolean {
   let isSent = false;
-  for (const [member, progress] of leader.progress) {
+  for (const { member, progress } of leader.followers) {
     const commit = Math.min(progress.match, core.log.commit);
-    if (member === core.id || !progress.wantsCommit(commit)) continue;
+    if (!progress.wantsCommit(commit)) continue;
     sendCommitNotice(core, member, progress, commit);
     isSent = true;
   }
@@ -91,9 +90,18 @@ export function sendAppend(
     ? log.entriesFrom(progress.next, options.messageBytesMax)
     : [];
   if (entries.length === 0 && !evenIfEmpty) return false;
-  const header = { from: core.id, to: member, term: core.term };
+  const { id: from, term } = core;
   const { commit } = log;
-  core.send({ kind: "append", ...header, previousIndex, previousTerm, commit, entries });
+  core.send({
+    kind: "append",
+    from,
+    to: member,
+    term,
+    previousIndex,
+    previousTerm,
+    commit,
+    entries,
+  });
   progress.appendSent(entries.length, entriesBytes(entries), commit);
   return true;
 }
@@ -224,8 +232,7 @@ export function answerReads(
   if (contexts.length > 0) core.reads.push({ index, contexts });
   for (const { from, id } of remotes) {
     awaitCommit(core, from, index);
-    const header = { from: core.id, to: from, term: core.term };
-    core.send({ kind: "read-index-response", ...header, id, index });
+    core.send({ kind: "read-index-response", from: core.id, to: from, term: core.term, id, index });
   }
 }
 
@@ -271,7 +278,8 @@ export function handOver(core: RaftCore, leader: Leader): void {
 }
 
 /** Keeps one Progress for each member of the configuration. For new ones, `next` is a guess. */
-export function alignProgress(core: RaftCore, progress: Map<bigint, Progress>, next: number): void {
+export function alignProgress(core: RaftCore, leader: Leader, next: number): void {
+  const { progress } = leader;
   const members = membersOf(core.configuration);
   for (const member of progress.keys()) {
     if (!members.includes(member)) progress.delete(member);
@@ -285,6 +293,8 @@ export function alignProgress(core: RaftCore, progress: Map<bigint, Progress>, n
     if (member === core.id) row.ownPersisted(core.log.persisted);
     progress.set(member, row);
   }
+  const rows = Array.from(progress, ([member, row]) => ({ member, progress: row }));
+  leader.followers = rows.filter(({ member }) => member !== core.id);
 }
 
 /** Returns whether a majority of the voters was heard since the last call. */

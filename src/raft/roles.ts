@@ -15,6 +15,8 @@ export interface Candidate {
 export class Leader {
   readonly kind = "leader";
   readonly progress = new Map<bigint, Progress>();
+  /** The rows of `progress` without the leader's own. Iterating over the map would allocate in every turn. */
+  followers: readonly { readonly member: bigint; readonly progress: Progress }[] = [];
   readonly reads = new LeaderReads();
   /**
    * Index of the term's first entry. Reads and membership changes wait for its commit (thesis 6.4,

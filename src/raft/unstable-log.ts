@@ -8,7 +8,7 @@
  * in the storage.
  */
 import { assert } from "../base/assert.ts";
-import { copyOfEntries, type Entry, fittingCount } from "./entry.ts";
+import { copyOfEntries, type Entry, fittingCount, NO_ENTRIES } from "./entry.ts";
 import type { SnapshotMetadata } from "./message.ts";
 
 const COMPACT_AT_COUNT = 1024;
@@ -67,16 +67,15 @@ export class UnstableLog {
   replaceFrom(entries: readonly Entry[]): void {
     const first = entries[0]!.index;
     if (first <= this.#offset) {
-      this.#entries = [];
+      if (this.#entries.length > 0) this.#entries = [];
       this.#head = 0;
       this.#offset = first;
       this.#handedOut = first;
     } else {
       const keep = first - this.#offset;
-      assert(
-        keep <= this.count,
-        `entry ${first} leaves a hole after ${this.#offset}+${this.count}`,
-      );
+      if (keep > this.count) {
+        assert(false, `entry ${first} leaves a hole after ${this.#offset}+${this.count}`);
+      }
       this.#entries.length = this.#head + keep;
       this.#handedOut = Math.min(this.#handedOut, first);
     }
@@ -93,8 +92,9 @@ export class UnstableLog {
     this.#snapshotHandedOut = false;
   }
 
-  takeEntries(): Entry[] {
+  takeEntries(): readonly Entry[] {
     const from = this.#head + this.#handedOut - this.#offset;
+    if (from === this.#entries.length) return NO_ENTRIES;
     this.#handedOut = this.#offset + this.count;
     return copyOfEntries(this.#entries, from, this.#entries.length);
   }

@@ -141,13 +141,28 @@ export class BatchBuilder {
     const directoryBytes = this.#count * RECORD_HEADER_BYTES;
     this.#reserve(directoryBytes);
     const from = this.#length;
-    this.#words.set(this.#directory.subarray(0, this.#count * RECORD_WORDS), from >>> 2);
+    const words = this.#words;
+    for (let i = 0; i < this.#count * RECORD_WORDS; i++)
+      words[(from >> 2) + i] = this.#directory[i]!;
     const directoryCrc = crc32c(this.bytes, 0, from, from + directoryBytes);
     const bytes = from + directoryBytes;
-    const header = { ...place, bytes, crc: 0, recordCount: this.#count, directoryCrc };
-    const crc = writeBatchHeader(this.bytes, 0, header);
-    const { offset, lastIndex, lastTerm } = place;
-    return { offset, bytes, crc, recordCount: this.#count, lastIndex, lastTerm };
+    const { number, segment, offset, flags, logId, lastIndex, lastTerm, previous } = place;
+    const recordCount = this.#count;
+    const crc = writeBatchHeader(this.bytes, 0, {
+      number,
+      segment,
+      offset,
+      flags,
+      logId,
+      lastIndex,
+      lastTerm,
+      previous,
+      bytes,
+      crc: 0,
+      recordCount,
+      directoryCrc,
+    });
+    return { offset, bytes, crc, recordCount, lastIndex, lastTerm };
   }
 
   reset(): void {

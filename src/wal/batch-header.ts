@@ -1,5 +1,5 @@
 /** Header of a batch: its identity and length, and those of the batch before. */
-import { TWO_32 } from "../base/bytes.ts";
+import { TWO_32, writeUint32 } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import { BATCH_HEADER_BYTES, BATCH_MAGIC, HEADER } from "./format.ts";
 
@@ -34,26 +34,25 @@ export const NO_BATCH: BatchIdentity = {
 
 /** Writes the header at bytes[at...] and returns its CRC. `header.crc` is ignored. */
 export function writeBatchHeader(bytes: Uint8Array, at: number, header: BatchHeader): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset + at, BATCH_HEADER_BYTES);
-  view.setUint32(HEADER.magic, BATCH_MAGIC, true);
-  view.setUint32(HEADER.bodyBytes, header.bytes - BATCH_HEADER_BYTES, true);
-  view.setUint32(HEADER.recordCount, header.recordCount, true);
-  setUint64(view, HEADER.number, header.number);
-  setUint64(view, HEADER.segment, header.segment);
-  view.setUint32(HEADER.offset, header.offset, true);
-  view.setUint32(HEADER.flags, header.flags, true);
-  view.setUint32(HEADER.directoryCrc, header.directoryCrc, true);
-  view.setUint32(HEADER.logId, header.logId, true);
-  setUint64(view, HEADER.lastIndex, header.lastIndex);
-  setUint64(view, HEADER.lastTerm, header.lastTerm);
-  view.setUint32(HEADER.previousOffset, header.previous.offset, true);
-  view.setUint32(HEADER.previousBytes, header.previous.bytes, true);
-  view.setUint32(HEADER.previousCrc, header.previous.crc, true);
-  view.setUint32(HEADER.previousRecordCount, header.previous.recordCount, true);
-  setUint64(view, HEADER.previousLastIndex, header.previous.lastIndex);
-  setUint64(view, HEADER.previousLastTerm, header.previous.lastTerm);
+  writeUint32(bytes, at + HEADER.magic, BATCH_MAGIC);
+  writeUint32(bytes, at + HEADER.bodyBytes, header.bytes - BATCH_HEADER_BYTES);
+  writeUint32(bytes, at + HEADER.recordCount, header.recordCount);
+  setUint64(bytes, at + HEADER.number, header.number);
+  setUint64(bytes, at + HEADER.segment, header.segment);
+  writeUint32(bytes, at + HEADER.offset, header.offset);
+  writeUint32(bytes, at + HEADER.flags, header.flags);
+  writeUint32(bytes, at + HEADER.directoryCrc, header.directoryCrc);
+  writeUint32(bytes, at + HEADER.logId, header.logId);
+  setUint64(bytes, at + HEADER.lastIndex, header.lastIndex);
+  setUint64(bytes, at + HEADER.lastTerm, header.lastTerm);
+  writeUint32(bytes, at + HEADER.previousOffset, header.previous.offset);
+  writeUint32(bytes, at + HEADER.previousBytes, header.previous.bytes);
+  writeUint32(bytes, at + HEADER.previousCrc, header.previous.crc);
+  writeUint32(bytes, at + HEADER.previousRecordCount, header.previous.recordCount);
+  setUint64(bytes, at + HEADER.previousLastIndex, header.previous.lastIndex);
+  setUint64(bytes, at + HEADER.previousLastTerm, header.previous.lastTerm);
   const crc = crc32c(bytes, 0, at + HEADER.bodyBytes, at + BATCH_HEADER_BYTES);
-  view.setUint32(HEADER.crc, crc, true);
+  writeUint32(bytes, at + HEADER.crc, crc);
   return crc;
 }
 
@@ -98,9 +97,9 @@ export function sameIdentity(a: BatchIdentity, b: BatchIdentity): boolean {
   );
 }
 
-function setUint64(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value >>> 0, true);
-  view.setUint32(at + 4, Math.floor(value / TWO_32), true);
+function setUint64(bytes: Uint8Array, at: number, value: number): void {
+  writeUint32(bytes, at, value);
+  writeUint32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 
 function getUint64(view: DataView, at: number): number {

@@ -49,8 +49,12 @@ export function encodeSegmentStart(
   return { bytes: builder.bytes.subarray(0, identity.bytes), identity };
 }
 
-export function addHardState(builder: BatchBuilder, state: HardState): void {
-  builder.addRecord(KIND_HARD_STATE, state.term, state.commit, encodeCbor([state.vote]));
+/** The latest vote and its encoding. Nearly every batch has a hard state, but the vote rarely changes. */
+let encodedVote: { readonly vote: bigint; readonly payload: Uint8Array } | null = null;
+
+export function addHardState(builder: BatchBuilder, { term, vote, commit }: HardState): void {
+  if (encodedVote?.vote !== vote) encodedVote = { vote, payload: encodeCbor([vote]) };
+  builder.addRecord(KIND_HARD_STATE, term, commit, encodedVote.payload);
 }
 
 /** Returns the id of a log. Never 0, which means that it is not known yet. */

@@ -97,6 +97,8 @@ export class WriteAheadLog {
   #lastIndex: number;
   #lastTerm: number;
   #syncedIndex: number;
+  /** Time at which the latest batch was written. */
+  #writtenMs = 0;
   /** Callbacks for the next batch, for the one being synced, and for synced ones. */
   #waiting: (() => void)[] = [];
   #inFlight: (() => void)[] = [];
@@ -186,7 +188,9 @@ export class WriteAheadLog {
     this.#count.entryCount += entries.length;
     if (hardState !== null) {
       const { commit } = hardState;
-      assert(commit <= this.#lastIndex, `commit ${commit} beyond entry ${this.#lastIndex}`);
+      if (commit > this.#lastIndex) {
+        assert(false, `commit ${commit} beyond entry ${this.#lastIndex}`);
+      }
       addHardState(this.#builder, hardState);
       this.#hardState = hardState;
     }
@@ -277,6 +281,10 @@ export class WriteAheadLog {
     this.flush(done);
   }
 
+  get writtenBytes(): number {
+    return this.#count.writtenBytes;
+  }
+
   statistics(): WalStatistics {
     const pendingBytes = this.#builder.recordCount === 0 ? 0 : this.#builder.sealedBytes;
     return { ...this.#count, pendingBytes, segmentCount: this.#segments.length };
@@ -326,34 +334,34 @@ export class WriteAheadLog {
     this.#pumping = true;
     try {
       while (this.#activity === "idle" && this.#waiting.length > 0) {
-        this.#orFail(() => {
-          if (!this.#mustCut && this.#writer.fits(this.#builder.sealedBytes)) this.#startBatch();
-          else this.#startCut();
-        });
+        this.#orFail(this.#startWrite);
       }
     } finally {
       this.#pumping = false;
     }
   }
 
+  readonly #startWrite = (): void => {
+    if (!this.#mustCut && this.#writer.fits(this.#builder.sealedBytes)) this.#startBatch();
+    else this.#startCut();
+  };
+
   #startBatch(): void {
     const startMs = this.#nowMs();
-    const syncedIndex = this.#lastIndex;
     const after = this.#writer.chain.previous.lastIndex;
     const bytes = this.#writer.writeBatch(this.#builder, this.#lastIndex, this.#lastTerm);
     this.#restartPoint.noteBatch(this.#writer.file, this.#writer.chain, after);
     this.#writtenHardState = this.#hardState;
     this.#activity = "syncing";
-    this.#inFlight = this.#waiting;
-    this.#waiting = [];
+    moveAll(this.#waiting, this.#inFlight);
     this.#count.batchCount++;
     this.#count.writtenBytes += bytes;
-    const writtenMs = this.#nowMs();
-    this.#observer.written?.((writtenMs - startMs) / 1000, bytes);
-    this.#writer.file.sync((error) => this.#batchSynced(error, syncedIndex, writtenMs));
+    this.#writtenMs = this.#nowMs();
+    this.#observer.written?.((this.#writtenMs - startMs) / 1000, bytes);
+    this.#writer.file.sync(this.#batchSynced);
   }
 
-  #batchSynced(error: DiskError | null, syncedIndex: number, writtenMs: number): void {
+  readonly #batchSynced = (error: DiskError | null): void => {
     if (this.#activity === "closed") this.#writer.file.close();
     if (this.#activity !== "syncing") return;
     if (error !== null) {
@@ -362,19 +370,18 @@ export class WriteAheadLog {
     }
     this.#activity = "idle";
     this.#count.syncCount++;
-    this.#syncedIndex = syncedIndex;
+    this.#syncedIndex = this.#writer.chain.previous.lastIndex;
     const nowMs = this.#nowMs();
-    this.#observer.synced?.((nowMs - writtenMs) / 1000);
+    this.#observer.synced?.((nowMs - this.#writtenMs) / 1000);
     this.#quiet?.touch(nowMs);
-    this.#synced.push(...this.#inFlight);
-    this.#inFlight = [];
+    moveAll(this.#inFlight, this.#synced);
     // Waiting entries are written first, so that the disk syncs them while the callbacks run.
     this.#pump();
     while (this.#synced.length > 0) this.#synced.shift()!();
     if (this.#activity === "idle" || this.#activity === "syncing") {
       this.#next.advance(this.#writer.chain.offset);
     }
-  }
+  };
 
   /**
    * Begins the next segment. It gets its name only when its first batch is durable, and the name is durable before
@@ -448,4 +455,8 @@ export class WriteAheadLog {
   #pathOf(name: SegmentName): string {
     return `${this.#directory}/${name.file}`;
   }
+}
+
+function moveAll<Item>(from: Item[], to: Item[]): void {
+  while (from.length > 0) to.push(from.shift()!);
 }

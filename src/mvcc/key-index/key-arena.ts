@@ -10,7 +10,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { budget } from "../../base/budget.ts";
-import { copyRange } from "../../base/bytes.ts";
+import { copyRange, writeUint32 } from "../../base/bytes.ts";
 import type { MemorySearch } from "./memory-search.ts";
 
 const UNIT_BYTES = 8;
@@ -310,11 +310,4 @@ function readUint32(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
   );
-}
-
-function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value & 0xff;
-  bytes[at + 1] = (value >>> 8) & 0xff;
-  bytes[at + 2] = (value >>> 16) & 0xff;
-  bytes[at + 3] = value >>> 24;
 }

@@ -108,7 +108,10 @@ export class PeerConnection {
     if (problem !== null) this.fail(problem);
   }
 
-  /** Sends a message. Returns false if it was dropped, because the other member is too slow. */
+  /**
+   * Queues a message, which leaves when the caller calls `FlushTurn.flushNow`. Returns false if it
+   * was dropped, because the other member is too slow.
+   */
   offer(message: Message): boolean {
     if (!this.#isOpen || !this.#queue.offer(message)) return false;
     this.#services.turn.add(this);
@@ -118,6 +121,7 @@ export class PeerConnection {
   offerFrame(frame: Uint8Array, isUrgent: boolean): boolean {
     if (!this.#isOpen || !this.#queue.offerFrame(frame, isUrgent)) return false;
     this.#services.turn.add(this);
+    this.#services.turn.flushSoon();
     return true;
   }
 
@@ -136,11 +140,11 @@ export class PeerConnection {
   flush(): void {
     for (let writes = 0; writes < WRITES_PER_FLUSH; writes++) {
       if (this.#isBlocked || !this.#isOpen) return;
-      this.#encode();
-      if (this.#writer.length === 0) {
+      if (this.#queue.isEmpty) {
         this.#owner.onIdle?.();
         return;
       }
+      this.#encode();
       this.#write();
     }
     if (!this.#queue.isEmpty) this.#services.turn.addForNext(this);
@@ -197,7 +201,7 @@ export class PeerConnection {
     const writer = this.#writer;
     const { length } = writer;
     assert(length > 0, "an empty write");
-    const isTaken = writeDirectly(this.#socket, writer.bytes.subarray(0, length));
+    const isTaken = writeDirectly(this.#socket, writer.bytes, undefined, length);
     this.sentBytes += length;
     if (this.#socket.writableLength > 0 || writer.bytes.length > KEPT_BYTES_MAX) {
       // Either the socket still reads from this buffer, or the buffer is too large to keep.
@@ -224,7 +228,8 @@ function timeFrame(kind: number, timeMs: number): Uint8Array {
 export class FlushTurn {
   readonly #soon: (fire: () => void) => void;
   readonly after: (delayMs: number, fire: () => void) => void;
-  #waiting = new Set<PeerConnection>();
+  readonly #waiting: PeerConnection[] = [];
+  #isScheduled = false;
   #next = new Set<PeerConnection>();
 
   constructor(
@@ -236,8 +241,17 @@ export class FlushTurn {
   }
 
   add(connection: PeerConnection): void {
-    this.#waiting.add(connection);
-    if (this.#waiting.size === 1) queueMicrotask(() => this.flushNow());
+    if (!this.#waiting.includes(connection)) this.#waiting.push(connection);
+  }
+
+  /** Flushes at the end of the callback. */
+  flushSoon(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      this.flushNow();
+    });
   }
 
   /**
@@ -256,9 +270,7 @@ export class FlushTurn {
 
   /** Flushes now instead of at the end of the callback. */
   flushNow(): void {
-    if (this.#waiting.size === 0) return;
-    const waiting = this.#waiting;
-    this.#waiting = new Set();
-    for (const connection of waiting) connection.flush();
+    // A connection that is added again meanwhile waits for the next flush.
+    for (let left = this.#waiting.length; left > 0; left--) this.#waiting.shift()?.flush();
   }
 }

@@ -85,25 +85,28 @@ class Lane {
   #items: (Queued | undefined)[] = [];
   #sizes: number[] = [];
   #head = 0;
+  #tail = 0;
   bytes = 0;
 
   get length(): number {
-    return this.#items.length - this.#head;
+    return this.#tail - this.#head;
   }
 
   push(item: Queued, bytes: number): void {
-    this.#items.push(item);
-    this.#sizes.push(bytes);
+    this.#items[this.#tail] = item;
+    this.#sizes[this.#tail++] = bytes;
     this.bytes += bytes;
   }
 
   take(): Queued | null {
-    if (this.#head === this.#items.length) return null;
+    if (this.#head === this.#tail) return null;
     const item = this.#items[this.#head]!;
     this.bytes -= this.#sizes[this.#head]!;
     this.#items[this.#head++] = undefined;
-    if (this.#head === this.#items.length) this.clear();
-    else if (this.#head >= COMPACT_AT && this.#head * 2 > this.#items.length) this.#compact();
+    if (this.#head === this.#tail) {
+      this.#head = 0;
+      this.#tail = 0;
+    } else if (this.#head >= COMPACT_AT && this.#head * 2 > this.#tail) this.#compact();
     return item;
   }
 
@@ -111,12 +114,14 @@ class Lane {
     this.#items = [];
     this.#sizes = [];
     this.#head = 0;
+    this.#tail = 0;
     this.bytes = 0;
   }
 
   #compact(): void {
-    this.#items = this.#items.slice(this.#head);
-    this.#sizes = this.#sizes.slice(this.#head);
+    this.#items = this.#items.slice(this.#head, this.#tail);
+    this.#sizes = this.#sizes.slice(this.#head, this.#tail);
+    this.#tail -= this.#head;
     this.#head = 0;
   }
 }

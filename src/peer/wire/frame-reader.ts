@@ -1,18 +1,20 @@
 /**
- * Cuts the bytes of a connection into frames. A frame within one chunk is a view of the chunk. A
+ * Cuts the bytes of a connection into frames. A frame within one long chunk is a view of it. A
  * frame that spans several chunks is collected in a buffer of its own, so every byte is copied at
  * most once. The buffer grows with the bytes that arrive: a header that only claims a long body
  * costs at most `PREALLOCATED_BYTES_MAX`.
  */
+
+import { readablePart } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
-import { bodyBytesMaxOf, FRAME_CHUNK, FRAME_HEADER_BYTES, headerCheck } from "./frame.ts";
+import { bodyBytesMaxOf, FRAME_CHUNK, FRAME_HEADER_BYTES, headerCheck, uint32At } from "./frame.ts";
 
 /** The buffers of longer frames grow in steps, as their bytes arrive. */
 const PREALLOCATED_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
  * Gets each frame. Returns null, or why the connection must end. The body of a snapshot chunk is
- * valid only during the call. Every body is a view that directly follows its verified header.
+ * a view that directly follows its verified header, and is valid only during the call.
  */
 export type OnFrame = (kind: number, body: Uint8Array) => string | null;
 
@@ -97,7 +99,10 @@ export class FrameReader {
     if (crc32c(bytes, 0, start + 8, end) !== uint32At(bytes, start + 4)) {
       return "frame checksum mismatch";
     }
-    return this.#onFrame(bytes[start + 8]!, bytes.subarray(start + FRAME_HEADER_BYTES, end));
+    const kind = bytes[start + 8]!;
+    const at = start + FRAME_HEADER_BYTES;
+    const body = kind === FRAME_CHUNK ? bytes.subarray(at, end) : readablePart(bytes, at, end);
+    return this.#onFrame(kind, body);
   }
 
   #keep(chunk: Uint8Array, start: number, end: number): void {
@@ -118,10 +123,4 @@ export class FrameReader {
     grown.set(this.#partial.subarray(0, have));
     this.#partial = grown;
   }
-}
-
-function uint32At(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  );
 }

@@ -11,7 +11,7 @@
  * A 64-bit number is written as two 32-bit halves, the low one first. Indexes, terms and sizes are
  * safe integers. Pure. The bytes come from another process, so reading never throws.
  */
-import { TWO_32 } from "../../base/bytes.ts";
+import { readablePart, TWO_32 } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
 
 export const FRAME_HEADER_BYTES = 12;
@@ -64,6 +64,12 @@ export function clearHeaderCheck(bytes: Uint8Array, start: number, end: number):
   bytes.fill(0, start + 9, start + FRAME_HEADER_BYTES);
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   view.setUint32(start + 4, crc32c(bytes, 0, start + 8, end), true);
+}
+
+export function uint32At(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+  );
 }
 
 const START_BYTES = 16 * 1024;
@@ -168,13 +174,11 @@ export class BodyReader {
    */
   static readonly kept = new BodyReader(new Uint8Array(0));
   readonly bytes: Uint8Array;
-  readonly #view: DataView;
   #at = 0;
   #isWhole = true;
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /** True if no field was missing until now. */
@@ -197,14 +201,14 @@ export class BodyReader {
   uint32(): number {
     if (!this.#has(4)) return Number.NaN;
     this.#at += 4;
-    return this.#view.getUint32(this.#at - 4, true);
+    return uint32At(this.bytes, this.#at - 4);
   }
 
   /** A number that is not a safe integer counts as missing. */
   uint53(): number {
     if (!this.#has(8)) return Number.NaN;
-    const low = this.#view.getUint32(this.#at, true);
-    const high = this.#view.getUint32(this.#at + 4, true);
+    const low = uint32At(this.bytes, this.#at);
+    const high = uint32At(this.bytes, this.#at + 4);
     this.#at += 8;
     if (high > 0x1f_ffff) {
       this.#isWhole = false;
@@ -213,21 +217,18 @@ export class BodyReader {
     return high * TWO_32 + low;
   }
 
-  float64(): number {
-    if (!this.#has(8)) return Number.NaN;
-    this.#at += 8;
-    return this.#view.getFloat64(this.#at - 8, true);
-  }
-
-  /** Returns a view of the next `count` bytes. */
+  /** Returns the next `count` bytes, possibly as a view. */
   take(count: number): Uint8Array {
     if (!this.#has(count)) return this.bytes.subarray(0, 0);
     this.#at += count;
-    return this.bytes.subarray(this.#at - count, this.#at);
+    return readablePart(this.bytes, this.#at - count, this.#at);
   }
 
+  /** Returns a view of the remaining bytes. */
   rest(): Uint8Array {
-    return this.take(this.remaining);
+    const start = this.#isWhole ? this.#at : this.bytes.length;
+    this.#at = this.bytes.length;
+    return this.bytes.subarray(start);
   }
 
   #has(count: number): boolean {

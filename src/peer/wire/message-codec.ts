@@ -10,7 +10,7 @@
  *   propose  term 8, count 4, then for each proposal: kind 1, bytes 4, data
  *
  * The entries of an append are contiguous: the first one follows the previous index. Decoded
- * messages are views of the bytes of the frame. Bytes that are no message give null.
+ * messages may be views of the bytes of the frame. Bytes that are no message give null.
  */
 import { assert } from "../../base/assert.ts";
 import { CborError, type CborValue, decodeCbor, encodeCbor } from "../../base/cbor.ts";
@@ -22,6 +22,7 @@ import {
   FRAME_PROPOSE,
   type FrameWriter,
 } from "./frame.ts";
+import { readIntegerArray, writeIntegerArray } from "./integer-array.ts";
 import { type ColdMessage, fieldsOf, messageOfFields } from "./message-fields.ts";
 
 type Append = Extract<Message, { kind: "append" }>;
@@ -68,13 +69,10 @@ export function writeMessage(message: Message, writer: FrameWriter): void {
   else if (message.kind === "propose") writePropose(message, writer);
   else {
     writer.begin(FRAME_MESSAGE);
-    writer.put(encodeMessage(message));
+    const fields = fieldsOf(message);
+    if (!writeIntegerArray(fields, writer)) writer.put(encodeCbor(fields));
     writer.finish();
   }
-}
-
-function encodeMessage(message: ColdMessage): Uint8Array {
-  return encodeCbor(fieldsOf(message));
 }
 
 /** Returns null if the kind or the body is not that of a message. */
@@ -90,7 +88,7 @@ export function readMessage(
 }
 
 function decodeMessage(body: Uint8Array, from: bigint, to: bigint): ColdMessage | null {
-  const value = decodeOrNull(body);
+  const value = readIntegerArray(body) ?? decodeOrNull(body);
   return Array.isArray(value) ? messageOfFields(value, from, to) : null;
 }
 
@@ -114,10 +112,9 @@ function writeAppend(message: Append, writer: FrameWriter): void {
   writer.uint32(entries.length);
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
-    assert(
-      entry.index === previousIndex + 1 + i,
-      `entry ${entry.index} is at place ${i} behind ${previousIndex}`,
-    );
+    if (entry.index !== previousIndex + 1 + i) {
+      assert(false, `entry ${entry.index} is at place ${i} behind ${previousIndex}`);
+    }
     writer.uint53(entry.term);
     writer.uint8(entry.kind);
     writer.uint32(entry.data.length);

@@ -31,40 +31,37 @@ for (const [kind, tag] of Object.entries(TAGS)) KINDS.set(tag, kind as ColdMessa
  */
 const MEMBERS_MAX = 1000;
 
-export function fieldsOf(message: ColdMessage): CborValue[] {
-  return [TAGS[message.kind], message.term, ...ownFields(message)];
-}
-
-function ownFields(m: ColdMessage): CborValue[] {
+export function fieldsOf(m: ColdMessage): CborValue[] {
+  const tag = TAGS[m.kind];
   switch (m.kind) {
     case "pre-vote":
-      return [m.commit, m.commitTerm, m.lastIndex, m.lastTerm];
+      return [tag, m.term, m.commit, m.commitTerm, m.lastIndex, m.lastTerm];
     case "vote":
-      return [m.commit, m.commitTerm, m.lastIndex, m.lastTerm, m.transfer];
+      return [tag, m.term, m.commit, m.commitTerm, m.lastIndex, m.lastTerm, m.transfer];
     case "pre-vote-response":
     case "vote-response":
-      return [m.commit, m.commitTerm, m.granted];
+      return [tag, m.term, m.commit, m.commitTerm, m.granted];
     case "append-accepted":
-      return [m.index];
+      return [tag, m.term, m.index];
     case "append-rejected":
-      return [m.index, m.hintIndex, m.hintTerm];
+      return [tag, m.term, m.index, m.hintIndex, m.hintTerm];
     case "heartbeat":
-      return [m.commit, m.readRound, m.tick];
+      return [tag, m.term, m.commit, m.readRound, m.tick];
     case "heartbeat-response":
-      return [m.readRound, m.tick];
+      return [tag, m.term, m.readRound, m.tick];
     case "snapshot": {
       const { index, term, configuration } = m.snapshot;
-      return [index, term, configuration.voters, configuration.learners];
+      return [tag, m.term, index, term, configuration.voters, configuration.learners];
     }
     case "term-notice":
     case "timeout-now":
-      return [];
+      return [tag, m.term];
     case "read-index":
-      return [m.id];
+      return [tag, m.term, m.id];
     case "read-index-response":
-      return [m.id, m.index];
+      return [tag, m.term, m.id, m.index];
     case "transfer-leadership":
-      return [m.target];
+      return [tag, m.term, m.target];
     default:
       return unreachable(m);
   }
@@ -79,50 +76,63 @@ export function messageOfFields(
   const kind = KINDS.get(values[0]);
   if (kind === undefined) return null;
   const fields = new Fields(values);
-  const message = read(kind, fields, { from, to, term: fields.number() });
+  const message = read(kind, fields, from, to);
   return fields.areTaken() ? message : null;
 }
 
 /**
  * Reads one field after the other, so the order of the properties here is the order on the wire.
  */
-function read(
-  kind: ColdMessage["kind"],
-  f: Fields,
-  header: { from: bigint; to: bigint; term: number },
-): ColdMessage {
+function read(kind: ColdMessage["kind"], f: Fields, from: bigint, to: bigint): ColdMessage {
+  const term = f.number();
   switch (kind) {
     case "pre-vote":
-      return { kind, ...header, ...commitMark(f), lastIndex: f.number(), lastTerm: f.number() };
+      return {
+        kind,
+        from,
+        to,
+        term,
+        ...commitMark(f),
+        lastIndex: f.number(),
+        lastTerm: f.number(),
+      };
     case "vote": {
       const mark = { ...commitMark(f), lastIndex: f.number(), lastTerm: f.number() };
-      return { kind, ...header, ...mark, transfer: f.flag() };
+      return { kind, from, to, term, ...mark, transfer: f.flag() };
     }
     case "pre-vote-response":
     case "vote-response":
-      return { kind, ...header, ...commitMark(f), granted: f.flag() };
+      return { kind, from, to, term, ...commitMark(f), granted: f.flag() };
     case "append-accepted":
-      return { kind, ...header, index: f.number() };
+      return { kind, from, to, term, index: f.number() };
     case "append-rejected":
-      return { kind, ...header, index: f.number(), hintIndex: f.number(), hintTerm: f.number() };
+      return {
+        kind,
+        from,
+        to,
+        term,
+        index: f.number(),
+        hintIndex: f.number(),
+        hintTerm: f.number(),
+      };
     case "heartbeat":
-      return { kind, ...header, commit: f.number(), readRound: f.number(), tick: f.number() };
+      return { kind, from, to, term, commit: f.number(), readRound: f.number(), tick: f.number() };
     case "heartbeat-response":
-      return { kind, ...header, readRound: f.number(), tick: f.number() };
+      return { kind, from, to, term, readRound: f.number(), tick: f.number() };
     case "snapshot": {
       const mark = { index: f.number(), term: f.number() };
       const configuration = f.configuration();
-      return { kind, ...header, snapshot: { ...mark, configuration } };
+      return { kind, from, to, term, snapshot: { ...mark, configuration } };
     }
     case "term-notice":
     case "timeout-now":
-      return { kind, ...header };
+      return { kind, from, to, term };
     case "read-index":
-      return { kind, ...header, id: f.number() };
+      return { kind, from, to, term, id: f.number() };
     case "read-index-response":
-      return { kind, ...header, id: f.number(), index: f.number() };
+      return { kind, from, to, term, id: f.number(), index: f.number() };
     case "transfer-leadership":
-      return { kind, ...header, target: f.id() };
+      return { kind, from, to, term, target: f.id() };
     default:
       return unreachable(kind);
   }

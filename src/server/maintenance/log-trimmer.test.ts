@@ -24,10 +24,6 @@ class RecordingLog {
     this.released.push(index);
     return index > 0 ? ["0000000000000000.wal"] : [];
   }
-
-  statistics(): { writtenBytes: number } {
-    return { writtenBytes: this.writtenBytes };
-  }
 }
 
 function setup(limits: Partial<LogTrimmerLimits> = {}, snapshotIndex = 0) {

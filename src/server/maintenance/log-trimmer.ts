@@ -98,7 +98,7 @@ export class LogTrimmer {
     const isForced = this.#membersChanged;
     this.#busy = true;
     this.#membersChanged = false;
-    this.#snapshotBytes = wal.statistics().writtenBytes;
+    this.#snapshotBytes = wal.writtenBytes;
     const snapshot = applied();
     logger.info("triggering snapshot", {
       "local-member-id": hexId(snapshot.memberId),
@@ -171,7 +171,7 @@ export class LogTrimmer {
   }
 
   #newBytes(): number {
-    return this.#parts.wal.statistics().writtenBytes - this.#snapshotBytes;
+    return this.#parts.wal.writtenBytes - this.#snapshotBytes;
   }
 
   #saved(snapshot: RaftSnapshot, error: DiskError | null): void {

@@ -52,6 +52,7 @@ export class ApplyQueue {
 
   /** Applies what this turn has time for, and the rest in later turns. */
   run(): void {
+    if (this.#pages.length === 0 && this.#unfinished === null) return;
     this.#options.background.serve(this.#work);
   }
 

@@ -44,8 +44,10 @@ export class LogBacklog {
     const appliedBytes = bytes - node.storage.bytesAfter(node.appliedIndex());
     if (appliedBytes < commitBytes || this.#isCommitting) return;
     this.#isCommitting = true;
-    commit(() => {
-      this.#isCommitting = false;
-    });
+    commit(this.#onCommitted);
   }
+
+  readonly #onCommitted = (): void => {
+    this.#isCommitting = false;
+  };
 }

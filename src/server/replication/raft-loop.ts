@@ -241,11 +241,13 @@ export class RaftLoop {
   wake(): void {
     if (this.#turnScheduled || this.#stopped) return;
     this.#turnScheduled = true;
-    this.#options.clock.soon(() => {
-      this.#turnScheduled = false;
-      this.#turn();
-    });
+    this.#options.clock.soon(this.#scheduledTurn);
   }
+
+  readonly #scheduledTurn = (): void => {
+    this.#turnScheduled = false;
+    this.#turn();
+  };
 
   /**
    * Handles messages of other members at once, without waiting for a turn, because they arrived
@@ -362,22 +364,26 @@ export class RaftLoop {
     }
     if (ready.entries.length > 0) this.#gathered.noteBatch(ready.entries.length);
     if (ready.entries.length > 0) budget.spendItem(entriesBytes(ready.entries));
-    wal.append(ready.entries, ready.hardState);
+    if (ready.entries.length > 0 || ready.hardState !== null) {
+      wal.append(ready.entries, ready.hardState);
+    }
     node.storage.append(ready.entries);
     if (ready.mustSync) this.#sync(ready);
     this.#queue.push(ready.committed);
     this.#queue.run();
-    reads.confirmed(ready.reads);
-    reads.aborted(ready.abortedReads);
+    if (ready.reads.length > 0) reads.confirmed(ready.reads);
+    if (ready.abortedReads.length > 0) reads.aborted(ready.abortedReads);
   }
 
   #send(messages: readonly Message[]): void {
-    const { transport, sendSnapshot } = this.#options;
     chargeAppends(messages);
-    if (messages.every(isPlain)) {
-      transport.send(messages);
-      return;
-    }
+    if (messages.every(isPlain)) this.#options.transport.send(messages);
+    else this.#sendMixed(messages);
+  }
+
+  /** Sends messages that include proposals or snapshots. */
+  #sendMixed(messages: readonly Message[]): void {
+    const { transport, sendSnapshot } = this.#options;
     const others = messages.filter((message) => !this.#isSendable(message));
     transport.send(messages.filter(this.#isSendable).map(this.#noteForwarded));
     for (const message of others) {

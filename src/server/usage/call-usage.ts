@@ -16,7 +16,7 @@ import {
   type TxnRequest,
   type UnaryCall,
 } from "../../api/index.ts";
-import { equalBytes, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
+import { copyPart, equalBytes, prefixRangeEnd, utf8Text } from "../../base/bytes.ts";
 import { HeavyHitters } from "../../base/heavy-hitters.ts";
 import { groupLength } from "../../base/key-prefix.ts";
 import type { Clock } from "../../io/index.ts";
@@ -190,7 +190,7 @@ function joined(windows: readonly HeavyHitters<Totals>[]): CallUse[] {
 }
 
 function keySubject(key: Uint8Array, bytes: number): Subject {
-  return { prefix: utf8Text(key.subarray(0, groupLength(key))), list: "", bytes };
+  return { prefix: utf8Text(copyPart(key, 0, groupLength(key))), list: "", bytes };
 }
 
 function rangeSubject({ key, range_end }: RangeRequest): Subject {

@@ -173,7 +173,8 @@ export class Member {
     const { raft } = this.node;
     if (this.parts.fence.splitGuard === null || this.options.isSelfManaged === true) return false;
     if (!raft.isAlone() || raft.role === "follower") return false;
-    return messages.some(({ from }) => !this.state.membership.hasHad(from));
+    for (const { from } of messages) if (!this.state.membership.hasHad(from)) return true;
+    return false;
   }
 
   /** Ends all communication with other members. The member can only be stopped afterwards. */

@@ -60,8 +60,8 @@ export class Alarms {
   }
 
   isActive(type: number): boolean {
-    // Every write calls this, and usually there are no alarms.
-    return this.#active.length > 0 && this.#active.some((alarm) => alarm.type === type);
+    for (const alarm of this.#active) if (alarm.type === type) return true;
+    return false;
   }
 
   /**

@@ -69,8 +69,12 @@ export class EntryChain {
 
   /** Returns the argument for another member's `compare` and `adopt`. */
   summary(): Uint8Array {
-    const numbers = [this.#start, this.#index, ...this.#marks, ...this.#terms.numbers()];
-    return new Uint8Array(Float64Array.from(numbers).buffer);
+    const terms = this.#terms.numbers();
+    const numbers = new Float64Array(TERMS_AT + terms.length);
+    numbers.set([this.#start, this.#index]);
+    numbers.set(this.#marks, MARKS_AT);
+    numbers.set(terms, TERMS_AT);
+    return new Uint8Array(numbers.buffer);
   }
 
   /** Returns null if the summary is malformed, or if the two chains have no mark in common. */
