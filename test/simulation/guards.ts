@@ -85,8 +85,8 @@ export const guards: readonly Incident[] = [
     edits: [
       {
         file: "raft/follower.ts",
-        from: `core.hold({ kind: "append-accepted", ...header, index: last });`,
-        to: `core.send({ kind: "append-accepted", ...header, index: last });`,
+        from: `core.hold({ kind: "append-accepted", from, to, term, index: last });`,
+        to: `core.send({ kind: "append-accepted", from, to, term, index: last });`,
       },
     ],
   },
