@@ -1,7 +1,6 @@
 /** Apart from ../index.ts, because a start need not load these files. */
-export { consolePart } from "../console/index.ts";
+export type { Part } from "../fetch/part.ts";
 export { gatewayPart } from "../json/index.ts";
-export { restPart } from "../rest/index.ts";
 export { accessPart } from "./access-control.ts";
 export { createApplication } from "./application.ts";
 export { debugTopPart } from "./debug-top.ts";

@@ -25,7 +25,7 @@ import { ClusterReader } from "../overview/cluster-reader.ts";
 import type { Config } from "../settings/flag-table.ts";
 import { sharedPorts } from "../settings/urls.ts";
 import type { EdgeParts } from "./edge-parts.ts";
-import type { MemberPages, PageParts } from "./member-pages.ts";
+import { latePages } from "./late-pages.ts";
 import type { PeerSide } from "./peer-side.ts";
 import type { MemberCertificates } from "./prepare-tls.ts";
 
@@ -88,18 +88,6 @@ export function makeEdges(parts: EdgeParts): Edges {
       renderMetrics: metrics.renderer(grpc.counters),
     }),
   };
-}
-
-/** Loads the code of all pages with the first request for one, because a start need not wait for it. */
-function latePages(parts: PageParts): MemberPages {
-  let loaded: Promise<MemberPages> | null = null;
-  const serve =
-    (name: keyof MemberPages): FetchHandler =>
-    async (request, info) => {
-      loaded ??= import("./member-pages.ts").then(({ memberPages }) => memberPages(parts));
-      return (await loaded)[name](request, info);
-    };
-  return { client: serve("client"), metrics: serve("metrics") };
 }
 
 /** Computed for each call, because the cluster can change the limit while members run. */

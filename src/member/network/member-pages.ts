@@ -1,63 +1,29 @@
 /** Puts together what a member answers over HTTP beside gRPC. */
-import type { CallCounters, FetchHandler, HealthCounters, MemberView } from "../../http/index.ts";
+
+import { consolePart } from "../../http/console/index.ts";
+import type { FetchHandler, MemberView } from "../../http/index.ts";
 import {
-  accessPart,
-  consolePart,
   createApplication,
   debugTopPart,
   debugVarsPart,
   gatewayPart,
-  healthPart,
-  metricsPart,
-  restPart,
   versionPart,
 } from "../../http/pages/index.ts";
+import { restPart } from "../../http/rest/index.ts";
 import { debugVariables } from "../monitoring/debug-vars.ts";
 import { ArchiveReader } from "../overview/archive-reader.ts";
-import type { ClusterReader } from "../overview/cluster-reader.ts";
 import { readMemberStatus } from "../overview/member-status.ts";
-import type { Config } from "../settings/flag-table.ts";
 import { consoleOf } from "./console-of.ts";
-import type { EdgeParts } from "./edge-parts.ts";
+import { namesOf, type PageParts, type ProbePages } from "./probe-pages.ts";
 
-export interface PageParts extends EdgeParts {
-  readonly messageBytesMax: () => number;
-  readonly callCounters: CallCounters;
-  readonly healthCounters: HealthCounters;
-  readonly renderMetrics: (showsKeys: boolean) => Iterable<string, void>;
-  readonly cluster: ClusterReader;
-}
-
-export type MemberPages = Readonly<Record<"client" | "metrics", FetchHandler>>;
-
-/** Pages for clients, and those of --listen-metrics-urls. */
-export function memberPages(parts: PageParts): MemberPages {
+/** Returns all pages of the client listeners. */
+export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler {
   const { config, member, clock, messageBytesMax, cluster } = parts;
   const { api: services } = member;
   const { background, slowCalls } = member;
   const logger = parts.log.named("http/json");
-  const access = accessPart({
-    corsOrigins: config.cors,
-    embeddedNames: parts.embedding && new Set(namesOf(config)),
-    hostWhitelist: config["host-whitelist"],
-    certificateNamesCount: () => config["client-cert-auth"] && member.state.auth.isEnabled(),
-  });
-  const health = healthPart({
-    health: services.health,
-    clock,
-    logger,
-    requestTimeoutMs: member.requestTimeoutMs,
-    counters: parts.healthCounters,
-    // A sole voter can read while it still checks whether it was removed.
-    isServingClients: config["self-managed"] ? parts.isServingClients : undefined,
-  });
-  const metrics = metricsPart((caller) => {
-    const isRoot = caller !== null && member.access.refuse(caller, "root") === null;
-    return parts.renderMetrics(isRoot || !member.access.isOn());
-  }, background);
-  const probes = [access, health, metrics];
   const pages = [
-    ...probes,
+    ...probes.routes,
     versionPart(services.health),
     debugVarsPart(() => debugVariables(member, config, parts.commandLine)),
     debugTopPart(clock, member.readTop),
@@ -91,16 +57,5 @@ export function memberPages(parts: PageParts): MemberPages {
     );
     pages.push(gatewayPart({ ...calls, background, counters, tracer, slowCalls }));
   }
-  return {
-    client: createApplication(pages, logger),
-    metrics: createApplication(probes, logger),
-  };
-}
-
-/** Names by which users call the member. */
-function namesOf(config: Config): string[] {
-  const advertised = config["advertise-client-urls"].flatMap(
-    (url) => URL.parse(url)?.hostname ?? [],
-  );
-  return [...advertised, ...config["host-whitelist"]];
+  return createApplication(pages, logger);
 }

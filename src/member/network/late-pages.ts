@@ -1,0 +1,31 @@
+/**
+ * Loads the code of the HTTP pages on first use, so that a start need not wait for it. Probes and
+ * metrics do not load the HTTP API, whose schemas take several MiB.
+ */
+import type { FetchHandler } from "../../http/index.ts";
+import type { PageParts, ProbePages } from "./probe-pages.ts";
+
+/** Pages for clients, and those of --listen-metrics-urls. */
+type MemberPages = Readonly<Record<"client" | "metrics", FetchHandler>>;
+
+const PROBE_TARGET = /^\/(health|livez|readyz|metrics)(\?|$)/;
+
+export function latePages(parts: PageParts): MemberPages {
+  let probes: Promise<ProbePages> | null = null;
+  let all: Promise<FetchHandler> | null = null;
+  const loadProbes = (): Promise<ProbePages> => {
+    probes ??= import("./probe-pages.ts").then(({ probePages }) => probePages(parts));
+    return probes;
+  };
+  const loadAll = async (): Promise<FetchHandler> => {
+    const { memberPages } = await import("./member-pages.ts");
+    return memberPages(parts, await loadProbes());
+  };
+  const metrics: FetchHandler = async (request, info) => (await loadProbes()).serve(request, info);
+  const client: FetchHandler = async (request, info) => {
+    if (PROBE_TARGET.test(info.target)) return metrics(request, info);
+    all ??= loadAll();
+    return (await all)(request, info);
+  };
+  return { client, metrics };
+}
