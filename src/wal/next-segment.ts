@@ -81,7 +81,10 @@ export class NextSegment {
     this.#smallBatchBytes += batchBytes;
     if (this.#syncing || this.#released || filledBytes < this.#pausedUntilBytes) return;
     const lagBytes = Math.min(this.#segmentBytes, this.#smallBatchBytes * 2) - this.#preparedBytes;
-    if (lagBytes <= 0) return;
+    if (lagBytes > 0) this.#tryToPrepare(lagBytes, filledBytes);
+  }
+
+  #tryToPrepare(lagBytes: number, filledBytes: number): void {
     const error = attempt(() => this.#prepare(lagBytes, filledBytes));
     if (error !== null) this.#giveUp(error, filledBytes);
   }

@@ -19,7 +19,7 @@ export class QuietTimer {
 
   touch(nowMs: number): void {
     this.#touchedMs = nowMs;
-    this.#timer ??= this.#clock.setTimer(this.#delayMs, () => this.#check());
+    this.#timer ??= this.#clock.setTimer(this.#delayMs, this.#check);
   }
 
   cancel(): void {
@@ -27,10 +27,10 @@ export class QuietTimer {
     this.#timer = null;
   }
 
-  #check(): void {
+  readonly #check = (): void => {
     this.#timer = null;
     const leftMs = this.#touchedMs + this.#delayMs - this.#clock.monotonicMs();
-    if (leftMs > 0) this.#timer = this.#clock.setTimer(leftMs, () => this.#check());
+    if (leftMs > 0) this.#timer = this.#clock.setTimer(leftMs, this.#check);
     else this.#fire();
-  }
+  };
 }

@@ -127,6 +127,10 @@ export class LeaseExpiry {
     if (this.#timer !== null || this.#stopped) return;
     const { lessor } = this.#parts;
     if (this.#term === NOT_LEADING || lessor.count() === 0) return;
+    this.#scheduleScan();
+  }
+
+  #scheduleScan(): void {
     this.#timer = this.#grace.scheduleCheck(SCAN_INTERVAL_MS, () => {
       this.#timer = null;
       if (this.leadingTerm() !== NOT_LEADING) this.#scan();

@@ -85,7 +85,10 @@ export class RenewalRouter {
 
   /** Called after entries were applied. */
   onApplied(): void {
-    if (this.#revoked.length === 0) return;
+    if (this.#revoked.length > 0) this.#answerRevoked();
+  }
+
+  #answerRevoked(): void {
     this.#answerIfMissing(this.#revoked.splice(0).flatMap((id) => this.#revoking.get(id) ?? []));
   }
 

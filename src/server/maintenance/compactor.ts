@@ -84,8 +84,11 @@ export class Compactor {
    * removed from the database tree only once they are in it.
    */
   wake(): void {
+    if (!this.#running && this.#parts.store.isCompacting()) this.#begin();
+  }
+
+  #begin(): void {
     const { store, clock, committer, background } = this.#parts;
-    if (this.#running || !store.isCompacting()) return;
     this.#running = true;
     this.#isHurried = false;
     this.#parts.logger.info("compact tree index", { revision: store.compactRevision() });

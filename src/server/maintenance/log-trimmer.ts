@@ -88,6 +88,10 @@ export class LogTrimmer {
   /** Called after entries were applied. */
   onApplied(): void {
     if (this.#busy || this.#stopped || !this.#isDue()) return;
+    this.#saveSoon();
+  }
+
+  #saveSoon(): void {
     const delayMs = this.#delayMs();
     if (delayMs > 0) {
       this.#timer ??= this.#parts.clock.setTimer(delayMs, this.#onTimer);

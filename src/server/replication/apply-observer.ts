@@ -39,14 +39,17 @@ export class ApplyObserver {
       String(succeeded),
     );
     this.#histograms[slot].observe(seconds);
-    if (seconds * 1000 < limits.slowApplyMs) return;
+    if (seconds * 1000 >= limits.slowApplyMs) this.#warnOfCommand(kind, reply, seconds, data);
+  };
+
+  #warnOfCommand(kind: number, reply: Reply, seconds: number, data: Uint8Array): void {
     this.warn(seconds * 1000, "", () => ({
       request: commandText(data).slice(0, TEXT_CHARACTERS_MAX),
       ...(reply instanceof EtcdError
         ? { response: "", error: reply.message.replace(/^etcdserver: /, "") }
         : { response: `size:${replyBytes(kind, reply)}` }),
     }));
-  };
+  }
 
   /** Counts and logs a slow request. As in etcd, `prefix` distinguishes reads from commands. */
   warn(tookMs: number, prefix: string, describe: () => LogFields): void {

@@ -75,7 +75,7 @@ export class StoredLog extends MemoryLog {
     if (this.#unloaded === null || index >= super.firstIndex()) return super.termAt(index);
     if (index < this.#previous.index) return -1;
     if (index === this.#previous.index) return this.#previous.term;
-    return this.#unloaded.termEnds.find((end) => index <= end.index)!.term;
+    return termWithin(this.#unloaded, index);
   }
 
   override membershipThrough(): number {
@@ -218,4 +218,8 @@ export class StoredLog extends MemoryLog {
     if (this.#cursors.push(cursor) > CURSORS_MAX) this.#cursors.shift();
     return cursor;
   }
+}
+
+function termWithin({ termEnds }: UnloadedEntries, index: number): number {
+  return termEnds.find((end) => index <= end.index)!.term;
 }

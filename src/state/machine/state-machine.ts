@@ -419,7 +419,11 @@ export class StateMachine {
   #put(command: Command): Reply {
     const { store, lessor, auth } = this.#parts;
     const revision = auth.isEnabled() ? 0 : applyPlainPut(command, store, lessor, this.counters);
-    if (revision > 0) return { header: { revision } };
+    return revision > 0 ? { header: { revision } } : this.#decodedPut(command);
+  }
+
+  #decodedPut(command: Command): Reply {
+    const { store, lessor, auth } = this.#parts;
     const request = decodePutRequest(command.bytes, command.requestStart);
     const refused = refuse(auth, command, () => putNeed(request, lessor));
     if (refused !== null) return refused;
