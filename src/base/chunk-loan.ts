@@ -6,7 +6,7 @@
  * releases them once the thread is idle.
  */
 export const CHUNK_BYTES: number = 128 * 1024;
-const FREE_CHUNKS_MAX = 64;
+const FREE_CHUNKS_MAX = 128;
 
 let sharedFree = new WeakRef<Uint8Array[]>([]);
 

@@ -40,6 +40,15 @@ test("DatabaseCommitter commits a while after the first write, not after the las
   expect(database.pendingWrites()).toBe(0);
 });
 
+test("DatabaseCommitter commits a large batch at once, and still accepts writes during that commit", () => {
+  const { database, committer } = setup(100, 64 << 20);
+  for (const revision of [2, 3]) {
+    database.appendRevision(revision, 0, false, new Uint8Array(4 << 20));
+    committer.onApplied();
+    expect([database.isCommitting(), committer.hasRoom()]).toEqual([true, true]);
+  }
+});
+
 test("DatabaseCommitter keeps a gap between small commits, but not before the first one", () => {
   const { clock, database, write } = setup(100, 1e7, 1000);
   write();

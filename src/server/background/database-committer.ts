@@ -17,6 +17,11 @@ const BYTES_MAX = 64 * 1024 * 1024;
 
 /** Size below which the fixed cost of a commit outweighs that of its contents. */
 const SMALL_BATCH_BYTES = 1024 * 1024;
+/**
+ * Size from which a batch does not wait for the interval. The rows and pages of two such batches fit
+ * into the reused memory of `base/chunk-loan.ts`.
+ */
+const LARGE_BATCH_BYTES = 4 * 1024 * 1024;
 
 export interface CommitterOptions {
   readonly intervalMs: number;
@@ -33,7 +38,7 @@ export interface CommitterOptions {
 }
 
 export class DatabaseCommitter {
-  /** Size at which a batch is committed. It follows the memory limit. */
+  /** Size at which a batch takes no more writes. It follows the memory limit. */
   bytesMax: number;
   readonly #database: Database;
   readonly #clock: Clock;
@@ -66,8 +71,9 @@ export class DatabaseCommitter {
   /** Called after entries were applied. */
   onApplied(): void {
     if (this.#stopped) return;
+    const commitBytes = Math.min(this.bytesMax, LARGE_BATCH_BYTES);
     const isFull =
-      this.#database.pendingBytes() >= this.bytesMax || this.#database.hasManyChangedPages();
+      this.#database.pendingBytes() >= commitBytes || this.#database.hasManyChangedPages();
     if (isFull || this.#database.pendingWrites() >= this.#options.writesMax) {
       this.commit();
       return;

@@ -163,6 +163,25 @@ test.each([LIMIT, Number.POSITIVE_INFINITY])(
   },
 );
 
+test.each([
+  ["a bulk load", 10, 1],
+  ["a short burst", 2, 0],
+])("collections after %s", (_name, mibPerCommit, collections) => {
+  const { clock, guard, state } = setup(Number.POSITIVE_INFINITY);
+  const write = (commits, bytes, intervalMs) => {
+    for (let i = 0; i < commits; i++) {
+      guard.noteDroppedEntries(bytes);
+      clock.advance(intervalMs);
+    }
+  };
+  write(100, mibPerCommit * MIB, 100);
+  expect(state.collections).toBe(0);
+  write(3, MIB, 1000);
+  expect(state.collections).toBe(collections);
+  write(1000, MIB, 1000);
+  expect(state.collections).toBe(collections);
+});
+
 test("a full member notices freed memory although nothing has grown", () => {
   const { guard, hold } = setup();
   hold(900);

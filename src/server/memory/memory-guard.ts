@@ -82,6 +82,13 @@ const SLICE_GARBAGE_PART = 1 / 16;
 const SLICE_START_PART = 0.25;
 /** Delay of the collection after a release, so that the work that follows a compaction is covered, too. */
 const RELEASE_DELAY_MS = 3000;
+/**
+ * A bulk load writes at least BULK_BYTES_MIN, and ends with the first interval in which it writes less
+ * than BULK_INTERVAL_BYTES_MIN. The runtime needs several full collections for that much data anyway.
+ */
+const BULK_BYTES_MIN = 256 * MIB;
+const BULK_INTERVAL_MS = 1500;
+const BULK_INTERVAL_BYTES_MIN = 4 * MIB;
 /** Above the last mark, garbage may fill this fraction of the remaining memory before it is collected. */
 const LAST_ROOM_PART = 1 / 3;
 /**
@@ -167,6 +174,9 @@ export class MemoryGuard {
   #seenBytes = 0;
   #timer: Timer | null = null;
   #releaseTimer: Timer | null = null;
+  /** Size of the log entries that the current run of writes has left behind. */
+  #bulkBytes = 0;
+  #bulkTimer: Timer | null = null;
   #nextLogMs = 0;
 
   constructor(parts: MemoryGuardParts) {
@@ -273,7 +283,34 @@ export class MemoryGuard {
     });
   }
 
+  /**
+   * Notes that log entries were dropped from memory. The garbage of a bulk load is collected when it
+   * ends, because the runtime would keep it until the next requests have added their own.
+   */
+  noteDroppedEntries(bytes: number): void {
+    if (this.#bulkTimer === null) {
+      // Light loads need no timer.
+      if (bytes < MIB) return;
+      this.#awaitEndOfBulk();
+    }
+    this.#bulkBytes += bytes;
+  }
+
+  #awaitEndOfBulk(): void {
+    const startBytes = this.#bulkBytes;
+    this.#bulkTimer = this.#parts.clock.setTimer(BULK_INTERVAL_MS, () => {
+      if (this.#bulkBytes - startBytes >= BULK_INTERVAL_BYTES_MIN) {
+        this.#awaitEndOfBulk();
+        return;
+      }
+      if (this.#bulkBytes >= BULK_BYTES_MIN) this.#collect();
+      this.#bulkBytes = 0;
+      this.#bulkTimer = null;
+    });
+  }
+
   stop(): void {
+    this.#bulkTimer?.cancel();
     this.#timer?.cancel();
     this.#releaseTimer?.cancel();
   }

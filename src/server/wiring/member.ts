@@ -491,7 +491,9 @@ export class Member {
     const kept = node.raft.isAlone() ? 0 : this.options.catchupEntries;
     const entriesKept = Math.max(kept, node.appliedIndex() - patient!);
     const limits = { ...logLimits(this.parts.memory.limitBytes), entriesKept };
+    const bytesBefore = node.storage.bytes;
     node.compact({ index, term }, others!, limits);
+    this.parts.memory.noteDroppedEntries(bytesBefore - node.storage.bytes);
   }
 
   #afterApply(): void {
