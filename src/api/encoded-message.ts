@@ -5,7 +5,7 @@ import { ProtoWriter } from "./protobuf/writer.ts";
  * passed to `succeed` or `send` instead of the message. `plain` returns the message.
  */
 export class EncodedMessage<Message = unknown> {
-  /** Parts of the message, which never change. */
+  /** Parts of the message, which do not change before `release` is called. */
   readonly pieces: readonly Uint8Array[];
   readonly byteCount: number;
   /** Number of keys in the answer, for statistics. */
@@ -13,6 +13,11 @@ export class EncodedMessage<Message = unknown> {
   readonly plain: () => Message;
   /** The message without its records, for logs, which must not decode a large one. */
   readonly outline: object;
+  /**
+   * Lets the service reuse the memory of the pieces. A transport may call it once it has copied all of
+   * them. If it never does, the memory is left to the garbage collector.
+   */
+  release: (() => void) | null = null;
 
   constructor(
     pieces: readonly Uint8Array[],

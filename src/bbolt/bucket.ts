@@ -5,6 +5,8 @@ export interface BucketReader {
    * is a view of memory that never changes.
    */
   get(key: Uint8Array): Uint8Array | undefined;
+  /** Like `get`, but does not cache the leaf. The value is only valid until the next call of `peek`. */
+  peek(key: Uint8Array): Uint8Array | undefined;
   bucket(name: Uint8Array): BucketReader | undefined;
   cursor(): Cursor;
   /** Returns a cursor for long walks, whose keys and values are only valid until it moves. */

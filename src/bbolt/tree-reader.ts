@@ -13,6 +13,9 @@ export class TreeReader implements BucketReader, TreeView {
   readonly #source: PageSource;
   readonly #header: BucketHeader;
   #buckets: Map<string, TreeReader> | null = null;
+  #peekMemory: PassingMemory | null = null;
+  /** The leaf of the latest `peek`, which often contains the next key as well. */
+  #peeked: Page | null = null;
 
   constructor(source: PageSource, header: BucketHeader) {
     this.#source = source;
@@ -20,10 +23,17 @@ export class TreeReader implements BucketReader, TreeView {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const page = this.#leafOf(key);
-    const index = page.search(key);
-    if (index < 0 || page.isBucket(index)) return undefined;
-    return page.value(index);
+    return valueIn(this.#leafOf(key), key);
+  }
+
+  peek(key: Uint8Array): Uint8Array | undefined {
+    const known = this.#peeked === null ? undefined : valueIn(this.#peeked, key);
+    if (known !== undefined) return known;
+    // A read that fails may overwrite the previous leaf too.
+    this.#peeked = null;
+    this.#peekMemory ??= new PassingMemory();
+    this.#peeked = this.#leafOf(key, this.#peekMemory);
+    return valueIn(this.#peeked, key);
   }
 
   bucket(name: Uint8Array): BucketReader | undefined {
@@ -50,8 +60,7 @@ export class TreeReader implements BucketReader, TreeView {
     return new TreeCursor({
       changes: 0,
       rootUnit: () => this.rootUnit(),
-      childUnit: (parent, index) =>
-        this.#source.passingPage(parent.child(index), parent.childChecksum(index), memory),
+      childUnit: (parent, index) => this.childUnit(parent, index, memory),
       damage: (pageId, reason) => this.damage(pageId, reason),
     });
   }
@@ -65,21 +74,29 @@ export class TreeReader implements BucketReader, TreeView {
     return inline ?? this.#source.page(rootPageId, rootChecksum);
   }
 
-  childUnit(parent: Unit, index: number): Page {
-    return this.#source.page(parent.child(index), parent.childChecksum(index));
+  childUnit(parent: Unit, index: number, memory?: PassingMemory): Page {
+    const pageId = parent.child(index);
+    const checksum = parent.childChecksum(index);
+    if (memory === undefined) return this.#source.page(pageId, checksum);
+    return this.#source.passingPage(pageId, checksum, memory);
   }
 
   damage(pageId: number, reason: string): TreeDamage {
     return this.#source.damage(pageId, reason);
   }
 
-  #leafOf(key: Uint8Array): Page {
+  #leafOf(key: Uint8Array, memory?: PassingMemory): Page {
     let page = this.rootUnit();
     for (let depth = 0; !page.isLeaf; depth++) {
       if (depth >= DEPTH_MAX) throw this.#source.damage(page.pageId, "is part of a loop");
       const found = page.search(key);
-      page = this.childUnit(page, found >= 0 ? found : ~found > 0 ? ~found - 1 : 0);
+      page = this.childUnit(page, found >= 0 ? found : ~found > 0 ? ~found - 1 : 0, memory);
     }
     return page;
   }
+}
+
+function valueIn(leaf: Page, key: Uint8Array): Uint8Array | undefined {
+  const index = leaf.search(key);
+  return index < 0 || leaf.isBucket(index) ? undefined : leaf.value(index);
 }

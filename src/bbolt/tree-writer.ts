@@ -81,6 +81,10 @@ export class TreeWriter implements BucketWriter, TreeView {
     return index < 0 || leaf.isBucket(index) ? undefined : leaf.value(index);
   }
 
+  peek(key: Uint8Array): Uint8Array | undefined {
+    return this.get(key);
+  }
+
   cursor(): Cursor {
     return new TreeCursor(this);
   }

@@ -105,12 +105,12 @@ export class BatchedBuckets {
     if (this.#rows.count - this.#fedRows >= FEED_ROWS || length >= LONG_ROW_BYTES) this.#feed();
   }
 
-  /** Returns the value of a row, unless it is a deletion. */
-  getRevision(main: number, sub: number): Uint8Array | undefined {
+  /** Returns the value of a row, unless it is a deletion. For `peeks`, see `BucketReader.peek`. */
+  getRevision(main: number, sub: number, peeks: boolean = false): Uint8Array | undefined {
     const pending = this.#rows.get(main, sub) ?? this.#committingRows.get(main, sub);
     if (pending !== undefined) return pending;
     writeRevisionKey(this.#rowKey, main, sub, false);
-    return this.#keys().get(this.#rowKey);
+    return peeks ? this.#keys().peek(this.#rowKey) : this.#keys().get(this.#rowKey);
   }
 
   /**

@@ -3,7 +3,9 @@
  * into their wire format as they grow, so that they hold neither an object for each record nor the
  * pages that the records came from.
  */
-import { KVS_TAG, packedBytes, packRecords, unpackRecords } from "./packed-records.ts";
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import { CHUNK_BYTES, type ChunkLoan } from "../base/chunk-loan.ts";
+import { KVS_TAG, packedBytes, packRecords, unpackRecords, writePacked } from "./packed-records.ts";
 import type { RecordBlock } from "./record-blocks.ts";
 
 /** Number of records that are packed together. */
@@ -19,6 +21,10 @@ export class RecordList {
   readonly #tag: number;
   readonly #pieces: Uint8Array[] = [];
   #loose: Uint8Array[] = [];
+  #loan: ChunkLoan | null = null;
+  /** The borrowed memory that is being filled, which is not in `#pieces` yet. */
+  #chunk = EMPTY_BYTES;
+  #chunkEnd = 0;
 
   /** `limit` is the maximum number of records, or 0. `tag` is that of their protobuf field. */
   constructor(limit = 0, tag: number = KVS_TAG) {
@@ -31,15 +37,26 @@ export class RecordList {
     return this.bytes < this.bytesMax ? this.#limit - this.count : 0;
   }
 
+  /** Makes an empty list copy each record into borrowed memory. Its pieces are valid until that is returned. */
+  copyInto(loan: ChunkLoan): void {
+    this.#loan = loan;
+  }
+
+  /** Returns whether a record's memory may be reused as soon as `add` returns. */
+  copiesRecords(): boolean {
+    return this.#loan !== null;
+  }
+
   add(record: Uint8Array): void {
     this.count++;
     this.bytes += packedBytes(record.length);
-    if (this.#loose.push(record) === LOOSE_COUNT_MAX) this.#packLoose();
+    if (this.#loan !== null) this.#copy(record, this.#loan);
+    else if (this.#loose.push(record) === LOOSE_COUNT_MAX) this.#packLoose();
   }
 
   /** Returns whether cached blocks, which are encoded for a range response, fit this list. */
   takesBlocks(): boolean {
-    return this.#tag === KVS_TAG;
+    return this.#tag === KVS_TAG && this.#loan === null;
   }
 
   /** Adds the records of the entries [from, to) of a block, as far as there is room. Returns where it stopped. */
@@ -55,15 +72,32 @@ export class RecordList {
     return at;
   }
 
-  /** Returns the records in their wire format. The pieces never change. */
+  /** Returns the records in their wire format. Unless they are borrowed, the pieces never change. */
   pieces(): readonly Uint8Array[] {
     this.#packLoose();
+    this.#closeChunk();
     return this.#pieces;
   }
 
   /** Returns the single records, which takes time in proportion to their number. */
   records(): Uint8Array[] {
-    return this.#pieces.length === 0 ? this.#loose : unpackRecords(this.pieces());
+    return this.#loose.length === this.count ? this.#loose : unpackRecords(this.pieces());
+  }
+
+  #copy(record: Uint8Array, loan: ChunkLoan): void {
+    const bytes = packedBytes(record.length);
+    if (this.#chunkEnd + bytes > this.#chunk.length) {
+      this.#closeChunk();
+      // A record above half a chunk could leave almost as much memory unused as it takes.
+      this.#chunk = bytes > CHUNK_BYTES / 2 ? new Uint8Array(bytes) : loan.take();
+    }
+    this.#chunkEnd = writePacked(this.#chunk, this.#chunkEnd, record, this.#tag);
+  }
+
+  #closeChunk(): void {
+    if (this.#chunkEnd > 0) this.#pieces.push(this.#chunk.subarray(0, this.#chunkEnd));
+    this.#chunk = EMPTY_BYTES;
+    this.#chunkEnd = 0;
   }
 
   #packLoose(): void {

@@ -92,9 +92,9 @@ export class StoreCore {
     this.#hotRecords.fill(NO_RECORD);
   }
 
-  /** Returns the record of a revision that the index names. */
-  record(main: number, sub: number): Uint8Array {
-    const record = this.database.getRevision(main, sub);
+  /** Returns the record of a revision that the index names. With `peeks`, the caller must copy it at once. */
+  record(main: number, sub: number, peeks: boolean = false): Uint8Array {
+    const record = this.database.getRevision(main, sub, peeks);
     if (record === undefined) {
       throw new DatabaseDamage(this.database.path, `revision ${main}.${sub} is missing`);
     }

@@ -171,7 +171,8 @@ export class StoreView {
       for (; at < to && list.room() > 0; at++) {
         if (at > from && budget.isSpent()) return at;
         if (!this.locate(this.#index.idAt(leaf, at))) continue;
-        list.add(keysOnly ? this.keyOnlyRecord() : this.record());
+        if (keysOnly) list.add(this.keyOnlyRecord());
+        else list.add(this.#core.record(this.#main, this.#sub, list.copiesRecords()));
       }
       if (list.room() > 0) return to;
       lastId = this.#index.idAt(leaf, at - 1);

@@ -286,13 +286,14 @@ export class CallCore implements DeadlineEntry {
   }
 
   /** Sends a message in pieces, which are copied only when they leave. */
-  #sendPieces({ pieces, byteCount }: EncodedMessage, mayDrop: boolean): boolean {
+  #sendPieces({ pieces, byteCount, release }: EncodedMessage, mayDrop: boolean): boolean {
     this.#sendHeadersOnce();
     const envelope = new Uint8Array(ENVELOPE_BYTES);
     putEnvelope(envelope, 0, byteCount);
     if (mayDrop && !this.stream.mayQueue(byteCount + ENVELOPE_BYTES)) return false;
     this.stream.sendBytes(envelope, 0, ENVELOPE_BYTES);
     this.stream.sendPieces(pieces);
+    if (release !== null) this.stream.queue?.whenTaken(release);
     this.#countSent(byteCount);
     return true;
   }

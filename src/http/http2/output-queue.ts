@@ -16,11 +16,19 @@ export class OutputQueue {
   #first = 0;
   /** Number of bytes of the first piece that were taken. */
   #takenBytes = 0;
+  /** Listeners in the order of the queue, each with the number of bytes that are still ahead of it. */
+  #listeners: { aheadBytes: number; readonly listener: () => void }[] | null = null;
 
   push(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     this.#pieces.push(bytes);
     this.byteCount += bytes.length;
+  }
+
+  /** Calls `listener` once all bytes that are waiting now have been copied out of the queue. */
+  whenTaken(listener: () => void): void {
+    this.#listeners ??= [];
+    this.#listeners.push({ aheadBytes: this.byteCount, listener });
   }
 
   /** Moves the next `count` bytes to target[at...]. */
@@ -38,6 +46,10 @@ export class OutputQueue {
     }
     this.byteCount -= count;
     budget.spendItem(count);
+    const listeners = this.#listeners;
+    if (listeners === null) return;
+    for (const waiting of listeners) waiting.aheadBytes -= count;
+    while (listeners.length > 0 && listeners[0]!.aheadBytes <= 0) listeners.shift()!.listener();
   }
 
   #drop(): void {

@@ -15,6 +15,7 @@ import {
   errRangeStreamSort,
   type RangeAnswer,
   type RangeRequest,
+  type RangeResponseInit,
   type RangeStreamAnswer,
   type ResponseHeaderInit,
   RangeRequestSortOrder as SortOrder,
@@ -24,6 +25,7 @@ import {
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { copyBytes } from "../../base/bytes.ts";
+import { ChunkLoan } from "../../base/chunk-loan.ts";
 import type { Background } from "../../io/index.ts";
 import { RecordList, type Store } from "../../mvcc/index.ts";
 import { errorOfRevision, hasRevisionFilter } from "../../state/machine/index.ts";
@@ -33,6 +35,13 @@ import { asStreamMessage, encodedRange } from "./encoded-response.ts";
 const FIRST_CHUNK_COUNT = 10;
 /** A chunk ends at this multiple of the request limit, even if values suddenly become larger. */
 const CHUNK_REQUESTS_MAX = 4;
+/**
+ * A stream bypasses the caches and reuses its memory if it is expected to exceed this size. It would
+ * otherwise evict everything else, and turn each record into garbage that only a full collection frees.
+ */
+const CACHED_STREAM_BYTES_MAX = 16 * 1024 * 1024;
+/** Smaller records always use the caches, because looking them up costs more than copying them. */
+const UNCACHED_RECORD_BYTES_MIN = 1024;
 
 export interface RangeStreamParts {
   readonly store: Store;
@@ -88,6 +97,9 @@ class RangeStreaming {
   readonly #limit: number;
   #nextKey: Uint8Array;
   #sentCount = 0;
+  #sentBytes = 0;
+  /** The memory of the chunk that is being read, if it is borrowed. */
+  #loan: ChunkLoan | null = null;
   #chunkCount = FIRST_CHUNK_COUNT;
   /** Number of keys in the range; -1 until they are counted. */
   #total = -1;
@@ -116,17 +128,31 @@ class RangeStreaming {
       if (this.#sentCount === Math.min(this.#limit, this.#total)) {
         const more = !this.#request.count_only && this.#sentCount < this.#total;
         const outline = { header: this.#header, more, count: this.#total };
-        call.send(asStreamMessage(encodedRange(outline, chunk)));
+        this.#send(outline, chunk);
         call.end();
         return;
       }
       this.#adapt(chunk.bytes);
-      if (!call.send(asStreamMessage(encodedRange({ more: false, count: 0 }, chunk)))) {
+      if (!this.#send({ more: false, count: 0 }, chunk)) {
         call.onDrain(() => this.readNext());
         return;
       }
       if (budget.isSpent()) yield;
     }
+  }
+
+  #send(outline: RangeResponseInit, chunk: RecordList): boolean {
+    const message = asStreamMessage(encodedRange(outline, chunk));
+    const loan = this.#loan;
+    this.#loan = null;
+    if (loan !== null) message.release = () => loan.returnAll();
+    return this.#call.send(message);
+  }
+
+  #bypassesCaches(): boolean {
+    const recordBytes = this.#sentBytes / Math.max(1, this.#sentCount);
+    const expectedBytes = recordBytes * Math.min(this.#limit, this.#total);
+    return recordBytes >= UNCACHED_RECORD_BYTES_MIN && expectedBytes > CACHED_STREAM_BYTES_MAX;
   }
 
   /**
@@ -162,9 +188,14 @@ class RangeStreaming {
     const chunk = new RecordList(Math.min(this.#chunkCount, leftCount));
     if (leftCount === 0) return chunk;
     chunk.bytesMax = CHUNK_REQUESTS_MAX * this.#parts.requestBytesMax;
+    if (this.#bypassesCaches()) {
+      this.#loan = new ChunkLoan();
+      chunk.copyInto(this.#loan);
+    }
     const { keys_only } = this.#request;
     const lastId = yield* view.readInto(chunk, this.#nextKey, this.#rangeEnd, keys_only);
     this.#sentCount += chunk.count;
+    this.#sentBytes += chunk.bytes;
     if (lastId !== 0) this.#nextKey = view.keyAfter(lastId);
     return chunk;
   }
