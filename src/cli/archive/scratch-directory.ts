@@ -18,7 +18,7 @@ export async function withScratchDirectory<Result>(
   await removeUnlessFinished(disk, async (output) => {
     if (given !== "") output.makeDirectory(given);
     const directory = given === "" ? makeTemporaryDirectory() : given;
-    output.add(directory);
+    output.addCreated(directory);
     result = await work(directory);
     output.remove();
   });

@@ -1,6 +1,6 @@
 // Tests incomplete downloads: they must leave no file behind and must not change an existing file.
 
-import { afterEach, expect, spyOn, test } from "bun:test";
+import { afterAll, afterEach, expect, spyOn, test } from "bun:test";
 import { createHash } from "node:crypto";
 import {
   mkdtempSync,
@@ -20,6 +20,7 @@ import { DiskError } from "../../io/index.ts";
 import { runControl } from "./run-control.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "cairn-save-"));
+afterAll(() => rmSync(directory, { recursive: true }));
 afterEach(() => {
   for (const name of readdirSync(directory)) rmSync(join(directory, name));
 });

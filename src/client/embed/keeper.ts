@@ -18,6 +18,7 @@ const SHELL = "/bin/sh";
  * The others are killed, and may still finish a write, so their folder can need a second attempt.
  */
 const SCRIPT = `trap '' INT TERM HUP
+PATH=$PATH:/usr/bin:/bin
 while read -r line; do running=$line; done
 [ -z "$1" ] && signal=TERM || signal=KILL
 [ -z "$running" ] || kill -s $signal $running 2>/dev/null

@@ -14,7 +14,9 @@ import { runArchive } from "../../../src/cli/archive/index.ts";
 import { runUtility } from "../../../src/cli/util/index.ts";
 import { BunDisk } from "../../../src/io/bun/index.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
+import { WAIT_MS } from "../../support/limits.ts";
 import { longTest } from "../../support/long-test.ts";
+import { runProgram } from "../../support/run-program.ts";
 import {
   memberFlags,
   newDirectory,
@@ -173,6 +175,18 @@ test("a second restore into the same directory is rejected and does not disturb 
 
 test("rehearse, the name of test-restore in 0.2.0, still works", async () => {
   expect((await run("archive", "rehearse", archive, "--revision=3")).text).toContain("revision 3,");
+});
+
+test("test-restore removes its temporary directory, whether or not it succeeds", async () => {
+  const environment = { TMPDIR: newDirectory() };
+  for (const [flags, code] of [
+    [[], 0],
+    [["--entry=5", "--revision=11"], 1],
+  ]) {
+    const cmd = [...cairnCommand("archive"), "test-restore", archive, ...flags];
+    expect(await runProgram({ cmd, environment, limitMs: WAIT_MS })).toMatchObject({ code });
+    expect(readdirSync(environment.TMPDIR)).toEqual([]);
+  }
 });
 
 test("test-restore restores a time, and rejects flags that select two states", async () => {

@@ -1,6 +1,6 @@
 // Members inside a program: cairn-kv/member and cairn-kv/testing.
 import { expect, test } from "bun:test";
-import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MemberError, startMember } from "../../../src/client/embed/index.ts";
@@ -91,6 +91,21 @@ longTest("nothing is left of a cluster whose program was killed", async () => {
     return [...folders].some(existsSync) || (await Promise.all(answers)).includes(true);
   };
   await until(async () => !(await isLeft()));
+});
+
+test("a cluster removes its data even if rm is not on the PATH", async () => {
+  const entry = join(repositoryDirectory, "src", "client", "embed", "testing", "index.ts");
+  const program = `
+    const { startCluster } = await import(${JSON.stringify(entry)});
+    await (await startCluster({ members: 1 })).stop();`;
+  const directory = mkdtempSync(join(tmpdir(), "cairn-embedded-"));
+  try {
+    const env = { ...process.env, PATH: directory, TMPDIR: directory };
+    expect(await Bun.spawn([process.execPath, "-e", program], { env }).exited).toBe(0);
+    expect(readdirSync(directory)).toEqual([]);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
 });
 
 test("a member is not in the program's process group, which Ctrl-C signals", async () => {

@@ -32,6 +32,11 @@ export class UnfinishedOutput {
       (this.#disk.isDirectory(path) ? this.#existing : this.#paths).push(path);
   }
 
+  /** Registers a directory that this command has created, which is removed instead of emptied. */
+  addCreated(path: string): void {
+    this.#paths.push(path);
+  }
+
   /** Creates and registers a file. If it exists already, it is left alone and DiskError is thrown. */
   createFile(path: string): DiskFile {
     const file = this.#disk.open(path, { create: true, exclusive: true });
