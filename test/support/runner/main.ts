@@ -42,8 +42,13 @@ async function bun(...words: string[]): Promise<boolean> {
 }
 
 async function runFiles(phase: string, files: readonly string[]): Promise<void> {
-  const [list, report] = [join(scratch, `${phase}.txt`), join(scratch, `${phase}.xml`)];
+  const [list, report, timings] = ["txt", "xml", "json"].map((type) =>
+    join(scratch, `${phase}.${type}`),
+  );
   writeFileSync(list, files.map((file) => `./${file}\n`).join(""));
+  // Simulations and soak tests are slow and sort last. They start first, so that no core is idle at the end.
+  const estimates = files.map((file) => [file, /^test\/(simulation|soak)\//.test(file) ? 1000 : 1]);
+  writeFileSync(timings, JSON.stringify({ version: 1, files: Object.fromEntries(estimates) }));
   // Some unit tests wait for a socket, and a spare worker uses that time.
   const workerCount = availableParallelism() + (phase === "deterministic" ? 1 : 0);
   await bun(
@@ -56,6 +61,7 @@ async function runFiles(phase: string, files: readonly string[]): Promise<void> 
     `--timeout=${TEST_MS}`,
     "--pass-with-no-tests",
     `--files-from=${list}`,
+    `--timings=${timings}`,
     "--reporter=junit",
     "--reporter-junit-suites=flat",
     `--reporter-outfile=${report}`,

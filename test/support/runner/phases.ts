@@ -1,4 +1,5 @@
 // Divides the test files into phases, so that members with real timeouts never compete with simulators for the CPU.
+// The first phase needs no optional program, so CI installs those meanwhile.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +9,8 @@ export const PHASES = ["deterministic", "processes"];
 const PROCESS_FOLDER = /^(examples|test\/(e2e|conformance|soak))\//;
 const PROCESS_HELPER =
   /support\/(cairn-command|cluster\/|member-process|reference-etcd|run-program|server-process)/;
-const PROCESS_CALL = /\b(referenceProgram|describe(Long)?WithReference)\(/;
+const PROCESS_CALL =
+  /\b(Bun\.which|\w+WithProgram|referenceProgram|describe(Long)?WithReference)\(/;
 
 export function phaseOf(path: string, source: string): string {
   const startsProcesses =

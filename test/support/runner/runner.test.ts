@@ -12,6 +12,7 @@ test.each([
   ["test/simulation/member-crash.test.ts", "deterministic"],
   ["src/cli/ctl/etcdctl-watch.test.ts", "processes"],
   ["build/executable.test.ts", "processes"],
+  ["build/release/system-packages.test.ts", "processes"],
   ["test/soak/kill-loop.test.ts", "processes"],
 ])("%s runs only in the phase %s", (file, expected) => {
   const isIn = (phase) => findTestFiles(repositoryDirectory, phase, [file]).includes(file);
