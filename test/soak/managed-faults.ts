@@ -7,6 +7,7 @@
 import { parseArgs } from "node:util";
 import { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type { ClusterMember } from "../support/cluster/cluster-member.ts";
+import { quickCluster } from "../support/cluster/cluster-processes.ts";
 import { ManagedCluster } from "../support/cluster/managed-cluster.ts";
 
 const { values } = parseArgs({
@@ -17,7 +18,7 @@ const { values } = parseArgs({
   },
 });
 const random = new SeededRandom(Number(values.seed));
-const cluster = await ManagedCluster.create({ hasArchive: values.archive });
+const cluster = await ManagedCluster.create({ ...quickCluster, hasArchive: values.archive });
 let size = cluster.founders.length;
 
 const voters = (): ClusterMember[] => cluster.members.slice(0, size);

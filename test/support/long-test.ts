@@ -12,6 +12,15 @@ export function longTest(name: string, run: () => Promise<unknown>, timeoutMs = 
   test.skipIf(!hasLongTests)(name, run, timeoutMs);
 }
 
+/** A long test that runs at the same time as adjacent concurrent tests. It must not block the event loop. */
+export function concurrentLongTest(
+  name: string,
+  run: () => Promise<unknown>,
+  timeoutMs = TEST_MS,
+): void {
+  test.concurrent.skipIf(!hasLongTests)(name, run, timeoutMs);
+}
+
 /** A group of tests that take seconds. Its hooks run only with it. */
 export function describeLong(name: string, body: () => void): void {
   describe.skipIf(!hasLongTests || !cairnExists())(name, body);

@@ -23,7 +23,7 @@ export function describeOnLoopback(file, name, body) {
   } else if (!canIsolate()) {
     test.skip(`${name} (skipped: needs unshare, ip and permission for a network namespace)`, () => {});
   } else {
-    test(name, async () => {
+    test.concurrent(name, async () => {
       const child = Bun.spawn({
         cmd: [...ENTER, process.execPath, "test", `--timeout=${TEST_MS}`, file, "-t", name],
         env: { ...process.env, ...NO_METADATA_SERVICES, CAIRN_LOOPBACK_ONLY: "1" },

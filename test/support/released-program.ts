@@ -13,7 +13,10 @@ export function hasRelease(commit: string): boolean {
   return existsSync(join(releases, commit, "cairn")) || hasCommit(commit);
 }
 
-/** The program that a commit builds; null where this clone does not have the commit. */
+/**
+ * Returns the program that a commit builds, or null if this clone does not have the commit. The first call blocks for
+ * seconds, so a file with concurrent tests makes it before they start.
+ */
 export function releasedProgram(commit: string): string | null {
   const program = join(releases, commit, "cairn");
   if (existsSync(program)) return program;

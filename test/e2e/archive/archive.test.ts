@@ -13,7 +13,7 @@ import {
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
 import {
@@ -35,6 +35,7 @@ async function etcdctl(endpoint: string, ...words: string[]): Promise<string> {
   const { code, stdout, stderr } = await run(
     ...cairnCommand("ctl"),
     `--endpoints=${endpoint}`,
+    "--command-timeout=60s",
     ...words,
   );
   if (code !== 0) throw new Error(stderr);
@@ -52,7 +53,30 @@ const CLUSTER = [
   "--initial-advertise-peer-urls=http://127.0.0.1:2",
 ];
 
-test("a member that lost its machine comes back from its archive, as of any moment", async () => {
+// The member starts its first restore test after a minute, during which the other tests run.
+concurrentLongTest(
+  "a member tests the restore of its encrypted archive, and removes the copy",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${join(place, "archive")}`;
+    const keyFile = join(place, "key");
+    writeFileSync(keyFile, `${Buffer.alloc(32, 1).toString("base64")}\n`, { mode: 0o600 });
+    const keyFlag = `--archive-key-file=${keyFile}`;
+    const data = join(place, "data");
+    const { endpoint, member } = await startMember(data, `--archive=${archive}`, keyFlag);
+    await etcdctl(endpoint, "put", "key", "value");
+    await until(() => member.log().includes("restore test"), 2 * WAIT_MS);
+    expect(member.log()).toMatch(/restore test passed.*"revision":2\b/);
+    expect(existsSync(join(data, "restored-copy"))).toBe(false);
+    const list = async () =>
+      (await run(...cairnCommand("archive"), "list", archive, keyFlag)).stdout;
+    await until(async () => (await list()).includes("restore test passed"));
+    member.signal("SIGTERM");
+    await member.ended;
+  },
+);
+
+test.concurrent("a member that lost its machine comes back from its archive, as of any moment", async () => {
   const place = newDirectory();
   const archive = `file://${join(place, "archive")}`;
   const archiveFlags = [`--archive=${archive}`, "--archive-interval=200ms"];
@@ -117,7 +141,7 @@ test("a member that lost its machine comes back from its archive, as of any mome
   expect(damaged.stdout).toContain(`${timeline}/base/${base} is truncated`);
 });
 
-test("a member with an empty disk goes on from the archive, and the one before ends", async () => {
+test.concurrent("a member with an empty disk goes on from the archive, and the one before ends", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${join(place, "archive")}`, "--archive-interval=200ms"];
   const first = await startMember(join(place, "first"), ...flags);
@@ -142,7 +166,7 @@ test("a member with an empty disk goes on from the archive, and the one before e
   await third.member.ended;
 });
 
-longTest(
+concurrentLongTest(
   "no revision is given out twice, although machines vanish before their first writes are archived",
   async () => {
     const place = newDirectory();
@@ -168,7 +192,7 @@ longTest(
   },
 );
 
-longTest("with --archive-sync no acknowledged write needs the disk", async () => {
+concurrentLongTest("with --archive-sync no acknowledged write needs the disk", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${join(place, "archive")}`, "--archive-sync"];
   const expected: string[] = [];
@@ -189,7 +213,7 @@ longTest("with --archive-sync no acknowledged write needs the disk", async () =>
   expect((await run(...restore, ...args)).stderr).toContain("saved the snapshot");
 });
 
-longTest(
+concurrentLongTest(
   "a member without clients ends, and the connection that wakes the next one is served",
   async () => {
     const place = newDirectory();
@@ -237,70 +261,54 @@ os.execvp(sys.argv[1], sys.argv[1:])`;
   },
 );
 
-longTest("an archive is encrypted, and read with the keys that wrote it alone", async () => {
-  const place = newDirectory();
-  const archive = `file://${join(place, "archive")}`;
-  const [file, newKey] = [join(place, "keys"), "HxscHRobGBkWFxQVEhMQEQ4PDA0KCwgJBgcEBQIDAAE="];
-  const keyFlag = `--archive-key-file=${file}`;
-  writeFileSync(file, "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n");
-  const flags = [`--archive=${archive}`, "--archive-sync"];
-  const put = async (directory: string, key: string, ...more: string[]) => {
-    const { endpoint, member } = await startMember(join(place, directory), ...flags, ...more);
-    await etcdctl(endpoint, "put", key, "v");
-    member.signal("SIGTERM");
-    await member.ended;
-  };
-  await put("first", "a");
-  await put("first", "b", keyFlag);
-  const id = /key ([0-9a-f]{16})/;
-  // Neither the same disk nor an empty one goes on without the key.
-  for (const directory of ["first", "second"]) {
-    const failed = start([
-      `--data-dir=${join(place, directory)}`,
-      ...(await memberFlags()),
-      ...flags,
+concurrentLongTest(
+  "an archive is encrypted, and read with the keys that wrote it alone",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${join(place, "archive")}`;
+    const [file, newKey] = [join(place, "keys"), "HxscHRobGBkWFxQVEhMQEQ4PDA0KCwgJBgcEBQIDAAE="];
+    const keyFlag = `--archive-key-file=${file}`;
+    writeFileSync(file, "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n");
+    const flags = [`--archive=${archive}`, "--archive-sync"];
+    const put = async (directory: string, key: string, ...more: string[]) => {
+      const { endpoint, member } = await startMember(join(place, directory), ...flags, ...more);
+      await etcdctl(endpoint, "put", key, "v");
+      member.signal("SIGTERM");
+      await member.ended;
+    };
+    await put("first", "a");
+    await put("first", "b", keyFlag);
+    const id = /key ([0-9a-f]{16})/;
+    // Neither the same disk nor an empty one goes on without the key.
+    for (const directory of ["first", "second"]) {
+      const failed = start([
+        `--data-dir=${join(place, directory)}`,
+        ...(await memberFlags()),
+        ...flags,
+      ]);
+      await expect(failed).rejects.toThrow(id);
+    }
+    appendFileSync(file, newKey);
+    await put("second", "c", `--archive-key-command=cat ${file}`);
+
+    const target = join(place, "restored.db");
+    const restore = (flag: string) =>
+      run(...cairnCommand("util"), "restore", `--from=${archive}`, `--to-snapshot=${target}`, flag);
+    // Merging may have encrypted the older objects again, but the latest ones always need the new key.
+    expect((await restore(`--archive-key-command=head -1 ${file}`)).stderr).toMatch(id);
+    expect(existsSync(target)).toBe(false);
+    expect((await restore(keyFlag)).code).toBe(0);
+    const keys = await run(...cairnCommand("util"), "get", target, "", "--prefix");
+    expect(keys.stdout.match(/^[abc]$/gm)).toEqual(["a", "b", "c"]);
+    const copy = `--data-dir=${join(place, "copy")}`;
+    expect(
+      (await run(...cairnCommand("util"), "restore", `--from=${archive}`, copy, keyFlag)).code,
+    ).toBe(0);
+    await expect(start([copy, ...(await memberFlags()), ...flags])).rejects.toThrow(id);
+    const verified = await run(...cairnCommand("archive"), "verify", archive, keyFlag);
+    expect([verified.code, verified.stdout]).toEqual([
+      0,
+      expect.stringMatching(/\/base\/\d+ is not encrypted/),
     ]);
-    await expect(failed).rejects.toThrow(id);
-  }
-  appendFileSync(file, newKey);
-  await put("second", "c", `--archive-key-command=cat ${file}`);
-
-  const target = join(place, "restored.db");
-  const restore = (flag: string) =>
-    run(...cairnCommand("util"), "restore", `--from=${archive}`, `--to-snapshot=${target}`, flag);
-  // Merging may have encrypted the older objects again, but the latest ones always need the new key.
-  expect((await restore(`--archive-key-command=head -1 ${file}`)).stderr).toMatch(id);
-  expect(existsSync(target)).toBe(false);
-  expect((await restore(keyFlag)).code).toBe(0);
-  const keys = await run(...cairnCommand("util"), "get", target, "", "--prefix");
-  expect(keys.stdout.match(/^[abc]$/gm)).toEqual(["a", "b", "c"]);
-  const copy = `--data-dir=${join(place, "copy")}`;
-  expect(
-    (await run(...cairnCommand("util"), "restore", `--from=${archive}`, copy, keyFlag)).code,
-  ).toBe(0);
-  await expect(start([copy, ...(await memberFlags()), ...flags])).rejects.toThrow(id);
-  const verified = await run(...cairnCommand("archive"), "verify", archive, keyFlag);
-  expect([verified.code, verified.stdout]).toEqual([
-    0,
-    expect.stringMatching(/\/base\/\d+ is not encrypted/),
-  ]);
-});
-
-// The member starts its first restore test after a minute.
-longTest("a member tests the restore of its encrypted archive, and removes the copy", async () => {
-  const place = newDirectory();
-  const archive = `file://${join(place, "archive")}`;
-  const keyFile = join(place, "key");
-  writeFileSync(keyFile, `${Buffer.alloc(32, 1).toString("base64")}\n`, { mode: 0o600 });
-  const keyFlag = `--archive-key-file=${keyFile}`;
-  const data = join(place, "data");
-  const { endpoint, member } = await startMember(data, `--archive=${archive}`, keyFlag);
-  await etcdctl(endpoint, "put", "key", "value");
-  await until(() => member.log().includes("restore test"), 2 * WAIT_MS);
-  expect(member.log()).toMatch(/restore test passed.*"revision":2\b/);
-  expect(existsSync(join(data, "restored-copy"))).toBe(false);
-  const list = async () => (await run(...cairnCommand("archive"), "list", archive, keyFlag)).stdout;
-  await until(async () => (await list()).includes("restore test passed"));
-  member.signal("SIGTERM");
-  await member.ended;
-});
+  },
+);

@@ -5,7 +5,7 @@ import { SystemClock } from "../../../src/io/index.ts";
 import { FaultStore } from "../../../src/io/testing/fault-store.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeLong, longTest } from "../../support/long-test.ts";
+import { concurrentLongTest, describeLong } from "../../support/long-test.ts";
 import { describeOnLoopback } from "../../support/loopback-only.ts";
 import { describeWithProgram } from "../../support/other-program.ts";
 import { runProgram } from "../../support/run-program.ts";
@@ -26,7 +26,7 @@ afterAll(removeServerDirectories);
 
 /** `open` returns an empty store below a prefix. */
 function testContract(open) {
-  test("creates, reads, lists and removes objects", async () => {
+  test.concurrent("creates, reads, lists and removes objects", async () => {
     const store = open("basic");
     const bytes = new Uint8Array(300_000).map((_, i) => i * 7);
     expect(await store.read("a/log/1")).toBeNull();
@@ -50,14 +50,14 @@ function testContract(open) {
     expect(await store.create("a/log/2", ONE_BYTE)).toBe(true);
   });
 
-  test("stores an empty object", async () => {
+  test.concurrent("stores an empty object", async () => {
     const store = open("empty");
     expect(await store.create("none", new Uint8Array(0))).toBe(true);
     expect(await store.read("none")).toEqual(new Uint8Array(0));
     expect(await store.create("none", ONE_BYTE)).toBe(false);
   });
 
-  test("lets exactly one of several concurrent writers create an object", async () => {
+  test.concurrent("lets exactly one of several concurrent writers create an object", async () => {
     const store = open("race");
     const contents = [0, 1, 2, 3].map((writer) => new Uint8Array(100_000).fill(writer));
     for (let round = 0; round < 10; round++) {
@@ -67,7 +67,7 @@ function testContract(open) {
     }
   });
 
-  test("lists the time at which an object was created", async () => {
+  test.concurrent("lists the time at which an object was created", async () => {
     const store = open("time");
     const beforeMs = Date.now();
     await store.create("a", ONE_BYTE);
@@ -77,14 +77,14 @@ function testContract(open) {
     expect(modifiedMs).toBeWithin(beforeMs - 1100, afterMs + 1100);
   });
 
-  test("accepts a prefix with special characters", async () => {
+  test.concurrent("accepts a prefix with special characters", async () => {
     const store = open("a b+c&d=é/(e)%41'#?f");
     expect(await store.create("log/1", ONE_BYTE)).toBe(true);
     expect(await store.read("log/1")).toEqual(ONE_BYTE);
     expect(await store.list("log/")).toMatchObject([{ name: "log/1" }]);
   });
 
-  longTest("lists more objects than fit on a page", async () => {
+  concurrentLongTest("lists more objects than fit on a page", async () => {
     const store = open("pages");
     const names = Array.from({ length: 1010 }, (_, i) => `log/${1000 + i}`);
     for (let at = 0; at < names.length; at += 10) {
@@ -104,7 +104,7 @@ function testBucket(scheme, startServer) {
 
   testContract((prefix) => openStore(`${scheme}://${BUCKET}/${prefix}`, server.environment));
 
-  test("reports a missing bucket instead of an empty one", async () => {
+  test.concurrent("reports a missing bucket instead of an empty one", async () => {
     const store = openStore(`${scheme}://missing-bucket/a`, server.environment);
     await expect(store.list("")).rejects.toThrow(/404 \w+ .*does not exist/);
     await expect(store.read("a")).rejects.toThrow(/404 \w+ .*does not exist/);
@@ -115,7 +115,7 @@ function testBucket(scheme, startServer) {
 }
 
 function testArchive(archive, environmentOf) {
-  longTest(
+  concurrentLongTest(
     "holds the archive of a member without a disk, through a rollback and pruning",
     async () => {
       const environment = environmentOf();
@@ -127,7 +127,12 @@ function testArchive(archive, environmentOf) {
       };
       const flags = await memberFlags();
       const ctl = (...words) =>
-        run("ctl", flags[1].replace("listen-client-urls", "endpoints"), ...words);
+        run(
+          "ctl",
+          flags[1].replace("listen-client-urls", "endpoints"),
+          "--command-timeout=60s",
+          ...words,
+        );
       const withMember = async (use) => {
         const member = await start(
           [...flags, "--in-memory", "--archive-sync", `--archive=${archive}`],
@@ -147,7 +152,7 @@ function testArchive(archive, environmentOf) {
 
 /** Tests a bucket that rejects the removal and the replacement of objects. */
 function testProtectedBucket(address, environmentOf) {
-  test("keeps an object, and reports that its name is taken", async () => {
+  test.concurrent("keeps an object, and reports that its name is taken", async () => {
     const store = openStore(`${address}/kept`, environmentOf());
     expect(await store.create("a", ONE_BYTE)).toBe(true);
     expect(await store.create("a", new Uint8Array(2))).toBe(false);
@@ -188,12 +193,56 @@ describeOnLoopback(import.meta.path, "the stand-in for Google Cloud Storage", ()
   });
 });
 
-describeLong("real servers", () => {
-  for (const program of ["minio", "weed"]) {
-    describeWithProgram(program, "conda-forge", program, () => {
-      const server = testBucket("s3", () => startS3(program));
+describeLong("an emulator", () => {
+  describeWithProgram("azurite-blob", "the npm package azurite", "azurite", () => {
+    // The emulator would otherwise be able to send telemetry.
+    describeOnLoopback(import.meta.path, "Azure Blob Storage", () => {
+      const server = testBucket("azblob", startAzurite);
 
-      test("rejects a wrong secret without retries", async () => {
+      test.concurrent("rejects a wrong account key without retries", async () => {
+        const store = openStore(`azblob://${BUCKET}`, server().wrongEnvironment);
+        expect(await store.list("").catch((e) => e)).toMatchObject({
+          status: 403,
+          isTransient: false,
+        });
+      });
+
+      test.concurrent("names the permissions that a SAS lacks", async () => {
+        const store = openStore(`azblob://${BUCKET}`, server().sasEnvironment("rl"));
+        await expect(store.create("a", ONE_BYTE)).rejects.toThrow("the permissions rwdl");
+      });
+
+      describe("without the permission to delete", () => {
+        testProtectedBucket(`azblob://${BUCKET}/protected`, () => server().sasEnvironment("rwl"));
+      });
+
+      describe("with a SAS", () => {
+        testContract((prefix) =>
+          openStore(`azblob://${BUCKET}/sas/${prefix}`, server().sasEnvironment("rwdl")),
+        );
+      });
+    });
+  });
+});
+
+describeLong("real servers", () => {
+  const programs = ["minio", "weed"];
+  const starts = new Map();
+  // SeaweedFS needs twenty seconds to start, during which MinIO is tested.
+  beforeAll(() => {
+    for (const program of programs) if (Bun.which(program)) starts.set(program, startS3(program));
+  });
+  // A server whose tests were filtered out is still running.
+  afterAll(
+    () => Promise.all(starts.values().map(async (server) => (await server).stop())),
+    WAIT_MS,
+  );
+
+  for (const program of programs) {
+    describeWithProgram(program, "conda-forge", program, () => {
+      const server = testBucket("s3", () => starts.get(program));
+
+      test.concurrent("rejects a wrong secret without retries", async () => {
         const environment = { ...server().environment, AWS_SECRET_ACCESS_KEY: "wrong" };
         const error = await openStore(`s3://${BUCKET}`, environment)
           .list("")
@@ -213,34 +262,4 @@ describeLong("real servers", () => {
       });
     });
   }
-
-  describeWithProgram("azurite-blob", "the npm package azurite", "azurite", () => {
-    // The emulator would otherwise be able to send telemetry.
-    describeOnLoopback(import.meta.path, "Azure Blob Storage", () => {
-      const server = testBucket("azblob", startAzurite);
-
-      test("rejects a wrong account key without retries", async () => {
-        const store = openStore(`azblob://${BUCKET}`, server().wrongEnvironment);
-        expect(await store.list("").catch((e) => e)).toMatchObject({
-          status: 403,
-          isTransient: false,
-        });
-      });
-
-      test("names the permissions that a SAS lacks", async () => {
-        const store = openStore(`azblob://${BUCKET}`, server().sasEnvironment("rl"));
-        await expect(store.create("a", ONE_BYTE)).rejects.toThrow("the permissions rwdl");
-      });
-
-      describe("without the permission to delete", () => {
-        testProtectedBucket(`azblob://${BUCKET}/protected`, () => server().sasEnvironment("rwl"));
-      });
-
-      describe("with a SAS", () => {
-        testContract((prefix) =>
-          openStore(`azblob://${BUCKET}/sas/${prefix}`, server().sasEnvironment("rwdl")),
-        );
-      });
-    });
-  });
 });

@@ -4,7 +4,7 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { runProgram } from "../../support/run-program.ts";
 import {
@@ -52,31 +52,34 @@ async function startMember(...more: string[]) {
 }
 
 for (const hasDisk of [true, false]) {
-  longTest(`a running member is rolled back, and forth again (disk: ${hasDisk})`, async () => {
-    const place = newDirectory();
-    const archive = `file://${place}/archive`;
-    const disk = hasDisk ? `--data-dir=${place}/data` : "--in-memory";
-    const flags = [`--archive=${archive}`, "--archive-sync", disk];
-    const first = await startMember(...flags);
-    const [good, bad] = [await first.put("good"), await first.put("bad")];
-    expect((await run("archive", "rollback", archive, `--revision=${good}`)).code).toBe(0);
-    await first.post("kv/put", { key: btoa("late") }).catch(() => {});
-    expect((await first.member.ended).code).toBe(1);
-    const second = await startMember(...flags);
-    expect(await second.get()).toBe("good");
-    const seen = await second.put("better");
-    expect(seen).toBeGreaterThan(bad);
-    await second.stop();
-    expect((await run("archive", "rollback", archive, `--revision=${bad}`)).code).toBe(0);
-    const third = await startMember(...flags);
-    expect(await third.get()).toBe("bad");
-    expect(await third.put("last")).toBeGreaterThan(seen);
-    await third.stop();
-    expect((await run("archive", "verify", archive)).code).toBe(0);
-  });
+  concurrentLongTest(
+    `a running member is rolled back, and forth again (disk: ${hasDisk})`,
+    async () => {
+      const place = newDirectory();
+      const archive = `file://${place}/archive`;
+      const disk = hasDisk ? `--data-dir=${place}/data` : "--in-memory";
+      const flags = [`--archive=${archive}`, "--archive-sync", disk];
+      const first = await startMember(...flags);
+      const [good, bad] = [await first.put("good"), await first.put("bad")];
+      expect((await run("archive", "rollback", archive, `--revision=${good}`)).code).toBe(0);
+      await first.post("kv/put", { key: btoa("late") }).catch(() => {});
+      expect((await first.member.ended).code).toBe(1);
+      const second = await startMember(...flags);
+      expect(await second.get()).toBe("good");
+      const seen = await second.put("better");
+      expect(seen).toBeGreaterThan(bad);
+      await second.stop();
+      expect((await run("archive", "rollback", archive, `--revision=${bad}`)).code).toBe(0);
+      const third = await startMember(...flags);
+      expect(await third.get()).toBe("bad");
+      expect(await third.put("last")).toBeGreaterThan(seen);
+      await third.stop();
+      expect((await run("archive", "verify", archive)).code).toBe(0);
+    },
+  );
 }
 
-longTest(
+concurrentLongTest(
   "a replaced instance without a disk rejects requests until its successor stops",
   async () => {
     const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
@@ -95,39 +98,52 @@ longTest(
   },
 );
 
-longTest("an instance that is stopped during its takeover records a clean stop", async () => {
-  const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
-  const old = await startMember(...flags);
-  await old.put("old");
-  const next = await start([...(await memberFlags()), ...CLUSTER, ...flags], {}, {}, /now serving/);
-  next.signal("SIGTERM");
-  await next.ended;
-  await until(async () => (await old.get().catch(() => "")) === "old");
-  expect(old.member.log()).toContain("its successor has stopped");
-  await old.stop();
-});
-
-longTest("an instance that is replaced before it is ready responds to probes", async () => {
-  const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
-  const own = await memberFlags();
-  const url = own.find((flag) => flag.startsWith("--listen-client"))!.split("=")[1]!;
-  // The first start waits for 3.3 s before it serves.
-  const old = await start([...own, ...flags], {}, {}, /bootstrap successfully/);
-  old.signal("SIGSTOP");
-  const next = await startMember(...flags);
-  old.signal("SIGCONT");
-  const statusOf = (page: string) =>
-    fetch(`${url}/${page}`, { signal: AbortSignal.timeout(1000) }).then(
-      ({ status }) => status,
-      () => 0,
+concurrentLongTest(
+  "an instance that is stopped during its takeover records a clean stop",
+  async () => {
+    const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
+    const old = await startMember(...flags);
+    await old.put("old");
+    const next = await start(
+      [...(await memberFlags()), ...CLUSTER, ...flags],
+      {},
+      {},
+      /now serving/,
     );
-  await until(async () => (await statusOf("livez")) === 200 && (await statusOf("readyz")) === 503);
-  old.signal("SIGTERM");
-  expect((await old.ended).signal).not.toBe("SIGKILL");
-  await next.stop();
-});
+    next.signal("SIGTERM");
+    await next.ended;
+    await until(async () => (await old.get().catch(() => "")) === "old");
+    expect(old.member.log()).toContain("its successor has stopped");
+    await old.stop();
+  },
+);
 
-longTest(
+concurrentLongTest(
+  "an instance that is replaced before it is ready responds to probes",
+  async () => {
+    const flags = [`--archive=file://${newDirectory()}/archive`, "--archive-sync", "--in-memory"];
+    const own = await memberFlags();
+    const url = own.find((flag) => flag.startsWith("--listen-client"))!.split("=")[1]!;
+    // The first start waits for 3.3 s before it serves.
+    const old = await start([...own, ...flags], {}, {}, /bootstrap successfully/);
+    old.signal("SIGSTOP");
+    const next = await startMember(...flags);
+    old.signal("SIGCONT");
+    const statusOf = (page: string) =>
+      fetch(`${url}/${page}`, { signal: AbortSignal.timeout(1000) }).then(
+        ({ status }) => status,
+        () => 0,
+      );
+    await until(
+      async () => (await statusOf("livez")) === 200 && (await statusOf("readyz")) === 503,
+    );
+    old.signal("SIGTERM");
+    expect((await old.ended).signal).not.toBe("SIGKILL");
+    await next.stop();
+  },
+);
+
+concurrentLongTest(
   "a synced member does not exchange its disk for an older copy of its archive",
   async () => {
     const place = newDirectory();
@@ -145,18 +161,21 @@ longTest(
   },
 );
 
-longTest("a stop that cannot archive exits with status 1 and names the revisions", async () => {
-  const place = newDirectory();
-  const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", "--in-memory"];
-  const first = await startMember(...flags);
-  renameSync(join(place, "archive"), join(place, "away"));
-  writeFileSync(join(place, "archive"), "");
-  await first.put("lost");
-  expect((await first.stop()).code).toBe(1);
-  expect(first.member.log()).toMatch(/revisions (2|up) to 2 may be missing/);
-});
+concurrentLongTest(
+  "a stop that cannot archive exits with status 1 and names the revisions",
+  async () => {
+    const place = newDirectory();
+    const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", "--in-memory"];
+    const first = await startMember(...flags);
+    renameSync(join(place, "archive"), join(place, "away"));
+    writeFileSync(join(place, "archive"), "");
+    await first.put("lost");
+    expect((await first.stop()).code).toBe(1);
+    expect(first.member.log()).toMatch(/revisions (2|up) to 2 may be missing/);
+  },
+);
 
-longTest("a stop while the start waits for the store exits with status 1", async () => {
+concurrentLongTest("a stop while the start waits for the store exits with status 1", async () => {
   const place = newDirectory();
   const disk = `--data-dir=${place}/data`;
   const first = await startMember(disk, `--archive=file://${place}/archive`);
@@ -186,7 +205,7 @@ longTest("a stop while the start waits for the store exits with status 1", async
   }
 });
 
-longTest("a stop during a start archives the writes of the previous run", async () => {
+concurrentLongTest("a stop during a start archives the writes of the previous run", async () => {
   const place = newDirectory();
   const archive = `--archive=file://${place}/archive`;
   const flags = [`--data-dir=${place}/data`, archive, "--archive-interval=1h"];
@@ -203,81 +222,95 @@ longTest("a stop during a start archives the writes of the previous run", async 
   await restored.stop();
 });
 
-longTest("a stop during a start is clean if the previous run has archived everything", async () => {
-  const place = newDirectory();
-  const flags = [`--data-dir=${place}/data`, `--archive=file://${place}/archive`];
-  const first = await startMember(...flags);
-  await first.put("archived");
-  await first.stop();
-  for (const awaited of [/starting an etcd server/, /bootstrap successfully/]) {
-    const member = await start([...(await memberFlags()), ...flags], {}, {}, awaited);
-    member.signal("SIGTERM");
-    expect((await member.ended).code).not.toBe(1);
-    expect(member.log()).not.toContain("may be missing");
-  }
-});
+concurrentLongTest(
+  "a stop during a start is clean if the previous run has archived everything",
+  async () => {
+    const place = newDirectory();
+    const flags = [`--data-dir=${place}/data`, `--archive=file://${place}/archive`];
+    const first = await startMember(...flags);
+    await first.put("archived");
+    await first.stop();
+    for (const awaited of [/starting an etcd server/, /bootstrap successfully/]) {
+      const member = await start([...(await memberFlags()), ...flags], {}, {}, awaited);
+      member.signal("SIGTERM");
+      expect((await member.ended).code).not.toBe(1);
+      expect(member.log()).not.toContain("may be missing");
+    }
+  },
+);
 
-longTest("promote warns of a higher revision in any timeline that was current", async () => {
-  const place = newDirectory();
-  const archive = `file://${place}/archive`;
-  const known = new Set<string>();
-  const writeTimeline = async (name: string): Promise<string> => {
-    const instance = await startMember(`--archive=${archive}`, `--data-dir=${place}/${name}`);
-    await instance.put(name);
-    await instance.stop();
-    const timeline = readdirSync(`${place}/archive/timelines`).find((each) => !known.has(each))!;
-    known.add(timeline);
-    return timeline;
-  };
-  const restore = (name: string, ...flags: string[]) =>
-    run(
-      "util",
-      "restore",
-      `--from=${archive}`,
-      `--data-dir=${place}/${name}`,
-      ...CLUSTER,
-      ...flags,
+concurrentLongTest(
+  "promote warns of a higher revision in any timeline that was current",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${place}/archive`;
+    const known = new Set<string>();
+    const writeTimeline = async (name: string): Promise<string> => {
+      const instance = await startMember(`--archive=${archive}`, `--data-dir=${place}/${name}`);
+      await instance.put(name);
+      await instance.stop();
+      const timeline = readdirSync(`${place}/archive/timelines`).find((each) => !known.has(each))!;
+      known.add(timeline);
+      return timeline;
+    };
+    const restore = (name: string, ...flags: string[]) =>
+      run(
+        "util",
+        "restore",
+        `--from=${archive}`,
+        `--data-dir=${place}/${name}`,
+        ...CLUSTER,
+        ...flags,
+      );
+    const promote = (timeline: string) =>
+      run("archive", "promote", archive, `--timeline=${timeline}`);
+    const original = await writeTimeline("original");
+    await restore("low", "--initial-cluster-token=low", "--keep-revision");
+    await restore("high", "--initial-cluster-token=high");
+    const [low, high] = [await writeTimeline("low"), await writeTimeline("high")];
+    expect((await promote(high)).stderr).toBe("");
+    await promote(original);
+    expect((await promote(low)).stderr).toContain(
+      `clients of ${high} have seen revision 1000000003`,
     );
-  const promote = (timeline: string) =>
-    run("archive", "promote", archive, `--timeline=${timeline}`);
-  const original = await writeTimeline("original");
-  await restore("low", "--initial-cluster-token=low", "--keep-revision");
-  await restore("high", "--initial-cluster-token=high");
-  const [low, high] = [await writeTimeline("low"), await writeTimeline("high")];
-  expect((await promote(high)).stderr).toBe("");
-  await promote(original);
-  expect((await promote(low)).stderr).toContain(`clients of ${high} have seen revision 1000000003`);
-});
+  },
+);
 
-longTest("promote warns if a forced member lacks writes that the archive has", async () => {
-  const place = newDirectory();
-  const archive = `file://${place}/archive`;
-  const startOn = (name: string, ...more: string[]) =>
-    startMember(...CLUSTER, `--data-dir=${place}/${name}`, `--archive=${archive}`, ...more);
-  const first = await startOn("old");
-  await first.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
-  await first.stop();
-  cpSync(`${place}/old`, `${place}/survivor`, { recursive: true });
-  const second = await startOn("old");
-  const revision = await second.put("only in the archive");
-  await second.stop();
-  await (await startOn("survivor", "--force-new-cluster")).stop();
-  const [old, forced] = readdirSync(`${place}/archive/timelines`).sort();
-  const { stderr } = await run("archive", "promote", archive, `--timeline=${forced}`);
-  expect(stderr).toContain(`${old} has writes up to revision ${revision}`);
-});
+concurrentLongTest(
+  "promote warns if a forced member lacks writes that the archive has",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${place}/archive`;
+    const startOn = (name: string, ...more: string[]) =>
+      startMember(...CLUSTER, `--data-dir=${place}/${name}`, `--archive=${archive}`, ...more);
+    const first = await startOn("old");
+    await first.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
+    await first.stop();
+    cpSync(`${place}/old`, `${place}/survivor`, { recursive: true });
+    const second = await startOn("old");
+    const revision = await second.put("only in the archive");
+    await second.stop();
+    await (await startOn("survivor", "--force-new-cluster")).stop();
+    const [old, forced] = readdirSync(`${place}/archive/timelines`).sort();
+    const { stderr } = await run("archive", "promote", archive, `--timeline=${forced}`);
+    expect(stderr).toContain(`${old} has writes up to revision ${revision}`);
+  },
+);
 
-longTest("members without data do not start a new cluster on a full archive", async () => {
-  const place = newDirectory();
-  const archive = `--archive=file://${place}/archive`;
-  await (await startMember(archive, "--in-memory")).stop();
-  const founder = CLUSTER.with(1, "--initial-cluster=m=http://127.0.0.1:2,n=http://127.0.0.1:3");
-  const flags = [...(await memberFlags()), ...founder, archive, `--data-dir=${place}/data`];
-  const { code, stderr } = await run("server", ...flags);
-  expect([code, stderr]).toEqual([1, expect.stringContaining("contains the data of a cluster")]);
-});
+concurrentLongTest(
+  "members without data do not start a new cluster on a full archive",
+  async () => {
+    const place = newDirectory();
+    const archive = `--archive=file://${place}/archive`;
+    await (await startMember(archive, "--in-memory")).stop();
+    const founder = CLUSTER.with(1, "--initial-cluster=m=http://127.0.0.1:2,n=http://127.0.0.1:3");
+    const flags = [...(await memberFlags()), ...founder, archive, `--data-dir=${place}/data`];
+    const { code, stderr } = await run("server", ...flags);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("contains the data of a cluster")]);
+  },
+);
 
-longTest("a lease runs out across instances that each live shorter than it", async () => {
+concurrentLongTest("a lease runs out across instances that each live shorter than it", async () => {
   const flags = [`--archive=file://${newDirectory()}/archive`, "--in-memory", "--idle-exit=2s"];
   let instance = await startMember(...flags);
   await instance.put("held", { lease: (await instance.call("lease/grant", { TTL: 5 })).ID });
@@ -289,7 +322,7 @@ longTest("a lease runs out across instances that each live shorter than it", asy
   await instance.stop();
 });
 
-longTest(
+concurrentLongTest(
   "a cluster that has grown is not rolled back to the time when it had one member",
   async () => {
     const archive = `file://${newDirectory()}`;
@@ -303,7 +336,7 @@ longTest(
   },
 );
 
-longTest(
+concurrentLongTest(
   "a stop of the old member does not hide or expire a copy that was not promoted",
   async () => {
     const place = newDirectory();
@@ -332,26 +365,29 @@ longTest(
   },
 );
 
-longTest("a member that has noticed a rollback does not start without the archive", async () => {
-  const place = newDirectory();
-  const flags = [...CLUSTER, `--archive=file://${place}/a`, `--data-dir=${place}/data`];
-  const first = await startMember(...flags);
-  const good = await first.put("good");
-  await first.put("bad");
-  await first.stop();
-  const second = await startMember(...flags);
-  expect((await run("archive", "rollback", `file://${place}/a`, `--revision=${good}`)).code).toBe(
-    0,
-  );
-  await second.put("late").catch(() => {});
-  await second.member.ended;
-  renameSync(`${place}/a`, `${place}/away`);
-  writeFileSync(`${place}/a`, "");
-  const { code, stderr } = await run("server", ...(await memberFlags()), ...flags);
-  expect([code, stderr]).toEqual([1, expect.stringContaining("--archive")]);
-});
+concurrentLongTest(
+  "a member that has noticed a rollback does not start without the archive",
+  async () => {
+    const place = newDirectory();
+    const flags = [...CLUSTER, `--archive=file://${place}/a`, `--data-dir=${place}/data`];
+    const first = await startMember(...flags);
+    const good = await first.put("good");
+    await first.put("bad");
+    await first.stop();
+    const second = await startMember(...flags);
+    expect((await run("archive", "rollback", `file://${place}/a`, `--revision=${good}`)).code).toBe(
+      0,
+    );
+    await second.put("late").catch(() => {});
+    await second.member.ended;
+    renameSync(`${place}/a`, `${place}/away`);
+    writeFileSync(`${place}/a`, "");
+    const { code, stderr } = await run("server", ...(await memberFlags()), ...flags);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("--archive")]);
+  },
+);
 
-longTest(
+concurrentLongTest(
   "a rollback holds after pruning, and if the first object of its timeline is lost",
   async () => {
     const place = newDirectory();
@@ -375,7 +411,7 @@ longTest(
   },
 );
 
-longTest(
+concurrentLongTest(
   "a member starts without its archive once --archive-sync has been turned off",
   async () => {
     const place = newDirectory();
@@ -387,7 +423,7 @@ longTest(
   },
 );
 
-longTest("the only timeline of an archive is listed as current", async () => {
+concurrentLongTest("the only timeline of an archive is listed as current", async () => {
   const place = newDirectory();
   const archive = `file://${place}/archive`;
   const member = await startMember(`--archive=${archive}`, `--data-dir=${place}/data`);
@@ -399,7 +435,7 @@ longTest("the only timeline of an archive is listed as current", async () => {
   );
 });
 
-longTest("a single member grows only when the archive has recorded it", async () => {
+concurrentLongTest("a single member grows only when the archive has recorded it", async () => {
   const place = newDirectory();
   const flags = [`--archive=file://${place}/archive`, "--archive-interval=1h", ...CLUSTER];
   const founder = await startMember(...flags, `--data-dir=${place}/data`);
@@ -427,7 +463,7 @@ for (const [cause, isArchived] of [
   ["during an outage of the store", true],
   ["without --archive", false],
 ] as const) {
-  longTest(
+  concurrentLongTest(
     `a member that is behind the archive keeps its writes after it was forced (${cause})`,
     async () => {
       const place = newDirectory();
@@ -462,89 +498,101 @@ for (const [cause, isArchived] of [
   );
 }
 
-longTest("a single member that was forced during an outage still notices a takeover", async () => {
-  const place = newDirectory();
-  const flagsOf = (name: string) => [
-    ...CLUSTER,
-    `--data-dir=${place}/${name}`,
-    `--archive=file://${place}/archive`,
-  ];
-  await (await startMember(...flagsOf("old"))).stop();
-  renameSync(`${place}/archive`, `${place}/away`);
-  writeFileSync(`${place}/archive`, "");
-  const forced = await startMember(...flagsOf("old"), "--force-new-cluster");
-  forced.member.signal("SIGKILL");
-  await forced.member.ended;
-  rmSync(`${place}/archive`);
-  renameSync(`${place}/away`, `${place}/archive`);
-  const successor = await startMember(...flagsOf("new"), "--archive-sync");
-  await successor.put("written by the successor");
-  const returned = await startMember(...flagsOf("old"), "--archive-sync");
-  expect(await returned.get()).toBe("written by the successor");
-  await successor.post("kv/put", { key: btoa("late") }).catch(() => {});
-  expect((await successor.member.ended).code).toBe(1);
-  await returned.stop();
-  expect(readdirSync(`${place}/archive/timelines`)).toHaveLength(1);
-});
+concurrentLongTest(
+  "a single member that was forced during an outage still notices a takeover",
+  async () => {
+    const place = newDirectory();
+    const flagsOf = (name: string) => [
+      ...CLUSTER,
+      `--data-dir=${place}/${name}`,
+      `--archive=file://${place}/archive`,
+    ];
+    await (await startMember(...flagsOf("old"))).stop();
+    renameSync(`${place}/archive`, `${place}/away`);
+    writeFileSync(`${place}/archive`, "");
+    const forced = await startMember(...flagsOf("old"), "--force-new-cluster");
+    forced.member.signal("SIGKILL");
+    await forced.member.ended;
+    rmSync(`${place}/archive`);
+    renameSync(`${place}/away`, `${place}/archive`);
+    const successor = await startMember(...flagsOf("new"), "--archive-sync");
+    await successor.put("written by the successor");
+    const returned = await startMember(...flagsOf("old"), "--archive-sync");
+    expect(await returned.get()).toBe("written by the successor");
+    await successor.post("kv/put", { key: btoa("late") }).catch(() => {});
+    expect((await successor.member.ended).code).toBe(1);
+    await returned.stop();
+    expect(readdirSync(`${place}/archive/timelines`)).toHaveLength(1);
+  },
+);
 
-longTest("a replaced member can be forced only if the archived cluster has grown", async () => {
-  const place = newDirectory();
-  const flagsOf = (name: string) => [
-    ...CLUSTER,
-    `--data-dir=${place}/${name}`,
-    `--archive=file://${place}/archive`,
-  ];
-  const old = await startMember(...flagsOf("old"), "--archive-sync");
-  await old.put("old");
-  const successor = await startMember(...flagsOf("new"));
-  await old.post("kv/put", { key: btoa("late") }).catch(() => {});
-  expect((await old.member.ended).code).toBe(1);
-  const force = () => startMember(...flagsOf("old"), "--force-new-cluster");
-  await expect(force()).rejects.toThrow("To take the cluster back");
-  await successor.put("new");
-  await successor.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
-  await successor.stop();
-  await expect(startMember(...flagsOf("old"))).rejects.toThrow("--force-new-cluster");
-  for (const restart of [force, () => startMember(...flagsOf("old"))]) {
-    const survivor = await restart();
-    expect(await survivor.get()).toBe("old");
-    await survivor.stop();
-  }
-  expect(readdirSync(`${place}/archive/timelines`)).toHaveLength(2);
-  expect(readdirSync(`${place}/archive/current`)).toHaveLength(1);
-});
+concurrentLongTest(
+  "a replaced member can be forced only if the archived cluster has grown",
+  async () => {
+    const place = newDirectory();
+    const flagsOf = (name: string) => [
+      ...CLUSTER,
+      `--data-dir=${place}/${name}`,
+      `--archive=file://${place}/archive`,
+    ];
+    const old = await startMember(...flagsOf("old"), "--archive-sync");
+    await old.put("old");
+    const successor = await startMember(...flagsOf("new"));
+    await old.post("kv/put", { key: btoa("late") }).catch(() => {});
+    expect((await old.member.ended).code).toBe(1);
+    const force = () => startMember(...flagsOf("old"), "--force-new-cluster");
+    await expect(force()).rejects.toThrow("To take the cluster back");
+    await successor.put("new");
+    await successor.call("cluster/member/add", {
+      peerURLs: ["http://127.0.0.1:3"],
+      isLearner: true,
+    });
+    await successor.stop();
+    await expect(startMember(...flagsOf("old"))).rejects.toThrow("--force-new-cluster");
+    for (const restart of [force, () => startMember(...flagsOf("old"))]) {
+      const survivor = await restart();
+      expect(await survivor.get()).toBe("old");
+      await survivor.stop();
+    }
+    expect(readdirSync(`${place}/archive/timelines`)).toHaveLength(2);
+    expect(readdirSync(`${place}/archive/current`)).toHaveLength(1);
+  },
+);
 
-longTest("a forced single member keeps its data if the archived cluster has grown", async () => {
-  const place = newDirectory();
-  const archive = `file://${place}/archive`;
-  const flagsOf = (name: string) => [
-    ...CLUSTER,
-    `--data-dir=${place}/${name}`,
-    `--archive=${archive}`,
-  ];
-  const founder = await startMember(...flagsOf("founder"));
-  await founder.put("alone");
-  await founder.stop();
-  const copies = ["first", "second"];
-  for (const name of copies) cpSync(`${place}/founder`, `${place}/${name}`, { recursive: true });
-  const grown = await startMember(...flagsOf("founder"));
-  await grown.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
-  await grown.stop();
-  await expect(startMember(...flagsOf("first"))).rejects.toThrow("a cluster of 2 members");
-  expect(readdirSync(`${place}/first`)).toEqual(["member"]);
-  for (const name of copies) {
-    const forced = await startMember(...flagsOf(name), "--force-new-cluster");
-    expect(await forced.get()).toBe("alone");
-    await forced.stop();
-  }
-  const [, earlier, later] = readdirSync(`${place}/archive/timelines`).sort();
-  const promote = (timeline?: string) =>
-    run("archive", "promote", archive, `--timeline=${timeline}`);
-  expect((await promote(earlier)).stderr).toContain(`If your cluster has moved to ${later}`);
-  expect((await promote(later)).stderr).not.toContain("never promoted");
-});
+concurrentLongTest(
+  "a forced single member keeps its data if the archived cluster has grown",
+  async () => {
+    const place = newDirectory();
+    const archive = `file://${place}/archive`;
+    const flagsOf = (name: string) => [
+      ...CLUSTER,
+      `--data-dir=${place}/${name}`,
+      `--archive=${archive}`,
+    ];
+    const founder = await startMember(...flagsOf("founder"));
+    await founder.put("alone");
+    await founder.stop();
+    const copies = ["first", "second"];
+    for (const name of copies) cpSync(`${place}/founder`, `${place}/${name}`, { recursive: true });
+    const grown = await startMember(...flagsOf("founder"));
+    await grown.call("cluster/member/add", { peerURLs: ["http://127.0.0.1:3"], isLearner: true });
+    await grown.stop();
+    await expect(startMember(...flagsOf("first"))).rejects.toThrow("a cluster of 2 members");
+    expect(readdirSync(`${place}/first`)).toEqual(["member"]);
+    for (const name of copies) {
+      const forced = await startMember(...flagsOf(name), "--force-new-cluster");
+      expect(await forced.get()).toBe("alone");
+      await forced.stop();
+    }
+    const [, earlier, later] = readdirSync(`${place}/archive/timelines`).sort();
+    const promote = (timeline?: string) =>
+      run("archive", "promote", archive, `--timeline=${timeline}`);
+    expect((await promote(earlier)).stderr).toContain(`If your cluster has moved to ${later}`);
+    expect((await promote(later)).stderr).not.toContain("never promoted");
+  },
+);
 
-longTest(
+concurrentLongTest(
   "a founder that was rolled back does not mix its log with that of the members it once added",
   async () => {
     const place = newDirectory();

@@ -65,7 +65,7 @@ describeLong("cairn-kv/client over fetch", () => {
   for (const run of (process.env.CAIRN_EDGE_RUNS ?? DEFAULT_RUNS).split(",")) {
     const [name, kind] = run.split("-");
     const isMissing = !RUNTIMES[name].program || (kind === "etcd" && !referenceDirectory());
-    test.skipIf(isMissing)(run, async () => {
+    test.concurrent.skipIf(isMissing)(run, async () => {
       await using stack = new AsyncDisposableStack();
       const directory = mkdtempSync(join(tmpdir(), "cairn-edge-"));
       stack.defer(() => rmSync(directory, { recursive: true }));

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "../../bench/compare/cluster.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { describeLong, hasLongTests } from "../../support/long-test.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { extractRelease, hasCommit } from "../../support/released-program.ts";
 import { serveFaults } from "./serve-faults.ts";
@@ -49,6 +49,11 @@ const RELEASES = [
 ];
 
 const root = mkdtempSync(join(tmpdir(), "cairn-released-tests-"));
+beforeAll(() => {
+  for (const { commit, entryPoints } of RELEASES) {
+    if (hasLongTests && hasCommit(commit)) writeRelease(commit, entryPoints, join(root, commit));
+  }
+});
 afterAll(() => rmSync(root, { recursive: true }));
 
 function writeRelease(commit: string, entryPoints: readonly string[], directory: string): void {
@@ -74,13 +79,10 @@ async function runBun(cwd: string, args: readonly string[]): Promise<string> {
   return output;
 }
 
-for (const { commit, entryPoints, scenarios, outdated, edits = [] } of RELEASES) {
+for (const { commit, scenarios, outdated, edits = [] } of RELEASES) {
   describeLong(`today's packages pass what ${commit} had`, () => {
-    const testIfCloned = test.skipIf(!hasCommit(commit));
+    const testIfCloned = test.concurrent.skipIf(!hasCommit(commit));
     const directory = join(root, commit);
-    beforeAll(() => {
-      if (hasCommit(commit)) writeRelease(commit, entryPoints, directory);
-    });
 
     testIfCloned("unit tests", async () => {
       for (const [name, from, to] of edits) {

@@ -59,9 +59,11 @@ describeLong("cairn-kv/client", () => {
       test.skip(`${run} (skipped: ${missing.join(" and ")} is not here)`, () => {});
       continue;
     }
-    test(run, async () => {
-      const certificates = transport === "tls" ? await writeCertificates(directory) : null;
-      const cluster = await Cluster.start(kind, 3, join(directory, run), certificates);
+    test.concurrent(run, async () => {
+      const own = join(directory, run);
+      const certificates = transport === "tls" ? await writeCertificates(own) : null;
+      // The scenarios need leases of two seconds and freeze leaders, so the election timeout stays at one second.
+      const cluster = await Cluster.start(kind, 3, own, certificates);
       await using faults = serveFaults(cluster);
       const { urls } = cluster;
       const argument = JSON.stringify({

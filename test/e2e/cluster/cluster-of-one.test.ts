@@ -1,6 +1,6 @@
 // From three members to one that goes on alone with its data, as the real etcd does; and from one to two.
 
-import { afterEach, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
@@ -14,30 +14,27 @@ import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts"
 const KEYS = 20;
 const ALL = { key: "\0", range_end: "\0", count_only: true };
 
-let cluster: ClusterProcesses | null = null;
-afterEach(async () => {
-  await cluster?.remove();
-  cluster = null;
-});
-
 const FORCED = "whose majority is lost goes on from one member's data";
 describeLongWithReference("a cluster of etcd", () => {
-  test(FORCED, () => forced("etcd"), TEST_MS);
+  test.concurrent(FORCED, () => forced("etcd"), TEST_MS);
 });
 describeLong("a cluster of cairn", () => {
-  test(FORCED, () => forced("cairn"), TEST_MS);
-  test("that is forced onto one member keeps what was acknowledged", keepsAcknowledged, TEST_MS);
-  test("that is forced onto one member keeps what was under way", keepsTail, TEST_MS);
-  test("of one takes another member in", grown, TEST_MS);
+  test.concurrent(FORCED, () => forced("cairn"), TEST_MS);
+  test.concurrent(
+    "that is forced onto one member keeps what was acknowledged",
+    keepsAcknowledged,
+    TEST_MS,
+  );
+  test.concurrent("that is forced onto one member keeps what was under way", keepsTail, TEST_MS);
+  test.concurrent("of one takes another member in", grown, TEST_MS);
 });
 
-async function startOf(
+function startOf(
   kind: MemberKind,
   size: number,
   options: Omit<ClusterOptions, "command" | "size"> = {},
 ): Promise<ClusterProcesses> {
-  cluster = await ClusterProcesses.start({ ...options, command: serverCommand(kind), size });
-  return cluster;
+  return ClusterProcesses.start({ ...options, command: serverCommand(kind), size });
 }
 
 async function put(to: ClusterProcesses, key: string): Promise<void> {
@@ -52,7 +49,7 @@ const namesOf = (members: readonly JsonObject[]): unknown[] =>
   members.map((member) => member.name ?? "").sort();
 
 async function forced(kind: MemberKind): Promise<void> {
-  const three = await startOf(kind, 3);
+  await using three = await startOf(kind, 3);
   const [survivor] = three.members;
   for (let i = 0; i < KEYS; i++) await put(three, `key-${i}`);
   const ids = (await three.memberList()).map((member) => member.ID);
@@ -81,7 +78,7 @@ async function killAllAndForce(three: ClusterProcesses, survivor: ClusterMember)
 
 /** One follower sleeps, so that the other has whatever was acknowledged; it does not know that it is committed. */
 async function keepsAcknowledged(): Promise<void> {
-  const three = await startOf("cairn", 3);
+  await using three = await startOf("cairn", 3);
   const leader = await three.waitForLeader();
   const [survivor, sleeper] = three.othersOf(leader);
   sleeper!.pause();
@@ -111,7 +108,7 @@ async function keepsTail(): Promise<void> {
   // The leader stays one for as long as it takes to write both.
   // Otherwise a member is only taken in once the others have been connected for five seconds.
   const flags = ["--strict-reconfig-check=false"];
-  const three = await startOf("cairn", 3, { flags });
+  await using three = await startOf("cairn", 3, { flags });
   const leader = await three.waitForLeader();
   await put(three, "before");
   for (const follower of three.othersOf(leader)) follower.pause();
@@ -141,7 +138,7 @@ async function keysOf(from: ClusterProcesses): Promise<Set<string>> {
 }
 
 async function grown(): Promise<void> {
-  const one = await startOf("cairn", 1);
+  await using one = await startOf("cairn", 1);
   for (let i = 0; i < KEYS; i++) await put(one, `key-${i}`);
   await one.members[0]!.kill();
   one.restart(one.members[0]!);

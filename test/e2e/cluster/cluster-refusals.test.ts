@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
+import { ClusterProcesses, QUICK_EXIT } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS } from "../../support/limits.ts";
 import { describeLong, describeLongWithReference } from "../../support/long-test.ts";
 import { type MemberKind, serverCommand } from "../../support/reference-etcd.ts";
@@ -208,7 +208,7 @@ function refusals(kind: MemberKind): void {
     await cluster.forget(lost);
     const third = await cluster.make();
     await cluster.addMember(third);
-    third.spawn(cluster.flagsOf("existing"));
+    third.spawn([...cluster.flagsOf("existing"), QUICK_EXIT]);
     await cluster.waitHealthy();
     await cluster.removeMember(third);
     // Others may still need its votes, and its clients others.
@@ -218,7 +218,7 @@ function refusals(kind: MemberKind): void {
     expect(await third.waitForEnd()).toBe(true);
     expect(third.ended?.code).toBe(0);
     const before = third.log().length;
-    third.spawn(cluster.flagsOf("existing"));
+    third.spawn([...cluster.flagsOf("existing"), QUICK_EXIT]);
     expect(await third.waitForEnd()).toBe(true);
     const said = third.log().slice(before);
     expect(said.includes("data-dir used by this member must be removed")).toBe(true);

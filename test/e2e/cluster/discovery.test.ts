@@ -8,7 +8,7 @@ import { utf8 } from "../../../src/base/bytes.ts";
 import { Client } from "../../../src/client/index.ts";
 import { BunClock } from "../../../src/io/bun/index.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 import { referenceDirectory } from "../../support/reference.ts";
 import {
   freePort,
@@ -41,7 +41,7 @@ async function joining(name: string, registry: Member, ...more: string[]): Promi
 describe("a new cluster meets at a registry", () => {
   const kinds: MemberKind[] = ["cairn", "etcd"];
   for (const kind of kinds) {
-    test.skipIf(kind === "etcd" && referenceDirectory() === null)(
+    test.concurrent.skipIf(kind === "etcd" && referenceDirectory() === null)(
       `of ${kind}, and whoever comes too late is refused`,
       async () => {
         const registry = await startMember({ kind });
@@ -69,7 +69,7 @@ describe("a new cluster meets at a registry", () => {
   }
 });
 
-longTest("a member logs in at the registry with an auth token", async () => {
+concurrentLongTest("a member logs in at the registry with an auth token", async () => {
   const registry = await startMember({ kind: "cairn" });
   members.push(registry);
   const client = clientOf(registry);

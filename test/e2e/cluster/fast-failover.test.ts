@@ -1,11 +1,11 @@
 // Fast failover with real processes. The election timeout is so long that it never expires during
 // a test, so every election that the tests count was caused by a report that the leader is down.
-import { afterEach, expect } from "bun:test";
+import { expect } from "bun:test";
 import { downGraceMs } from "../../../src/peer/index.ts";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 
 const ELECTION_MS = 50_000;
 /** A candidate waits for slow voters until its next tick, so rare ticks prevent split votes. */
@@ -19,13 +19,9 @@ const PUT = method("KV", "Put");
 const DOWN = "peer is down";
 const FAILOVER = "starting a fast failover";
 
-let cluster: ClusterProcesses;
-afterEach(() => cluster?.remove());
-
 const count = (member, text) => member.log().split(text).length - 1;
 
-/** Only the first member has a short timeout. It wins the first election and hands over to the second. */
-async function start(size: number, proxied: boolean) {
+function create(size: number, proxied: boolean) {
   const command = cairnCommand("server");
   const flags = ["--initial-election-tick-advance=false"];
   const options = {
@@ -36,8 +32,12 @@ async function start(size: number, proxied: boolean) {
     electionMs: ELECTION_MS,
     flags,
   };
-  cluster = new ClusterProcesses({ ...options, ignoresLinks: true });
-  for (let i = 0; i < size; i++) await cluster.make();
+  return new ClusterProcesses({ ...options, ignoresLinks: true });
+}
+
+/** Only the first member has a short timeout. It wins the first election and hands over to the second. */
+async function start(cluster) {
+  for (let i = 0; i < cluster.options.size; i++) await cluster.make();
   const [first, leader] = cluster.members;
   for (const member of cluster.members) {
     member.spawn([...cluster.flagsOf("new"), ...(member === first ? SHORT_TIMEOUTS : [])]);
@@ -52,12 +52,12 @@ async function start(size: number, proxied: boolean) {
   });
   await first.kill();
   cluster.restart(first);
-  await waitConnected();
+  await waitConnected(cluster);
   return { leader, followers: cluster.othersOf(leader), term: (await leader.status()).term };
 }
 
 /** Waits until every member is healthy and has a connection to every other one. */
-async function waitConnected(): Promise<void> {
+async function waitConnected(cluster): Promise<void> {
   await cluster.waitHealthy();
   await cluster.wait("all connections", async () => {
     for (const { endpoint } of cluster.members) {
@@ -69,30 +69,32 @@ async function waitConnected(): Promise<void> {
   });
 }
 
-async function expectTerm(members, term: number): Promise<void> {
+async function expectTerm(cluster, members, term: number): Promise<void> {
   await cluster.ask(PUT, { key: "k", value: "v" });
   await cluster.waitHealthy(members);
   for (const member of members) expect((await member.status()).term).toBe(term);
 }
 
 for (const size of [3, 5]) {
-  longTest(`a killed leader of ${size} members is replaced in one election`, async () => {
-    const { leader, followers, term } = await start(size, false);
+  concurrentLongTest(`a killed leader of ${size} members is replaced in one election`, async () => {
+    await using cluster = create(size, false);
+    const { leader, followers, term } = await start(cluster);
     await leader.kill();
-    await expectTerm(followers, term + 1);
+    await expectTerm(cluster, followers, term + 1);
     expect(followers.filter((each) => count(each, FAILOVER) > 0).length).toBeGreaterThan(size / 2);
   });
 }
 
-longTest("restarting proxies and a bad link do not depose the leader", async () => {
-  const { leader, followers, term } = await start(3, true);
+concurrentLongTest("restarting proxies and a bad link do not depose the leader", async () => {
+  await using cluster = create(3, true);
+  const { leader, followers, term } = await start(cluster);
   /** Stops the proxies in front of these members, and restarts them in this order. */
   const restartProxies = async (members, outage: () => Promise<unknown>) => {
     for (const member of members) cluster.stopProxy(member);
     await outage();
     for (const member of members) await cluster.startProxy(member);
-    await waitConnected();
-    await expectTerm(cluster.members, term);
+    await waitConnected(cluster);
+    await expectTerm(cluster, cluster.members, term);
   };
   const reportsOf = (members) => {
     const before = members.map((member) => count(member, DOWN));

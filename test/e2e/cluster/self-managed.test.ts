@@ -1,38 +1,40 @@
 // Self-managed clusters of real processes. test/soak/managed-faults.ts runs many more faults.
 
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
+import { quickCluster } from "../../support/cluster/cluster-processes.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { TEST_MS } from "../../support/limits.ts";
-import { hasLongTests, longTest } from "../../support/long-test.ts";
-import { hasRelease, releasedProgram } from "../../support/released-program.ts";
+import { concurrentLongTest, hasLongTests } from "../../support/long-test.ts";
+import { releasedProgram } from "../../support/released-program.ts";
 
 const RELEASE_0_2_0 = "3a1f89b";
+const released = hasLongTests ? releasedProgram(RELEASE_0_2_0) : null;
 
-let cluster: ManagedCluster;
-
-async function found(options = {}): Promise<void> {
-  cluster = await ManagedCluster.create(options);
+async function found(cluster: ManagedCluster): Promise<void> {
   cluster.start(...cluster.founders);
   await cluster.waitUntilReady(...cluster.founders);
-  await write();
+  await write(cluster);
 }
 
-function write(member = cluster.members[0]!): Promise<void> {
+function write(cluster: ManagedCluster, member = cluster.members[0]!): Promise<void> {
   return cluster.processes.wait("a write", () => cluster.write(member));
 }
 
-async function expectAllWrites(member = cluster.members[0]!): Promise<void> {
-  await write(member);
+async function expectAllWrites(
+  cluster: ManagedCluster,
+  member = cluster.members[0]!,
+): Promise<void> {
+  await write(cluster, member);
   expect(await cluster.lostWrites(member)).toEqual([]);
   expect(cluster.clusterIds.size).toBe(1);
   expect(cluster.conflicts).toEqual([]);
 }
 
-function waitForDoctor(...texts: string[]): Promise<void> {
+function waitForDoctor(cluster: ManagedCluster, ...texts: string[]): Promise<void> {
   return cluster.processes.wait(`"${texts[0]}" from the doctor`, async () => {
     const doctor = await cluster.run("ctl", ["doctor", "--command-timeout=2s"]);
     return texts.every((text) => doctor.text.replace(/\s+/g, " ").includes(text));
@@ -40,25 +42,24 @@ function waitForDoctor(...texts: string[]): Promise<void> {
 }
 
 describe("a self-managed cluster", () => {
-  afterEach(() => cluster.remove());
-
-  test("is founded, and replaces a member that has lost its disk", async () => {
-    await found();
+  test.concurrent("is founded, and replaces a member that has lost its disk", async () => {
+    await using cluster = await ManagedCluster.create();
+    await found(cluster);
     const member = cluster.founders[2];
     const before = await member.status();
     await member.kill();
     member.wipe();
-    await write();
+    await write(cluster);
     cluster.start(member);
     await cluster.waitUntilReady(member);
     expect((await member.status()).memberId).not.toBe(before.memberId);
-    await expectAllWrites(member);
+    await expectAllWrites(cluster, member);
   });
 
-  longTest(
+  concurrentLongTest(
     "waits for all founders, and rejects a member with another token",
     async () => {
-      cluster = await ManagedCluster.create();
+      await using cluster = await ManagedCluster.create();
       const [m1, m2, m3] = cluster.members;
       cluster.start(m1, m2);
       await cluster.waitForReason(m1, `waiting for a response from ${m3.advertisedPeerUrl}`);
@@ -75,10 +76,11 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  longTest(
+  concurrentLongTest(
     "replaces every disk in turn, grows and shrinks",
     async () => {
-      await found();
+      await using cluster = await ManagedCluster.create(quickCluster);
+      await found(cluster);
       cluster.startLoad();
       for (const member of cluster.founders) {
         const before = await member.status();
@@ -89,7 +91,10 @@ describe("a self-managed cluster", () => {
         expect((await member.status()).memberId).not.toBe(before?.memberId);
       }
       await cluster.resize(5);
-      await waitForDoctor("The cluster is waiting for more members to start (3 of 5 have joined).");
+      await waitForDoctor(
+        cluster,
+        "The cluster is waiting for more members to start (3 of 5 have joined).",
+      );
       cluster.start(...cluster.members);
       await cluster.resize(5, "--wait");
       await cluster.resize(3, "--wait-for-removal");
@@ -99,15 +104,16 @@ describe("a self-managed cluster", () => {
       expect((await cluster.run("ctl", ["cluster", "status"])).text).toBe(
         "The desired cluster size is 3.\nVoters: m1, m2, m3.\n",
       );
-      await expectAllWrites();
+      await expectAllWrites(cluster);
     },
     TEST_MS,
   );
 
-  longTest(
+  concurrentLongTest(
     "recovers without its archive only if the operator allows it",
     async () => {
-      await found({ hasArchive: true });
+      await using cluster = await ManagedCluster.create({ ...quickCluster, hasArchive: true });
+      await found(cluster);
       const [survivor, ...lost] = cluster.founders;
       await Promise.all(lost.map((member) => member.kill()));
       const archive = join(cluster.processes.directory, "archive");
@@ -120,7 +126,7 @@ describe("a self-managed cluster", () => {
           () => false,
         );
       });
-      await waitForDoctor("Only 1 of 3 voting members");
+      await waitForDoctor(cluster, "Only 1 of 3 voting members");
       const recover = (...flags: string[]) =>
         cluster.run("util", ["recover-quorum", "--data-dir", survivor.dataDirectory, ...flags]);
       let rejection = "";
@@ -130,15 +136,16 @@ describe("a self-managed cluster", () => {
       });
       expect(rejection).toContain("--allow-unreachable-archive");
       expect((await recover("--allow-unreachable-archive")).code).toBe(0);
-      await write(survivor);
+      await write(cluster, survivor);
     },
     TEST_MS,
   );
 
-  longTest(
+  concurrentLongTest(
     "recovers from a lost quorum only with the command that the doctor names",
     async () => {
-      await found();
+      await using cluster = await ManagedCluster.create(quickCluster);
+      await found(cluster);
       const [survivor, ...lost] = cluster.founders;
       const recover = () =>
         cluster.run("util", ["recover-quorum", "--data-dir", survivor.dataDirectory]);
@@ -149,6 +156,7 @@ describe("a self-managed cluster", () => {
       cluster.start(...cluster.founders);
       await cluster.waitForReason(lost[0], "waiting for the cluster to elect a leader");
       await waitForDoctor(
+        cluster,
         "Only 1 of 3 voting members",
         "cairn util recover-quorum --data-dir DIR",
         "m2 is running, but has lost its data.",
@@ -170,15 +178,16 @@ describe("a self-managed cluster", () => {
       await survivor.kill();
       cluster.start(survivor);
       await cluster.waitUntilReady(...cluster.founders);
-      await expectAllWrites(lost[0]);
+      await expectAllWrites(cluster, lost[0]);
     },
     TEST_MS,
   );
 
-  longTest(
+  concurrentLongTest(
     "reports a restarted sole voter as ready only once its client port is open",
     async () => {
-      await found();
+      await using cluster = await ManagedCluster.create();
+      await found(cluster);
       const [sole, ...removed] = cluster.founders;
       await cluster.resize(1, "--wait");
       await Promise.all(removed.map((member) => member.kill()));
@@ -191,17 +200,18 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  longTest(
+  concurrentLongTest(
     "lets a member that has started without a quorum serve once the others return",
     async () => {
-      await found();
+      await using cluster = await ManagedCluster.create(quickCluster);
+      await found(cluster);
       const [first, ...others] = cluster.founders;
       await Promise.all(cluster.founders.map((member) => member.kill()));
       cluster.start(first);
-      await waitForDoctor("Only 1 of 3 voting members");
+      await waitForDoctor(cluster, "Only 1 of 3 voting members");
       cluster.start(...others);
       await cluster.waitUntilReady(...cluster.founders);
-      await expectAllWrites();
+      await expectAllWrites(cluster);
       expect(
         await cluster.run("util", ["recover-quorum", "--data-dir", first.dataDirectory]),
       ).toEqual({
@@ -212,10 +222,11 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  longTest(
+  concurrentLongTest(
     "wakes on empty disks after a clean stop, and after a crash only with a flag",
     async () => {
-      await found({ hasArchive: true });
+      await using cluster = await ManagedCluster.create({ hasArchive: true });
+      await found(cluster);
       const { founders } = cluster;
       const restartEmpty = async (end: "terminate" | "kill"): Promise<void> => {
         await Promise.all(founders.map((member) => member[end]()));
@@ -225,10 +236,10 @@ describe("a self-managed cluster", () => {
       const current = join(cluster.processes.directory, "archive", "current");
       await cluster.processes.wait("a current timeline", async () => existsSync(current));
       cluster.startLoad();
-      await write();
+      await write(cluster);
       await restartEmpty("terminate");
       await cluster.waitUntilReady(...founders);
-      await expectAllWrites(founders[2]);
+      await expectAllWrites(cluster, founders[2]);
       await cluster.stopLoad();
       await restartEmpty("kill");
       await cluster.waitForReason(founders[0], "--wake-after-crash");
@@ -240,19 +251,19 @@ describe("a self-managed cluster", () => {
     TEST_MS,
   );
 
-  test.skipIf(!hasLongTests || !hasRelease(RELEASE_0_2_0))(
+  test.concurrent.skipIf(released === null)(
     "takes over from release 0.2.0 one member at a time",
     async () => {
-      cluster = await ManagedCluster.create();
+      await using cluster = await ManagedCluster.create();
       const { founders } = cluster;
-      for (const member of founders) member.command = [releasedProgram(RELEASE_0_2_0), "server"];
+      for (const member of founders) member.command = [released, "server"];
       cluster.flags = [];
       cluster.start(...founders);
       await cluster.waitUntilReady(...founders);
       cluster.startLoad();
       cluster.flags = ["--self-managed"];
       for (const member of founders) {
-        await write(member);
+        await write(cluster, member);
         const resize = await cluster.run("ctl", ["cluster", "resize", "5"]);
         const cause = /cluster-size cannot change|requires all members to run with --self-managed/;
         expect(resize).toEqual({ code: 1, text: expect.stringMatching(cause) });
@@ -268,7 +279,7 @@ describe("a self-managed cluster", () => {
       founders[0].wipe();
       cluster.start(founders[0]);
       await cluster.waitUntilReady(founders[0]);
-      await expectAllWrites();
+      await expectAllWrites(cluster);
     },
     TEST_MS,
   );

@@ -11,8 +11,7 @@ import { limitAccess, tokenOfRoot } from "./users.ts";
 describeInBrowser("the console's status", (browser) => {
   test("every view shows an outage, and keys are marked as possibly out of date", async () => {
     const command = cairnCommand("server");
-    const cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3 });
-    await using _ = { [Symbol.asyncDispose]: () => cluster.remove() };
+    await using cluster = await ClusterProcesses.start({ ...quickCluster, command, size: 3 });
     const [m1, m2, m3] = cluster.members;
     const url = `http://${m1.endpoint}`;
     await fillStore(url);

@@ -9,7 +9,7 @@ import { parseArguments } from "../../../src/cli/member/parse-arguments.ts";
 import { makeConfig } from "../../../src/member/settings/config.ts";
 import { ConfigProblem } from "../../../src/member/settings/config-problem.ts";
 import { hasSchemas, schemaError, schemasHint } from "../../conformance/kubernetes/schemas.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 import { complaints, describeWithProgram, testWithProgram } from "../../support/other-program.ts";
 import { freePort } from "../../support/reference-etcd.ts";
 import { newDirectory, removeServerDirectories, start } from "../../support/server-process.ts";
@@ -111,7 +111,7 @@ test("the on-demand unit has limits, and compacts before it exits", () => {
 afterAll(removeServerDirectories);
 
 for (const [file, { command }] of Object.entries(WITHOUT_DISK)) {
-  longTest(`the member of ${file} goes on where the last one was killed`, async () => {
+  concurrentLongTest(`the member of ${file} goes on where the last one was killed`, async () => {
     const archive = `file://${newDirectory()}`;
     for (const status of [404, 200]) {
       const url = `127.0.0.1:${await freePort()}`;

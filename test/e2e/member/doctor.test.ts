@@ -1,22 +1,19 @@
 // Troubles planted into a running cluster and into the files of a member of it: `cairn ctl doctor` finds each, and every
 // command that it names is one.
 
-import { afterAll, expect } from "bun:test";
+import { expect } from "bun:test";
 import { chmodSync, mkdirSync, openSync, truncateSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { TEST_MS, WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
 import { type Ended, runProgram } from "../../support/run-program.ts";
 import { until } from "../../support/until.ts";
 
 const NOSPACE = 1;
-
-let cluster: ClusterProcesses | null = null;
-afterAll(() => cluster?.remove());
 
 interface Found {
   readonly check: string;
@@ -32,7 +29,7 @@ interface Overview {
 
 function cairn(role: "ctl" | "util", ...args: string[]): Promise<Ended> {
   const cmd = [...cairnCommand(role), ...args];
-  return runProgram({ cmd, cwd: cluster!.directory, environment: {}, limitMs: WAIT_MS });
+  return runProgram({ cmd, environment: {}, limitMs: WAIT_MS });
 }
 
 async function doctor(...args: string[]): Promise<{ code: number | null; findings: Found[] }> {
@@ -56,11 +53,11 @@ async function expectCommands(findings: readonly Found[]): Promise<void> {
   }
 }
 
-longTest(
+concurrentLongTest(
   "the doctor finds what was planted, and names what mends it",
   async () => {
     const flags = ["--unsafe-no-fsync", "--quota-backend-bytes=4000000"];
-    cluster = await ClusterProcesses.start({
+    await using cluster = await ClusterProcesses.start({
       command: serverCommand("cairn"),
       size: 3,
       flags,
@@ -130,12 +127,11 @@ longTest(
   TEST_MS,
 );
 
-longTest(
+concurrentLongTest(
   "the doctor and the console report members that lack the archive",
   async () => {
-    await cluster?.remove();
     const command = serverCommand("cairn");
-    cluster = await ClusterProcesses.start({ command, size: 3 });
+    await using cluster = await ClusterProcesses.start({ command, size: 3 });
     const [first, , third] = cluster.members;
     await third!.terminate();
     const archive = join(cluster.directory, "archive");

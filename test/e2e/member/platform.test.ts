@@ -2,13 +2,13 @@
 // over open files. CAIRN_PLATFORM_COMMAND runs them on the executable of another platform, such as
 // "wine dist/cairn-windows-amd64.exe". See docs/internals/testing.md.
 
-import { afterAll, afterEach, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cairnCommand } from "../../support/cairn-command.ts";
 import { freePort } from "../../support/cluster/ports.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { longTest } from "../../support/long-test.ts";
+import { concurrentLongTest } from "../../support/long-test.ts";
 import { MemberProcess } from "../../support/member-process.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDirectory, removeServerDirectories } from "../../support/server-process.ts";
@@ -20,7 +20,7 @@ const WAITING = "waiting for another process to release the db file";
 const commandOf = (role) => (EMULATED === undefined ? cairnCommand(role) : [...EMULATED, role]);
 const running = [];
 
-afterEach(() => Promise.all(running.splice(0).map((member) => member.kill())));
+afterAll(() => Promise.all(running.splice(0).map((member) => member.kill())));
 afterAll(removeServerDirectories);
 
 async function startMember(dataDirectory, flags = [], environment = {}) {
@@ -56,7 +56,7 @@ async function succeed(role, ...words) {
   expect(ended).toMatchObject({ code: 0 });
 }
 
-test("a second member waits for the data directory, and has every write after the first is killed", async () => {
+test.concurrent("a second member waits for the data directory, and has every write after the first is killed", async () => {
   const data = join(newDirectory(), "new", "data");
   const first = await startMember(data);
   await first.serves();
@@ -73,7 +73,7 @@ test("a second member waits for the data directory, and has every write after th
   ]);
 });
 
-longTest(
+concurrentLongTest(
   "a second member leaves the archive alone while the first has the data directory",
   async () => {
     const directory = newDirectory();
@@ -100,7 +100,7 @@ longTest(
   },
 );
 
-test("a snapshot is saved, restored and served", async () => {
+test.concurrent("a snapshot is saved, restored and served", async () => {
   const directory = newDirectory();
   const snapshot = join(directory, "snapshot.db");
   const first = await startMember(join(directory, "data"));
@@ -113,7 +113,7 @@ test("a snapshot is saved, restored and served", async () => {
   expect(await restored.get("saved")).toBe("saved");
 });
 
-test("the log is created in an empty directory that already exists", async () => {
+test.concurrent("the log is created in an empty directory that already exists", async () => {
   const flags = [`--wal-dir=${newDirectory()}`];
   const member = await startMember(newDirectory(), flags);
   await member.serves();
@@ -123,7 +123,7 @@ test("the log is created in an empty directory that already exists", async () =>
 // Wine 10 cannot rename over an open file, although Windows can.
 const isWine = EMULATED?.[0]?.includes("wine") ?? false;
 
-test.skipIf(isWine)(
+test.concurrent.skipIf(isWine)(
   "a defragmentation replaces the database file while it holds the lock",
   async () => {
     const data = newDirectory();

@@ -32,7 +32,7 @@ function acceptsConnections(port: number): Promise<boolean> {
   });
 }
 
-describe("a running server", () => {
+describe.concurrent("a running server", () => {
   test.each([["SIGTERM", "terminated"] as const, ["SIGINT", "interrupt"] as const])(
     "%s ends it in good order, by that signal, and a second one changes nothing",
     async (signal, name) => {

@@ -9,7 +9,7 @@ import type { JsonObject } from "../../conformance/differential/plain.ts";
 import { checkStore } from "../../simulation/checkers/check-store.ts";
 import { cairnCommand, cairnExists } from "../../support/cairn-command.ts";
 import type { ClusterMember } from "../../support/cluster/cluster-member.ts";
-import type { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
+import { type ClusterProcesses, QUICK_EXIT } from "../../support/cluster/cluster-processes.ts";
 import { HistoryReader } from "../../support/cluster/history-reader.ts";
 import { RecordedLoad } from "../../support/cluster/recorded-load.ts";
 import {
@@ -65,7 +65,7 @@ describeLongWithReference("cairn ctl migrate", () => {
   }
 
   describe.skipIf(!cairnExists())("beside etcd", () => {
-    test(
+    test.concurrent(
       "a fenced cutover under load takes every acknowledged write along, and nothing else",
       async () => {
         const { cluster, follower } = await follow(3);
@@ -112,7 +112,7 @@ describeLongWithReference("cairn ctl migrate", () => {
       TEST_MS,
     );
 
-    test(
+    test.concurrent(
       "what clients see before, during and after a fenced cutover is one linearizable history",
       async () => {
         const { cluster, follower } = await follow(3);
@@ -153,7 +153,7 @@ describeLongWithReference("cairn ctl migrate", () => {
       TEST_MS,
     );
 
-    test(
+    test.concurrent(
       "users come along, and a compaction that asked nobody",
       async () => {
         const asUser = ["--from-user=root"];
@@ -222,7 +222,7 @@ describeLongWithReference("cairn ctl migrate", () => {
       TEST_MS,
     );
 
-    test(
+    test.concurrent(
       "a follower that ended right after it was taken out is a cluster of its own when it starts again",
       async () => {
         const { cluster, follower } = await follow(1);
@@ -243,12 +243,12 @@ describeLongWithReference("cairn ctl migrate", () => {
       TEST_MS,
     );
 
-    test(
+    test.concurrent(
       "leave takes the follower out, and it ends",
       async () => {
         const { cluster, follower } = await follow(1);
         const before = await cluster.memberList();
-        follower.spawn(followerFlags);
+        follower.spawn([...followerFlags, QUICK_EXIT]);
         await cluster.waitHealthy([follower]);
         expect(await cluster.memberList()).toHaveLength(2);
         expect((await migrate(follower, "leave")).code).toBe(0);

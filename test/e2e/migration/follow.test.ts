@@ -64,7 +64,7 @@ describeLongWithReference("cairn follow", () => {
   }
 
   describe.skipIf(!cairnExists())("a learner of etcd", () => {
-    test(
+    test.concurrent(
       `has the whole log of a young cluster, and goes on after its own end (CAIRN_SEED=${testSeed})`,
       async () => {
         const sequence = new RandomSequence(testSeed);
@@ -82,7 +82,7 @@ describeLongWithReference("cairn follow", () => {
       TEST_MS,
     );
 
-    test(
+    test.concurrent(
       "gets a snapshot where the log is cut, and follows three members through a lost leader",
       async () => {
         const { cluster, follower } = await follow(3, (etcd) => plainLoad(etcd, 8000));

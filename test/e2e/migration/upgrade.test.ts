@@ -17,10 +17,11 @@ for (const commit of RELEASES) {
   const why = isMissing
     ? " (skipped: the commit is not in this clone; run git fetch --unshallow)"
     : "";
-  test.skipIf(isMissing || !hasLongTests)(
+  const released = hasLongTests ? releasedProgram(commit) : null;
+  test.concurrent.skipIf(released === null)(
     `a cluster of ${commit} is upgraded while it is written to${why}`,
     async () => {
-      const older = [releasedProgram(commit)!, "server"];
+      const older = [released, "server"];
       const upgrade = await RollingUpgrade.start(older, QUICK);
       try {
         expect(upgrade.hasUsers).toBe(true);

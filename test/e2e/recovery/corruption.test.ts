@@ -2,7 +2,7 @@
 // does not start with the initial check; without it the leader finds it, and the alarm stops writes until it is
 // repaired.
 
-import { afterEach, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { editUnnoticed } from "../../../src/bbolt/testing/edit-pages.ts";
@@ -21,19 +21,12 @@ const CORRUPT_MESSAGE = "etcdserver: corrupt cluster";
 const CHECKED = /finished peer corruption check","number-of-peers-checked":2/g;
 const put = (value: string) => ({ key: "key", value });
 
-let cluster: ClusterProcesses | null = null;
-afterEach(async () => {
-  await cluster?.remove();
-  cluster = null;
-});
-
-async function startCluster(flags: readonly string[]): Promise<ClusterProcesses> {
-  cluster = await ClusterProcesses.start({
+function startCluster(flags: readonly string[]): Promise<ClusterProcesses> {
+  return ClusterProcesses.start({
     command: serverCommand("cairn"),
     size: 3,
     flags,
   });
-  return cluster;
 }
 
 /** One letter of a value in the file of a stopped follower. */
@@ -115,10 +108,10 @@ async function repair(all: ClusterProcesses, member: ClusterMember): Promise<voi
 }
 
 describeLong("members that compare their data", () => {
-  test(
+  test.concurrent(
     "a changed value keeps a member from starting, else raises the alarm until it is repaired",
     async () => {
-      const all = await startCluster([
+      await using all = await startCluster([
         "--experimental-initial-corrupt-check=true",
         "--experimental-corrupt-check-time=1s",
       ]);
@@ -153,10 +146,10 @@ describeLong("members that compare their data", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "what compactions left is compared, and the member that differs is named",
     async () => {
-      const all = await startCluster([
+      await using all = await startCluster([
         "--feature-gates=CompactHashCheck=true",
         "--compact-hash-check-time=1s",
       ]);

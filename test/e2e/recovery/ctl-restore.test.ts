@@ -1,5 +1,5 @@
 // `cairn ctl restore` with running processes.
-import { afterEach, describe, expect } from "bun:test";
+import { describe, expect } from "bun:test";
 import {
   cpSync,
   mkdtempSync,
@@ -17,85 +17,112 @@ import { ClusterProcesses } from "../../support/cluster/cluster-processes.ts";
 import { send } from "../../support/cluster/live-restore.ts";
 import { ManagedCluster } from "../../support/cluster/managed-cluster.ts";
 import { WAIT_MS } from "../../support/limits.ts";
-import { describeLongWithReference, longTest } from "../../support/long-test.ts";
+import {
+  concurrentLongTest,
+  describeLongWithReference,
+  hasLongTests,
+} from "../../support/long-test.ts";
 import { serverCommand } from "../../support/reference-etcd.ts";
-import { hasRelease, releasedProgram } from "../../support/released-program.ts";
+import { releasedProgram } from "../../support/released-program.ts";
 import { runProgram } from "../../support/run-program.ts";
 
 const RELEASE_0_3_0 = "1a4241d";
-
-let cluster: ClusterProcesses;
-let directory = "";
-
-afterEach(async () => {
-  await cluster?.remove();
-  rmSync(directory, { recursive: true, force: true });
-  directory = "";
-});
-
-function pathOf(name: string): string {
-  directory ||= mkdtempSync(join(tmpdir(), "cairn-restore-"));
-  return join(directory, name);
-}
+const released = hasLongTests ? releasedProgram(RELEASE_0_3_0) : null;
 
 function filesIn(root: string): string[] {
   const paths = readdirSync(root, { recursive: true }).map((name) => join(root, String(name)));
   return paths.filter((path) => statSync(path).isFile()).sort();
 }
 
-/** Replaces the previous cluster of the test, if there is one. */
-async function start(size: number, flags: string[] = [], command = serverCommand("cairn")) {
-  await cluster?.remove();
-  cluster = await ClusterProcesses.start({ command, size, flags });
-}
-
 const run = (role: CairnRole, ...words: string[]) =>
   runProgram({ cmd: [...cairnCommand(role), ...words], limitMs: WAIT_MS });
-const endpoint = () => cluster.members.find(({ isRunning }) => isRunning)!.endpoint;
-const tryCtl = (...words: string[]) =>
-  run("ctl", `--endpoints=${endpoint()}`, "--command-timeout=60s", ...words);
 
-async function ctl(...words: string[]): Promise<string> {
-  const { code, stdout, stderr } = await tryCtl(...words);
-  if (code !== 0) throw new Error(`${words.join(" ")}: ${stderr}`);
-  return stdout;
+/** Returns the helpers of one test, which share its directory and its current cluster. */
+function createFixture() {
+  const directory = mkdtempSync(join(tmpdir(), "cairn-restore-"));
+  const pathOf = (name: string) => join(directory, name);
+  let cluster: ClusterProcesses;
+
+  /** Replaces the previous cluster of the test, if there is one. */
+  async function start(size: number, flags: string[] = [], command = serverCommand("cairn")) {
+    await cluster?.remove();
+    cluster = await ClusterProcesses.start({ command, size, flags });
+    return cluster;
+  }
+
+  async function createManaged(): Promise<ManagedCluster> {
+    const managed = await ManagedCluster.create({ hasArchive: true });
+    cluster = managed.processes;
+    return managed;
+  }
+
+  const endpoint = () => cluster.members.find(({ isRunning }) => isRunning)!.endpoint;
+  const tryCtl = (...words: string[]) =>
+    run("ctl", `--endpoints=${endpoint()}`, "--command-timeout=60s", ...words);
+
+  async function ctl(...words: string[]): Promise<string> {
+    const { code, stdout, stderr } = await tryCtl(...words);
+    if (code !== 0) throw new Error(`${words.join(" ")}: ${stderr}`);
+    return stdout;
+  }
+
+  async function rejection(...words: string[]): Promise<string> {
+    const { code, stderr } = await tryCtl(...words);
+    expect(code).toBe(1);
+    return stderr;
+  }
+
+  const restore = async (...words: string[]) =>
+    JSON.parse(await ctl("restore", "--yes", "-w=json", ...words));
+  const value = async (...words: string[]) =>
+    (await ctl("get", "a", "--print-value-only", ...words)).trim();
+  const put = async (text: string): Promise<number> =>
+    (await send(endpoint(), "PUT", "/kv/a", text)).revision;
+
+  /** Saves a snapshot in which `a` is "old", and returns the flag that restores it. */
+  async function snapshot(...words: string[]): Promise<string> {
+    await ctl("put", "a", "old", ...words);
+    await ctl("snapshot", "save", pathOf("snapshot.db"), ...words);
+    await ctl("put", "a", "new", ...words);
+    return `--snapshot=${pathOf("snapshot.db")}`;
+  }
+
+  async function enableAuth(password: string): Promise<string> {
+    await ctl("user", "add", `root:${password}`);
+    await ctl("user", "grant-role", "root", "root");
+    await ctl("auth", "enable");
+    return `--user=root:${password}`;
+  }
+
+  return {
+    pathOf,
+    start,
+    createManaged,
+    endpoint,
+    tryCtl,
+    ctl,
+    rejection,
+    restore,
+    value,
+    put,
+    snapshot,
+    enableAuth,
+    async [Symbol.asyncDispose]() {
+      await cluster?.remove();
+      rmSync(directory, { recursive: true, force: true });
+    },
+  };
 }
 
-async function rejection(...words: string[]): Promise<string> {
-  const { code, stderr } = await tryCtl(...words);
-  expect(code).toBe(1);
-  return stderr;
-}
-
-const restore = async (...words: string[]) =>
-  JSON.parse(await ctl("restore", "--yes", "-w=json", ...words));
-const value = async (...words: string[]) =>
-  (await ctl("get", "a", "--print-value-only", ...words)).trim();
-const put = async (text: string): Promise<number> =>
-  (await send(endpoint(), "PUT", "/kv/a", text)).revision;
-
-/** Saves a snapshot in which `a` is "old", and returns the flag that restores it. */
-async function snapshot(...words: string[]): Promise<string> {
-  await ctl("put", "a", "old", ...words);
-  await ctl("snapshot", "save", pathOf("snapshot.db"), ...words);
-  await ctl("put", "a", "new", ...words);
-  return `--snapshot=${pathOf("snapshot.db")}`;
-}
-
-async function enableAuth(password: string): Promise<string> {
-  await ctl("user", "add", `root:${password}`);
-  await ctl("user", "grant-role", "root", "root");
-  await ctl("auth", "enable");
-  return `--user=root:${password}`;
-}
-
-longTest(
+concurrentLongTest(
   "the command previews, needs a confirmation, restores three members and prints its undo",
   async () => {
+    await using fixture = createFixture();
+    const { pathOf, start, endpoint, tryCtl, ctl, rejection, restore, value, snapshot } = fixture;
     writeFileSync(pathOf("keys"), `${Buffer.alloc(32, 7).toString("base64")}\n`);
     const archive = `file://${pathOf("archive")}`;
     const keyFlag = `--archive-key-file=${pathOf("keys")}`;
-    await start(3, [`--archive=${archive}`, keyFlag, "--archive-interval=100ms"]);
+    const cluster = await start(3, [`--archive=${archive}`, keyFlag, "--archive-interval=100ms"]);
     const source = await snapshot();
     expect(await ctl("restore", source, "--dry-run")).toContain('1 key changed: "a"');
     expect(await rejection("restore", source)).toContain("add --yes");
@@ -116,9 +143,13 @@ longTest(
     );
     const undone = await runInShell(undo.split(" ").slice(2));
     expect([await value(), undone.warnings]).toEqual(["new", []]);
-    expect(await ctl("history", "late", "--oneline", `--archive=${archive}`, keyFlag)).toContain(
-      `\n${revision} deleted\n`,
+    const history = ["history", "late", "--oneline", `--archive=${archive}`, keyFlag];
+    // A follower learns its timeline later than the leader.
+    await cluster.wait(
+      "the timeline",
+      async () => !(await tryCtl(...history)).stderr.includes("does not know yet"),
     );
+    expect(await ctl(...history)).toContain(`\n${revision} deleted\n`);
     expect(await checkSameState(cluster)).toEqual([]);
     for (const command of ["list", "test-restore"]) {
       const { stdout, stderr } = await run("archive", command, archive, keyFlag);
@@ -140,12 +171,14 @@ longTest(
   },
 );
 
-longTest("a rebuilt cluster stays above the revisions of the lost one", async () => {
+concurrentLongTest("a rebuilt cluster stays above the revisions of the lost one", async () => {
+  await using fixture = createFixture();
+  const { pathOf, start, tryCtl, ctl, rejection, restore, value, put, snapshot } = fixture;
   const archiveFlags = (name: string) => [
     `--archive=file://${pathOf(name)}`,
     "--archive-interval=100ms",
   ];
-  await start(1, archiveFlags("lost"));
+  const cluster = await start(1, archiveFlags("lost"));
   await ctl("config", "set", "max-txn-ops", "777");
   await ctl("quota", "set", "tenant/", "1000000");
   const source = await snapshot();
@@ -181,81 +214,98 @@ longTest("a rebuilt cluster stays above the revisions of the lost one", async ()
   expect(warnings).toEqual([]);
 });
 
-longTest("only root may restore, and the users change only with --with-users", async () => {
-  await start(1);
-  const sourceRoot = await enableAuth("source");
-  const source = await snapshot(sourceRoot);
-  await start(3, [`--audit-log=${pathOf("audit")}`]);
-  expect(await rejection("restore", source, "--yes")).toContain("--with-users=false");
-  await restore(source, "--with-users=false");
-  expect(await value()).toBe("old");
+concurrentLongTest(
+  "only root may restore, and the users change only with --with-users",
+  async () => {
+    await using fixture = createFixture();
+    const { pathOf, start, endpoint, ctl, rejection, restore, value, snapshot, enableAuth } =
+      fixture;
+    await start(1);
+    const sourceRoot = await enableAuth("source");
+    const source = await snapshot(sourceRoot);
+    const cluster = await start(3, [`--audit-log=${pathOf("audit")}`]);
+    expect(await rejection("restore", source, "--yes")).toContain("--with-users=false");
+    await restore(source, "--with-users=false");
+    expect(await value()).toBe("old");
 
-  await ctl("user", "add", "reader:secret");
-  const root = await enableAuth("live");
-  expect(await rejection("restore", source, "--yes")).toContain("password are required");
-  expect(await rejection("restore", source, "--yes", "--user=reader:secret")).toContain(
-    "permission denied",
-  );
-  const login = JSON.stringify({ name: "root", password: "live" });
-  const { token } = await send(endpoint(), "POST", "/v3/auth/authenticate", login);
-  const statuses = () =>
-    Promise.all(
-      cluster.members.map(async (member) => {
-        const headers = { authorization: token };
-        return (await fetch(`http://${member.endpoint}/kv/a`, { headers })).status;
-      }),
+    await ctl("user", "add", "reader:secret");
+    const root = await enableAuth("live");
+    expect(await rejection("restore", source, "--yes")).toContain("password are required");
+    expect(await rejection("restore", source, "--yes", "--user=reader:secret")).toContain(
+      "permission denied",
     );
-  await restore(source, root);
-  expect(await statuses()).toEqual([200, 200, 200]);
-  expect((await restore(source, root, "--with-users")).restored).toBe(true);
-  await cluster.wait("the end of the token", async () =>
-    (await statuses()).every((status) => status === 401),
-  );
-  expect(await value(sourceRoot)).toBe("old");
-  expect(await ctl("user", "list", sourceRoot)).toBe("root\n");
+    const login = JSON.stringify({ name: "root", password: "live" });
+    const { token } = await send(endpoint(), "POST", "/v3/auth/authenticate", login);
+    const statuses = () =>
+      Promise.all(
+        cluster.members.map(async (member) => {
+          const headers = { authorization: token };
+          return (await fetch(`http://${member.endpoint}/kv/a`, { headers })).status;
+        }),
+      );
+    await restore(source, root);
+    expect(await statuses()).toEqual([200, 200, 200]);
+    expect((await restore(source, root, "--with-users")).restored).toBe(true);
+    await cluster.wait("the end of the token", async () =>
+      (await statuses()).every((status) => status === 401),
+    );
+    expect(await value(sourceRoot)).toBe("old");
+    expect(await ctl("user", "list", sourceRoot)).toBe("root\n");
 
-  for (const member of cluster.members) await member.terminate();
-  const lines = readFileSync(pathOf("audit"), "utf8")
-    .split("\n")
-    .filter((line) => line.includes("Restore"));
-  expect(lines).toContainEqual(expect.stringMatching(/RestoreBegin.*"reader".*permission denied/));
-  expect(lines).toContainEqual(expect.stringMatching(/RestoreCommit.*"root".*"with-users":"true"/));
-});
+    for (const member of cluster.members) await member.terminate();
+    const lines = readFileSync(pathOf("audit"), "utf8")
+      .split("\n")
+      .filter((line) => line.includes("Restore"));
+    expect(lines).toContainEqual(
+      expect.stringMatching(/RestoreBegin.*"reader".*permission denied/),
+    );
+    expect(lines).toContainEqual(
+      expect.stringMatching(/RestoreCommit.*"root".*"with-users":"true"/),
+    );
+  },
+);
 
-longTest("a restore works under an alarm, imports none, and stays within the quota", async () => {
-  const fill = async (): Promise<void> => {
-    for (let key = 0; key < 6; key++)
-      await send(endpoint(), "PUT", `/kv/${key}`, "v".repeat(1 << 20)).catch(() => {});
-  };
-  const raiseAlarm = async () => {
-    const { memberId } = (await cluster.members[0]!.status())!;
-    const request = { action: "ACTIVATE", alarm: "CORRUPT", memberID: memberId };
-    await send(endpoint(), "POST", "/v3/maintenance/alarm", JSON.stringify(request));
-  };
-  await start(1);
-  await put("old");
-  await raiseAlarm();
-  await ctl("snapshot", "save", pathOf("small.db"));
-  await ctl("alarm", "disarm");
-  await fill();
-  await ctl("snapshot", "save", pathOf("large.db"));
-  await start(1, ["--quota-backend-bytes=3000000"]);
-  expect(await rejection("restore", "--yes", `--snapshot=${pathOf("large.db")}`)).toContain(
-    "exceeds the quota",
-  );
-  await cluster.wait("the alarm", async () => {
+concurrentLongTest(
+  "a restore works under an alarm, imports none, and stays within the quota",
+  async () => {
+    await using fixture = createFixture();
+    const { pathOf, start, endpoint, ctl, rejection, restore, value, put } = fixture;
+    const fill = async (): Promise<void> => {
+      for (let key = 0; key < 6; key++)
+        await send(endpoint(), "PUT", `/kv/${key}`, "v".repeat(1 << 20)).catch(() => {});
+    };
+    const raiseAlarm = async (member) => {
+      const { memberId } = (await member.status())!;
+      const request = { action: "ACTIVATE", alarm: "CORRUPT", memberID: memberId };
+      await send(endpoint(), "POST", "/v3/maintenance/alarm", JSON.stringify(request));
+    };
+    const source = await start(1);
+    await put("old");
+    await raiseAlarm(source.members[0]);
+    await ctl("snapshot", "save", pathOf("small.db"));
+    await ctl("alarm", "disarm");
     await fill();
-    return (await ctl("alarm", "list")).includes("NOSPACE");
-  });
-  await restore(`--snapshot=${pathOf("small.db")}`);
-  expect(await value()).toBe("old");
-  expect(await ctl("alarm", "list")).not.toContain("CORRUPT");
-  await ctl("alarm", "disarm");
-  await put("later");
-});
+    await ctl("snapshot", "save", pathOf("large.db"));
+    const cluster = await start(1, ["--quota-backend-bytes=3000000"]);
+    expect(await rejection("restore", "--yes", `--snapshot=${pathOf("large.db")}`)).toContain(
+      "exceeds the quota",
+    );
+    await cluster.wait("the alarm", async () => {
+      await fill();
+      return (await ctl("alarm", "list")).includes("NOSPACE");
+    });
+    await restore(`--snapshot=${pathOf("small.db")}`);
+    expect(await value()).toBe("old");
+    expect(await ctl("alarm", "list")).not.toContain("CORRUPT");
+    await ctl("alarm", "disarm");
+    await put("later");
+  },
+);
 
-longTest("--force-new-cluster keeps a restore", async () => {
-  await start(3);
+concurrentLongTest("--force-new-cluster keeps a restore", async () => {
+  await using fixture = createFixture();
+  const { start, restore, value, put, snapshot } = fixture;
+  const cluster = await start(3);
   const { revision } = await restore(await snapshot());
   for (const member of cluster.members) await member.kill();
   const [survivor] = cluster.members;
@@ -265,10 +315,15 @@ longTest("--force-new-cluster keeps a restore", async () => {
   expect(await put("later")).toBeGreaterThan(revision);
 });
 
-longTest(
+concurrentLongTest(
   "a takeover stays above the revision of a restore, even if its entry was not archived",
   async () => {
-    await start(1, [`--archive=file://${pathOf("archive")}`, "--archive-interval=100ms"]);
+    await using fixture = createFixture();
+    const { pathOf, start, restore, value, put, snapshot } = fixture;
+    const cluster = await start(1, [
+      `--archive=file://${pathOf("archive")}`,
+      "--archive-interval=100ms",
+    ]);
     const source = await snapshot();
     const [member] = cluster.members;
     await member!.terminate();
@@ -298,7 +353,9 @@ longTest(
   },
 );
 
-longTest("a member in memory archives its restore on the same timeline", async () => {
+concurrentLongTest("a member in memory archives its restore on the same timeline", async () => {
+  await using fixture = createFixture();
+  const { pathOf, start, restore, value, snapshot } = fixture;
   const archive = `file://${pathOf("archive")}`;
   await start(1, ["--in-memory", `--archive=${archive}`, "--archive-sync=false"]);
   const { undo, warnings } = await restore(await snapshot());
@@ -308,8 +365,10 @@ longTest("a member in memory archives its restore on the same timeline", async (
   expect(readdirSync(pathOf("archive")).filter((name) => /-\d{4}$/.test(name))).toHaveLength(1);
 });
 
-longTest("an archive that is enabled after a restore needs no image", async () => {
-  await start(1);
+concurrentLongTest("an archive that is enabled after a restore needs no image", async () => {
+  await using fixture = createFixture();
+  const { pathOf, start, restore, snapshot } = fixture;
+  const cluster = await start(1);
   const { revision } = await restore(await snapshot());
   const [member] = cluster.members;
   const archive = `file://${pathOf("archive")}`;
@@ -321,37 +380,41 @@ longTest("an archive that is enabled after a restore needs no image", async () =
   expect((await run("archive", "verify", archive)).code).toBe(0);
 });
 
-longTest("a member without the archive cannot restore a cluster that has one", async () => {
-  await start(3);
-  const source = await snapshot();
-  const [, other] = cluster.members;
-  await other!.terminate();
-  other!.spawn([...cluster.flagsOf("existing"), `--archive=file://${pathOf("archive")}`]);
-  await cluster.waitHealthy();
-  expect(await rejection("restore", source, "--yes")).toContain("without --archive");
-  expect(await value()).toBe("new");
-});
+concurrentLongTest(
+  "a member without the archive cannot restore a cluster that has one",
+  async () => {
+    await using fixture = createFixture();
+    const { pathOf, start, rejection, value, snapshot } = fixture;
+    const cluster = await start(3);
+    const source = await snapshot();
+    const [, other] = cluster.members;
+    await other!.terminate();
+    other!.spawn([...cluster.flagsOf("existing"), `--archive=file://${pathOf("archive")}`]);
+    await cluster.waitHealthy();
+    expect(await rejection("restore", source, "--yes")).toContain("without --archive");
+    expect(await value()).toBe("new");
+  },
+);
 
-longTest("a cluster without data wakes with the restored keys", async () => {
-  const managed = await ManagedCluster.create({ hasArchive: true });
-  cluster = managed.processes;
-  try {
-    managed.start(...managed.founders);
-    await managed.waitUntilReady(...managed.founders);
-    const { revision } = await restore(await snapshot());
-    await Promise.all(managed.founders.map((member) => member.terminate()));
-    for (const member of managed.founders) member.wipe();
-    managed.start(...managed.founders);
-    await managed.waitUntilReady(...managed.founders);
-    expect(await value()).toBe("old");
-    expect(await put("later")).toBeGreaterThan(revision);
-  } finally {
-    await managed.remove();
-  }
+concurrentLongTest("a cluster without data wakes with the restored keys", async () => {
+  await using fixture = createFixture();
+  const { createManaged, restore, value, put, snapshot } = fixture;
+  const managed = await createManaged();
+  managed.start(...managed.founders);
+  await managed.waitUntilReady(...managed.founders);
+  const { revision } = await restore(await snapshot());
+  await Promise.all(managed.founders.map((member) => member.terminate()));
+  for (const member of managed.founders) member.wipe();
+  managed.start(...managed.founders);
+  await managed.waitUntilReady(...managed.founders);
+  expect(await value()).toBe("old");
+  expect(await put("later")).toBeGreaterThan(revision);
 });
 
 describeLongWithReference("from etcd", () => {
-  longTest("a snapshot is restored with its users", async () => {
+  concurrentLongTest("a snapshot is restored with its users", async () => {
+    await using fixture = createFixture();
+    const { start, rejection, restore, value, snapshot, enableAuth } = fixture;
     await start(1, [], serverCommand("etcd"));
     const root = await enableAuth("etcd");
     const source = await snapshot(root);
@@ -362,35 +425,39 @@ describeLongWithReference("from etcd", () => {
   });
 });
 
-describe.skipIf(!hasRelease(RELEASE_0_3_0))("release 0.3.0", () => {
-  longTest("prevents a restore, provides its snapshot, and rejects the restored data", async () => {
-    const released = releasedProgram(RELEASE_0_3_0)!;
-    const archive = `--archive=file://${pathOf("archive")}`;
-    await start(3, [archive], [released, "server"]);
-    const source = await snapshot();
-    for (const member of cluster.members) {
-      expect(await rejection("restore", source, "--yes")).toMatch(/requires.* all members/);
-      await member.terminate();
-      member.command = serverCommand("cairn");
-      cluster.restart(member);
-      await cluster.waitHealthy();
-    }
-    await restore(source);
-    expect(await value()).toBe("old");
-    for (const member of cluster.members) await member.terminate();
+describe.skipIf(released === null)("release 0.3.0", () => {
+  concurrentLongTest(
+    "prevents a restore, provides its snapshot, and rejects the restored data",
+    async () => {
+      await using fixture = createFixture();
+      const { pathOf, start, rejection, restore, value, snapshot } = fixture;
+      const archive = `--archive=file://${pathOf("archive")}`;
+      const cluster = await start(3, [archive], [released, "server"]);
+      const source = await snapshot();
+      for (const member of cluster.members) {
+        expect(await rejection("restore", source, "--yes")).toMatch(/requires.* all members/);
+        await member.terminate();
+        member.command = serverCommand("cairn");
+        cluster.restart(member);
+        await cluster.waitHealthy();
+      }
+      await restore(source);
+      expect(await value()).toBe("old");
+      for (const member of cluster.members) await member.terminate();
 
-    const [member] = cluster.members;
-    const contents = () =>
-      [member!.dataDirectory, pathOf("archive")].flatMap((root) =>
-        filesIn(root).map((path) => [path, Bun.hash(readFileSync(path))]),
-      );
-    const before = contents();
-    member!.command = [released, "server"];
-    cluster.restart(member!);
-    await member!.waitForEnd();
-    expect(member!.logTail()).toContain("0.4.0");
-    const cmd = [released, "archive", "test-restore", `file://${pathOf("archive")}`];
-    expect((await runProgram({ cmd, limitMs: WAIT_MS })).stderr).toMatch(/0\.4\.0|newer/);
-    expect(contents()).toEqual(before);
-  });
+      const [member] = cluster.members;
+      const contents = () =>
+        [member!.dataDirectory, pathOf("archive")].flatMap((root) =>
+          filesIn(root).map((path) => [path, Bun.hash(readFileSync(path))]),
+        );
+      const before = contents();
+      member!.command = [released, "server"];
+      cluster.restart(member!);
+      await member!.waitForEnd();
+      expect(member!.logTail()).toContain("0.4.0");
+      const cmd = [released, "archive", "test-restore", `file://${pathOf("archive")}`];
+      expect((await runProgram({ cmd, limitMs: WAIT_MS })).stderr).toMatch(/0\.4\.0|newer/);
+      expect(contents()).toEqual(before);
+    },
+  );
 });

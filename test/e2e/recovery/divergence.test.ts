@@ -1,6 +1,6 @@
 // One of three members has writes that the other two lack, because those were put back to an older state.
 
-import { afterEach, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { cpSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { method } from "../../conformance/differential/grpc-client.ts";
@@ -15,9 +15,6 @@ import { runProgram } from "../../support/run-program.ts";
 
 const PUT = method("KV", "Put");
 const RANGE = method("KV", "Range");
-
-let cluster: ClusterProcesses;
-afterEach(() => cluster?.remove());
 
 const pathOf = (member: ClusterMember): string =>
   join(member.dataDirectory, "member", "snap", "db");
@@ -35,13 +32,17 @@ async function page(member: ClusterMember, path: string): Promise<string> {
   return response === null ? "" : `${response.status} ${await response.text().catch(() => "")}`;
 }
 
-function waitForCount(member: ClusterMember, count: number): Promise<void> {
+function waitForCount(
+  cluster: ClusterProcesses,
+  member: ClusterMember,
+  count: number,
+): Promise<void> {
   return cluster.wait(`${count} diverged members on ${member.name}`, async () =>
     (await page(member, "/metrics")).includes(`\ncairn_diverged_members ${count}\n`),
   );
 }
 
-async function snapshot(name: string): Promise<string> {
+async function snapshot(cluster: ClusterProcesses, name: string): Promise<string> {
   const path = join(cluster.directory, name);
   await cluster.ask(PUT, { key: name, value: "v" });
   const [member] = cluster.members;
@@ -56,7 +57,11 @@ async function snapshot(name: string): Promise<string> {
   return path;
 }
 
-async function restore(member: ClusterMember, path: string): Promise<void> {
+async function restore(
+  cluster: ClusterProcesses,
+  member: ClusterMember,
+  path: string,
+): Promise<void> {
   member.wipe();
   const own = [`--name=${member.name}`, `--data-dir=${member.dataDirectory}`];
   own.push(`--initial-advertise-peer-urls=${member.advertisedPeerUrl}`);
@@ -70,55 +75,59 @@ async function restore(member: ClusterMember, path: string): Promise<void> {
   member.spawn(flags);
 }
 
-async function startCluster(): Promise<[ClusterMember, ClusterMember, ClusterMember]> {
+function startCluster(): Promise<ClusterProcesses> {
   const flags = ["--snapshot-catchup-entries=5"];
   const command = serverCommand("cairn");
-  cluster = await ClusterProcesses.start({ command, size: 3, flags });
-  return cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  return ClusterProcesses.start({ command, size: 3, flags });
 }
 
 const numbered = (prefix, length) => Array.from({ length }, (_, n) => `${prefix}-${n}`);
 
 /** Writes keys, and waits until they are in the database files of these members. */
-async function commit(keys: string | string[], members: ClusterMember[]): Promise<void> {
+async function commit(
+  cluster: ClusterProcesses,
+  keys: string | string[],
+  members: ClusterMember[],
+): Promise<void> {
   for (const key of [keys].flat()) await cluster.ask(PUT, { key, value: "v" });
   await cluster.settle(members);
 }
 
 const stop = (members: ClusterMember[]) => Promise.all(members.map((each) => each.kill()));
 
-function start(members: ClusterMember[]): Promise<void> {
+function start(cluster: ClusterProcesses, members: ClusterMember[]): Promise<void> {
   for (const member of members) member.spawn(cluster.flagsOf("new"));
   return cluster.waitHealthy(members);
 }
 
 /** Runs `original` on the whole cluster, stops it, and starts the first two members from copies made before. */
-async function fork(original: () => Promise<unknown>): Promise<void> {
+async function fork(cluster: ClusterProcesses, original: () => Promise<unknown>): Promise<void> {
   const copied = cluster.members.slice(0, 2);
   await stop(cluster.members);
   for (const { dataDirectory } of copied) {
     cpSync(dataDirectory, `${dataDirectory}.copy`, { recursive: true });
   }
   // Both histories continue from the same term, so they usually have the same next one.
-  await start(cluster.members);
+  await start(cluster, cluster.members);
   await original();
   await stop(cluster.members);
   for (const member of copied) {
     member.wipe();
     renameSync(`${member.dataDirectory}.copy`, member.dataDirectory);
   }
-  await start(copied);
+  await start(cluster, copied);
 }
 
 describeLong("diverged members", () => {
-  test(
+  test.concurrent(
     "a corrupt member is not repaired from a history that it has never met",
     async () => {
-      const [one, two, odd] = await startCluster();
-      await fork(async () => {
-        await commit(numbered("original", 3), [odd]);
+      await using cluster = await startCluster();
+      const [one, two, odd] = cluster.members;
+      await fork(cluster, async () => {
+        await commit(cluster, numbered("original", 3), [odd]);
       });
-      await commit(numbered("fork", 12), [one, two]);
+      await commit(cluster, numbered("fork", 12), [one, two]);
       writeFileSync(pathOf(odd), readFileSync(pathOf(odd)).fill(0xff, 0, 8192));
       odd.spawn(cluster.flagsOf("new"));
       await cluster.wait("a repair", async () =>
@@ -129,46 +138,52 @@ describeLong("diverged members", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "a member does not obey a removal in the other history",
     async () => {
-      const [one, two, odd] = await startCluster();
+      await using cluster = await startCluster();
+      const [one, two, odd] = cluster.members;
       const id = BigInt((await two.status())!.memberId).toString(16);
-      await fork(async () => {
+      await fork(cluster, async () => {
         const remove = ["member", "remove", id, `--endpoints=${odd.endpoint}`];
         await cluster.wait("the removal", async () => {
           const { code, output } = await run("ctl", ...remove);
           return code === 0 || output.includes("member not found");
         });
-        await commit("original", [odd]);
+        await commit(cluster, "original", [odd]);
       });
-      await commit("fork", [one, two]);
+      await commit(cluster, "fork", [one, two]);
       odd.spawn(cluster.flagsOf("new"));
       await cluster.wait("a rejected connection", async () =>
         two.log().includes("permanently removed"),
       );
-      await waitForCount(one, 1);
-      await commit("fork-later", [one, two]);
+      await waitForCount(cluster, one, 1);
+      await commit(cluster, "fork-later", [one, two]);
     },
     TEST_MS,
   );
 
-  test.each([
+  test.concurrent.each([
     ["fewer writes", 1],
     ["more writes", 6],
     ["so many writes that it would need a snapshot", 24],
   ])(
     "a member keeps its history when it meets old copies of the others that have made %s",
     async (_name, writeCount) => {
-      const [one, two, odd] = await startCluster();
-      await fork(async () => {
-        await commit(numbered("original", 3), [odd]);
+      await using cluster = await startCluster();
+      const [one, two, odd] = cluster.members;
+      await fork(cluster, async () => {
+        await commit(cluster, numbered("original", 3), [odd]);
       });
-      await commit(numbered("fork", writeCount), [one, two]);
+      await commit(cluster, numbered("fork", writeCount), [one, two]);
 
       odd.spawn(cluster.flagsOf("new"));
-      await Promise.all([waitForCount(one, 1), waitForCount(two, 1), waitForCount(odd, 2)]);
-      await commit("fork-later", [one, two]);
+      await Promise.all([
+        waitForCount(cluster, one, 1),
+        waitForCount(cluster, two, 1),
+        waitForCount(cluster, odd, 2),
+      ]);
+      await commit(cluster, "fork-later", [one, two]);
       const keysOn = async ({ endpoint }: ClusterMember, prefix: string) => {
         const get = ["get", "--consistency=s", "--prefix", "--keys-only", prefix];
         return (await run("ctl", `--endpoints=${endpoint}`, ...get)).output.match(/\S+/g) ?? [];
@@ -180,16 +195,21 @@ describeLong("diverged members", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "are reported on both sides, and keep their data until one side is replaced",
     async () => {
-      const [one, two, odd] = await startCluster();
-      const [older, newer] = [await snapshot("older"), await snapshot("newer")];
+      await using cluster = await startCluster();
+      const [one, two, odd] = cluster.members;
+      const [older, newer] = [await snapshot(cluster, "older"), await snapshot(cluster, "newer")];
       await Promise.all(cluster.members.map((member) => member.kill()));
-      await Promise.all([restore(one, older), restore(two, older)]);
+      await Promise.all([restore(cluster, one, older), restore(cluster, two, older)]);
       await cluster.waitHealthy([one, two]);
-      await restore(odd, newer);
-      await Promise.all([waitForCount(one, 1), waitForCount(two, 1), waitForCount(odd, 2)]);
+      await restore(cluster, odd, newer);
+      await Promise.all([
+        waitForCount(cluster, one, 1),
+        waitForCount(cluster, two, 1),
+        waitForCount(cluster, odd, 2),
+      ]);
 
       // The third member has never published its URL, and knows none of the others.
       const endpoints = [odd, one, two].map(({ endpoint }) => endpoint).join();
@@ -226,7 +246,7 @@ describeLong("diverged members", () => {
       expect(await run("util", ...repair, "--replace=member")).toMatchObject({ code: 0 });
       odd.spawn(cluster.flagsOf("new"));
       await cluster.waitHealthy();
-      await Promise.all(cluster.members.map((member) => waitForCount(member, 0)));
+      await Promise.all(cluster.members.map((member) => waitForCount(cluster, member, 0)));
       expect(await checkSameState(cluster)).toEqual([]);
     },
     TEST_MS,

@@ -1,7 +1,7 @@
 // A bit flips in the database file of a member. With peers or an archive, the member repairs itself in the same
 // process; without them, it names the corruption. No client ever reads the wrong value.
 
-import { afterAll, afterEach, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import {
   closeSync,
   linkSync,
@@ -34,21 +34,20 @@ const RANGE = method("KV", "Range");
 const NO_SCRUB = "--scrub-interval=0s";
 const FAST_SCRUB = "--scrub-interval=100ms";
 
-let cluster: ClusterProcesses;
-afterEach(() => cluster?.remove());
 afterAll(removeServerDirectories);
 
 const pathOf = (member: ClusterMember) => join(member.dataDirectory, "member", "snap", "db");
 
 /** Starts a cluster, and waits until the balance is in a page that no member has in its cache. */
-async function start(size: number, flags: readonly string[]): Promise<void> {
+async function start(size: number, flags: readonly string[]): Promise<ClusterProcesses> {
   const command = serverCommand("cairn");
-  cluster = await ClusterProcesses.start({ command, size, flags });
+  const cluster = await ClusterProcesses.start({ command, size, flags });
   const fill = (n: number) => cluster.ask(PUT, { key: `filler-${n}`, value: "x".repeat(40_000) });
   await fill(0);
   await cluster.ask(PUT, { key: "account", value: BALANCE });
   for (let n = 1; n < 40; n++) await fill(n);
   await cluster.settle();
+  return cluster;
 }
 
 function flipAt(member: ClusterMember, positions: readonly number[], path = pathOf(member)): void {
@@ -80,7 +79,11 @@ async function page(member: ClusterMember, path: string): Promise<string> {
 }
 
 /** Waits for the repair, and checks that the member is itself and has everybody's data. */
-async function expectRepair(member: ClusterMember, act: () => Promise<unknown>): Promise<void> {
+async function expectRepair(
+  cluster: ClusterProcesses,
+  member: ClusterMember,
+  act: () => Promise<unknown>,
+): Promise<void> {
   const members = await cluster.memberList();
   await act();
   await cluster.wait("the repair", async () =>
@@ -100,18 +103,18 @@ async function expectRepair(member: ClusterMember, act: () => Promise<unknown>):
   expect(member.log()).not.toContain('"level":"fatal"');
 }
 
-async function follower(): Promise<ClusterMember> {
+async function follower(cluster: ClusterProcesses): Promise<ClusterMember> {
   return cluster.othersOf(await cluster.waitForLeader())[0]!;
 }
 
-test(
+test.concurrent(
   "a member with a flipped bit is repaired after the scrub has found it, while writes continue",
   async () => {
-    await start(3, [FAST_SCRUB]);
-    const member = await follower();
+    await using cluster = await start(3, [FAST_SCRUB]);
+    const member = await follower(cluster);
     const link = join(cluster.directory, "link.db");
     linkSync(pathOf(member), link);
-    await expectRepair(member, async () => {
+    await expectRepair(cluster, member, async () => {
       flipBalance(member);
       await cluster.wait("the restart", async () => {
         await cluster.ask(PUT, { key: "during", value: "v" });
@@ -126,16 +129,16 @@ test(
 
 describeLong("a member with a flipped bit", () => {
   // Windows cannot replace a file that another process has open.
-  test.skipIf(process.platform === "win32")(
+  test.concurrent.skipIf(process.platform === "win32")(
     "keeps the data directory and the log locked during the repair",
     async () => {
-      await start(3, [FAST_SCRUB]);
-      const member = await follower();
+      await using cluster = await start(3, [FAST_SCRUB]);
+      const member = await follower(cluster);
       // Like a waiting etcd, this handle keeps referring to the corrupt file.
       const waiting = new BunDisk().open(pathOf(member));
       const log = new BunDisk().open(join(member.dataDirectory, "member", "wal", "lock"));
       try {
-        await expectRepair(member, async () => {
+        await expectRepair(cluster, member, async () => {
           flipBalance(member);
           await cluster.wait("the restart", async () => {
             expect(log.tryLock()).toBe(false);
@@ -153,12 +156,12 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "hands leadership over, and passes the bit to no snapshot",
     async () => {
-      await start(3, [NO_SCRUB]);
+      await using cluster = await start(3, [NO_SCRUB]);
       const leader = await cluster.waitForLeader();
-      await expectRepair(leader, async () => {
+      await expectRepair(cluster, leader, async () => {
         flipBalance(leader);
         const save = ["snapshot", "save", join(cluster.directory, "backup.db")];
         const cmd = [...cairnCommand("ctl"), `--endpoints=${leader.endpoint}`, ...save];
@@ -171,13 +174,13 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "does not apply an entry that reads the bit, and keeps the quorum while it waits for a peer",
     async () => {
-      await start(3, [NO_SCRUB]);
+      await using cluster = await start(3, [NO_SCRUB]);
       const leader = await cluster.waitForLeader();
       const [member, absent] = cluster.othersOf(leader);
-      await expectRepair(member!, async () => {
+      await expectRepair(cluster, member!, async () => {
         await absent!.terminate();
         flipBalance(member!);
         const rewrite = { key: "account", ignore_value: true };
@@ -189,12 +192,12 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "is repaired at its start, also if its root page is hit and only one member is intact",
     async () => {
-      await start(3, [FAST_SCRUB]);
+      await using cluster = await start(3, [FAST_SCRUB]);
       const [first, second] = cluster.othersOf(await cluster.waitForLeader());
-      await expectRepair(first!, async () => {
+      await expectRepair(cluster, first!, async () => {
         await first!.terminate();
         // The fetched database is then ahead of this member's log.
         await cluster.ask(PUT, { key: "meanwhile", value: "v" });
@@ -212,13 +215,17 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "takes an older database if the only intact member is far behind",
     async () => {
-      await start(3, [FAST_SCRUB, "--snapshot-count=20", "--snapshot-catchup-entries=5"]);
+      await using cluster = await start(3, [
+        FAST_SCRUB,
+        "--snapshot-count=20",
+        "--snapshot-catchup-entries=5",
+      ]);
       const leader = await cluster.waitForLeader();
       const [second, intact] = cluster.othersOf(leader);
-      await expectRepair(leader, async () => {
+      await expectRepair(cluster, leader, async () => {
         await intact!.terminate();
         for (let n = 0; n < 100; n++) await cluster.ask(PUT, { key: `later-${n}`, value: "v" });
         const corrupt = [leader, second!];
@@ -238,10 +245,10 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "serves intact keys for as long as all its peers are corrupt, too",
     async () => {
-      await start(3, [NO_SCRUB]);
+      await using cluster = await start(3, [NO_SCRUB]);
       for (const member of cluster.members) flipBalance(member);
       // The other members find their corruption when they try to send their databases.
       const leader = await cluster.waitForLeader();
@@ -264,17 +271,17 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "is repaired although an old record of its log is corrupt, too",
     async () => {
-      await start(3, [NO_SCRUB]);
-      const member = await follower();
+      await using cluster = await start(3, [NO_SCRUB]);
+      const member = await follower(cluster);
       const directory = join(member.dataDirectory, "member", "wal");
       const segment = join(
         directory,
         readdirSync(directory).find((name) => name.endsWith(".wal"))!,
       );
-      await expectRepair(member, async () => {
+      await expectRepair(cluster, member, async () => {
         flipAt(member, [readFileSync(segment).indexOf("filler-3")], segment);
         flipBalance(member);
         await member.client.unary(RANGE, { key: "account" });
@@ -286,12 +293,12 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "is repaired at its start if its database file was truncated",
     async () => {
-      await start(3, [NO_SCRUB]);
-      const member = await follower();
-      await expectRepair(member, async () => {
+      await using cluster = await start(3, [NO_SCRUB]);
+      const member = await follower(cluster);
+      await expectRepair(cluster, member, async () => {
         await member.terminate();
         writeFileSync(pathOf(member), "");
         cluster.restart(member);
@@ -300,14 +307,14 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "is repaired at its start if its database is a newer one of a peer, or older than its log",
     async () => {
-      await start(3, [NO_SCRUB]);
+      await using cluster = await start(3, [NO_SCRUB]);
       const [member, peer] = cluster.othersOf(await cluster.waitForLeader());
       await member!.terminate();
       const old = readFileSync(pathOf(member!));
-      await expectRepair(member!, async () => {
+      await expectRepair(cluster, member!, async () => {
         await cluster.ask(PUT, { key: "meanwhile", value: "v" });
         await peer!.client.unary(RANGE, { key: "meanwhile" });
         await peer!.terminate();
@@ -316,7 +323,7 @@ describeLong("a member with a flipped bit", () => {
         cluster.restart(member!);
       });
       // The log now continues from the fetched database.
-      await expectRepair(member!, async () => {
+      await expectRepair(cluster, member!, async () => {
         await member!.terminate();
         writeFileSync(pathOf(member!), old);
         cluster.restart(member!);
@@ -326,10 +333,10 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "names the corruption and the way back if it has no peers, and serves other keys",
     async () => {
-      await start(1, [NO_SCRUB]);
+      await using cluster = await start(1, [NO_SCRUB]);
       const member = cluster.members[0]!;
       flipBalance(member);
       const details = expect.stringMatching(/db: page \d+: does not match its checksum.*restore/);
@@ -364,10 +371,10 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "has no peers if the only other member is a learner that never started",
     async () => {
-      await start(1, [NO_SCRUB]);
+      await using cluster = await start(1, [NO_SCRUB]);
       const member = cluster.members[0]!;
       const learner = { peerURLs: [`http://127.0.0.1:${await freePort()}`], isLearner: true };
       await cluster.ask(method("Cluster", "MemberAdd"), learner);
@@ -386,10 +393,10 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "lets users log in and read other keys if it has no peers",
     async () => {
-      await start(1, [NO_SCRUB, "--bcrypt-cost=4"]);
+      await using cluster = await start(1, [NO_SCRUB, "--bcrypt-cost=4"]);
       const member = cluster.members[0]!;
       await cluster.ask(method("Auth", "UserAdd"), { name: "root", password: "secret" });
       await cluster.ask(method("Auth", "UserGrantRole"), { user: "root", role: "root" });
@@ -410,10 +417,10 @@ describeLong("a member with a flipped bit", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "is found in a file of an earlier release, once the scrub has added the checksums",
     async () => {
-      await start(1, [FAST_SCRUB]);
+      await using cluster = await start(1, [FAST_SCRUB]);
       const member = cluster.members[0]!;
       await member.terminate();
       const content = readFileSync(pathOf(member));
@@ -435,12 +442,13 @@ describeLong("a member with a flipped bit", () => {
 });
 
 describeLong("a member that no peer can repair", () => {
-  /** Starts a cluster, and waits until its archive has the balance. Returns the archive's directory. */
-  async function startArchived(size: number, flags: readonly string[]): Promise<string> {
-    const directory = join(newDirectory(), "archive");
-    const archive = `file://${directory}`;
-    await start(size, [NO_SCRUB, `--archive=${archive}`, ...flags]);
-    return directory;
+  /** Starts a cluster, and waits until its archive has the balance. */
+  function startArchived(
+    size: number,
+    flags: readonly string[],
+    archive = join(newDirectory(), "archive"),
+  ) {
+    return start(size, [NO_SCRUB, `--archive=file://${archive}`, ...flags]);
   }
 
   const revisionOf = async (member: ClusterMember) => (await member.status())!.revision;
@@ -451,12 +459,13 @@ describeLong("a member that no peer can repair", () => {
     expect(read).toMatchObject({ error: { code: 14 } });
   }
 
-  test(
+  test.concurrent(
     "serves intact keys during an outage of its archive, and then repairs itself from it",
     async () => {
-      const archive = await startArchived(1, ["--archive-interval=100ms"]);
+      const archive = join(newDirectory(), "archive");
+      await using cluster = await startArchived(1, ["--archive-interval=100ms"], archive);
       const member = cluster.members[0]!;
-      await expectRepair(member, async () => {
+      await expectRepair(cluster, member, async () => {
         renameSync(archive, `${archive}.away`);
         writeFileSync(archive, "");
         await cluster.ask(PUT, { key: "unarchived", value: "v" });
@@ -473,17 +482,17 @@ describeLong("a member that no peer can repair", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "keeps the writes that its archive lacks if it is repaired at its start",
     async () => {
-      await startArchived(1, []);
+      await using cluster = await startArchived(1, []);
       const member = cluster.members[0]!;
       await member.terminate();
       member.spawn([...cluster.flagsOf("existing"), "--archive-interval=1h"]);
       await cluster.waitHealthy();
       await cluster.ask(PUT, { key: "unarchived", value: "v" });
       const revision = await revisionOf(member);
-      await expectRepair(member, async () => {
+      await expectRepair(cluster, member, async () => {
         await member.kill();
         writeFileSync(pathOf(member), "");
         cluster.restart(member);
@@ -494,29 +503,29 @@ describeLong("a member that no peer can repair", () => {
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "keeps the revisions that its takeover has skipped, and stops first if it is short of memory",
     async () => {
-      await startArchived(1, ["--archive-sync", "--memory-limit=192MiB"]);
+      await using cluster = await startArchived(1, ["--archive-sync", "--memory-limit=192MiB"]);
       const member = cluster.members[0]!;
       await member.kill();
       member.wipe();
       member.spawn([...cluster.flagsOf("new"), FAST_SCRUB]);
       await cluster.waitHealthy();
       const revision = await revisionOf(member);
-      await expectRepair(member, async () => flipBalance(member));
+      await expectRepair(cluster, member, async () => flipBalance(member));
       expect(await revisionOf(member)).toBe(revision + 1);
       expect(member.log()).toContain("the member must stop first");
     },
     TEST_MS,
   );
 
-  test(
+  test.concurrent(
     "heals with its cluster if all members are corrupt",
     async () => {
-      await startArchived(3, ["--archive-interval=100ms"]);
+      await using cluster = await startArchived(3, ["--archive-interval=100ms"]);
       const leader = await cluster.waitForLeader();
-      await expectRepair(leader, async () => {
+      await expectRepair(cluster, leader, async () => {
         for (const member of cluster.othersOf(leader)) flipBalance(member);
         await findCorruption(leader);
         await cluster.wait("all repairs", async () =>

@@ -38,8 +38,11 @@ export interface ClusterOptions {
 export const defaultTiming = { heartbeatMs: 100, electionMs: 5000 };
 /** For tests that wait for an election timeout or for a short lease, and that tolerate a change of the leader. */
 export const quickCluster = { electionMs: 1000 };
+/** Flag for a member whose exit a test waits for, because a removed member stays for four election timeouts. */
+export const QUICK_EXIT = `--election-timeout=${quickCluster.electionMs}`;
 
 const pollMilliseconds = 20;
+const pollMillisecondsMax = 250;
 const token = "cluster-of-processes";
 
 export class ClusterProcesses {
@@ -172,13 +175,15 @@ export class ClusterProcesses {
   }
 
   async wait(what: string, condition: () => Promise<boolean>): Promise<void> {
-    const endMs = performance.now() + WAIT_MS;
+    const startMs = performance.now();
     while (!(await condition())) {
-      if (performance.now() > endMs) {
+      const waitedMs = performance.now() - startMs;
+      if (waitedMs > WAIT_MS) {
         const logs = this.members.map((member) => member.logTail()).join("\n");
         throw new Error(`${what} did not come in ${WAIT_MS} ms\n${logs}`);
       }
-      await Bun.sleep(pollMilliseconds);
+      // Many conditions run a command, so long waits check less often.
+      await Bun.sleep(Math.min(pollMilliseconds + waitedMs / 10, pollMillisecondsMax));
     }
   }
 
@@ -189,7 +194,9 @@ export class ClusterProcesses {
       const able = this.members.filter((each) => each.isRunning && !each.isPaused);
       const member = able[attempt % Math.max(1, able.length)];
       if (member === undefined) throw new Error("no member runs");
-      const outcome = await member.client.unary(to, request, { timeoutMilliseconds: 3000 });
+      // The short timeout only serves to move on to another member.
+      const timeoutMilliseconds = this.members.length > 1 ? 3000 : WAIT_MS;
+      const outcome = await member.client.unary(to, request, { timeoutMilliseconds });
       if ("ok" in outcome) return outcome.ok as JsonObject;
       if (performance.now() > endMs) {
         throw new Error(`${to.path}: ${outcome.error.code} ${outcome.error.details}`);
@@ -257,6 +264,10 @@ export class ClusterProcesses {
     if (keep) return;
     for (const disk of this.disks.values()) disk.unmount();
     rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.remove();
   }
 
   #callerOf(port: number, toPort: number): string | null {

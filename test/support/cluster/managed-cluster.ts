@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { cairnCommand } from "../cairn-command.ts";
 import { NO_METADATA_SERVICES } from "../no-metadata-services.ts";
 import type { ClusterMember } from "./cluster-member.ts";
-import { ClusterProcesses, quickCluster } from "./cluster-processes.ts";
+import { ClusterProcesses, defaultTiming } from "./cluster-processes.ts";
 import { freePort, releasePort } from "./ports.ts";
 
 const MACHINE_COUNT = 5;
@@ -15,11 +15,7 @@ const WRITE_PAUSE_MS = 20;
 const REQUEST_TIMEOUT_MS = 10_000;
 
 export class ManagedCluster {
-  readonly processes = new ClusterProcesses({
-    ...quickCluster,
-    command: cairnCommand("server"),
-    size: MACHINE_COUNT,
-  });
+  readonly processes: ClusterProcesses;
   /** Keys of the acknowledged writes, by revision. */
   readonly writes = new Map<string, string>();
   readonly clusterIds = new Set<string>();
@@ -31,9 +27,17 @@ export class ManagedCluster {
   #isWriting = false;
   #writeCount = 0;
 
+  private constructor(electionMs: number) {
+    const command = cairnCommand("server");
+    this.processes = new ClusterProcesses({ command, size: MACHINE_COUNT, electionMs });
+  }
+
   /** Prepares the machines, and starts nothing. */
-  static async create({ hasArchive = false } = {}): Promise<ManagedCluster> {
-    const cluster = new ManagedCluster();
+  static async create({
+    hasArchive = false,
+    electionMs = defaultTiming.electionMs,
+  } = {}): Promise<ManagedCluster> {
+    const cluster = new ManagedCluster(electionMs);
     for (let at = 0; at < MACHINE_COUNT; at++) {
       cluster.#probePorts.set(await cluster.processes.make(), await freePort());
     }
@@ -148,6 +152,10 @@ export class ManagedCluster {
     });
     const keys = new Set((response!.kvs ?? []).map(({ key }) => atob(key)));
     return acknowledged.filter((key) => !keys.has(key));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.remove();
   }
 
   async remove(keepsFiles = false): Promise<void> {

@@ -17,9 +17,10 @@ export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const group = Math.floor((Math.random() * portCount) / WORKERS_MAX);
     const port = portMin + group * WORKERS_MAX + processNumber;
-    if (given.has(port) || !(await isFree(port))) continue;
+    if (given.has(port)) continue;
     given.add(port);
-    return port;
+    if (await isFree(port)) return port;
+    given.delete(port);
   }
   throw new Error("no free port found");
 }
