@@ -5,7 +5,10 @@ export interface BucketReader {
    * is a view of memory that never changes.
    */
   get(key: Uint8Array): Uint8Array | undefined;
-  /** Like `get`, but does not cache the leaf. The value is only valid until the next call of `peek`. */
+  /**
+   * Like `get`, but does not cache the leaf. Unless the value is longer than LONG_RUN_BYTES, it is only
+   * valid until the next call of `peek`.
+   */
   peek(key: Uint8Array): Uint8Array | undefined;
   bucket(name: Uint8Array): BucketReader | undefined;
   cursor(): Cursor;

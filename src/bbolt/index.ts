@@ -8,7 +8,7 @@ export { findLostCommit, type LostCommit } from "./lost-commit.ts";
 export { decodeMeta, LABEL_BYTES, META_END } from "./meta.ts";
 export { TailMove } from "./move-tail.ts";
 export { hasInvalidMeta } from "./open-file.ts";
-export { KEY_BYTES_MAX } from "./page.ts";
+export { KEY_BYTES_MAX, LONG_RUN_BYTES } from "./page.ts";
 export type { ReadTransaction } from "./read-transaction.ts";
 export { TreeScrub } from "./scrub.ts";
 export type { SnapshotReader } from "./snapshot-reader.ts";

@@ -4,7 +4,8 @@
  * pages that the records came from.
  */
 import { EMPTY_BYTES } from "../base/bytes.ts";
-import { CHUNK_BYTES, type ChunkLoan } from "../base/chunk-loan.ts";
+import type { ChunkLoan } from "../base/chunk-loan.ts";
+import { LONG_RUN_BYTES } from "../database/index.ts";
 import { KVS_TAG, packedBytes, packRecords, unpackRecords, writePacked } from "./packed-records.ts";
 import type { RecordBlock } from "./record-blocks.ts";
 
@@ -37,12 +38,12 @@ export class RecordList {
     return this.bytes < this.bytesMax ? this.#limit - this.count : 0;
   }
 
-  /** Makes an empty list copy each record into borrowed memory. Its pieces are valid until that is returned. */
+  /** Makes an empty list copy its records into borrowed memory. Its pieces are valid until that is returned. */
   copyInto(loan: ChunkLoan): void {
     this.#loan = loan;
   }
 
-  /** Returns whether a record's memory may be reused as soon as `add` returns. */
+  /** Returns whether `add` copies every record whose memory `BucketReader.peek` may reuse. */
   copiesRecords(): boolean {
     return this.#loan !== null;
   }
@@ -85,18 +86,22 @@ export class RecordList {
   }
 
   #copy(record: Uint8Array, loan: ChunkLoan): void {
-    const bytes = packedBytes(record.length);
-    if (this.#chunkEnd + bytes > this.#chunk.length) {
+    if (record.length > LONG_RUN_BYTES) {
       this.#closeChunk();
-      // A record above half a chunk could leave almost as much memory unused as it takes.
-      this.#chunk = bytes > CHUNK_BYTES / 2 ? new Uint8Array(bytes) : loan.take();
+      packRecords([record], this.#pieces, this.#tag);
+      return;
+    }
+    if (this.#chunkEnd + packedBytes(record.length) > this.#chunk.length) {
+      this.#closeChunk();
+      this.#chunk = loan.take();
     }
     this.#chunkEnd = writePacked(this.#chunk, this.#chunkEnd, record, this.#tag);
   }
 
   #closeChunk(): void {
-    if (this.#chunkEnd > 0) this.#pieces.push(this.#chunk.subarray(0, this.#chunkEnd));
-    this.#chunk = EMPTY_BYTES;
+    if (this.#chunkEnd === 0) return;
+    this.#pieces.push(this.#chunk.subarray(0, this.#chunkEnd));
+    this.#chunk = this.#chunk.subarray(this.#chunkEnd);
     this.#chunkEnd = 0;
   }
 

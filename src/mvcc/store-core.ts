@@ -92,7 +92,7 @@ export class StoreCore {
     this.#hotRecords.fill(NO_RECORD);
   }
 
-  /** Returns the record of a revision that the index names. With `peeks`, the caller must copy it at once. */
+  /** Returns the record of a revision that the index names. For `peeks`, see `BucketReader.peek`. */
   record(main: number, sub: number, peeks: boolean = false): Uint8Array {
     const record = this.database.getRevision(main, sub, peeks);
     if (record === undefined) {

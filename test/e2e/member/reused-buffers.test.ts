@@ -21,7 +21,7 @@ import { envelope, rawCall, startFixture } from "../../support/grpc-fixture.ts";
 
 const KEYS = 1200;
 /** Records that share a leaf, fill one, or exceed the memory that is reused. */
-const SIZES = [10_000, 10_000, 0, 300, 2100, 2100, 19_000, 70_000, 40_000, 3000];
+const SIZES = [10_000, 10_000, 0, 300, 2100, 2100, 32_650, 70_000, 32_770, 3000];
 const ALL = encoded(encodeRangeRequest, { key: utf8("k"), range_end: utf8("l") });
 const keyOf = (i) => `k${String(i).padStart(4, "0")}`;
 const valueAt = (i) => keyOf(i).repeat((i === 700 ? 200_000 : SIZES[i % SIZES.length]) / 5);
