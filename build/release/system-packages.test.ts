@@ -53,6 +53,7 @@ test.skipIf(Bun.which("dpkg-deb") === null)(
       cwd: outDirectory,
     });
     expect(listing.stdout.toString()).toMatch(/^-rwx.*\/deploy\/systemd\/recover\.sh$/m);
+    expect(listing.stdout.toString()).toMatch(/^-rw------- .*\/etcd\.conf$/m);
   },
 );
 

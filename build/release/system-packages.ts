@@ -57,7 +57,8 @@ function layOut(release: string, root: string): void {
   place("etcd", "usr/bin/etcd");
   for (const name of OTHER_NAMES) symlinkSync("etcd", join(root, "usr/bin", name));
   mkdirSync(dirname(join(root, CONF)), { recursive: true });
-  writeFileSync(join(root, CONF), readFileSync(join(own, "etcd.conf")));
+  // Operators add credentials to this file, and systemd reads it as root.
+  writeFileSync(join(root, CONF), readFileSync(join(own, "etcd.conf")), { mode: 0o600 });
   place("deploy/systemd/etcd.logrotate", "etc/logrotate.d/etcd");
   place("deploy/systemd/etcd.service", "usr/lib/systemd/system/etcd.service");
   const unit = join(root, "usr/lib/systemd/system/etcd.service");

@@ -154,7 +154,7 @@ settings() {
 write_settings() {
   local names
   names=$(cut -d= -f1 <<<"$1" | paste -sd '|' -)
-  install -m 0644 /dev/null "$conf.new"
+  install -m 0600 /dev/null "$conf.new"
   [ ! -e "$conf" ] || chmod --reference="$conf" "$conf.new"
   { [ ! -e "$conf" ] || grep -vE "^($names|ETCD_FORCE_NEW_CLUSTER)=" "$conf" || true; echo "$1"; } >"$conf.new"
   mv -f "$conf.new" "$conf"

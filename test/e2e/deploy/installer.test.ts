@@ -69,6 +69,7 @@ test("a new cluster gets a configuration that a member understands", () => {
   const settings = machine.settings();
   expect(settings.ETCD_INITIAL_CLUSTER).toBe("m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380");
   expect(settings.ETCD_LISTEN_PEER_URLS).toBe("http://10.0.0.2:2380");
+  expect(statSync(join(machine.root, "etc", "etcd", "etcd.conf")).mode & 0o777).toBe(0o600);
   // deploy/README.md asks there whether a member that was restarted is ready.
   expect(settings.ETCD_LISTEN_METRICS_URLS).toBe("http://127.0.0.1:2381");
   const given = noGivenFlags();
@@ -149,13 +150,13 @@ test("a machine that joins again gets the new member list and keeps its other se
   writeFileSync(path, `${edited}ETCD_ARCHIVE=file:///mnt/a\n`);
   const before = machine.settings();
   writeFileSync(path, "ETCD_FORCE_NEW_CLUSTER=true\n", { flag: "a" });
-  chmodSync(path, 0o600);
+  chmodSync(path, 0o640);
   expect(machine.install(["--join"], REJOIN_LINES)).toMatchObject({ code: 0, error: "" });
   expect(machine.settings()).toEqual({
     ...before,
     ETCD_INITIAL_CLUSTER: `m2=https://10.0.0.2:2380,${before.ETCD_INITIAL_CLUSTER}`,
   });
-  expect(statSync(path).mode & 0o777).toBe(0o600);
+  expect(statSync(path).mode & 0o777).toBe(0o640);
 });
 
 test.each(["var/lib/etcd/member", "srv/wal"])(
