@@ -7,7 +7,7 @@ import { initialPeerProblem } from "./cluster/initial-cluster.ts";
 import { withDiscoveredMembers } from "./cluster/prepare-cluster.ts";
 import { fetchMemberList } from "./cluster/remote-cluster.ts";
 import { retryingLookup } from "./cluster/resolved-url.ts";
-import { prepareDataDirectory } from "./data/data-directory.ts";
+import { lockOutEtcd, prepareDataDirectory } from "./data/data-directory.ts";
 import { openTracing } from "./monitoring/open-tracing.ts";
 import { startFields } from "./monitoring/start-fields.ts";
 import { membersOfCairn } from "./network/cairn-peers.ts";
@@ -104,6 +104,8 @@ async function createEnvironment(
     peers,
     surveys,
     createListeners: ({ edge }, { isServingClients, respondToSurvey }) => {
+      // Only now is it certain that the files are no longer in etcd's format.
+      if (!config["in-memory"]) lockOutEtcd(edge.state.storage.snapshotDirectory, log);
       const tracing = openTracing(config, clock, log, host.traceAttributes);
       const edges = makeEdges({
         ...host,

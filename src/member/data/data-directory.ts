@@ -91,3 +91,17 @@ function modeText(mode: number): string {
   for (let bit = 8; bit >= 0; bit--) text += (mode >> bit) & 1 ? "rwx"[(8 - bit) % 3] : "-";
   return text;
 }
+
+/**
+ * Makes etcd exit before it opens this member's files. It would otherwise open the database and rename all snapshot
+ * files before it rejects the log. etcd first tests the directory by writing `.touch`, which fails on a directory.
+ */
+export function lockOutEtcd(snapshotDirectory: string, log: Logger): void {
+  try {
+    new BunDisk().makeDirectory(join(snapshotDirectory, ".touch"));
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    // A member must still start on a full disk.
+    log.warn("failed to protect the data directory from etcd", { error: error.message });
+  }
+}

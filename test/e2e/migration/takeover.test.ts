@@ -3,7 +3,7 @@
 // CAIRN_TAKEOVER_ROUNDS=50 kills more often.
 
 import { afterAll, describe, expect, test } from "bun:test";
-import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Database } from "../../../src/database/index.ts";
@@ -50,6 +50,11 @@ function utility(...args: string[]): string {
   const done = Bun.spawnSync(command, { cwd: repositoryDirectory });
   if (done.exitCode !== 0) throw new Error(`cairn util ${args.join(" ")}: ${done.stderr}`);
   return done.stdout.toString();
+}
+
+function checksumsBelow(cwd: string): string[] {
+  const paths = [...new Bun.Glob("**").scanSync({ cwd, absolute: true, dot: true })].sort();
+  return paths.map((path) => `${path} ${Bun.hash(readFileSync(path))}`);
 }
 
 function exportMember(from: string, to: string): void {
@@ -273,6 +278,19 @@ describeWithReference("data directories of etcd under cairn", () => {
         const released = utility("release-etcd-files", "--data-dir", join(home, "data"));
         expect(released).toEndWith(`removed ${kept}\n`);
         expect(existsSync(kept)).toBe(false);
+
+        // A deployment tool puts etcd back.
+        await cairn.stop();
+        const before = checksumsBelow(cairn.dataDirectory);
+        const flags = ["listen-client", "advertise-client", "listen-peer"].map(
+          (name) => `--${name}-urls=http://127.0.0.1:0`,
+        );
+        const again = Bun.spawnSync(
+          [referenceProgram("etcd"), `--data-dir=${cairn.dataDirectory}`, ...flags],
+          { timeout: TEST_MS },
+        );
+        expect(checksumsBelow(cairn.dataDirectory)).toEqual(before);
+        expect(again.stderr.toString()).toContain(".touch: is a directory");
       },
       TEST_MS,
     );
@@ -299,6 +317,33 @@ describeWithReference("data directories of etcd under cairn", () => {
         await again.stop();
         const restarted = await start("etcd", { directory: home, ports });
         expect(await hashOf(restarted)).toEqual(theirs);
+      },
+      TEST_MS,
+    );
+
+    longTest(
+      "and back: after two restores, etcd and cairn compute the same hash of the exported data",
+      async () => {
+        let cairn = await start("cairn", {});
+        const { ports } = cairn;
+        for (const name of ["bumped-once", "bumped-twice"]) {
+          const home = join(directory, name);
+          etcdctl(cairn, "put", name, "1");
+          etcdctl(cairn, "snapshot", "save", `${home}.db`);
+          await cairn.stop();
+          const bump = ["--bump-revision=1000", "--mark-compacted"];
+          utility("snapshot", "restore", `${home}.db`, `--data-dir=${home}/data`, ...bump);
+          cairn = await start("cairn", { directory: home, ports });
+        }
+        etcdctl(cairn, "put", "last", "1");
+        await cairn.stop();
+        const home = join(directory, "bumped-export");
+        exportMember(cairn.dataDirectory, join(home, "data"));
+        const etcd = await start("etcd", { directory: home, ports });
+        const theirs = await hashOf(etcd);
+        expect(theirs.at).toBe("2004");
+        await etcd.stop();
+        expect(await hashOf(await start("cairn", { directory: home, ports }))).toEqual(theirs);
       },
       TEST_MS,
     );

@@ -17,6 +17,7 @@ import {
   snapshotFileName,
   withoutRefusedChanges,
 } from "../../../migrate/index.ts";
+import { isBareRevision } from "../../../mvcc/index.ts";
 import { configurationOf, correctByLog, discardLostCommitOfCopy } from "../../../server/index.ts";
 import { Membership } from "../../../state/cluster/index.ts";
 import {
@@ -113,8 +114,21 @@ function prepareForEtcd(database: Database): void {
   // Delete the stored member configuration and storage version, which are out of date.
   for (const key of [META_CONF_STATE, META_STORAGE_VERSION]) database.delete("meta", key);
   removeCheckpoints(database);
+  removeEarlierBareRevisions(database);
   new IdempotencyRecords(database).deleteAll();
   database.commitToBothMetasNow();
+}
+
+/**
+ * Every restore leaves a row without a key. etcd takes these rows for versions of one key and hashes only the latest,
+ * whereas cairn hashes all of them, so `cairn follow` would report different data.
+ */
+function removeEarlierBareRevisions(database: Database): void {
+  const keys: Uint8Array[] = [];
+  for (const rows = database.scanRows(0); rows.next(); ) {
+    if (isBareRevision(rows.value())) keys.push(Uint8Array.from(rows.key()));
+  }
+  for (const key of keys.slice(0, -1)) database.delete("key", key);
 }
 
 function writeFiles(
