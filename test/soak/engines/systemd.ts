@@ -6,10 +6,12 @@
 import { cpSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
+import { PREVIOUS, previousProgram } from "../../e2e/chart/previous-release.ts";
 import { allCommandBlocks } from "../../e2e/documents/command-blocks.ts";
 import { ENGINES } from "../../e2e/documents/page-steps.ts";
 import { stepOf } from "../../e2e/documents/steps.ts";
 import { referenceProgram } from "../../support/reference.ts";
+import { extractRelease } from "../../support/released-program.ts";
 import { Checks, Machine, Pages, prepareDebian, runOrThrow } from "./machines.ts";
 import { unpackedRelease } from "./release.ts";
 
@@ -132,6 +134,26 @@ function upgrade(): void {
     second.do("mkdir new; cp -a cairn/etcd cairn/deploy new");
     second.do(pages.take("docs/guides/upgrading.md", "deploy/systemd/install.sh"), "/opt/new");
     second.do("curl -sf http://127.0.0.1:2381/readyz");
+  });
+  checks.check("a rollback of all members, and another upgrade", () => {
+    const previous = "0.4.0";
+    const expectRelease = (version: string): void => {
+      const curl = "curl -sf --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY";
+      for (const { address } of cluster) {
+        first.do(`${curl} https://${address}:2379/version | grep -F '"cairn":"${version}"'`);
+      }
+      first.do("etcdctl get before-rollback | grep kept");
+    };
+    for (const machine of cluster) {
+      const folder = machine.path(`opt/cairn-${previous}`);
+      extractRelease(PREVIOUS[previous], ["deploy/systemd"], folder);
+      cpSync(previousProgram(previous), join(folder, "etcd"));
+    }
+    first.do("etcdctl put before-rollback kept");
+    first.do(pages.take("docs/guides/upgrading.md", "for n in 1 2 3"));
+    expectRelease(previous);
+    for (const machine of cluster) machine.do("deploy/systemd/install.sh", folderOf(machine));
+    expectRelease(manifest.version);
   });
 }
 
