@@ -1,6 +1,5 @@
-# The member of a control plane that kubeadm made: /etc/kubernetes/manifests/etcd.yaml with cairn's image.
-# Your own file with another `image` is enough; this one also takes away rights that the member does not need.
-# NODE_NAME and NODE_ADDRESS are this node's. docs/guides/control-planes.md says how to change over.
+# A member with minimal privileges, for a control plane whose manifests you maintain. Replace NODE_NAME and NODE_ADDRESS.
+# kubeadm overwrites this manifest in an upgrade, so with kubeadm, follow docs/guides/control-planes.md instead.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -131,9 +131,6 @@ mkdir /tmp/ssl`,
   --listen-client-urls http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379 2>/tmp/log &
 until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
     steps: {
-      "ctr ": { elsewhere: kubernetes },
-      "mv /etc/kubernetes": { elsewhere: kubernetes },
-      "cp /etc/kubernetes": { elsewhere: kubernetes },
       "export ETCDCTL_CACERT": { before: MEMBER_WITH_CERTIFICATES },
       // The quota limits the search to one node.
       "cairn bench kubernetes": {
@@ -144,6 +141,8 @@ until curl -sf 10.0.0.3:2379/health >/dev/null; do sleep 0.1; done`,
         },
         says: /with a p99 below 50 ms/,
       },
+      // All other blocks need kubeadm's nodes.
+      "": { elsewhere: kubernetes },
     },
   },
   "docs/guides/tools.md": {

@@ -5,13 +5,11 @@
 import { chmodSync, cpSync, mkdirSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { installedCLibrary } from "../../../build/release/c-library.ts";
-import { buildImage, writeImageArchive } from "../../../build/release/oci-image.ts";
-import { PREVIOUS, previousProgram, writeOtherCharts } from "../../e2e/chart/previous-release.ts";
+import { PREVIOUS, writeOtherCharts } from "../../e2e/chart/previous-release.ts";
 import { runScenarios, STORAGE_CLASS } from "../../e2e/chart/scenarios.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
 import { etcdTag, nodes, programs, shared, startKubernetes, stopKubernetes } from "./nodes.ts";
-import { unpackedRelease } from "./release.ts";
+import { unpackedRelease, writePreviousImage } from "./release.ts";
 
 /** Volumes are not reused, so there must be one for every claim of the scenarios. */
 const VOLUMES = 40;
@@ -40,15 +38,6 @@ function replaceVolumes(): void {
   }));
   const list = JSON.stringify({ apiVersion: "v1", kind: "List", items: [STORAGE_CLASS, ...items] });
   control.do(`kubectl delete -f volumes.yaml; echo '${list}' | kubectl apply -f -`);
-}
-
-function writePreviousImage(version: string, outfile: string): void {
-  const executable = previousProgram(version);
-  const architecture = process.arch === "x64" ? "amd64" : "arm64";
-  const cLibrary = installedCLibrary(executable, architecture);
-  const common = { version, time: 0 };
-  const image = buildImage({ executable, cLibrary, documents: {}, architecture, ...common });
-  writeImageArchive([image], { ...common, outfile });
 }
 
 const { values, positionals } = parseArgs({

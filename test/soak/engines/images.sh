@@ -2,7 +2,9 @@
 # Makes the images that kubeadm asks for, of programs that are on this machine, with podman and buildah:
 #   images.sh DEBIAN KUBERNETES_PROGRAMS ETCD ETCD_TAG OUT
 set -euo pipefail
-debian=$1 kube=$2 etcd=$3 etcd_tag=$4 out=$5 version=v1.34.3 registry=registry.k8s.io
+debian=$1 kube=$2 etcd=$3 etcd_tag=$4 out=$5 registry=registry.k8s.io
+version=$("$kube/kubeadm" version -o short)
+wanted=$("$kube/kubeadm" config images list --kubernetes-version "$version")
 # The images have the names of real ones, so they are kept out of the user's own image store.
 store=$(mktemp -d)
 trap 'umount "$store/graph/overlay" 2>/dev/null || true; rm -rf --one-file-system "$store"' EXIT
@@ -30,7 +32,10 @@ images=() path=(--env PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin)
 for program in kube-apiserver kube-controller-manager kube-scheduler kube-proxy; do
   image "$registry/$program:$version" localhost/node "$kube/$program=usr/local/bin/$program" "${path[@]}"
 done
-image "$registry/coredns/coredns:v1.12.1" scratch "$kube/coredns=coredns" --entrypoint '["/coredns"]'
-image "$registry/pause:3.10.1" scratch "$(command -v busybox)=bin/busybox" --entrypoint '["/bin/busybox","sleep","2147483647"]'
+image "$(grep /coredns: <<<"$wanted")" scratch "$kube/coredns=coredns" --entrypoint '["/coredns"]'
+# containerd.toml names one version, and kubeadm may ask for another.
+for name in $({ grep /pause: <<<"$wanted"; echo "$registry/pause:3.10.1"; } | uniq); do
+  image "$name" scratch "$(command -v busybox)=bin/busybox" --entrypoint '["/bin/busybox","sleep","2147483647"]'
+done
 image "$registry/etcd:$etcd_tag" localhost/node "$etcd=usr/local/bin/etcd" "${path[@]}"
 podman save -q -m -o "$out" "${images[@]}"

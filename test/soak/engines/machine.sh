@@ -55,6 +55,8 @@ enter_control_groups() {
     if [ -e "$group/cpuset.effective_cpus" ]; then
       for file in cpus mems; do cat "$parent/cpuset.$file" >"$group/cpuset.$file"; done
     fi
+    # By default, a whole machine would get as much CPU time as one thread of a busy host.
+    [ ! -e "$group/cpu.shares" ] || echo 8192 >"$group/cpu.shares"
     echo "$BASHPID" >"$group/cgroup.procs"
   done
 }
@@ -109,6 +111,8 @@ wipe)
   remove_control_groups
   umount -R "$dir/root" 2>/dev/null || true
   rm -rf --one-file-system "$dir"
+  # The kernel removes the links of a deleted namespace only later, which could make the next boot fail.
+  ip -n "$own-net" link del "p$name" 2>/dev/null || true
   ip netns del "$own-$name" 2>/dev/null || true
   # The network goes with its last machine.
   [ "$(ip netns list | grep -c "^$own-")" != 1 ] || ip netns del "$own-net" 2>/dev/null || true ;;

@@ -111,7 +111,8 @@ export class Pages {
   }
 
   take(page: string, start: string, own: Readonly<Record<string, string>> = {}): string {
-    const block = commandBlocksOf(page).find(({ text }) => text.startsWith(start));
+    const blocks = commandBlocksOf(page).filter(({ text }) => text.startsWith(start));
+    const block = blocks.find(({ text }) => text === start) ?? blocks[0];
     if (block === undefined) throw new Error(`${page} has no block that begins with ${start}`);
     const at = this.#left.findIndex((each) => each.text === block.text && each.page === page);
     if (at >= 0) this.#left.splice(at, 1);
@@ -131,8 +132,8 @@ export class Pages {
 export class Checks {
   #failed = 0;
 
-  /** Runs one check; a thrown error is its failure, and the others go on. */
-  check(name: string, body: () => void): void {
+  /** Runs one check, and returns whether it passed. A thrown error is its failure. */
+  check(name: string, body: () => void): boolean {
     const start = performance.now();
     let problem = "";
     try {
@@ -144,6 +145,7 @@ export class Checks {
     const seconds = ((performance.now() - start) / 1000).toFixed(1);
     console.log(`${problem === "" ? "ok  " : "FAIL"}  ${name} (${seconds} s)`);
     if (problem !== "") console.log(problem.replace(/^/gm, "      "));
+    return problem === "";
   }
 
   end(): never {

@@ -9,5 +9,6 @@ END
 for n in 1 2 3; do
   [ "$n" = "$1" ] || ip route replace "10.244.$n.0/24" via "10.0.0.1$n"
 done
-printf '10.0.0.11 n1\n10.0.0.12 n2\n10.0.0.13 n3\n' >>/etc/hosts
+# A name with three addresses stands in for the load balancer of the API servers.
+for n in 1 2 3; do echo "10.0.0.1$n n$n api.example"; done >>/etc/hosts
 sysctl -q -w net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=1
