@@ -281,7 +281,9 @@ function replaceNode(): void {
   first.do(page("cairn ctl member remove"));
   configureEtcd();
   third.do(`systemd-run --unit join ${joinCommand()}`);
-  eventually(first, "(cairn ctl doctor || true) | grep 'not a cairn member'");
+  // etcd 3.5 exits at once. If another version keeps running, the leader reports that it is not cairn.
+  eventually(third, "grep -r 'starting an etcd server' /var/log/pods");
+  eventually(first, "(cairn ctl doctor || true) | grep 'etcd.*cannot form a cluster'");
   third.do("systemctl stop join kubelet");
   first.do(page('set_config "imageRepository: localhost'));
   first.do(page("cairn ctl member remove"));
