@@ -17,10 +17,23 @@ export async function openArchiveOf(
     file === "" && command === "" ? process.env : {};
   const place = {
     archive,
-    "archive-endpoint": endpoint,
+    "archive-endpoint": endpoint || memberEndpoint(archive, process.env),
     "archive-key-file": file || ETCD_ARCHIVE_KEY_FILE,
     "archive-key-command": command || ETCD_ARCHIVE_KEY_COMMAND,
   };
   const opened = await openArchiveAt(place, clock, silentLogger);
   return typeof opened === "string" ? badArguments(opened) : opened;
+}
+
+/** Returns the endpoint in a member's variables, unless they belong to another bucket. */
+export function memberEndpoint(
+  archive: string,
+  environment: Readonly<Record<string, string | undefined>>,
+): string {
+  const { ETCD_ARCHIVE, ETCD_ARCHIVE_ENDPOINT = "" } = environment;
+  return bucketOf(ETCD_ARCHIVE || archive) === bucketOf(archive) ? ETCD_ARCHIVE_ENDPOINT : "";
+}
+
+function bucketOf(archive: string): string {
+  return archive.split(/[/?]/, 3).join("/");
 }
