@@ -87,6 +87,9 @@ export class RestoreRun {
     if ("sizeBytes" in source) return;
     void this.#work(async () => {
       this.#enter("building");
+      // The requested revision may not be archived yet. If archiving fails, earlier ones can still be restored.
+      await parts.archiveWarnings();
+      this.#check();
       const found = await parts.ports.archive!.restore(
         source,
         this.#sourcePath,

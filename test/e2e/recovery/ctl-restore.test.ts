@@ -461,3 +461,15 @@ describe.skipIf(released === null)("release 0.3.0", () => {
     },
   );
 });
+
+concurrentLongTest("a restore finds a revision that was not archived yet", async () => {
+  await using fixture = createFixture();
+  const { start, pathOf, put, restore, value } = fixture;
+  await start(1, [`--archive=file://${pathOf("archive")}`, "--archive-interval=1m"]);
+  for (const text of ["first", "second"]) {
+    const revision = await put(text);
+    await put("mistake");
+    await restore(`--at=${revision}`);
+    expect(await value()).toBe(text);
+  }
+});
