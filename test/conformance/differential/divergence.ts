@@ -161,7 +161,9 @@ export const divergences: readonly Divergence[] = [
     section: "newer",
     topic: "`KV.RangeStream`",
     etcd: "Not available",
-    cairn: "Streams the response of Range in parts",
+    cairn:
+      "Streams the response of Range in parts, over gRPC only. " +
+      "A compaction past its revision can end the stream with `required revision has been compacted`",
   },
   {
     id: "keys-only-lease",
