@@ -34,7 +34,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: etcd
-          image: cairn:v0.5.0
+          image: cairn:v0.6.0
           command:
             - etcd
             - --in-memory
