@@ -28,6 +28,7 @@ const RELEASES = [
     scenarios: "test/client/scenarios.ts",
     // This test compares the wording of a message.
     outdated: "a call without an answer says why",
+    hasRacyExample: true,
   },
   {
     commit: "1a4241d",
@@ -37,6 +38,7 @@ const RELEASES = [
     // and number 6 a TTL below one second.
     outdated: "invalid call (?:2|6|12|13|14|24|27|29|35|38|43|44|49|61|63|64) is rejected",
     edits: EDITS,
+    hasRacyExample: true,
   },
   {
     commit: "ef3f055",
@@ -45,6 +47,11 @@ const RELEASES = [
     // These calls are now valid: number 5 passes a TTL below one second, and number 12 a TTL to `refresh`.
     outdated: "invalid call (?:5|12) is rejected",
     edits: [...EDITS, ["increment.test.ts", "calls.push(", `${REJECT_TTL} calls.push(`]],
+  },
+  {
+    commit: "b3f5018",
+    entryPoints: ["index.ts"],
+    scenarios: "test/e2e/client/scenarios.ts",
   },
 ];
 
@@ -79,17 +86,24 @@ async function runBun(cwd: string, args: readonly string[]): Promise<string> {
   return output;
 }
 
-for (const { commit, scenarios, outdated, edits = [] } of RELEASES) {
+/** Replaces text in a released file. Fails unless the text occurs exactly once. */
+async function edit(path: string, from: string, to: string): Promise<void> {
+  const parts = (await Bun.file(path).text()).split(from);
+  expect(parts.length - 1, `occurrences of ${from} in ${path}`).toBe(1);
+  await Bun.write(path, parts.join(to));
+}
+
+for (const { commit, scenarios, outdated, edits = [], hasRacyExample } of RELEASES) {
   describeLong(`today's packages pass what ${commit} had`, () => {
     const testIfCloned = test.concurrent.skipIf(!hasCommit(commit));
     const directory = join(root, commit);
 
     testIfCloned("unit tests", async () => {
       for (const [name, from, to] of edits) {
-        const file = Bun.file(join(directory, "src/client/public", name));
-        await Bun.write(file, (await file.text()).replace(from, to));
+        await edit(join(directory, "src/client/public", name), from, to);
       }
-      const options = ["--timeout=600000", `--test-name-pattern=^(?!.*(?:${outdated}))`];
+      const options = ["--timeout=600000"];
+      if (outdated) options.push(`--test-name-pattern=^(?!.*(?:${outdated}))`);
       const output = await runBun(directory, ["test", ...options, "./src/client/public"]);
       expect(output).toMatch(/^ *[1-9]\d+ pass$/m);
     });
@@ -99,11 +113,12 @@ for (const { commit, scenarios, outdated, edits = [] } of RELEASES) {
         name.endsWith(".mjs"),
       );
       expect(names.length).toBeGreaterThan(0);
-      // Before 0.4.0, a sale of this example can fail before the example handles its promise.
-      const racy = join(directory, "examples", "cluster.test.mjs");
-      const kill = "await cluster.kill(0);";
-      const handled = `void Promise.allSettled([sales].flat()); ${kill}`;
-      await Bun.write(racy, (await Bun.file(racy).text()).replace(kill, handled));
+      if (hasRacyExample) {
+        // A sale can fail before the example handles its promise.
+        const kill = "await cluster.kill(0);";
+        const handled = `void Promise.allSettled([sales].flat()); ${kill}`;
+        await edit(join(directory, "examples", "cluster.test.mjs"), kill, handled);
+      }
       for (const name of names) {
         const command = name.includes(".test.") ? ["test", "--timeout=600000"] : [];
         await runBun(directory, [...command, `./examples/${name}`]);

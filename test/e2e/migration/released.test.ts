@@ -50,6 +50,27 @@ async function readStore(...flags) {
   }
 }
 
+/** Opens the disk of a member that was killed, and then its archive alone. */
+async function checkDiskAndArchive(directory, content) {
+  const flags = [
+    `--initial-advertise-peer-urls=${ARCHIVED_PEER_URL}`,
+    `--initial-cluster=m1=${ARCHIVED_PEER_URL}`,
+  ];
+  // Each member gets its own archive, so that the second one reads only what the release wrote.
+  cpSync(join(directory, "archive"), join(directory, "copy"), { recursive: true });
+  const read = (data, archive) =>
+    readStore(
+      ...flags,
+      `--data-dir=${directory}/${data}`,
+      `--archive=file://${directory}/${archive}`,
+    );
+  expect(await read("disk/m1", "archive")).toEqual(content);
+  // After a kill, a restore from the archive skips more revisions the older the archive is.
+  const { keys, leases, settings, revision } = await read("empty", "copy");
+  expect([keys, leases, settings]).toEqual([content.keys, content.leases, content.settings]);
+  expect(revision).toBeGreaterThan(content.revision);
+}
+
 /** The check for each kind of fixture. `expected` reads one of the release's JSON files. */
 const CHECKS = {
   async single(directory, expected) {
@@ -72,26 +93,9 @@ const CHECKS = {
     expect(content).toEqual(expected("archive-content"));
   },
 
-  async restored(directory, expected) {
-    const flags = [
-      `--initial-advertise-peer-urls=${ARCHIVED_PEER_URL}`,
-      `--initial-cluster=m1=${ARCHIVED_PEER_URL}`,
-    ];
-    // Each member gets its own archive, so that the second one reads only what the release wrote.
-    cpSync(join(directory, "archive"), join(directory, "copy"), { recursive: true });
-    const read = (data, archive) =>
-      readStore(
-        ...flags,
-        `--data-dir=${directory}/${data}`,
-        `--archive=file://${directory}/${archive}`,
-      );
-    const content = expected("restored-content");
-    expect(await read("disk/m1", "archive")).toEqual(content);
-    // After a kill, a restore from the archive skips more revisions the older the archive is.
-    const { keys, leases, revision } = await read("empty", "copy");
-    expect([keys, leases]).toEqual([content.keys, content.leases]);
-    expect(revision).toBeGreaterThan(content.revision);
-  },
+  restored: (directory, expected) => checkDiskAndArchive(directory, expected("restored-content")),
+
+  expiring: (directory, expected) => checkDiskAndArchive(directory, expected("expiring-content")),
 
   async asleep(directory, expected) {
     const cluster = await ManagedCluster.create();
