@@ -3,10 +3,11 @@
  * the member.
  */
 
-import { buildCore, type MemberEvents } from "./build-core.ts";
+import { buildCore } from "./build-core.ts";
 import { buildRestores } from "./build-restores.ts";
 import { buildServices } from "./build-services.ts";
 import { buildUpkeep } from "./build-upkeep.ts";
+import type { MemberEvents } from "./core-links.ts";
 import { edgeOf } from "./member-edge.ts";
 import type { MemberOptions } from "./member-options.ts";
 import { PartList } from "./part-list.ts";

@@ -1,0 +1,112 @@
+/** Builds the services for operators: settings, maintenance, users and roles, and health checks. */
+
+import { MemberAuth } from "../auth/member-auth.ts";
+import { Passwords } from "../auth/passwords.ts";
+import { MemberHealth } from "../maintenance/member-health.ts";
+import { MemberMaintenance } from "../maintenance/member-maintenance.ts";
+import { FIXED_SETTINGS, MemberSettings } from "../maintenance/member-settings.ts";
+import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
+import { isBlank, ServingState } from "../requests/serving-state.ts";
+import type { CoreParts } from "./build-core.ts";
+import type { SpaceParts } from "./build-space.ts";
+import type { UpkeepParts } from "./build-upkeep.ts";
+import type { MemberOptions } from "./member-options.ts";
+import type { PartList } from "./part-list.ts";
+
+export function buildAdminServices(
+  options: MemberOptions,
+  core: CoreParts,
+  upkeep: UpkeepParts,
+  { quota }: SpaceParts,
+  handOver: HandOverParts,
+  parts: PartList,
+) {
+  const { clock, logger, random, electionTimeoutMs } = options;
+  const { node, limits, headers, memory, background, committer } = core;
+  const { access, reads, loop, proposer } = core;
+  const { store, membership, alarms, auth, tokens, stateMachine, instruments } = core.state;
+  const { database, memberId } = core.state.storage;
+  const { autoCompactor } = upkeep;
+
+  const settings = new MemberSettings({
+    autoCompactor,
+    reader: options.settings ?? FIXED_SETTINGS,
+    settings: membership.settings,
+    isSelfManaged: options.isSelfManaged === true,
+    reads,
+    proposer,
+    headers,
+    logger,
+    apply: ({ retention, logLevel: _, ...changed }) => {
+      Object.assign(limits, changed);
+      autoCompactor.setRetention(retention);
+    },
+  });
+  parts.add(settings);
+  const maintenance = new MemberMaintenance({
+    divergence: core.divergence,
+    corruption: core.corruption,
+    defragmenter: upkeep.defragmenter,
+    moveLeadership: (target, done) => transferTo(handOver, target, done),
+    reads,
+    node,
+    store,
+    stateMachine,
+    alarms,
+    membership,
+    proposer,
+    headers,
+    quota,
+    memberId,
+    expiries: options.expiries ?? (() => []),
+    database,
+    instruments,
+    background,
+    committer,
+    newDigest: options.newDigest,
+    clock,
+    logger,
+  });
+  const memberAuth = new MemberAuth({
+    corruption: core.corruption,
+    auth,
+    access,
+    background,
+    passwords: new Passwords({
+      hasher: options.auth.hasher,
+      newDigest: options.newDigest,
+      random,
+      clock,
+      cost: options.auth.bcryptCost,
+    }),
+    tokens,
+    memory,
+    proposer,
+    reads,
+    headers,
+    store,
+  });
+  const awaitsRestore = (): boolean => options.awaitsRestore === true && isBlank(store, membership);
+  const serving = new ServingState({
+    fence: core.fence,
+    corruption: core.corruption,
+    divergence: core.divergence,
+    awaitsRestore,
+  });
+  const health = new MemberHealth({
+    serving,
+    corruption: core.corruption,
+    node,
+    alarms,
+    membership,
+    reads,
+    memberId,
+    memory,
+    stalledDiskMs: () => {
+      const stalledMs = loop.diskStalledMs();
+      return stalledMs < electionTimeoutMs ? 0 : stalledMs;
+    },
+  });
+
+  return { settings, maintenance, memberAuth, awaitsRestore, serving, health };
+}

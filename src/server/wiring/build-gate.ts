@@ -1,0 +1,52 @@
+/** Builds the checks that every call passes before it reaches a service, and the audit log. */
+
+import type { MethodHandler, MethodRow } from "../../api/index.ts";
+import { AuditLog } from "../audit/audit-log.ts";
+import { CallGate } from "../requests/call-gate.ts";
+import type { ServingState } from "../requests/serving-state.ts";
+import type { CoreParts } from "./build-core.ts";
+import type { MemberOptions } from "./member-options.ts";
+import type { PartList } from "./part-list.ts";
+
+export function buildGate(
+  options: MemberOptions,
+  core: CoreParts,
+  serving: ServingState,
+  isLearner: () => boolean,
+  parts: PartList,
+) {
+  const { clock, logger, electionTimeoutMs, followsEtcd = false } = options;
+  const { node, access, applier } = core;
+  const { instruments } = core.state;
+
+  const gate = new CallGate({
+    serving,
+    corruption: core.corruption,
+    node,
+    clock,
+    electionTimeoutMs,
+    clientRequests: instruments.clientRequests,
+    access,
+    // A member that follows an etcd cluster counts as a learner even after a promotion, so that it
+    // never writes to etcd's log.
+    isLearner: () => followsEtcd || isLearner(),
+    followsEtcd,
+  });
+  parts.add(gate);
+  core.corruption.onCorruption((error) => gate.failLongCalls(error));
+  core.divergence.onRejection((error) => gate.failLongCalls(error));
+  const auditLog =
+    options.audit === null
+      ? null
+      : new AuditLog({
+          options: options.audit,
+          access,
+          clock,
+          logger,
+          replyMs: applier.replyMs,
+        });
+  const audit = (row: MethodRow, handler: MethodHandler) =>
+    auditLog === null ? handler : auditLog.audit(row, handler);
+
+  return { gate, auditLog, audit };
+}

@@ -1,0 +1,91 @@
+/** Builds the components that turn requests into log entries, and the clock that dates them. */
+
+import { AlarmType } from "../../api/index.ts";
+import { Deadlines } from "../lease/deadlines.ts";
+import { ClusterClock } from "../requests/cluster-clock.ts";
+import { IdempotencyKeys } from "../requests/idempotency-keys.ts";
+import { KnownCommands } from "../requests/known-commands.ts";
+import { Proposer } from "../requests/proposer.ts";
+import { SecondMarks } from "../requests/second-marks.ts";
+import type { ReplicationParts } from "./build-replication.ts";
+import type { RequestParts } from "./build-requests.ts";
+import type { StorageParts } from "./build-storage.ts";
+import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
+import type { PartList } from "./part-list.ts";
+
+export function buildProposals(
+  options: MemberOptions,
+  built: StorageParts & RequestParts & ReplicationParts,
+  parts: PartList,
+) {
+  const { clock, transport, electionTimeoutMs } = options;
+  const { state, node, limits, headers, memory, corruption } = built;
+  const { peerRequests, access, queue, reads, loop, applier, times } = built;
+  const { lessor, membership, alarms, stateMachine } = state;
+  const { memberId } = state.storage;
+  const { raft } = node;
+  const timeoutMs = requestTimeoutMs(options);
+
+  const knownCommands = new KnownCommands({
+    transport,
+    peerRequests,
+    members: () => membership.members(),
+    neededCommand: () => membership.neededRelease.get().newestCommand,
+    memberId,
+    timeoutMs,
+  });
+  const idempotencyKeys = new IdempotencyKeys({
+    records: state.idempotency,
+    knownCommands,
+    newDigest: options.newDigest,
+  });
+  const proposer: Proposer = new Proposer({
+    node,
+    loop,
+    stateMachine,
+    queue,
+    headers,
+    get requestBytesMax() {
+      return limits.requestBytesMax;
+    },
+    prefersRevocations: options.prefersRevocations === true,
+    knownCommands,
+    idempotencyKeys,
+    prepareExpiringWrite: (waiter, propose) => deadlines.prepareWrite(waiter, propose),
+    identify: (context) => access.identify(context),
+    memory,
+    applyingSinceMs: applier.replyingSinceMs,
+    times,
+  });
+  parts.add(proposer);
+  const clusterClock = new ClusterClock({
+    clock,
+    transport,
+    peerRequests,
+    memberId,
+    voters: () => raft.configuration.voters,
+    timeoutMs: electionTimeoutMs,
+    onSample: () => reads.onApplied(node.appliedIndex()),
+  });
+  parts.add(clusterClock);
+  const secondMarks: SecondMarks = new SecondMarks({
+    clusterClock,
+    node,
+    times: state.times,
+    knownCommands,
+    corruption,
+  });
+  const deadlines: Deadlines = new Deadlines({
+    lessor,
+    clock,
+    clusterClock,
+    node,
+    proposer,
+    knownCommands,
+    timeoutMs,
+    isSuspended: () => alarms.isActive(AlarmType.CORRUPT),
+  });
+  parts.add(deadlines);
+
+  return { knownCommands, idempotencyKeys, proposer, clusterClock, secondMarks, deadlines };
+}

@@ -1,0 +1,120 @@
+/** Builds the loop that drives Raft, which sends, writes and applies entries, and the components that observe it. */
+
+import { ApplyObserver } from "../replication/apply-observer.ts";
+import { warnOfLateHeartbeat } from "../replication/delay-warnings.ts";
+import { DiskWatch } from "../replication/disk-watch.ts";
+import { EntryApplier } from "../replication/entry-applier.ts";
+import { LeaderWatch } from "../replication/leader-watch.ts";
+import { LeaseTrust } from "../replication/lease-trust.ts";
+import { LogBacklog } from "../replication/log-backlog.ts";
+import { RaftLoop } from "../replication/raft-loop.ts";
+import { ForwardedCommands } from "../requests/forwarded-commands.ts";
+import { originOf } from "../requests/proposer.ts";
+import { RequestTimes } from "../requests/request-times.ts";
+import { SlowCalls } from "../requests/slow-calls.ts";
+import type { RequestParts } from "./build-requests.ts";
+import type { SnapshotParts } from "./build-snapshots.ts";
+import type { StorageParts } from "./build-storage.ts";
+import type { LaterParts, MemberEvents } from "./core-links.ts";
+import { type MemberOptions, requestTimeoutMs } from "./member-options.ts";
+import type { PartList } from "./part-list.ts";
+
+export type ReplicationParts = ReturnType<typeof buildReplication>;
+
+export function buildReplication(
+  options: MemberOptions,
+  events: MemberEvents,
+  built: StorageParts & RequestParts & SnapshotParts,
+  later: LaterParts,
+  parts: PartList,
+) {
+  const { clock, logger, transport, electionTimeoutMs } = options;
+  const { node, limits, memory, background, committer, corruption, fence, applying } = built;
+  const { queue, orphans, reads, snapshotSender, restoreApplier } = built;
+  const { stateMachine, instruments } = built.state;
+  const { database, wal, memberId } = built.state.storage;
+  const timeoutMs = requestTimeoutMs(options);
+
+  const diskWatch = new DiskWatch(logger, electionTimeoutMs);
+  const leaderWatch = new LeaderWatch({ node, transport, clock, logger, electionTimeoutMs });
+  const applyObserver = new ApplyObserver({ instruments, logger, limits });
+  const times = new RequestTimes(instruments);
+  const slowCalls = new SlowCalls({
+    times,
+    clock,
+    logger,
+    applyObserver,
+    replyMs: () => applier.replyMs(),
+    limits,
+    slowCallMs: options.slowCallMs,
+  });
+  const applier: EntryApplier = new EntryApplier({
+    stateMachine,
+    clock,
+    observe: applyObserver.observe,
+    reply: (requestId, kind, reply, origin) =>
+      later.proposer.deliver(
+        origin,
+        requestId,
+        reply,
+        kind,
+        applier.replyMs() ?? clock.monotonicMs(),
+      ),
+    onMembership: events.membershipEntry,
+  });
+  const leaseTrust =
+    options.readMode === "lease"
+      ? new LeaseTrust({ node, transport, clock, logger, patienceMs: electionTimeoutMs })
+      : null;
+  const loop: RaftLoop = new RaftLoop({
+    clock,
+    background,
+    node,
+    wal,
+    transport,
+    reads,
+    backlog: new LogBacklog({
+      node,
+      memoryLimitBytes: () => memory.limitBytes,
+      commit: (done) => committer.commit(done),
+    }),
+    forwarded: new ForwardedCommands({ queue, origin: originOf(memberId), database }),
+    tickIntervalMs: options.heartbeatIntervalMs,
+    leaseTrust,
+    proposalTimeoutMs: timeoutMs,
+    apply: (entry, nowMs) => {
+      // An error leaves this set, because the entry may then be half applied.
+      applying.isActive = true;
+      const restore = stateMachine.restoreAt(entry);
+      const isDone =
+        restore === null ? applier.apply(entry, nowMs) : restoreApplier.apply(entry, restore);
+      applying.isActive = false;
+      return isDone;
+    },
+    applyLimit: () =>
+      committer.hasRoom() && corruption.cause === null && !restoreApplier.isWaiting
+        ? fence.applyLimit()
+        : 0,
+    onTurn: () => memory.note(),
+    onLateHeartbeat: (gapMs) => {
+      const { configuration } = node.raft;
+      const intervalMs = options.heartbeatIntervalMs;
+      warnOfLateHeartbeat(logger, { memberId: node.memberId, configuration, intervalMs }, gapMs);
+    },
+    onTick: () => {
+      diskWatch.note(loop.diskStalledMs());
+      leaderWatch.note();
+    },
+    onApplied: () => {
+      memory.note();
+      orphans.onApplied();
+      events.applied();
+    },
+    onPaused: () => committer.spillIfNeeded(),
+    sendSnapshot: (message) => snapshotSender.send(message),
+    installSnapshot: events.snapshotReceived,
+  });
+  parts.add(loop);
+
+  return { diskWatch, applyObserver, times, slowCalls, applier, loop };
+}
