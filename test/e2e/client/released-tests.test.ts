@@ -21,6 +21,12 @@ const EDITS = [
   ["availability.test.ts", "[false, 3]", "[false, 2]"],
 ];
 
+/** Returns the edit that makes a released test import one of today's modules. */
+function importToday(name: string, specifier: string): string[] {
+  const path = join(repositoryDirectory, "src", "client", "public", specifier);
+  return [name, JSON.stringify(specifier), JSON.stringify(path)];
+}
+
 const RELEASES = [
   {
     commit: "3a1f89b",
@@ -52,6 +58,10 @@ const RELEASES = [
     commit: "b3f5018",
     entryPoints: ["index.ts"],
     scenarios: "test/e2e/client/scenarios.ts",
+    // These tests run a member in their own process, which must be today's.
+    edits: ["../../api/index.ts", "../../server/testing/member-world.ts", "../index.ts"].map(
+      (specifier) => importToday("ttl.test.ts", specifier),
+    ),
   },
 ];
 
