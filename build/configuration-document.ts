@@ -3,8 +3,8 @@
  * is up to date.
  */
 import { join } from "node:path";
+import { RUNTIME_FLAGS } from "../src/base/runtime-flags.ts";
 import { EARLIER_NAMES, EXPERIMENTAL_NAMES, GATE_FLAGS } from "../src/cli/member/flag-aliases.ts";
-import { RUNTIME_FLAGS } from "../src/member/runtime/runtime-settings.ts";
 import { GATES } from "../src/member/settings/feature-gates.ts";
 import type { FlagRow } from "../src/member/settings/flag-row.ts";
 import { FLAG_GROUPS, FLAGS } from "../src/member/settings/flag-table.ts";

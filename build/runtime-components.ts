@@ -3,7 +3,7 @@
  * LICENSE.md, scripts/build/deps and Cargo.lock in Bun's repository. It is a superset for any one executable, because
  * some entries belong to one platform or to a feature that `--trim` removes. Bun's own tools (package manager, test
  * runner, type checker, linter and formatter) are trimmed, and what only they use is not listed.
- * docs/reference/releases.md says which entries were verified, and against what.
+ * docs/internals/releases.md says which entries were verified, and against what.
  */
 export interface RuntimeComponent {
   readonly name: string;

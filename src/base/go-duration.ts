@@ -13,6 +13,12 @@ export function parseDurationMs(text: string): Parsed<number> {
   return { failure: `time: ${reason} in duration ${goQuoteText(text)}` };
 }
 
+/** Converts a duration such as 5m to whole seconds, rounding up. Any other text is returned unchanged. */
+export function secondsText(text: string): string {
+  const parsed = parseDurationMs(text);
+  return "failure" in parsed ? text : String(Math.ceil(parsed.value / 1000));
+}
+
 /** Formats a duration like Go's Duration.String. */
 export function durationText(milliseconds: number): string {
   const total = Math.round(Math.abs(milliseconds) * 1e6);

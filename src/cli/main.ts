@@ -5,11 +5,18 @@
  */
 import { basename } from "node:path";
 import { failureText } from "./args/failure-text.ts";
+import { withManualPaths } from "./manual-path.ts";
 import { processIo } from "./process-io.ts";
 import { rawArguments } from "./raw-arguments.ts";
 import { exitOnUnhandledSignals, liveThroughSignals } from "./signals.ts";
 
 const HELP = `cairn is a distributed key-value store that speaks etcd's v3 API.
+
+Examples:
+  cairn server --compact-when-full   run a single member on localhost:2379
+  cairn ctl put greeting hello       write a key, from another terminal
+  cairn ctl get greeting             read it back
+  cairn ctl doctor                   find problems, and see how to fix them
 
 Usage:
   cairn server [flags]     run a member (same as etcd)
@@ -23,7 +30,9 @@ Usage:
   cairn chart <command>    run a hook of the Helm chart
   cairn version            print the version
 
-Run "cairn server -h" or "cairn ctl -h" for more help.
+Add --help to any command for its flags.
+A running member serves a web console at http://localhost:2379/console.
+The manual starts at docs/README.md.
 `;
 
 const PROGRAMS: Readonly<Record<string, string>> = {
@@ -57,11 +66,11 @@ async function main(): Promise<number> {
       return (await import("./follow/run-follow.ts")).runFollow(args);
     case "version":
     case "--version":
-      return (await import("./member/version-text.ts")).printVersion();
+      return (await import("./member/version-text.ts")).printRelease();
     case "help":
     case "-h":
     case "--help":
-      process.stdout.write(HELP);
+      process.stdout.write(withManualPaths(HELP));
       return 0;
     default:
       return complainOf(program);
@@ -72,7 +81,7 @@ async function complainOf(word: string): Promise<number> {
   const { meantCommands } = await import("./meant-commands.ts");
   const meant = await meantCommands(word);
   const hint = `Did you mean this?\n${meant.map((command) => `\t${command}\n`).join("")}`;
-  const more = meant.length === 0 ? HELP : hint;
+  const more = meant.length === 0 ? withManualPaths(HELP) : hint;
   process.stderr.write(`cairn: unknown command "${word}"\n\n${more}`);
   return 1;
 }

@@ -3,5 +3,10 @@ import { basename } from "node:path";
 
 /** Returns the words by which the user has called a program of etcd: its own name, or that of cairn's command. */
 export function calledName(ofEtcd: string, ofCairn: string): string {
-  return basename(process.argv0, ".exe") === "cairn" ? ofCairn : ofEtcd;
+  return isCalledCairn() ? ofCairn : ofEtcd;
+}
+
+/** Returns false under the names of etcd's programs, whose help and errors must stay like etcd's. */
+export function isCalledCairn(): boolean {
+  return basename(process.argv0, ".exe") === "cairn";
 }

@@ -7,7 +7,9 @@
 import { parseDurationMs } from "../../base/go-duration.ts";
 import { clampToSafe, parseBool, parseInt64, parseUint64 } from "../../base/go-number.ts";
 import { goQuoteText } from "../../base/go-quote-text.ts";
+import { isCalledCairn } from "./called-name.ts";
 import type { FlagSpec } from "./flag.ts";
+import { parseTtlSeconds } from "./ttl-seconds.ts";
 
 type FlagValue = string | boolean | number | string[];
 
@@ -172,21 +174,18 @@ function assign(state: FlagState, text: string): string | null {
       state.value = parsed.value;
       return null;
     }
-    case "int64": {
-      const parsed = parseInt64(text, 0);
-      if ("failure" in parsed) return parsed.failure;
-      state.value = clampToSafe(parsed.value);
-      return null;
-    }
+    case "int64":
     case "uint64": {
-      const parsed = parseUint64(text, 0);
+      const parseInteger = state.spec.kind === "int64" ? parseInt64 : parseUint64;
+      const parse = (digits: string) => parseInteger(digits, 0);
+      const parsed = state.spec.isTtl === true ? parseTtlSeconds(text, parse) : parse(text);
       if ("failure" in parsed) return parsed.failure;
       state.value = clampToSafe(parsed.value);
       return null;
     }
     case "duration": {
       const parsed = parseDurationMs(text);
-      if ("failure" in parsed) return parsed.failure;
+      if ("failure" in parsed) return isCalledCairn() ? durationAdvice(text) : parsed.failure;
       state.value = parsed.value;
       return null;
     }
@@ -196,6 +195,12 @@ function assign(state: FlagState, text: string): string | null {
       return null;
     }
   }
+}
+
+function durationAdvice(text: string): string {
+  return /^\d+(\.\d+)?$/.test(text)
+    ? `missing unit; write ${text}s for seconds or ${text}m for minutes`
+    : "expected a duration, such as 90s, 15m or 7d";
 }
 
 /** List values are separated by commas; an item with a comma stands in double quotes. */

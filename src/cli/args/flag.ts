@@ -12,6 +12,8 @@ export interface FlagSpec {
   readonly persistent?: boolean;
   /** True when the command refuses to run without the flag. */
   readonly required?: boolean;
+  /** True for an integer flag that is a TTL in seconds. */
+  readonly isTtl?: boolean;
 }
 
 export function boolFlag(name: string, usage: string, value = false): FlagSpec {

@@ -6,7 +6,7 @@ export {
   parseInt64,
   parseUint64,
 } from "../../base/go-number.ts";
-export { calledName } from "./called-name.ts";
+export { calledName, isCalledCairn } from "./called-name.ts";
 export { cobraHelp, flagUsages, groupedHelp, groupedUsage } from "./cobra-help.ts";
 export type { Command, CommandGroup, CommandPath } from "./command.ts";
 export { inheritedFlags, localFlags } from "./command.ts";
@@ -21,3 +21,4 @@ export { helpCommand } from "./help-command.ts";
 export { outputVersionFlag } from "./output-flag.ts";
 export { type Program, runCommand } from "./run-command.ts";
 export { type HelpVersions, sectionsHelp } from "./sections-help.ts";
+export { parseTtlSeconds, TTL_HELP } from "./ttl-seconds.ts";

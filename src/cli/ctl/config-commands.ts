@@ -1,5 +1,6 @@
 /** `config`: shows and changes settings of all members while they run. */
 import type { Setting } from "../../api/index.ts";
+import { RUNTIME_FLAGS } from "../../base/runtime-flags.ts";
 import { badArguments, type Command, type FlagSet } from "../args/index.ts";
 import { jsonList, jsonObject, jsonString, parseBinarySize, tableText } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
@@ -24,6 +25,7 @@ export const configCommand: Command<ControlContext> = {
       name: "set",
       usage: "<name> <value>",
       short: "Changes a setting on all members, overriding their flags",
+      long: `Changes one of these settings on all members:\n\n  ${RUNTIME_FLAGS.join("\n  ")}`,
       async run(context, flags) {
         const [name, value] = wordsOf(flags, 2, "config set requires a name and a value");
         if (value === "")

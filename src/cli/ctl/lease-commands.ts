@@ -9,6 +9,8 @@ import {
   ExitCode,
   ExitError,
   parseInt64,
+  parseTtlSeconds,
+  TTL_HELP,
 } from "../args/index.ts";
 import type { ControlContext } from "./context.ts";
 import { leaseText } from "./printers/lease-text.ts";
@@ -17,10 +19,10 @@ import { errorText, exitErrorOf, type Session, withSession } from "./session.ts"
 const grant: Command<ControlContext> = {
   name: "grant",
   usage: "<ttl>",
-  short: "Creates a lease with a TTL in seconds",
+  short: `Creates a lease with a TTL ${TTL_HELP}`,
   async run(context, flags) {
     if (flags.words.length !== 1) badArguments("lease grant command needs TTL argument");
-    const ttl = parseInt64(flags.words[0]!, 10);
+    const ttl = parseTtlSeconds(flags.words[0]!, (text) => parseInt64(text, 10));
     if ("failure" in ttl) return badArguments(`bad TTL (${ttl.failure})`);
     await withSession(context, flags, async ({ client, printer, bounded }) => {
       const response = await client.lease

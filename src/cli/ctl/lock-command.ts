@@ -1,5 +1,12 @@
 /** `lock`: holds a lock until the program ends, or while another program runs. */
-import { badArguments, type Command, ExitCode, ExitError, int64Flag } from "../args/index.ts";
+import {
+  badArguments,
+  type Command,
+  ExitCode,
+  ExitError,
+  int64Flag,
+  TTL_HELP,
+} from "../args/index.ts";
 import { argumentOfBytes, bytesOfArgument } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
 import { type HeldLease, withHeldLease } from "./held-lease.ts";
@@ -17,9 +24,10 @@ export const lockCommand: Command<ControlContext> = {
     {
       ...int64Flag(
         "ttl",
-        "session TTL in seconds; if this process dies, the lock is released after this time",
+        `session TTL ${TTL_HELP}; if this process dies, the lock is released after this time`,
       ),
       default: "10",
+      isTtl: true,
     },
   ],
   async run(context, flags) {

@@ -10,6 +10,7 @@ import {
   groupedHelp,
   groupedUsage,
   helpCommand,
+  isCalledCairn,
   type Program,
   runCommand,
   sectionsHelp,
@@ -125,9 +126,20 @@ const GROUPS: readonly CommandGroup<ControlContext>[] = [
   },
 ];
 
+const EXAMPLES = [
+  ["Write a key that expires in an hour", "cairn ctl put /app/color red --ttl 1h"],
+  ["Read all keys with a prefix", "cairn ctl get --prefix /app/"],
+  ["Find problems in a cluster, and see how to fix them", "cairn ctl doctor"],
+  [
+    "Connect to another address, with a certificate",
+    "cairn ctl --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert me.crt --key me.key get /a",
+  ],
+] as const;
+
 const root: Command<ControlContext> = {
   name: calledName("etcdctl", "cairn ctl"),
   short: "A command line client for etcd and cairn",
+  ...(isCalledCairn() && { examples: EXAMPLES }),
   flags: GLOBAL_FLAGS,
   commands: GROUPS.flatMap(({ commands }) => commands),
   groups: GROUPS,

@@ -8,6 +8,7 @@ import { EtcdTransport, Identity } from "../../migrate/follow/index.ts";
 import { dialWith } from "../../peer/index.ts";
 import { type MemberEdge, type MemberOptions, StartProblem } from "../../server/index.ts";
 import type { CertificateReload } from "../../tls/index.ts";
+import { withManualPaths } from "../manual-path.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "../member/refuse.ts";
 import { runMember } from "../member/run-member.ts";
 import { readSettings } from "../member/serve.ts";
@@ -19,7 +20,7 @@ import { type Joined, SourceCluster } from "./source-cluster.ts";
 
 export async function runFollow(args: readonly string[]): Promise<number> {
   if (args.some((word) => ["-h", "--help", "help"].includes(word))) {
-    process.stdout.write(FOLLOW_HELP);
+    process.stdout.write(withManualPaths(FOLLOW_HELP));
     return EXIT_OK;
   }
   const given = parseFollowArguments(args, process.env);

@@ -14,6 +14,7 @@ const GO_TYPES: Readonly<Record<string, string>> = {
 const KIND_TYPES: Readonly<Record<FlagKind, string>> = {
   string: "string",
   uint: "uint",
+  seconds: "uint",
   uint32: "uint32",
   size: "string",
   int: "int",

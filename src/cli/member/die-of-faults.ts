@@ -13,6 +13,7 @@ import { ForkedHistory, LostLog } from "../../raft/index.ts";
 import { StartProblem } from "../../server/index.ts";
 import { UnknownEtcdVersion } from "../../state/machine/index.ts";
 import { WalDamage } from "../../wal/index.ts";
+import { withManualPaths } from "../manual-path.ts";
 import { EXIT_FAILED } from "./refuse.ts";
 
 export const DAMAGED_DATA =
@@ -68,13 +69,13 @@ export function dieOfFaults(
     } else if (error instanceof UnarchivedWrites) {
       log.fatal("stopped before all writes were archived", { error: error.message });
     } else if (error instanceof ForkedHistory) {
-      const fields = { error: error.message, "what-to-do": AFTER_FORK };
+      const fields = { error: error.message, "what-to-do": withManualPaths(AFTER_FORK) };
       log.fatal(
         "two members have diverging histories; exiting to avoid overwriting either history",
         fields,
       );
     } else if (error instanceof LostLog) {
-      const fields = { error: error.message, "what-to-do": AFTER_LOSS };
+      const fields = { error: error.message, "what-to-do": withManualPaths(AFTER_LOSS) };
       log.fatal(
         "this member has lost log entries that it acknowledged; exiting to avoid further data loss",
         fields,

@@ -2,7 +2,7 @@
 import { createLogger, type RootLogger } from "../../io/bun/log/index.ts";
 import type { ConfigProblem, Notice } from "../../member/settings/index.ts";
 import { shownArguments } from "./shown-arguments.ts";
-import { USAGE } from "./usage.ts";
+import { usageText } from "./usage.ts";
 
 export const EXIT_OK = 0;
 export const EXIT_FAILED = 1;
@@ -16,7 +16,7 @@ export function refuse(
 ): number {
   switch (problem.kind) {
     case "usage":
-      process.stderr.write(`${problem.message}\n${USAGE}`);
+      process.stderr.write(`${problem.message}\n${usageText()}`);
       return EXIT_USAGE;
     case "panic":
       process.stderr.write(`panic: ${problem.message}\n`);

@@ -19,7 +19,7 @@ import { parseArguments } from "./parse-arguments.ts";
 import { EXIT_OK, refuse, sayNotices } from "./refuse.ts";
 import { settingsOf } from "./settings-of.ts";
 import { shownArguments } from "./shown-arguments.ts";
-import { flagHelp, USAGE } from "./usage.ts";
+import { printHelp } from "./usage.ts";
 import { printVersion } from "./version-text.ts";
 
 const VERIFY_WORDS: ReadonlySet<string> = new Set(["all", "assert"]);
@@ -51,8 +51,7 @@ export async function readSettings(
   const line = parseArguments(args);
   if (line instanceof ConfigProblem) return refuse(line, [], args);
   if (line.help) {
-    process.stderr.write(`${USAGE}\n`);
-    process.stdout.write(flagHelp());
+    printHelp();
     return EXIT_OK;
   }
   if (wantsVersion(line.given)) return printVersion();

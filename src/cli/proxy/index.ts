@@ -130,11 +130,14 @@ const grpcProxyFlags: FlagSpec[] = [
     "resolver-prefix",
     "key prefix under which the proxies of a group register themselves",
   ),
-  numberFlag(
-    "resolver-ttl",
-    "TTL of the registration in seconds; a stopped proxy leaves the member list after this time",
-    0,
-  ),
+  {
+    ...numberFlag(
+      "resolver-ttl",
+      "TTL of the registration in seconds; a stopped proxy leaves the member list after this time",
+      0,
+    ),
+    isTtl: true,
+  },
   boolFlag(
     "experimental-serializable-ordering",
     "ensure that serializable reads never return an older revision than a previous read",

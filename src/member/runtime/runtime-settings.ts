@@ -3,6 +3,7 @@
  */
 
 import { durationText, parseDurationMs } from "../../base/go-duration.ts";
+import { RUNTIME_FLAGS } from "../../base/runtime-flags.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { PEER_LIMITS } from "../../peer/index.ts";
 import type { ChangingLimits, SettingsReader } from "../../server/index.ts";
@@ -12,19 +13,6 @@ import { type Config, FLAGS } from "../settings/flag-table.ts";
 import { readValue } from "../settings/flag-values.ts";
 import { quotaBytesOf } from "../settings/quota.ts";
 import { retentionOf, retentionWarning } from "../settings/retention.ts";
-
-export const RUNTIME_FLAGS = [
-  "quota-backend-bytes",
-  "compact-when-full",
-  "auto-disarm",
-  "max-request-bytes",
-  "max-txn-ops",
-  "max-learners",
-  "auto-compaction-mode",
-  "auto-compaction-retention",
-  "warning-apply-duration",
-  "log-level",
-] as const;
 
 /** A lower limit might refuse the request that raises it again. */
 const REQUEST_BYTES_MIN = 4096;

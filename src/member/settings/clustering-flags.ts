@@ -177,7 +177,7 @@ export const clustering = [
     "join-secret-file",
     "string",
     "",
-    "cairn: file with the secrets of which a self-managed member's peers need one. " +
+    "cairn: file with the join secrets. A self-managed member accepts only peers that know one. " +
       "The word none also admits peers without a secret.",
   ),
   row(

@@ -16,6 +16,8 @@ export interface KindValues {
   size: number;
   /** Number from 0 up to, but not including, 1. */
   share: number;
+  /** Seconds; also accepts a duration, such as 5m. */
+  seconds: number;
   /** Milliseconds. */
   duration: number;
   /** Sorted URLs without duplicates. */

@@ -1,5 +1,5 @@
 /** Parses flag values by the rules of Go's flag package and etcd, with their error messages. */
-import { parseDurationMs } from "../../base/go-duration.ts";
+import { parseDurationMs, secondsText } from "../../base/go-duration.ts";
 import {
   clampToSafe,
   type Parsed,
@@ -27,6 +27,8 @@ export function readValue(flag: FlagRow, text: string): Parsed<FlagValue> {
       return orParseError(parseBool(text));
     case "uint":
       return orParseError(numberOf(parseUint64(text, BASE_BY_PREFIX)));
+    case "seconds":
+      return orParseError(numberOf(parseUint64(secondsText(text), BASE_BY_PREFIX)));
     case "int":
       return orParseError(numberOf(parseInt64(text, BASE_BY_PREFIX)));
     case "uint32":

@@ -135,7 +135,7 @@ export const security = [
   ),
   row(
     "auth-token-ttl",
-    "uint",
+    "seconds",
     "300",
     "Time in seconds after which an unused simple token expires.",
   ),

@@ -126,6 +126,14 @@ export const newerDivergences: readonly Divergence[] = [
     cairn: "Tokens and passwords appear as `***`. `/debug/vars` only shows harmless values",
   },
   {
+    id: "enable-pprof",
+    section: "latest",
+    topic: "`--enable-pprof`",
+    etcd: "Serves Go's profiles",
+    cairn:
+      "No profiles. Without authentication, it opens `/debug/top`, with key names, to everyone",
+  },
+  {
     id: "order-of-checks",
     section: "details",
     topic: "Order of the checks in `/livez` and `/readyz`",

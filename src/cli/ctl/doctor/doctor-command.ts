@@ -18,6 +18,7 @@ import {
 } from "../../../inspect/doctor/index.ts";
 import { endsOf } from "../../../tls/index.ts";
 import { badArguments, type Command, ExitCode, ExitError, stringFlag } from "../../args/index.ts";
+import { withManualPaths } from "../../manual-path.ts";
 import { plainLine } from "../../output/plain-line.ts";
 import type { ControlContext } from "../context.ts";
 import { onlyWith } from "../endpoint-commands.ts";
@@ -203,7 +204,8 @@ function report(
   } else {
     for (const { severity, what, remedy } of findings) {
       const word = severity === "fault" ? "BROKEN" : "RISK  ";
-      io.stdout.write(`${word}  ${plainLine(what)}\n        ${plainLine(remedy)}\n`);
+      const advice = plainLine(withManualPaths(remedy));
+      io.stdout.write(`${word}  ${plainLine(what)}\n        ${advice}\n`);
     }
     const questions = `${checks.length} checks run`;
     for (const sentence of unchecked) io.stdout.write(`NOTE    ${plainLine(sentence)}\n`);

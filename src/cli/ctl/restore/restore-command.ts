@@ -17,7 +17,8 @@ export const restoreCommand: Command<ControlContext> = {
   short: "Restores the keys of a running cluster from its archive, a snapshot or another archive",
   long:
     "Shows what would change, and asks before it replaces all keys. The members, settings, quotas, users\n" +
-    "and roles stay. Leases are dropped with their keys, the revision is raised, and watches are canceled.\n" +
+    "and roles stay. The revision is raised, and watches are canceled. Keys with a ttl keep their deadline,\n" +
+    "but other leases are dropped with their keys.\n" +
     "A cluster that was started with --await-restore also gets the source's settings and prefix quotas.\n" +
     "If the cluster has an archive, another restore can undo this one. Requires the root role.\n\n" +
     "  restore --at 10m\n" +
