@@ -6,6 +6,7 @@ export interface Manifest {
   readonly version: string;
   readonly license: string;
   readonly private: boolean;
+  readonly files: readonly string[];
   readonly scripts: object;
   readonly devDependencies: object;
 }
@@ -21,7 +22,12 @@ export function toJson(value: object): string {
 /** The manifest of a release archive, which has its executable inside: that of the clone without its tools. */
 export function archiveManifest(manifest: Manifest): object {
   const { private: _isPrivate, scripts: _scripts, devDependencies: _tools, ...kept } = manifest;
-  return { ...kept, bin: { cairn: "lib/command.js" }, files: ["lib"] };
+  return { ...kept, bin: { cairn: "lib/command.js" }, files: packedFiles(manifest) };
+}
+
+/** The libraries and the manual. The clone's `bin` is only needed before a build. */
+function packedFiles({ files }: Manifest): string[] {
+  return files.filter((path) => !path.startsWith("build/"));
 }
 
 /**
@@ -31,7 +37,7 @@ export function archiveManifest(manifest: Manifest): object {
 export function mainManifest(manifest: Manifest): object {
   return {
     ...archiveManifest(manifest),
-    files: ["lib", "!lib/cairn", "!lib/cairn.exe", "!lib/member-thread-*"],
+    files: [...packedFiles(manifest), "!lib/cairn", "!lib/cairn.exe", "!lib/member-thread-*"],
   };
 }
 

@@ -44,6 +44,20 @@ test("every link of a document leads to a file and a heading", () => {
   expect(wrong).toEqual([]);
 });
 
+test("the npm package has every file that its README and the pages for users link to", () => {
+  const isPacked = (path) =>
+    ["README.md", ...manifest.files].some((each) => `${path}/`.startsWith(`${each}/`));
+  const wrong = documents
+    .filter(({ path }) => /^(README|deploy\/|examples\/|docs\/(?!internals\/|ARCH))/.test(path))
+    .flatMap(({ path, text }) =>
+      Array.from(text.matchAll(/(?:\]\(|src=")(?!\w+:)([^)"#\s]+)/g), ([, link]) =>
+        posix.join(posix.dirname(path), link),
+      ),
+    )
+    .filter((target) => !isPacked(target));
+  expect(wrong).toEqual([]);
+});
+
 /** Pages that the messages, alerts and configuration files of released versions name. */
 const RELEASED_LINKS = [
   "docs/configuration.md",
