@@ -12,7 +12,7 @@ import { concatSteps } from "./slices.ts";
 export interface Mark {
   readonly wallMs: number;
   readonly index: number;
-  /** Revision at that time. It lags behind the entry if that was not applied yet. */
+  /** Revision at that time. It lags behind an entry that was not applied yet, and may be ahead at the end of a term. */
   readonly revision: number;
   /**
    * Time before which none of the entries since the previous mark was acknowledged; 0 if that is

@@ -25,6 +25,7 @@ import { type Mark, type Takeover, WriterState } from "../format/log-object.ts";
 import type { Base } from "../format/manifests.ts";
 import { TIME_PRECISION_MS, type TimeFilter } from "../timeline/clock-steps.ts";
 import { type Moment, missingTime } from "../timeline/find-moment.ts";
+import { checkMark } from "./check-mark.ts";
 
 const PAGE_CACHE_BYTES = 256 << 20;
 const COMMIT_WRITES = 100_000;
@@ -70,6 +71,8 @@ export interface Replayed {
   readonly isBeforeRestore: boolean;
   /** See `Restored.caveat`. */
   readonly caveat: string | null;
+  /** See `Restored.divergence`. */
+  readonly divergence: string | null;
   /** State in memory, for a member that starts from the file at once. */
   readonly state: ReplicatedState;
 }
@@ -109,8 +112,8 @@ export async function replayLog(options: ReplayOptions): Promise<Replayed> {
     const revision = state.store.revision();
     const mark = { ...replay.mark, index: database.appliedIndex(), revision };
     database.close();
-    const { isDone: isReached, isBeforeRestore, caveat } = replay;
-    return { mark, isReached, isBeforeRestore, caveat, state };
+    const { isDone: isReached, isBeforeRestore, caveat, divergence } = replay;
+    return { mark, isReached, isBeforeRestore, caveat, divergence, state };
   } catch (error) {
     // A commit may have failed halfway, so the database cannot be closed as usual.
     await new Promise<void>((done) => database.abandon(error as Error, done));
@@ -198,6 +201,7 @@ class Replay {
   isDone = false;
   isBeforeRestore = false;
   caveat: string | null = null;
+  divergence: string | null = null;
   readonly #isTrusted: TimeFilter;
   /** Latest time by which exactly the applied entries had been acknowledged. */
   #exactMs: number;
@@ -230,14 +234,8 @@ class Replay {
   }
 
   /** Returns true when the moment is reached. */
-  async add({
-    entries,
-    marks,
-    takeover,
-    isComplete,
-    state,
-    wallMs = 0,
-  }: ReadLogObject): Promise<boolean> {
+  async add(object: ReadLogObject): Promise<boolean> {
+    const { entries, marks, takeover, isComplete, state, wallMs = 0 } = object;
     // The command that ends a timeline acknowledges no writes.
     if (!takeover?.successor) {
       this.#isComplete = isComplete;
@@ -252,12 +250,16 @@ class Replay {
       this.#waiting.push(entry);
       this.#waitingBytes += entry.data.length;
     }
-    for (const mark of marks) {
+    for (const [position, mark] of marks.entries()) {
       if (this.#moment.kind === "time" && !this.#isBefore(mark, this.#moment.wallMs)) {
         if (this.isDone) return true;
         continue;
       }
       await this.#applyTo(mark.index);
+      // A replay without compactions is not meant to reproduce the cluster's state.
+      if (!this.#keepsHistory && this.state.stateMachine.appliedIndex() >= mark.index) {
+        this.divergence ??= checkMark(object, position, this.state.store.revision());
+      }
       if (this.isDone) {
         // The last applied entry has the time of this mark, even if the mark covers later ones.
         if (this.state.database.appliedIndex() > this.mark.index) this.mark = mark;

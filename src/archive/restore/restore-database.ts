@@ -69,6 +69,8 @@ export interface Restored {
   readonly replay: ReplaySettings;
   /** Explains why the state may lack writes that were acknowledged before; null if it cannot. */
   readonly caveat: string | null;
+  /** Names the first place where the replay provably differs from the cluster's history. `caveat` includes it. */
+  readonly divergence: string | null;
   /** False if the timeline ended before the replay saw anything later than the moment. */
   readonly isReached: boolean;
   /** State in memory, for a member that starts from the file at once. */
@@ -101,7 +103,7 @@ export async function restoreDatabase(
   let entry = base.mark.index;
   let isApplied = false;
   let end: Position | null = null;
-  const { mark, isReached, isBeforeRestore, caveat, state } = await replayLog({
+  const replayed = await replayLog({
     disk,
     path,
     fetchImage: (id, file) =>
@@ -140,12 +142,14 @@ export async function restoreDatabase(
       checkpoint?.close();
       if (hasIndex && takeOver === undefined) disk.remove(indexPath);
     });
+  const { mark, isReached, isBeforeRestore, caveat, state } = replayed;
+  const divergence = replayed.divergence && `in timeline ${timeline}, ${replayed.divergence}`;
   if (moment.kind === "revision" && !isReached) {
-    throw new MissingMoment(
-      `the archive does not contain revision ${moment.revision}: it ends at revision ${mark.revision}`,
-    );
+    const message = `the archive does not contain revision ${moment.revision}: it ends at revision ${mark.revision}`;
+    throw new MissingMoment(divergence === null ? message : `${message}; ${divergence}`);
   }
   located?.confirm?.({ mark, isReached, caveat });
+  if (divergence !== null) caveats.push(divergence);
   if (caveat !== null) caveats.push(caveat);
   if (moment.kind === "time" && options.checksClock === true) {
     const warning = await checkMemberClock(archive, timeline, begun?.wallMs ?? 0, moment.wallMs);
@@ -159,7 +163,15 @@ export async function restoreDatabase(
     );
   }
   const { replay } = base;
-  return { timeline, mark, replay, caveat: caveats.join("; ") || null, isReached, state };
+  return {
+    timeline,
+    mark,
+    replay,
+    caveat: caveats.join("; ") || null,
+    divergence,
+    isReached,
+    state,
+  };
 }
 
 /** Fetches the newest base before the moment. If it is damaged, an older one with a longer log does as well. */

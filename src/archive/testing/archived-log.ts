@@ -71,7 +71,8 @@ export class ArchivedLog {
     const disk = new FaultDisk();
     const moment = { kind: "entry", index } as const;
     const options = { disk, path: "db", moment, timeline, onProgress: () => {} };
-    await restoreDatabase(this.files, options);
+    const { divergence } = await restoreDatabase(this.files, options);
+    if (divergence !== null) throw new Error(divergence);
     return hashOf(new MachineFixture(disk));
   }
 

@@ -6,6 +6,7 @@ import { type Clock, type Logger, pause } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError } from "../format/archive-problem.ts";
 import type { Proof } from "../format/manifests.ts";
+import { reportsDivergence } from "../restore/check-mark.ts";
 import { findCorruption } from "../restore/verify.ts";
 import { hasDatabase } from "../timeline/find-moment.ts";
 import type { LogSource, StateHash } from "../timeline/log-source.ts";
@@ -50,7 +51,7 @@ export class Prover {
   #proofs: Proofs | null = null;
   #begunMs = 0;
 
-  /** `onCorrupt` is called if a test has failed because an object is corrupt. */
+  /** `onCorrupt` is called if a test has failed because an object is corrupt, or the log gives another history. */
   constructor(parts: ProverParts, onCorrupt: (reason: string) => void) {
     this.#parts = parts;
     this.#onCorrupt = onCorrupt;
@@ -112,7 +113,7 @@ export class Prover {
       if (proof === null) return;
       this.#proofs = await storeProof(archive, timeline, proof, this.#proofs);
       if (proof.problem === "") this.#dueMs = clock.monotonicMs() + proofIntervalMs;
-      else await this.#reportCorruption(timeline);
+      else await this.#reportCorruption(timeline, proof.problem);
     } catch (error) {
       if (!isArchiveError(error)) throw error;
       logger.warn("failed to run the restore test", { error: (error as Error).message });
@@ -120,8 +121,9 @@ export class Prover {
   }
 
   /** A test also fails for lack of disk space or memory, which a new base would not change. */
-  async #reportCorruption(timeline: string): Promise<void> {
-    const reason = await findCorruption(this.#parts.archive, timeline);
+  async #reportCorruption(timeline: string, problem: string): Promise<void> {
+    const { archive } = this.#parts;
+    const reason = reportsDivergence(problem) ? problem : await findCorruption(archive, timeline);
     if (reason !== null && timeline === this.#end?.timeline) this.#onCorrupt(reason);
   }
 

@@ -41,7 +41,7 @@ export async function rehearse(
   const disk = new BunDisk();
   await withScratchDirectory(disk, flags, async (directory) => {
     const path = join(directory, "db");
-    const { mark, caveat } = await restoreDatabase(archive, {
+    const { mark, caveat, divergence } = await restoreDatabase(archive, {
       disk,
       path,
       moment,
@@ -59,6 +59,7 @@ export async function rehearse(
       io.stdout.write(`${JSON.stringify({ source, warnings: caveat === null ? [] : [caveat] })}\n`);
       return;
     }
+    if (divergence !== null) throw new ExitError(ExitCode.error, divergence);
     if (caveat !== null) io.stderr.write(`${caveat}\n`);
     const found = await hashOf(disk, path, revision, pause);
     const { hash, hashRevision, compactRevision } = found;

@@ -131,7 +131,11 @@ async function restoreFrom(
   let taken: Omit<RestoredMember, "earlier"> | undefined;
   let successor: string | null = null;
   let corruption: string | undefined;
-  const { mark, state: earlier } = await restoreDatabase(archive, {
+  const {
+    mark,
+    divergence,
+    state: earlier,
+  } = await restoreDatabase(archive, {
     disk,
     path,
     moment: { kind: "newest" },
@@ -176,6 +180,11 @@ async function restoreFrom(
     throw new StartProblem(
       `${archive.store.url} does not list its latest objects yet: start the member again`,
     );
+  }
+  if (divergence !== null) {
+    logger.error("the restored state differs from the state that the cluster had", {
+      error: divergence,
+    });
   }
   const next = `${dataDirectory}/${NEXT}`;
   if (disk.exists(next)) disk.remove(next);

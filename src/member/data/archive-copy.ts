@@ -163,7 +163,7 @@ async function restore(
   logger.info("restoring the database from the archive", { timeline, index: last.index });
   disk.makeDirectory(directory);
   try {
-    const { mark, state } = await restoreDatabase(archive, {
+    const { mark, divergence, state } = await restoreDatabase(archive, {
       disk,
       path,
       timeline,
@@ -174,6 +174,11 @@ async function restore(
     });
     state.store.discard();
     state.lessor.discard();
+    if (divergence !== null) {
+      logger.error("the restored state differs from the state that the cluster had", {
+        error: divergence,
+      });
+    }
     await findEndOf(archive, epoch);
     if (mark.index !== last.index) {
       throw new Unusable(`the restore ended at entry ${mark.index} instead of ${last.index}`);

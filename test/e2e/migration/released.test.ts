@@ -32,8 +32,12 @@ function archiveFlags(directory) {
   return [`--archive=file://${join(directory, "archive")}`, `--archive-key-file=${keyFile}`];
 }
 
-/** Starts a member, and returns what clients can see of its store. */
 async function readStore(...flags) {
+  return (await readMember(...flags)).content;
+}
+
+/** Starts a member, and returns what clients can see of its store, and the log of its start. */
+async function readMember(...flags) {
   const endpoint = `127.0.0.1:${await freePort()}`;
   const member = await start([
     "--name=m1",
@@ -43,7 +47,7 @@ async function readStore(...flags) {
     ...flags,
   ]);
   try {
-    return await contentOf(endpoint);
+    return { content: await contentOf(endpoint), log: member.log() };
   } finally {
     member.signal("SIGTERM");
     await member.ended;
@@ -96,6 +100,26 @@ const CHECKS = {
   restored: (directory, expected) => checkDiskAndArchive(directory, expected("restored-content")),
 
   expiring: (directory, expected) => checkDiskAndArchive(directory, expected("expiring-content")),
+
+  async diverged(directory, expected) {
+    const { place, key } = expected("diverged-replay");
+    const url = `file://${join(directory, "archive")}`;
+    const run = (role, ...args) =>
+      runProgram({ cmd: [...cairnCommand(role), ...args], limitMs: WAIT_MS });
+    const tested = await run("archive", "test-restore", url);
+    expect(tested).toMatchObject({ code: 1, stderr: expect.stringContaining(place) });
+    const file = join(directory, "restored.db");
+    const restored = await run("util", "restore", `--from=${url}`, `--to-snapshot=${file}`);
+    expect(restored).toMatchObject({ code: 0, stderr: expect.stringContaining(place) });
+    const { content, log } = await readMember(
+      `--data-dir=${join(directory, "data")}`,
+      `--initial-advertise-peer-urls=${ARCHIVED_PEER_URL}`,
+      `--initial-cluster=m1=${ARCHIVED_PEER_URL}`,
+      `--archive=${url}`,
+    );
+    expect(content.keys.map((each) => each.key)).toContain(key);
+    expect(log).toContain(place);
+  },
 
   async asleep(directory, expected) {
     const cluster = await ManagedCluster.create();
