@@ -212,7 +212,7 @@ export class BatchedBuckets {
     return this.#pendingWrites > 0 || this.#indexChanged || this.#isForced;
   }
 
-  protected forceNextCommit(): void {
+  forceNextCommit(): void {
     this.#isForced = true;
   }
 

@@ -10,6 +10,7 @@ export const BATCH_MAGIC = 0x31425743; // "CWB1"
 export const FORMAT_VERSION = 1;
 export const BATCH_HEADER_BYTES = 96;
 export const RECORD_HEADER_BYTES = 24;
+/** Size of the largest segment. */
 export const DEFAULT_SEGMENT_BYTES = 64_000_000;
 /** Size of the pieces that a crash leaves either written or unwritten. */
 export const SECTOR_BYTES = 512;

@@ -81,13 +81,15 @@ test("a log that was left without room goes on once there is some", () => {
 
 test("a nearly full disk gets smaller segments, and a log of them is read again", () => {
   const full = new LogOnFullDisk(8_000_000);
+  full.write(9_000_000, 50_000);
+  expect(full.segments().at(-1)).toBe(8_000_000);
   full.leave(2_500_000);
-  const synced = full.write(9_500_000, 50_000);
+  const synced = full.write(8_000_000, 50_000);
   expect(full.failures).toEqual([]);
-  expect(synced).toBe(190);
-  expect(full.segments()[1]).toBeLessThan(2_500_000);
+  expect(synced).toBe(340);
+  expect(full.segments().at(-1)).toBeLessThan(2_500_000);
   const { entries, tornTail } = full.reopen();
-  expect([entries.length, tornTail]).toEqual([190, null]);
+  expect([entries.length, tornTail]).toEqual([340, null]);
 });
 
 test.each(["open", "write", "sync"] as const)(
@@ -127,8 +129,9 @@ test("a start removes the next segment that the process before prepared, and one
     pathIncludes: ".tmp",
     effect: { kind: "fail", code: "EIO" },
   });
+  // The close fails to remove the file.
   full.reopen();
-  expect(names()).toEqual(["next.tmp"]);
+  expect(names()).toEqual([]);
   full.disk.open(`${DIRECTORY}/unused.tmp`, { create: true }).close();
   expect(full.reopen().entries.length).toBe(50);
   expect(names()).toEqual([]);
@@ -138,7 +141,7 @@ test("the next segment is filled with zeros beside small batches, but not beside
   const prepared = (entryBytes) => {
     const log = new LogOnFullDisk(8_000_000);
     const { disk } = log;
-    log.write(5_000_000, entryBytes);
+    log.write(13_000_000, entryBytes);
     const path = `${DIRECTORY}/next.tmp`;
     return disk.exists(path) ? disk.contents(path).length : 0;
   };

@@ -9,6 +9,7 @@
  */
 import { attempt, type Disk, DiskError, type DiskFile } from "../io/index.ts";
 import { PREPARED_FILE } from "./segment-name.ts";
+import { SEGMENT_BYTES_MIN } from "./segment-sizes.ts";
 
 /**
  * Smallest portion. Its sync delays the clients of a batch: with 64 KB to 430 us at p99, with 1 MB
@@ -22,8 +23,6 @@ const LARGE_BATCH_BYTES = 32 * 1024;
 const AVERAGED_BATCHES = 16;
 /** After a failure, the log grows by a segment divided by this before the next attempt. */
 const ATTEMPTS_PER_SEGMENT = 16;
-/** Smallest segment on a disk that is nearly full. */
-const SEGMENT_BYTES_SMALLEST = 1_000_000;
 
 export interface NextSegmentEvents {
   /** Preparing failed. The log continues, and another attempt follows. */
@@ -95,22 +94,24 @@ export class NextSegment {
    */
   take(): TakenSegment {
     const file = this.#opened();
-    for (let bytes = this.#segmentBytes; ; bytes = Math.floor(bytes / 32) * 8) {
+    for (let bytes = this.#segmentBytes; ; ) {
       try {
         file.preallocate(bytes); // where preparing did not come to its end
         this.#taken = true;
         return { file, bytes: Math.max(bytes, this.#preparedBytes) };
       } catch (error) {
         const isFull = error instanceof DiskError && error.code === "ENOSPC";
-        if (!isFull || bytes / 4 < SEGMENT_BYTES_SMALLEST) throw error;
+        if (!isFull || bytes <= SEGMENT_BYTES_MIN) throw error;
+        bytes = Math.max(SEGMENT_BYTES_MIN, Math.floor(bytes / 32) * 8);
       }
     }
   }
 
-  /** Closes the file. If it was not taken, the next start removes it. */
+  /** Closes the file, and removes it unless it was taken. */
   release(): void {
     this.#released = true;
     if (!this.#syncing) this.#file?.close();
+    if (this.#file !== null && !this.#taken) attempt(() => this.#disk.remove(this.#path));
   }
 
   #prepare(lagBytes: number, filledBytes: number): void {

@@ -10,10 +10,11 @@ import { BATCH_HEADER_BYTES } from "./format.ts";
 import { Replay } from "./replay.ts";
 import { goToRestartPoint } from "./restart-point.ts";
 import { findResumePoint, isAfter, type ResumePoint } from "./resume-point.ts";
+import { segmentFileBytes } from "./segment-list.ts";
 import { PREPARED_FILE, parseSegmentName, type SegmentName, UNUSED_FILE } from "./segment-name.ts";
 import { readFirstHeader, readSegment } from "./segment-reader.ts";
 import { findHardState, skipBatches } from "./skip-batches.ts";
-import { stepBack } from "./step-back.ts";
+import { READ_BACK_BYTES_MAX, stepBack } from "./step-back.ts";
 import type { SnapshotMark, TornTail, WalRecovery } from "./types.ts";
 import { WalDamage } from "./wal-damage.ts";
 
@@ -28,8 +29,8 @@ export interface RecoveredLog {
 
 /**
  * Returns the entries after the applied index, and those after `fromIndex` if they cost little:
- * they are in a segment that is read anyway, not too far back, and intact. The database already has
- * these, so a start does not need them.
+ * they are in a segment that is read anyway or in small ones before it, not too far back, and intact.
+ * The database already has these, so a start does not need them.
  */
 export function recoverLog(
   disk: Disk,
@@ -43,7 +44,7 @@ export function recoverLog(
   try {
     return recoverFrom(disk, directory, appliedIndex, fromIndex, loadedBytesMax);
   } catch (error) {
-    if (!(error instanceof WalDamage)) throw error;
+    if (!(error instanceof WalDamage || error instanceof DiskError)) throw error;
     return recoverFrom(disk, directory, appliedIndex, appliedIndex, loadedBytesMax);
   }
 }
@@ -62,7 +63,14 @@ function recoverFrom(
   );
   const segments = listSegments(disk, directory);
   const newReplay = (): Replay => new Replay(fromIndex, appliedIndex, "all", loadedBytesMax);
-  const { replay, chain, end } = readPastDamage(disk, directory, segments, appliedIndex, newReplay);
+  const { replay, chain, end } = readPastDamage(
+    disk,
+    directory,
+    segments,
+    appliedIndex,
+    newReplay,
+    readBackTo(disk, directory, segments, appliedIndex, fromIndex),
+  );
   if (end instanceof WalDamage) throw end;
   const path = `${directory}/${segments.at(-1)!.file}`;
   const problem = replay.problem();
@@ -77,6 +85,26 @@ function recoverFrom(
   const kept = { metadata, hardState, previous, unloaded, entries, snapshotMarks };
   const recovered: WalRecovery = { ...kept, tornTail, cleanlyClosed };
   return { recovered, segments, chain, currentBytes: replay.segmentBytes };
+}
+
+/** Returns the index after which to read, which is before the segment of the applied index only if that is cheap. */
+function readBackTo(
+  disk: Disk,
+  directory: string,
+  segments: readonly SegmentName[],
+  appliedIndex: number,
+  fromIndex: number,
+): number {
+  let after = appliedIndex;
+  let at = segments.findLastIndex(({ firstIndex }) => firstIndex <= appliedIndex + 1);
+  let bytes = 0;
+  for (; at > 0 && segments[at]!.firstIndex > fromIndex + 1; at--) {
+    bytes ||= segmentFileBytes(disk, directory, segments[at]!);
+    bytes += segmentFileBytes(disk, directory, segments[at - 1]!);
+    if (bytes > READ_BACK_BYTES_MAX) break;
+    after = Math.min(after, Math.max(fromIndex, segments[at - 1]!.firstIndex - 1));
+  }
+  return after;
 }
 
 /** Removes prepared segments that never became part of the log. */
@@ -170,7 +198,8 @@ export interface ReadLog {
 /**
  * Reads what counts after `appliedIndex`, and passes damage that concerns only earlier entries. If
  * that index is null, it reads every byte, and the log counts as beginning after its last damage.
- * `newReplay` gets the index after which an attempt reads. Throws WalDamage if entries are missing.
+ * `newReplay` gets the index after which an attempt reads, which is `readAfter` at first.
+ * Throws WalDamage if entries are missing.
  */
 export function readPastDamage(
   disk: Disk,
@@ -178,16 +207,17 @@ export function readPastDamage(
   segments: readonly SegmentName[],
   appliedIndex: number | null,
   newReplay: (after: number) => Replay,
+  readAfter: number | null = appliedIndex,
 ): ReadLog {
   let from: ResumePoint | null = null;
   let passed: WalDamage | null = null;
   let metadata: Replay["metadata"] = null;
-  for (let after = appliedIndex; ; ) {
+  for (let after = readAfter; ; ) {
     const needed = after === null ? segments : selectSegments(directory, segments, after);
     const replay = newReplay(after ?? segments[0]!.firstIndex - 1);
     replay.metadata = metadata;
     const chain = startState();
-    const throughIndex = appliedIndex ?? -1;
+    const throughIndex = (passed === null ? readAfter : appliedIndex) ?? -1;
     const skip = after === null ? null : { throughIndex, header: from?.header ?? null };
     try {
       const end = readSegments(disk, directory, needed, replay, chain, skip);
@@ -204,7 +234,7 @@ export function readPastDamage(
         return { replay, chain, end: damage, passed };
       }
       [from, passed, metadata] = [next, damage, replay.metadata];
-      after = Math.max(after ?? 0, next.index);
+      after = Math.max(after ?? 0, appliedIndex ?? 0, next.index);
     }
   }
 }

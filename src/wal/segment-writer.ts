@@ -22,6 +22,10 @@ export class SegmentWriter {
     this.chain = chain;
   }
 
+  get fileBytes(): number {
+    return this.#fileBytes;
+  }
+
   /** True if there is a mark behind the last batch. */
   get markWritten(): boolean {
     return this.#markWritten;

@@ -11,7 +11,7 @@ import { type ChainState, moveTo } from "./chain.ts";
 import { BATCH_HEADER_BYTES } from "./format.ts";
 
 /** Most bytes to go back. Reading and checking them takes some 8 ms. */
-const BYTES_MAX = 8 << 20;
+export const READ_BACK_BYTES_MAX = 8 << 20;
 /** Size of one read, which covers the headers of many small batches. */
 const BLOCK_BYTES = 64 << 10;
 
@@ -30,7 +30,7 @@ export function stepBack(
   for (;;) {
     const { previous } = chain;
     if (previous.lastIndex <= fromIndex || previous.offset < floor) return;
-    if (end - previous.offset > BYTES_MAX) return;
+    if (end - previous.offset > READ_BACK_BYTES_MAX) return;
     const header = reader.at(previous.offset);
     if (header === null || !sameIdentity(header, previous)) return;
     if (header.previous.lastIndex > previous.lastIndex) return;

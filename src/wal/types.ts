@@ -25,7 +25,7 @@ export interface WalOptions {
   readonly disk: Disk;
   /** Directory of the segments, usually <data>/member/wal. Its parent must exist. */
   readonly directory: string;
-  /** Size of a segment. Set only by tests. */
+  /** Size of the largest segment, if it is not the default. */
   readonly segmentBytes?: number;
   /** Needed for durations and the mark of a quiet log. */
   readonly clock?: Clock;

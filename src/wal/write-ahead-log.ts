@@ -17,20 +17,15 @@ import type { Entry, HardState } from "../raft/index.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import type { ChainState } from "./chain.ts";
 import { createLogDirectory } from "./create-log.ts";
-import {
-  DEFAULT_SEGMENT_BYTES,
-  FLAG_CLOSED,
-  FLAG_MARK,
-  KIND_MINIMUM_RELEASE,
-  KIND_SNAPSHOT_MARK,
-} from "./format.ts";
-import { NextSegment } from "./next-segment.ts";
+import { FLAG_CLOSED, FLAG_MARK, KIND_MINIMUM_RELEASE, KIND_SNAPSHOT_MARK } from "./format.ts";
+import { NextSegment, type TakenSegment } from "./next-segment.ts";
 import { QuietTimer } from "./quiet-timer.ts";
 import { recoverLog } from "./recovery.ts";
-import { releaseSegments } from "./release-segments.ts";
 import { RestartPoint } from "./restart-point.ts";
 import { scrubLog } from "./scrub-log.ts";
+import { SegmentList } from "./segment-list.ts";
 import { type SegmentName, segmentName } from "./segment-name.ts";
+import { SegmentSizes } from "./segment-sizes.ts";
 import { addHardState, encodeSegmentStart, type SegmentStart } from "./segment-start.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import {
@@ -80,8 +75,8 @@ export class WriteAheadLog {
   readonly #observer: WalObserver;
   readonly #releaseFor: WalOptions["releaseFor"];
   readonly #metadata: WalMetadata;
-  readonly #segmentBytes: number;
-  readonly #segments: SegmentName[];
+  readonly #sizes: SegmentSizes;
+  readonly #segments: SegmentList;
   readonly #builder = new BatchBuilder();
   readonly #writer: SegmentWriter;
   readonly #quiet: QuietTimer | null;
@@ -122,15 +117,15 @@ export class WriteAheadLog {
     this.#metadata = start.metadata;
     this.#hardState = start.hardState;
     this.#writtenHardState = start.hardState;
-    this.#segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
-    this.#segments = start.segments;
+    this.#sizes = new SegmentSizes(options);
+    this.#segments = new SegmentList(disk, directory, start.segments, start.currentBytes);
     this.#lastIndex = start.chain.previous.lastIndex;
     this.#lastTerm = start.chain.previous.lastTerm;
     this.#syncedIndex = this.#lastIndex;
     this.#quiet = clock ? new QuietTimer(clock, MARK_DELAY_MS, () => this.markSynced()) : null;
     const file = disk.open(this.#pathOf(start.segments[start.segments.length - 1]!));
     this.#writer = new SegmentWriter(file, start.currentBytes, start.chain);
-    this.#next = this.#newNextSegment();
+    this.#next = this.#newNextSegment(this.#sizes.bytesMin);
     this.#restartPoint = new RestartPoint(disk, directory);
   }
 
@@ -143,8 +138,8 @@ export class WriteAheadLog {
     metadata: WalMetadata,
     beginning: WalBeginning = EMPTY_BEGINNING,
   ): WriteAheadLog {
-    const { disk, directory, segmentBytes } = options;
-    const currentBytes = segmentBytes ?? DEFAULT_SEGMENT_BYTES;
+    const { disk, directory } = options;
+    const currentBytes = new SegmentSizes(options).bytesMin;
     const created = createLogDirectory(disk, directory, currentBytes, metadata, beginning);
     return new WriteAheadLog(options, { ...created, metadata, currentBytes });
   }
@@ -260,12 +255,55 @@ export class WriteAheadLog {
 
   /** Removes the segments without entries at or after `index`, except for the newest. Returns their names. */
   releaseBefore(index: number): string[] {
-    return releaseSegments(this.#disk, this.#directory, this.#segments, index);
+    return this.#segments.releaseBefore(index);
+  }
+
+  /** Size of all segments, without the one that is being prepared. */
+  get sizeBytes(): number {
+    return this.#segments.bytes;
+  }
+
+  get latestSegmentBytes(): number {
+    return this.#segments.latest.bytes;
+  }
+
+  /** Size to which segments can grow on this disk. */
+  get segmentBytesMax(): number {
+    return this.#sizes.bytesMax;
+  }
+
+  /** Returns the size of the completed segments whose last entry is after `after`, and at or before `through`. */
+  bytesBetween(after: number, through: number): number {
+    return this.#segments.bytesBetween(after, through);
+  }
+
+  /** Returns the index from which segments must be kept for the log to hold at least `bytes`. */
+  startOfLast(bytes: number): number {
+    return this.#segments.startOfLast(bytes, this.#writer.chain.offset);
+  }
+
+  /**
+   * Continues in a segment of the smallest size, so that a larger one can be released. Blocks until it is durable. Does
+   * nothing while a write is under way, or if the disk has no room.
+   */
+  cutToSmallest(): void {
+    const { bytesMin } = this.#sizes;
+    if (this.#activity !== "idle" || this.latestSegmentBytes <= bytesMin) return;
+    this.#next.release();
+    this.#next = this.#newNextSegment(bytesMin);
+    if (attempt(() => this.#next.take()) !== null) return;
+    this.#orFail(() => {
+      const startMs = this.#nowMs();
+      const { file, start, bytes } = this.#writeSegmentStart();
+      file.syncNow();
+      this.#finishCut(start, bytes, startMs);
+    });
   }
 
   /** Verifies what has been written until now. Returns the first damage in each segment. */
   scrub(): Steps<LogFinding[]> {
-    return scrubLog(this.#disk, this.#directory, [...this.#segments], this.#writer.chain.offset);
+    const segments = [...this.#segments.all];
+    return scrubLog(this.#disk, this.#directory, segments, this.#writer.chain.offset);
   }
 
   /**
@@ -274,7 +312,7 @@ export class WriteAheadLog {
    */
   leaveSegment(path: string, done: () => void): void {
     const isWritable = this.#activity === "idle" || this.#activity === "syncing";
-    if (!isWritable || path !== this.#pathOf(this.#segments.at(-1)!)) return;
+    if (!isWritable || path !== this.#pathOf(this.#segments.latest)) return;
     if (attempt(() => this.#next.take()) !== null) return;
     this.#mustCut = true;
     this.append([], this.#hardState);
@@ -287,7 +325,7 @@ export class WriteAheadLog {
 
   statistics(): WalStatistics {
     const pendingBytes = this.#builder.recordCount === 0 ? 0 : this.#builder.sealedBytes;
-    return { ...this.#count, pendingBytes, segmentCount: this.#segments.length };
+    return { ...this.#count, pendingBytes, segmentCount: this.#segments.all.length };
   }
 
   /**
@@ -350,6 +388,7 @@ export class WriteAheadLog {
     const startMs = this.#nowMs();
     const after = this.#writer.chain.previous.lastIndex;
     const bytes = this.#writer.writeBatch(this.#builder, this.#lastIndex, this.#lastTerm);
+    this.#segments.resizeLatest(this.#writer.fileBytes);
     this.#restartPoint.noteBatch(this.#writer.file, this.#writer.chain, after);
     this.#writtenHardState = this.#hardState;
     this.#activity = "syncing";
@@ -389,13 +428,7 @@ export class WriteAheadLog {
    */
   #startCut(): void {
     const startMs = this.#nowMs();
-    const { chain } = this.#writer;
-    const { file, bytes } = this.#next.take();
-    this.#mustCut = false;
-    const hardState = this.#writtenHardState;
-    const start = encodeSegmentStart(chain.segment + 1, chain, this.#metadata, hardState, bytes);
-    file.writeAt(start.bytes, 0, start.bytes.length, 0);
-    this.#count.writtenBytes += start.bytes.length;
+    const { file, start, bytes } = this.#writeSegmentStart();
     this.#activity = "cutting";
     file.sync((error) => {
       if (this.#activity === "closed") this.#next.release();
@@ -406,6 +439,17 @@ export class WriteAheadLog {
     });
   }
 
+  #writeSegmentStart(): TakenSegment & { readonly start: SegmentStart } {
+    const { chain } = this.#writer;
+    const { file, bytes } = this.#next.take();
+    this.#mustCut = false;
+    const hardState = this.#writtenHardState;
+    const start = encodeSegmentStart(chain.segment + 1, chain, this.#metadata, hardState, bytes);
+    file.writeAt(start.bytes, 0, start.bytes.length, 0);
+    this.#count.writtenBytes += start.bytes.length;
+    return { file, bytes, start };
+  }
+
   #finishCut(start: SegmentStart, segmentBytes: number, startMs: number): void {
     const { chain } = this.#writer;
     const name = segmentName(chain.segment + 1, chain.previous.lastIndex + 1);
@@ -413,8 +457,10 @@ export class WriteAheadLog {
     this.#disk.syncDirectory(this.#directory);
     this.#next.release();
     this.#writer.switchTo(this.#disk, this.#pathOf(name), segmentBytes, start);
-    this.#segments.push(name);
-    this.#next = this.#newNextSegment();
+    this.#segments.add(name, segmentBytes);
+    this.#next = this.#newNextSegment(
+      this.#sizes.afterCut(this.#nowMs(), this.writtenBytes, segmentBytes, this.sizeBytes),
+    );
     this.#activity = "idle";
     this.#count.syncCount++;
     this.#count.cutCount++;
@@ -441,8 +487,8 @@ export class WriteAheadLog {
     this.onFailure(error);
   }
 
-  #newNextSegment(): NextSegment {
-    return new NextSegment(this.#disk, this.#directory, this.#segmentBytes, {
+  #newNextSegment(bytes: number): NextSegment {
+    return new NextSegment(this.#disk, this.#directory, bytes, {
       unprepared: (error) => this.#observer.unprepared?.(error),
       failed: (error) => this.#fail(error),
     });

@@ -176,6 +176,8 @@ function fillDefaults(
   values["log-outputs"] = [...new Set((values["log-outputs"] as string[]).map(resolveLogOutput))];
   values["log-level"] = logLevelOf(values["log-level"] as string);
   if (values["log-format"] === "") values["log-format"] = "json";
+  values.isCatchupAutomatic =
+    !given.values.has("snapshot-catchup-entries") || values["snapshot-catchup-entries"] === 0;
   for (const [name, value] of DEFAULTS_FOR_ZERO) {
     if (values[name] === 0) values[name] = value;
   }

@@ -20,7 +20,8 @@ const member = [
     "uint",
     "5000",
     "Number of log entries to keep when a snapshot is taken, so " +
-      "that slow followers can catch up; 0 means 5000.",
+      "that slow followers can catch up. If it is not set or 0, up to 5000 are kept on disk: " +
+      "none without peers, and no more than fill the size of the database.",
   ),
   row(
     "heartbeat-interval",
@@ -346,6 +347,9 @@ export type Config = {
   readonly [Flag in Setting as Flag["name"]]: Flag extends FlagRow<string, "string", infer Word>
     ? Word
     : KindValues[Flag["kind"]];
+} & {
+  /** Whether --snapshot-catchup-entries has its default because no other value was given. */
+  readonly isCatchupAutomatic: boolean;
 };
 
 export const FLAG_GROUPS: readonly FlagGroup[] = [

@@ -13,6 +13,8 @@ export interface DefragmenterParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly instruments: MemberInstruments;
+  /** Releases the log that the smaller database makes unnecessary. */
+  readonly shrinkLog?: (done: () => void) => void;
   /** Called with the number of bytes by which the file has shrunk. */
   readonly onShrunk?: (bytes: number) => void;
 }
@@ -58,7 +60,11 @@ export class Defragmenter {
         });
         logger.info("finished defragment");
         this.#parts.onShrunk?.(before - database.sizeBytes());
-        for (const waiting of this.#waiting.splice(0)) waiting();
+        const waiting = this.#waiting.splice(0);
+        const { shrinkLog = (shrunk) => shrunk() } = this.#parts;
+        shrinkLog(() => {
+          for (const caller of waiting) caller();
+        });
       },
     );
   }

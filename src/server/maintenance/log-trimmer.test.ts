@@ -12,12 +12,20 @@ import { LogTrimmer, type LogTrimmerLimits } from "./log-trimmer.ts";
 const DIRECTORY = "/snap";
 
 class RecordingLog {
-  writtenBytes = 0;
+  sizeBytes = 0;
+  segmentBytesMax = 64_000_000;
+  /** Last entry and size of each completed segment. */
+  readonly completed: [number, number][] = [];
   readonly marks: [number, number][] = [];
   readonly released: number[] = [];
 
   saveSnapshotMark(index: number, term: number): void {
     this.marks.push([index, term]);
+  }
+
+  bytesBetween(after: number, through: number): number {
+    const within = this.completed.filter(([last]) => last > after && last <= through);
+    return within.reduce((sum, [, bytes]) => sum + bytes, 0);
   }
 
   releaseBefore(index: number): string[] {
@@ -41,7 +49,9 @@ function setup(limits: Partial<LogTrimmerLimits> = {}, snapshotIndex = 0) {
     instruments: new MemberInstruments(),
     clock,
     logger,
+    database,
     committer,
+    hasPeers: () => true,
     snapshotIndex,
     snapshotDirectory: DIRECTORY,
     wal: wal as unknown as WriteAheadLog,
@@ -165,10 +175,9 @@ test("LogTrimmer saves a snapshot right after the members changed, also within t
 
 test("LogTrimmer saves a snapshot when large entries fill a segment", () => {
   const { wal, apply, files } = setup();
-  wal.writtenBytes = 63_999_999;
+  wal.completed.push([1, 500_000], [2, 500_000]);
   apply(1);
   expect(files()).toEqual([]);
-  wal.writtenBytes++;
   apply(1);
   expect(files()).toEqual([2]);
 });
@@ -234,14 +243,14 @@ test("LogTrimmer leaves a snapshot file of the last entry at a stop, where there
   };
   apply(400);
   trimmer.stop();
-  trimmer.saveLast(end);
+  trimmer.commitLast(() => trimmer.saveLast(end));
   expect([ended, files()]).toEqual([1, []]);
   apply(200);
-  trimmer.saveLast(end);
+  trimmer.commitLast(() => trimmer.saveLast(end));
   expect([ended, files()]).toEqual([2, [600]]);
   apply(1000);
   disk.inject({ operation: "sync", pathIncludes: ".snap", effect: { kind: "fail", code: "EIO" } });
-  trimmer.saveLast(end);
+  trimmer.commitLast(() => trimmer.saveLast(end));
   expect([ended, files()]).toEqual([3, [600]]);
   expect(JSON.stringify(logger)).toContain("failed to save a snapshot file");
 });
@@ -250,10 +259,10 @@ test("a log in memory is trimmed by its size, without a pause between snapshots"
   const { apply, wal, disk } = setup({
     entriesPerSnapshot: 1000,
     catchupEntries: 0,
-    bytesMax: 100,
+    bytesMax: 2_000_000,
   });
-  for (const writtenBytes of [99, 100, 199, 200]) {
-    wal.writtenBytes = writtenBytes;
+  wal.completed.push([2, 2_000_000], [4, 2_000_000]);
+  for (let count = 0; count < 4; count++) {
     apply(1);
     while (disk.step());
   }

@@ -1,6 +1,6 @@
 /**
  * Bounds the write-ahead log. The database is committed after a number of applied entries, after a
- * membership change and after a received snapshot. Then, in this order:
+ * completed segment, after a membership change and after a received snapshot. Then, in this order:
  *
  *   1 a snapshot file is written, which lists the members as of the database's applied index
  *   2 a mark with that index is appended to the log
@@ -9,8 +9,11 @@
  *
  * Thanks to the snapshot file, the next start need not search the log for the members. The log is
  * trimmed even if the file cannot be written, because on a full disk only that makes room.
+ *
+ * Segments that a past load has left are released when the load has fallen, at a defragmentation and at a stop.
  */
 import type { MemberInstruments } from "../../api/index.ts";
+import type { Database } from "../../database/index.ts";
 import { type Clock, type Disk, DiskError, type Logger, type Timer } from "../../io/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import {
@@ -25,6 +28,7 @@ import { type LogReader, neededAfter } from "../replication/log-readers.ts";
 export interface LogTrimmerParts {
   readonly disk: Disk;
   readonly snapshotDirectory: string;
+  readonly database: Database;
   readonly committer: DatabaseCommitter;
   readonly wal: WriteAheadLog;
   readonly clock: Clock;
@@ -33,6 +37,8 @@ export interface LogTrimmerParts {
   /** Returns the applied state, which the database's next commit will include. */
   readonly applied: () => RaftSnapshot;
   readonly appliedIndex: () => number;
+  /** Returns whether the cluster has other members, including learners. */
+  readonly hasPeers: () => boolean;
   readonly logReaders: readonly LogReader[];
   /** Index of the newest snapshot file; 0 if there is none. */
   readonly snapshotIndex: number;
@@ -43,6 +49,11 @@ export interface LogTrimmerLimits {
   readonly entriesPerSnapshot: number;
   /** Entries kept before a snapshot, for followers that are behind. */
   readonly catchupEntries: number;
+  /**
+   * Set unless the operator has chosen `catchupEntries`. A member without peers then keeps no entries for them, and
+   * others keep only as many as fill the size of the database, which they could send instead.
+   */
+  readonly isCatchupAutomatic?: boolean;
   /** Snapshot files to keep; 0 keeps all. */
   readonly snapshotFilesMax: number;
   /** 0 keeps all log segments. Otherwise a segment is removed as soon as nobody needs it. */
@@ -55,22 +66,28 @@ export interface LogTrimmerLimits {
 const INTERVAL_MS_MIN = 1000;
 /** Fewest entries that are worth a snapshot at a stop. A start reads fewer in no time. */
 const ENTRIES_AT_STOP = 500;
-/**
- * Log bytes after which a snapshot is taken even if the entries are few, because a start reads them
- * all.
- */
-const BYTES_PER_SNAPSHOT = 64_000_000;
+/** Size of the segments that are worth a snapshot even if their entries are few. */
+const SNAPSHOT_BYTES_MIN = 1_000_000;
+/** Time over which the load is measured. */
+const LOAD_INTERVAL_MS = 60_000;
+/** The log shrinks if that frees the space which the load would take in this number of intervals. */
+const SHRINK_INTERVALS = 8;
 
 export class LogTrimmer {
   readonly #parts: LogTrimmerParts;
   #snapshotIndex: number;
-  #snapshotBytes = 0;
   #snapshotMs = -Infinity;
   #membersChanged = false;
   /** Set while a snapshot is due but must wait for the end of the minimum interval. */
   #timer: Timer | null = null;
+  #loadTimer: Timer | null = null;
+  /** Callers of `shrink` that wait for the next snapshot. */
+  readonly #shrinking: (() => void)[] = [];
+  /** Continues a stop that has found a snapshot being saved. */
+  #afterSave: (() => void) | null = null;
   #busy = false;
   #stopped = false;
+  #isDueAtStop = false;
 
   constructor(parts: LogTrimmerParts) {
     this.#parts = parts;
@@ -87,8 +104,31 @@ export class LogTrimmer {
 
   /** Called after entries were applied. */
   onApplied(): void {
-    if (this.#busy || this.#stopped || !this.#isDue()) return;
-    this.#saveSoon();
+    if (this.#stopped) return;
+    this.#watchLoad();
+    if (!this.#busy && this.#isDue()) this.#saveSoon();
+  }
+
+  /** Releases what nobody needs of the log, including an oversized latest segment, and then calls `done`. */
+  shrink(done: () => void): void {
+    if (this.#stopped || this.#spareBytes() < SNAPSHOT_BYTES_MIN) {
+      done();
+      return;
+    }
+    this.#shrinking.push(done);
+    this.onApplied();
+  }
+
+  #watchLoad(): void {
+    const { wal, clock } = this.#parts;
+    if (this.#loadTimer !== null || wal.sizeBytes < SNAPSHOT_BYTES_MIN) return;
+    const writtenBefore = wal.writtenBytes;
+    this.#loadTimer = clock.setTimer(LOAD_INTERVAL_MS, () => {
+      this.#loadTimer = null;
+      const loadBytes = wal.writtenBytes - writtenBefore;
+      if (loadBytes * SHRINK_INTERVALS < this.#spareBytes()) this.shrink(() => {});
+      else if (loadBytes > 0) this.#watchLoad();
+    });
   }
 
   #saveSoon(): void {
@@ -97,12 +137,12 @@ export class LogTrimmer {
       this.#timer ??= this.#parts.clock.setTimer(delayMs, this.#onTimer);
       return;
     }
-    const { committer, applied, disk, snapshotDirectory, wal, clock } = this.#parts;
+    const { committer, applied, disk, snapshotDirectory, clock } = this.#parts;
     const { instruments, logger, limits } = this.#parts;
     const isForced = this.#membersChanged;
     this.#busy = true;
     this.#membersChanged = false;
-    this.#snapshotBytes = wal.writtenBytes;
+    const shrinking = this.#shrinking.splice(0);
     const snapshot = applied();
     logger.info("triggering snapshot", {
       "local-member-id": hexId(snapshot.memberId),
@@ -111,16 +151,33 @@ export class LogTrimmer {
       "local-member-snapshot-count": limits.entriesPerSnapshot,
       "snapshot-forced": isForced,
     });
-    committer.commit(() => {
+    this.#commit(committer, () => {
       const startMs = clock.monotonicMs();
       const seconds = (): number => (clock.monotonicMs() - startMs) / 1000;
       const done = (error: DiskError | null): void => {
         instruments.snapshotFileSeconds.observe(seconds());
-        this.#saved(snapshot, error);
+        this.#saved(snapshot, error, shrinking);
       };
       saveSnapshotFile(disk, snapshotDirectory, snapshot, done, () =>
         instruments.snapshotEncodingSeconds.observe(seconds()),
       );
+    });
+  }
+
+  /**
+   * Commits the database. If one of its meta pages is lost, it returns to the commit before. Where the log may not keep
+   * the entries since that one, a second commit replaces it.
+   */
+  #commit(committer: Pick<DatabaseCommitter, "commit">, done: () => void): void {
+    const { database, limits } = this.#parts;
+    const wasStopped = this.#stopped;
+    committer.commit(() => {
+      // After a stop has begun, only its own commits may follow.
+      if (limits.isCatchupAutomatic !== true || this.#stopped !== wasStopped) done();
+      else {
+        database.forceNextCommit();
+        committer.commit(done);
+      }
     });
   }
 
@@ -132,24 +189,39 @@ export class LogTrimmer {
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
+    this.#loadTimer?.cancel();
+  }
+
+  /** Makes everything that is applied durable. Called after `stop`, and before `saveLast`. */
+  commitLast(done: () => void): void {
+    const { database } = this.#parts;
+    this.#isDueAtStop =
+      this.#parts.appliedIndex() - this.#snapshotIndex >= ENTRIES_AT_STOP ||
+      this.#spareBytes() >= SNAPSHOT_BYTES_MIN;
+    if (this.#isDueAtStop) this.#commit(database, done);
+    else database.commit(done);
   }
 
   /**
-   * Writes a last snapshot file. Called after `stop`, when everything applied is durable. The next
+   * Writes a last snapshot file. Called after `commitLast` is done. The next
    * start then need not search the last entries for membership changes. The log is trimmed here
    * too, because that start counts entries from this snapshot on, so a member that is stopped often
    * would otherwise never trim it.
    */
   saveLast(done: () => void): void {
     const { disk, snapshotDirectory, applied } = this.#parts;
-    const snapshot = applied();
-    if (this.#busy || snapshot.index - this.#snapshotIndex < ENTRIES_AT_STOP) {
+    if (!this.#isDueAtStop) {
       done();
       return;
     }
+    if (this.#busy) {
+      this.#afterSave = () => this.saveLast(done);
+      return;
+    }
+    const snapshot = applied();
     saveSnapshotFile(disk, snapshotDirectory, snapshot, (error) => {
       this.#report(snapshot.index, error);
-      this.#trim(snapshot);
+      this.#trim(snapshot, true);
       done();
     });
   }
@@ -160,33 +232,61 @@ export class LogTrimmer {
   };
 
   #isDue(): boolean {
-    if (this.#membersChanged) return true;
+    if (this.#membersChanged || this.#shrinking.length > 0) return true;
     const { appliedIndex, limits } = this.#parts;
     const entries = appliedIndex() - this.#snapshotIndex;
-    const bytesMax = Math.min(limits.bytesMax ?? BYTES_PER_SNAPSHOT, BYTES_PER_SNAPSHOT);
-    return entries >= limits.entriesPerSnapshot || (entries > 0 && this.#newBytes() >= bytesMax);
+    return entries >= limits.entriesPerSnapshot || this.#completedBytes() >= SNAPSHOT_BYTES_MIN;
   }
 
   #delayMs(): number {
-    const { clock, limits } = this.#parts;
-    const isFull = this.#newBytes() >= (limits.bytesMax ?? Number.POSITIVE_INFINITY);
-    if (isFull || this.#membersChanged) return 0;
+    const { clock, limits, wal } = this.#parts;
+    const bytesMax = limits.bytesMax ?? Math.max(SNAPSHOT_BYTES_MIN, 2 * wal.segmentBytesMax);
+    const isFull = this.#completedBytes() >= bytesMax;
+    if (isFull || this.#membersChanged || this.#shrinking.length > 0) return 0;
     return Math.ceil(this.#snapshotMs + INTERVAL_MS_MIN - clock.monotonicMs());
   }
 
-  #newBytes(): number {
-    return this.#parts.wal.writtenBytes - this.#snapshotBytes;
+  /** Returns the size of the segments that have been applied completely since the last snapshot. */
+  #completedBytes(): number {
+    const { wal, appliedIndex } = this.#parts;
+    return wal.bytesBetween(this.#snapshotIndex, appliedIndex());
   }
 
-  #saved(snapshot: RaftSnapshot, error: DiskError | null): void {
-    if (this.#stopped) return;
+  /** Returns about how much space a snapshot of the applied state would free if it also shrank the log. */
+  #spareBytes(): number {
+    const { wal, limits, appliedIndex } = this.#parts;
+    if (limits.walSegmentsMax === 0) return 0;
+    const latestBytes = this.#keepsForPeers() ? 0 : wal.latestSegmentBytes;
+    return wal.bytesBetween(0, this.#firstNeeded(appliedIndex()) - 1) + latestBytes;
+  }
+
+  #keepsForPeers(): boolean {
+    return this.#parts.limits.isCatchupAutomatic !== true || this.#parts.hasPeers();
+  }
+
+  /** Returns the first entry that the log must keep after a snapshot at `index`. */
+  #firstNeeded(index: number): number {
+    const { wal, database, limits, logReaders } = this.#parts;
+    let forPeers = this.#keepsForPeers() ? index - limits.catchupEntries : index + 1;
+    if (limits.isCatchupAutomatic === true) {
+      forPeers = Math.max(forPeers, wal.startOfLast(database.sizeBytes()));
+    }
+    return Math.max(0, Math.min(index + 1, forPeers, neededAfter(logReaders) + 1));
+  }
+
+  #saved(snapshot: RaftSnapshot, error: DiskError | null, shrinking: (() => void)[]): void {
+    this.#busy = false;
+    if (this.#stopped) {
+      this.#afterSave?.();
+      return;
+    }
     const { clock } = this.#parts;
     const { index } = snapshot;
     this.#snapshotIndex = index;
     this.#snapshotMs = clock.monotonicMs();
     this.#report(index, error);
-    this.#trim(snapshot);
-    this.#busy = false;
+    this.#trim(snapshot, shrinking.length > 0);
+    for (const done of shrinking) done();
     this.onApplied();
   }
 
@@ -199,13 +299,14 @@ export class LogTrimmer {
     }
   }
 
-  #trim({ index, term }: RaftSnapshot): void {
-    const { wal, disk, snapshotDirectory, limits, logger, logReaders } = this.#parts;
+  #trim({ index, term }: RaftSnapshot, isShrinking: boolean): void {
+    const { wal, disk, snapshotDirectory, limits, logger } = this.#parts;
+    const isOversized = wal.latestSegmentBytes >= SNAPSHOT_BYTES_MIN && limits.walSegmentsMax > 0;
+    if (isShrinking && isOversized && !this.#keepsForPeers()) wal.cutToSmallest();
     wal.saveSnapshotMark(index, term);
-    const firstNeeded = Math.min(index - limits.catchupEntries, neededAfter(logReaders) + 1);
     const files: string[] = [];
     try {
-      if (limits.walSegmentsMax > 0) files.push(...wal.releaseBefore(Math.max(0, firstNeeded)));
+      if (limits.walSegmentsMax > 0) files.push(...wal.releaseBefore(this.#firstNeeded(index)));
       if (limits.snapshotFilesMax > 0) {
         files.push(...purgeSnapshotFiles(disk, snapshotDirectory, limits.snapshotFilesMax));
       }

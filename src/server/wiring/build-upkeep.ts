@@ -37,10 +37,12 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     disk,
     instruments,
     wal,
+    database,
     committer,
     clock,
     logger,
     appliedIndex,
+    hasPeers: () => membership.count() > 1,
     get logReaders() {
       return [...core.logReaders, node.storage];
     },
@@ -55,7 +57,12 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     snapshotIndex: storage.snapshotIndex,
     // A log in memory serves no restart, and followers catch up from the entries that raft keeps.
     limits: isInMemory
-      ? { ...options, catchupEntries: 0, bytesMax: memoryLogShare(options.memoryLimitBytes) }
+      ? {
+          ...options,
+          catchupEntries: 0,
+          isCatchupAutomatic: false,
+          bytesMax: memoryLogShare(options.memoryLimitBytes),
+        }
       : options,
   });
   parts.add(logTrimmer);
@@ -66,6 +73,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     clock,
     logger,
     instruments,
+    shrinkLog: (done) => logTrimmer.shrink(done),
     onShrunk: (bytes) => {
       if (isInMemory) core.memory.noteReleased(bytes);
     },

@@ -362,7 +362,7 @@ export class Member {
     };
     try {
       parts.state.stateMachine.finishEntry();
-      database.commit(close);
+      parts.logTrimmer.commitLast(close);
     } catch (error) {
       if (!parts.corruption.contain(error)) throw error;
     }

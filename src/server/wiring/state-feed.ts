@@ -8,7 +8,6 @@ import { type Clock, type Disk, type Pacing, paced, pause } from "../../io/index
 import type { KeyValueHash } from "../../mvcc/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { etcdVersionNumber } from "../../state/machine/index.ts";
-import { DEFAULT_SEGMENT_BYTES } from "../../wal/index.ts";
 import { CommittedLog } from "../replication/committed-log.ts";
 import type { FenceOwner, SplitGuard } from "../replication/fence.ts";
 import type { LogReader } from "../replication/log-readers.ts";
@@ -58,7 +57,6 @@ export class StateFeed {
   readonly wasMember?: (id: bigint) => boolean;
   readonly #core: FedParts;
   readonly #log: CommittedLog;
-  readonly #segmentsMax: number;
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #pacing: Pacing;
@@ -75,8 +73,6 @@ export class StateFeed {
       this.wasMember = (id) => membership.hasHad(id);
     }
     this.#log = new CommittedLog(core.node, options.disk, options.walDirectory);
-    const segmentBytes = options.walSegmentBytes ?? DEFAULT_SEGMENT_BYTES;
-    this.#segmentsMax = Math.ceil(KEPT_BYTES_MAX / segmentBytes);
   }
 
   /** Returns the time of day by the cluster's clock. */
@@ -91,7 +87,7 @@ export class StateFeed {
       isPatient: true,
       isIdle: () => reader.isIdle?.() ?? true,
       neededAfter: () => {
-        const isTooLong = wal.statistics().segmentCount > this.#segmentsMax;
+        const isTooLong = wal.sizeBytes > KEPT_BYTES_MAX;
         return isTooLong ? Number.POSITIVE_INFINITY : reader.neededAfter();
       },
     });
