@@ -37,11 +37,22 @@ export interface CallContext {
    * checked, so this must never be derived from a client's input.
    */
   readonly isCleanup?: boolean;
-  /**
-   * User of a long request whose credentials were verified when it began. Its permissions are still
-   * checked, but its token is not, so this must never be derived from a client's input either.
-   */
-  readonly verifiedUser?: string;
+  /** Set if the member makes this call as one step of a client's request. */
+  readonly login?: Login | undefined;
+}
+
+/**
+ * Carries a user through all calls of one request, which may outlast the token that it began with. The member sets
+ * `user` when it first accepts the request's credentials, so it must never be derived from a client's input.
+ */
+export interface Login {
+  user: VerifiedUser | null;
+}
+
+export interface VerifiedUser {
+  readonly name: string;
+  /** Calls are rejected once the user has another hash. Null if the request does not depend on the password. */
+  readonly passwordHash: Uint8Array | null;
 }
 
 /** Gets the answer of a service right before the caller does. One observer serves many calls. */

@@ -45,6 +45,23 @@ export class EtcdError {
   }
 }
 
+/**
+ * An error of a call that the Lock or Election service has made. etcd passes such errors through a client of its own,
+ * which leaves only their text.
+ */
+export class RelayedError extends EtcdError {
+  readonly #cause: EtcdError;
+
+  constructor(cause: EtcdError) {
+    super(GrpcCode.Unknown, cause.message);
+    this.#cause = cause;
+  }
+
+  get cause(): EtcdError {
+    return this.#cause;
+  }
+}
+
 export const errEmptyKey = new EtcdError(3, "etcdserver: key is not provided");
 export const errKeyNotFound = new EtcdError(3, "etcdserver: key not found");
 export const errValueProvided = new EtcdError(3, "etcdserver: value is provided");
@@ -195,6 +212,7 @@ export const errVerifyOnlyKey = new EtcdError(
   "auth: token signing attempted with verify-only key",
 );
 export const errPasswordTooLong = new EtcdError(2, "bcrypt: password length exceeds 72 bytes");
+export const errLockSessionExpired = new EtcdError(2, "mutex: session is expired");
 export const errUnknownMethod = new EtcdError(2, "etcdserver: unknown method");
 
 // These are errors of the gRPC library.

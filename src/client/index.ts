@@ -62,6 +62,7 @@ export {
   warnOnce,
 } from "./public/arguments.ts";
 export { resumeRevision } from "./resume-revision.ts";
+export { withoutCode } from "./retry.ts";
 export { etcdErrorOf, rpcErrorText, statusOf } from "./status.ts";
 export type { WatchClient } from "./watch.ts";
 export type { WatchHandle, WatchListener } from "./watcher.ts";

@@ -2,6 +2,8 @@
 import {
   type CallContext,
   encodedPieces,
+  errAuthOldRevision,
+  errRequestTooManyRequests,
   type MethodRow,
   outlineOf,
   type Services,
@@ -28,6 +30,9 @@ const OWN_CONTEXT: CallContext = {
   span: null,
 };
 
+/** Maximum number of attempts of a call whose command is overtaken by changes of users. */
+const ATTEMPTS_MAX = 100;
+
 export class MemberCaller implements Caller {
   readonly clock: Clock;
   readonly #services: Services;
@@ -50,6 +55,30 @@ export class MemberCaller implements Caller {
   }
 
   unary<Response>(path: string, request: unknown, options: CallOptions = {}): Promise<Response> {
+    if (this.#context.login === undefined) return this.#attempt(path, request, options);
+    return this.#unaryWithLogin(path, request, options);
+  }
+
+  /**
+   * A command is rejected if any user or role has changed since it was proposed. Each new attempt is admitted and
+   * authorized from the start, so only a change that concerns this user makes the call fail.
+   */
+  async #unaryWithLogin<Response>(
+    path: string,
+    request: unknown,
+    options: CallOptions,
+  ): Promise<Response> {
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+      try {
+        return await this.#attempt(path, request, options);
+      } catch (error) {
+        if (error !== errAuthOldRevision || this.#context.login!.user === null) throw error;
+      }
+    }
+    throw errRequestTooManyRequests;
+  }
+
+  #attempt<Response>(path: string, request: unknown, options: CallOptions): Promise<Response> {
     return new Promise((resolve, reject) => {
       const method = methodOf(path);
       const whole = wholeRequest(method, request);

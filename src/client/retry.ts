@@ -59,7 +59,7 @@ export async function prepareRetry(
 }
 
 /** Members cancel a watch with a reason that includes the gRPC code. */
-function withoutCode(error: EtcdError): EtcdError {
+export function withoutCode(error: EtcdError): EtcdError {
   const [, name, text] = /^rpc error: code = (\w+) desc = (.*)$/s.exec(error.message) ?? [];
   if (text === undefined) return error;
   return new EtcdError(GrpcCode[name as keyof typeof GrpcCode] ?? error.code, text);

@@ -89,7 +89,7 @@ const FAILURE_MESSAGES: readonly (readonly [RegExp, Failure])[] = [
   [/too many operations in txn request/, "tooManyOperations"],
   [/request is too large|response is larger than|message larger than max/, "tooLarge"],
   [/requested lease not found/, "leaseNotFound"],
-  [/too many requests/, "overloaded"],
+  [/too many requests|too many writes with idempotency keys/, "overloaded"],
 ];
 
 /** Classifies an error by its message, which is the same over gRPC and HTTP. */

@@ -4,6 +4,8 @@ import {
   EtcdError,
   errCompacted,
   errRequestTooLarge,
+  errTooManyIdempotencyKeys,
+  errUserNotFound,
   GrpcCode,
   type KeyValue,
   RESPONSE_TOO_LARGE,
@@ -13,6 +15,7 @@ import { httpStatus } from "../json/index.ts";
 import { jsonBytes } from "./names.ts";
 
 export const JSON_TYPE = "application/json; charset=utf-8";
+const PREFIX_QUOTA = /^etcdserver: (?:quota|rate limit) exceeded for prefix /;
 
 /** Fields of an error response that describe what the request has written. */
 interface Applied {
@@ -71,10 +74,14 @@ export function refusalOf(error: EtcdError): Refusal {
   return new Refusal(statusOf(code, message), text, headers, applied);
 }
 
+/** A status of 500 or above makes load balancers avoid the member, so it is never used for one caller's problem. */
 function statusOf(code: number, message: string): number {
   if (message === errCompacted.message) return 410;
   if (message === errRequestTooLarge.message) return 413;
   if (message.startsWith(RESPONSE_TOO_LARGE)) return 400;
+  if (PREFIX_QUOTA.test(message) || message === errTooManyIdempotencyKeys.message) return 429;
+  // The certificate's common name is not a user.
+  if (message === errUserNotFound.message) return 403;
   if (code === GrpcCode.ResourceExhausted) return 503;
   return httpStatus(code);
 }

@@ -3,6 +3,7 @@ import { Hono } from "hono";
 import {
   type CallContext,
   EtcdError,
+  errContextDeadlineExceeded,
   errRequestTooLarge,
   IDEMPOTENCY_KEY,
   type RequestPolicy,
@@ -10,7 +11,7 @@ import {
 } from "../../api/index.ts";
 import type { Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
-import { cleanupContext, discardLease, type EtcdClient } from "../../client/index.ts";
+import { cleanupContext, discardLease } from "../../client/index.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { RequestInfo } from "../fetch/fetch-handler.ts";
 import type { Part } from "../fetch/part.ts";
@@ -175,11 +176,13 @@ class Rest {
     const hasBody =
       operation.body !== undefined ||
       (method !== "GET" && Number(request.headers.get("content-length")) > 0);
-    let body: Uint8Array | null = hasBody ? null : EMPTY_BYTES;
+    const attemptsFor = operation.makesAttempts ? `${method} ${info.target}` : undefined;
     try {
-      const act = async (client: EtcdClient, context: CallContext): Promise<Response> => {
-        body ??= await this.#bodyOf(request, context, held, run);
+      const act = async (sender: CallContext): Promise<Response> => {
+        const context = { ...sender, idempotencyKey, attemptsFor };
+        const body = hasBody ? await this.#bodyOf(request, context, held, run) : EMPTY_BYTES;
         if (hasBody && operation.body === undefined) checkUnusedBody(operation, body);
+        const client = pacedClient(this.#options, context);
         const encoded = new EncodedCalls(this.#options, context, memory, signal);
         const caller = topCaller(context, info);
         const discard = (id: bigint, ownKey?: Uint8Array): Promise<void> => {
@@ -189,8 +192,7 @@ class Rest {
         const parts = { ...call, body, client, encoded, caller, discardLease: discard } as never;
         return operation.run(parts);
       };
-      const attemptsFor = operation.makesAttempts ? `${method} ${info.target}` : undefined;
-      const response = await this.#users.serve(request, info, act, { idempotencyKey, attemptsFor });
+      const response = await this.#users.serve(request, info, act);
       // Nobody reads the body.
       if (request.method === "HEAD") isOver.abort();
       return response;
@@ -222,6 +224,9 @@ class Rest {
     if (refused !== null) throw refused;
     const limits = { bytesMax: messageBytesMax(), clock, held, run, isObject: false };
     const bytes = await readBody(request, limits);
+    if (bytes === errContextDeadlineExceeded) {
+      throw new Refusal(408, "the body of the request did not arrive in time");
+    }
     if (bytes instanceof EtcdError) throw bytes;
     if (typeof bytes === "number") throw errRequestTooLarge;
     return bytes;

@@ -1,26 +1,30 @@
 /** Locks with a time to live. They stand in one line with those of `etcdctl lock` and etcd's client libraries. */
 import * as z from "zod/mini";
 import {
-  EtcdError,
+  type EtcdError,
   errContextCanceled,
   errContextDeadlineExceeded,
   errLeaseNotFound,
-  errorOfMessage,
+  errLockSessionExpired,
+  RelayedError,
   RangeRequestSortOrder as SortOrder,
   RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
 import { EMPTY_BYTES, equalBytes, rangeOfPrefix } from "../../base/bytes.ts";
 import {
   type EtcdClient,
+  etcdErrorOf,
   firstOf,
   keepLeaseAlive,
   linePrefix,
   placeKey,
   renewLease,
   takePlace,
+  withoutCode,
 } from "../../client/index.ts";
 import { jsonAnswer, Refusal } from "./answers.ts";
 import {
+  type Call,
   duration,
   durationOrZero,
   leaseId,
@@ -73,16 +77,21 @@ const takeLock = operation({
   }),
   answers: {
     200: "The lock was acquired. Use its `id` to renew or release it.",
+    404: "The request has lost its place in the queue, because its lease or its key is gone.",
     423: "The lock did not become free in time.",
   },
   result: z.strictObject({ id: z.string(), token: z.int(), ttl: z.int() }),
-  async run({ name, query, signal, client, discardLease }) {
+  async run(call) {
+    const { name, query, signal, client, discardLease } = call;
     const TTL = Math.ceil((query.ttl ?? TTL_DEFAULT_MS) / MS_PER_SECOND);
     const lease = await client.lease.leaseGrant({ TTL });
+    const key = placeKey(linePrefix(name), lease.ID);
+    const waiting = new AbortController();
+    const untilEnd = AbortSignal.any([signal, waiting.signal]);
     // The time to live begins when the lock is held.
-    const keeper = keepLeaseAlive(client, lease.ID, { onRenewed() {}, onEnd() {} });
+    keepPlace(call, key, lease.ID, lease.TTL, waiting);
     try {
-      const key = await acquire(client, name, lease.ID, query.wait, signal);
+      await acquire(client, name, lease.ID, query.wait, untilEnd);
       const { TTL: ttl } = await renewLease(client, lease.ID);
       const place = (await client.kv.range({ key, keys_only: true })).kvs[0];
       if (place === undefined) throw errLeaseNotFound;
@@ -90,11 +99,12 @@ const takeLock = operation({
       if (signal.aborted) throw errContextCanceled;
       return jsonAnswer({ id: lease.ID.toString(16), token: place.create_revision, ttl });
     } catch (error) {
-      await discardLease(lease.ID, placeKey(linePrefix(name), lease.ID));
-      // The lock service leaves only the text of an error.
-      throw error instanceof EtcdError ? (errorOfMessage(error.message) ?? error) : error;
+      const cause = waiting.signal.aborted ? waiting.signal.reason : causeOf(error);
+      await discardLease(lease.ID, key);
+      if (cause !== errLeaseNotFound && cause !== errLockSessionExpired) throw cause;
+      throw new Refusal(404, "the request has lost its place in the queue; send it again");
     } finally {
-      keeper.stop();
+      waiting.abort();
     }
   },
 });
@@ -129,23 +139,56 @@ const releaseLock = operation({
 
 export const lockOperations: readonly Operation[] = [readLock, takeLock, renewLock, releaseLock];
 
-/** Returns the key that holds the lock. The time to wait begins once another holder has been seen. */
+/** Renews the lease of a waiting request until `waiting` is aborted. Aborts it if the request cannot get the lock. */
+function keepPlace(
+  { client, member, caller }: Call,
+  key: Uint8Array,
+  lease: bigint,
+  ttlSeconds: number,
+  waiting: AbortController,
+): void {
+  const { signal } = waiting;
+  const fail = (error: EtcdError): void => waiting.abort(error);
+  const keep = (): void => {
+    if (signal.aborted) return;
+    const onEnd = (error: EtcdError | null): void => {
+      signal.removeEventListener("abort", keeper.stop);
+      if (error !== null) fail(error);
+      // The keeper also gives up during an outage, which the lease may have survived.
+      else if (!signal.aborted) renewLease(client, lease, { signal }).then(keep, fail);
+    };
+    const lifeMs = ttlSeconds * MS_PER_SECOND;
+    const keeper = keepLeaseAlive(client, lease, { onRenewed() {}, onEnd }, { lifeMs });
+    signal.addEventListener("abort", keeper.stop);
+  };
+  keep();
+  signal.addEventListener("abort", member.whenWriteDenied(caller, key, fail));
+}
+
+/** Returns the original error behind one of the lock service. */
+function causeOf(error: unknown): unknown {
+  if (!(error instanceof RelayedError)) return error;
+  const { code, message } = withoutCode(error.cause);
+  return message === error.message ? error.cause : etcdErrorOf(code, message);
+}
+
+/** Waits until the lease holds the lock. The time to wait begins once another holder has been seen. */
 async function acquire(
   client: EtcdClient,
   name: Uint8Array,
   lease: bigint,
   waitMs: number | undefined,
   signal: AbortSignal,
-): Promise<Uint8Array> {
+): Promise<void> {
   if (waitMs !== undefined) {
     const prefix = linePrefix(name);
     const place = await takePlace(client, { prefix, lease, value: EMPTY_BYTES }, { signal });
     const { kvs } = await client.kv.range({ ...firstOf(prefix), keys_only: true }, { signal });
-    if (kvs[0] !== undefined && equalBytes(kvs[0].key, place.key)) return place.key;
+    if (kvs[0] !== undefined && equalBytes(kvs[0].key, place.key)) return;
     if (waitMs === 0) throw new Refusal(423, HELD);
   }
   try {
-    return (await client.lock.lock({ name, lease }, { signal, timeoutMs: waitMs })).key;
+    await client.lock.lock({ name, lease }, { signal, timeoutMs: waitMs });
   } catch (error) {
     throw error === errContextDeadlineExceeded ? new Refusal(423, HELD) : error;
   }

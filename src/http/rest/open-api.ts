@@ -21,6 +21,7 @@ const COMMON_ERRORS = {
   400: "The request is invalid.",
   401: "The user is not authenticated.",
   403: "The user lacks permission, or the origin of the request is not allowed.",
+  429: "The request exceeds a prefix quota or another limit of its sender, and has had no effect.",
   500:
     "The request failed. If `applied` is true, it has changed keys, but its response could not " +
     "be sent. Otherwise, a write may or may not have been applied.",
@@ -161,7 +162,7 @@ function idOf({ id, method, path }: Operation): string {
 }
 
 function headersOf({ hasEntityTag }: Operation, status: string): object | undefined {
-  if (status === "503") return RETRY_AFTER;
+  if (status === "429" || status === "503") return RETRY_AFTER;
   const hasTag = status === "304" || status === "412" || (status === "200" && hasEntityTag);
   return hasTag ? ENTITY_TAG : undefined;
 }

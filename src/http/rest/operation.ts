@@ -87,6 +87,12 @@ export interface MemberView {
     key: Uint8Array,
     rangeEnd: Uint8Array,
   ): readonly { readonly start: Uint8Array; readonly end: Uint8Array | null }[];
+  /** Calls `listener` if the caller loses the permission to write the key, until the returned function is called. */
+  whenWriteDenied(
+    caller: TopCaller,
+    key: Uint8Array,
+    listener: (error: EtcdError) => void,
+  ): () => void;
   /** Returns the keys of a lease with a character for each byte. The caller has found out whether the user may know. */
   keysOfLease(id: bigint): Iterable<Uint8Array>;
   readStatus(caller: TopCaller): MemberStatus;

@@ -1,6 +1,6 @@
 /**
- * Makes the client that acts for the sender of a request: by a token, by a user and password, or by the certificate of
- * the connection. Checking a password is slow on purpose, so the token that it gives is kept.
+ * Identifies the sender of a request by a password, a token or the certificate of the connection. All calls of the
+ * request share one `Login`, so they depend on the user's password and permissions, but not on the life of a token.
  */
 import {
   type CallContext,
@@ -10,61 +10,59 @@ import {
   errAuthOldRevision,
   errInvalidAuthToken,
   errNoPasswordUser,
+  errRequestTooManyRequests,
   errUserEmpty,
+  errVerifyOnlyKey,
+  type Login,
+  type RequestPolicy,
+  type VerifiedUser,
 } from "../../api/index.ts";
 import { base64Bytes, base64Text, utf8, utf8Text } from "../../base/bytes.ts";
-import type { EtcdClient } from "../../client/index.ts";
 import { bareToken } from "../bare-token.ts";
 import type { ConnectionInfo } from "../fetch/fetch-handler.ts";
 import { Refusal } from "./answers.ts";
 import { type MemberCallParts, pacedClient } from "./member-calls.ts";
 
-/** Users whose tokens are kept. */
-const TOKENS_MAX = 1000;
+/** Maximum number of verified passwords that are remembered. */
+const VERIFIED_MAX = 1000;
+/** Maximum number of logins for one request. A login is repeated if users change while it is answered. */
+const LOGINS_MAX = 10;
 const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
-const OLD_TOKEN: readonly EtcdError[] = [errInvalidAuthToken, errAuthOldRevision];
 const UNKNOWN_CALLER: readonly EtcdError[] = [
-  ...OLD_TOKEN,
+  errInvalidAuthToken,
+  errAuthOldRevision,
   errAuthFailed,
   errNoPasswordUser,
   errUserEmpty,
+  errVerifyOnlyKey,
 ];
 
-export class Users {
-  readonly #parts: MemberCallParts;
-  /** Tokens by a hash of user and password, the longest kept first. */
-  readonly #tokens = new Map<string, string>();
+interface UsersParts extends MemberCallParts {
+  readonly policy: RequestPolicy;
+}
 
-  constructor(parts: MemberCallParts) {
+export class Users {
+  readonly #parts: UsersParts;
+  /** Users by a digest of their name and password, oldest first. An entry is valid until the password changes. */
+  readonly #verified = new Map<string, VerifiedUser>();
+
+  constructor(parts: UsersParts) {
     this.#parts = parts;
   }
 
-  /** Calls `act` with a client for the request, a second time if the kept token has become too old. */
+  /** Calls `act` with the context for the calls of a request. */
   async serve<Result>(
     request: Request,
     info: ConnectionInfo,
-    act: (client: EtcdClient, context: CallContext) => Promise<Result>,
-    idempotency: Pick<CallContext, "idempotencyKey" | "attemptsFor"> = {},
+    act: (context: CallContext) => Promise<Result>,
   ): Promise<Result> {
-    const actWith = (token: string | null) => {
-      const context = { ...contextOf(info, token), ...idempotency };
-      return act(this.#client(context), context);
-    };
     const given = request.headers.get("authorization") ?? "";
-    const password = BASIC.exec(given)?.[1];
+    const credentials = BASIC.exec(given)?.[1];
     try {
-      if (password === undefined) return await actWith(bareToken(given) || null);
-      const hash = await hashOf(password);
-      const kept = this.#tokens.get(hash);
-      if (kept !== undefined) {
-        try {
-          return await actWith(kept);
-        } catch (error) {
-          if (!OLD_TOKEN.includes(error as EtcdError)) throw error;
-          this.#tokens.delete(hash);
-        }
+      if (credentials === undefined) {
+        return await act(contextOf(info, bareToken(given) || null, { user: null }));
       }
-      return await actWith(await this.#logIn(info, password, hash));
+      return await act(contextOf(info, null, { user: await this.#verify(info, credentials) }));
     } catch (error) {
       if (!UNKNOWN_CALLER.includes(error as EtcdError)) throw error;
       const text = error === errUserEmpty ? "a user name and password are required" : `${error}`;
@@ -74,35 +72,52 @@ export class Users {
     }
   }
 
-  #client(context: CallContext): EtcdClient {
-    return pacedClient(this.#parts, context);
+  /** Returns null while authentication is off. */
+  async #verify(info: ConnectionInfo, credentials: string): Promise<VerifiedUser | null> {
+    const digest = await digestOf(credentials);
+    const known = this.#verified.get(digest);
+    if (known !== undefined) {
+      const context = contextOf(info, null, { user: known });
+      if (this.#parts.policy.refuseAnonymous(context) === null) return known;
+      this.#verified.delete(digest);
+    }
+    const user = await this.#logIn(info, credentials);
+    if (user !== null) this.#verified.set(digest, user);
+    if (this.#verified.size > VERIFIED_MAX) {
+      this.#verified.delete(this.#verified.keys().next().value!);
+    }
+    return user;
   }
 
-  /** Returns null while authentication is off. */
-  async #logIn(info: ConnectionInfo, given: string, hash: string): Promise<string | null> {
-    const [, name, password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(given))) ?? [];
+  /** Logs in like any other client, with the same limits and audit line. The token only serves to begin the login. */
+  async #logIn(info: ConnectionInfo, credentials: string): Promise<VerifiedUser | null> {
+    const [, name, password] = /^([^:]*):(.*)$/s.exec(utf8Text(base64Bytes(credentials))) ?? [];
     if (name === undefined) throw errAuthFailed;
+    const { auth } = pacedClient(this.#parts, contextOf(info, null, undefined));
+    const login: Login = { user: null };
     try {
-      const { token } = await this.#client(contextOf(info, null)).auth.authenticate({
-        name,
-        password,
-      });
-      this.#tokens.set(hash, token);
-      if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
-      return token;
+      for (let logins = 0; logins < LOGINS_MAX && login.user === null; logins++) {
+        const { token } = await auth.authenticate({ name, password });
+        this.#parts.policy.refuseAnonymous(contextOf(info, token, login));
+      }
     } catch (error) {
       if (error === errAuthNotEnabled) return null;
-      throw error;
+      if (error !== errRequestTooManyRequests) throw error;
+      throw new Refusal(429, "too many requests to log in; retry later", { "Retry-After": "10" });
     }
+    if (login.user === null) throw errRequestTooManyRequests;
+    return login.user;
   }
 }
 
 function contextOf(
   { peerName, peerAddress, shutdownHooks }: ConnectionInfo,
   token: string | null,
+  login: Login | undefined,
 ): CallContext {
   return {
     token,
+    login,
     requireLeader: false,
     clientApiVersion: "unknown",
     peerName,
@@ -114,7 +129,7 @@ function contextOf(
   };
 }
 
-async function hashOf(text: string): Promise<string> {
+async function digestOf(text: string): Promise<string> {
   return base64Text(
     new Uint8Array(await crypto.subtle.digest("SHA-256", new Uint8Array(utf8(text)))),
   );

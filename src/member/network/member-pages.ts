@@ -1,5 +1,6 @@
 /** Puts together what a member answers over HTTP beside gRPC. */
 
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { consolePart } from "../../http/console/index.ts";
 import type { FetchHandler, MemberView } from "../../http/index.ts";
 import {
@@ -43,6 +44,8 @@ export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler 
       findKeys: (...asked) => member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>
         member.access.readableWithin(context, key, rangeEnd),
+      whenWriteDenied: ({ context }, key, listener) =>
+        member.access.whenDenied(context, [{ writes: true, key, rangeEnd: EMPTY_BYTES }], listener),
       keysOfLease: (id) => member.state.lessor.keysOf(id),
       readStatus: (caller) => readMemberStatus(parts, caller),
       readCluster: (caller) => cluster.read(caller),

@@ -44,7 +44,7 @@ export function probePages(parts: PageParts): ProbePages {
     isServingClients: config["self-managed"] ? parts.isServingClients : undefined,
   });
   const metrics = metricsPart((caller) => {
-    const isRoot = caller !== null && member.access.refuse(caller, "root") === null;
+    const isRoot = caller !== null && member.access.refuseAdmin(caller) === null;
     return parts.renderMetrics(isRoot || !member.access.isOn());
   }, background);
   const routes = [access, health, metrics];

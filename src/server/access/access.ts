@@ -7,9 +7,12 @@
 import {
   type CallContext,
   EtcdError,
+  errAuthFailed,
   errAuthOldRevision,
   errInvalidAuthToken,
+  type Login,
 } from "../../api/index.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import {
   type AuthStore,
   type Identity,
@@ -77,18 +80,46 @@ export class Access {
     });
   }
 
-  /** Returns the caller's identity, or an error for a token that is no longer valid. */
+  /** Returns the caller's identity, or an error for credentials that are no longer valid. */
   identify(context: CallContext): Identity | EtcdError {
-    const { auth, tokens, trustsCertificateNames } = this.#parts;
+    const { auth } = this.#parts;
     if (!auth.isEnabled()) return NOBODY;
-    const { token, peerName, viaGateway, isCleanup, verifiedUser } = context;
+    const { login, isCleanup } = context;
     if (isCleanup === true) return MEMBER_ITSELF;
+    if (login === undefined) return this.#identifyByCredentials(context);
+    if (login.user === null) return this.#beginLogin(context, login);
+    if (this.#hasEnded(login)) return errAuthFailed;
+    return { userName: login.user.name, authRevision: auth.revision() };
+  }
+
+  #identifyByCredentials({ token, peerName, viaGateway }: CallContext): Identity | EtcdError {
+    const { auth, tokens, trustsCertificateNames } = this.#parts;
     const authRevision = auth.revision();
-    if (verifiedUser) return { userName: verifiedUser, authRevision };
     if (token !== null) return tokens.identityOf(token, authRevision) ?? errInvalidAuthToken;
     // The gateway connects with the member's own certificate, which says nothing about its client.
     if (!trustsCertificateNames || viaGateway || peerName === "") return NOBODY;
     return { userName: peerName, authRevision };
+  }
+
+  /** Records the user in the login, unless the token is from another auth revision and must be judged call by call. */
+  #beginLogin(context: CallContext, login: Login): Identity | EtcdError {
+    const { auth, tokens } = this.#parts;
+    const { token } = context;
+    const identity = this.#identifyByCredentials(context);
+    if (identity instanceof EtcdError) return identity;
+    if (token !== null && tokens.isRevoked?.(token, auth.revision())) return errInvalidAuthToken;
+    const user = auth.user(identity.userName);
+    if (user !== undefined && identity.authRevision === auth.revision()) {
+      login.user = { name: user.name, passwordHash: token === null ? null : user.passwordHash };
+    }
+    return identity;
+  }
+
+  /** Returns whether the user of a login was deleted, or has another password. */
+  #hasEnded(login: Login | undefined): boolean {
+    if (!login?.user?.passwordHash) return false;
+    const current = this.#parts.auth.user(login.user.name);
+    return current === undefined || !equalBytes(current.passwordHash, login.user.passwordHash);
   }
 
   /** Returns the caller's name, or "" where there is none. */
@@ -110,6 +141,14 @@ export class Access {
     if (need === "nothing") return null;
     const identity = this.identify(context);
     return identity instanceof EtcdError ? identity : this.#parts.auth.refuse(identity, need);
+  }
+
+  /**
+   * Like `refuse`, for cairn's own administrative operations. They require the role root, and unlike etcd's, they
+   * reject a signed token from before its user's password was changed.
+   */
+  refuseAdmin(context: CallContext): EtcdError | null {
+    return this.refuse({ ...context, login: context.login ?? { user: null } }, "root");
   }
 
   /**
@@ -143,15 +182,24 @@ export class Access {
     if (!this.isOn()) return () => this.refuse(context, need);
     const identity = this.identify(context);
     if (identity instanceof EtcdError) return () => identity;
-    return () => this.refuseUser(identity.userName, need);
+    return () => this.refuseUser(identity.userName, need, context.login);
   }
 
   /**
    * Returns the error for a user who may not do this now, or null. Used for work that the user
    * began earlier, with a token that may have expired since.
    */
-  refuseUser(userName: string, need: Need): EtcdError | null {
+  refuseUser(userName: string, need: Need, login?: Login): EtcdError | null {
     const { auth } = this.#parts;
+    if (auth.isEnabled() && this.#hasEnded(login)) return errAuthFailed;
     return auth.refuse({ userName, authRevision: auth.revision() }, need);
+  }
+
+  /** Calls `listener` whenever a change of users leaves the caller without `need`, until the result is called. */
+  whenDenied(context: CallContext, need: Need, listener: (error: EtcdError) => void): () => void {
+    return this.#parts.auth.onNarrowed(() => {
+      const denied = this.refuse(context, need);
+      if (denied !== null) listener(denied);
+    });
   }
 }

@@ -97,6 +97,17 @@ export class SignedTokens implements TokenProvider {
     return verdict.identity;
   }
 
+  isRevoked(token: string, authRevision: number): boolean {
+    const verdict = this.#knownVerdict(token) ?? this.#verify(token);
+    if (verdict === null) return true;
+    const { claimed, credential } = verdict;
+    // The tokens of other programs only show whether anything has changed.
+    if (credential === undefined) return claimed.authRevision < authRevision;
+    const current = this.#credentialOf(claimed.userName);
+    // A member that is behind may not know the user yet.
+    return current === undefined ? claimed.authRevision <= authRevision : current !== credential;
+  }
+
   #credentialOf(userName: string): number | undefined {
     const hash = this.#passwordHashOf(userName);
     return hash === undefined ? undefined : crc32c(hash);

@@ -11,6 +11,11 @@ export interface TokenProvider {
    * instead.
    */
   identityOf(token: string, authRevision: number): Identity | null;
+  /**
+   * Returns whether a valid token may be from before its user was deleted or got a new password. Absent if such
+   * tokens are invalid.
+   */
+  isRevoked?(token: string, authRevision: number): boolean;
   /** Null for tokens that name their user themselves. */
   readonly shared: SharedTokens | null;
 }

@@ -177,8 +177,10 @@ export class MemberAuth implements AuthService {
     const identity = { userName: name, authRevision: auth.revision() };
     const address = call.context.peerAddress;
     const isTaken = passwords.check(name, user, password, address, (isRight) => {
-      if (isRight) this.#giveToken(request, identity, call);
-      else call.fail(errAuthFailed);
+      if (!isRight) call.fail(errAuthFailed);
+      // The password may have changed during its check, and a signed token vouches for the current one.
+      else if (identity.authRevision !== auth.revision()) this.#checkPassword(request, call);
+      else this.#giveToken(request, identity, call);
     });
     if (!isTaken) call.fail(errRequestTooManyRequests);
   }

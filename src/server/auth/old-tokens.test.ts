@@ -3,18 +3,19 @@
  * token from before the change and with one from after it.
  */
 import { expect, test } from "bun:test";
-import type { EtcdError, LeaseKeepAliveResponse, WatchResponse } from "../../api/index.ts";
+import {
+  type EtcdError,
+  errAuthFailed,
+  type LeaseKeepAliveResponse,
+  METHODS,
+  type WatchResponse,
+} from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { MemberCaller } from "../../client/index.ts";
-import type { TokenSigner } from "../../io/index.ts";
-import { type AuthWorld, secured } from "../testing/auth-world.ts";
+import { type AuthWorld, SIGNED_TOKENS, secured } from "../testing/auth-world.ts";
 import { TEST_AUTH } from "../testing/stand-ins.ts";
+import { newTestCall } from "../testing/test-call.ts";
 
-const SIGNER: TokenSigner = {
-  method: "HS256",
-  sign: (data, done) => done(data.slice(-8)),
-  verify: (data, signature) => Buffer.from(data.slice(-8)).equals(signature),
-};
 const LEASE = 7n;
 const KEY = { key: utf8("a/1") };
 const NAME = { name: utf8("a/line") };
@@ -68,8 +69,7 @@ const ATTEMPTS: Readonly<Record<string, Attempt>> = {
 const TOO_OLD = "etcdserver: revision of auth store is old";
 
 test("a signed token from before a change of users opens nothing", async () => {
-  const tokens = { kind: "signed", ttlMs: 600_000, signer: SIGNER } as const;
-  const world = secured({ auth: { ...TEST_AUTH, tokens } });
+  const world = secured(SIGNED_TOKENS);
   const root = { token: world.login("root", "secret") };
   const grant = { ID: LEASE, TTL: 600 };
   const { lease, auth } = world.member.services;
@@ -88,8 +88,7 @@ test("a signed token from before a change of users opens nothing", async () => {
 });
 
 test("a signed token of a history that was undone ends with a change of the password", async () => {
-  const tokens = { kind: "signed", ttlMs: 600_000, signer: SIGNER } as const;
-  const [undone, restored] = [0, 1].map(() => secured({ auth: { ...TEST_AUTH, tokens } }));
+  const [undone, restored] = [0, 1].map(() => secured(SIGNED_TOKENS));
   for (const name of ["r1", "r2", "r3"]) {
     const root = { token: undone.login("root", "secret") };
     undone.call((call) => undone.member.services.auth.roleAdd({ name }, call), root);
@@ -101,4 +100,50 @@ test("a signed token of a history that was undone ends with a change of the pass
   restored.call((call) => restored.member.services.auth.userChangePassword(change, call), root);
   expect(await ATTEMPTS["a write"](restored, token)).toBe(TOO_OLD);
   expect(await ATTEMPTS["a read"](restored, token)).toBe(TOO_OLD);
+});
+
+test("cairn's own administrative calls reject a signed token once its password is gone", async () => {
+  const world = secured(SIGNED_TOKENS);
+  const { auth } = world;
+  const asRoot = (change) => world.call(change, { token: world.login("root", "secret") });
+  const add = (password) => world.addUser("bob", password, "root", world.login("root", "secret"));
+  const paths = METHODS.filter(({ serviceKey }) => serviceKey === "settings").map(
+    ({ path }) => path,
+  );
+  const rejections = async (token) => {
+    const texts = [];
+    for (const path of [...paths, "/etcdserverpb.Auth/UserList"]) {
+      texts.push(await unary(path, {})(world, token));
+    }
+    return texts.filter((text) => text === "etcdserver: invalid auth token").length;
+  };
+  add("first");
+  const first = world.login("bob", "first");
+  asRoot((call) => auth.roleAdd({ name: "unrelated" }, call));
+  expect(await rejections(first)).toBe(0);
+  asRoot((call) => auth.userChangePassword({ name: "bob", password: "second" }, call));
+  const second = world.login("bob", "second");
+  expect([await rejections(first), await rejections(second)]).toEqual([4, 0]);
+  asRoot((call) => auth.userDelete({ name: "bob" }, call));
+  expect(await rejections(second)).toBe(4);
+  add("third");
+  expect(await rejections(second)).toBe(4);
+});
+
+test("a password that changes while it is checked gives no signed token", () => {
+  const checks = [];
+  const verify = (password, hash, done) => {
+    const check = () => TEST_AUTH.hasher.verify(password, hash, done);
+    if (password === "word") checks.push(check);
+    else check();
+  };
+  const hasher = { ...TEST_AUTH.hasher, verify };
+  const world = secured({ auth: { ...SIGNED_TOKENS.auth, hasher } });
+  const login = newTestCall();
+  world.auth.authenticate({ name: "ann", password: "word" }, login);
+  world.run();
+  const root = { token: world.login("root", "secret") };
+  world.call((call) => world.auth.userChangePassword({ name: "ann", password: "new" }, call), root);
+  while (checks.length > 0) checks.shift()();
+  expect(login.error).toBe(errAuthFailed);
 });

@@ -225,7 +225,7 @@ class Reading implements LongRead {
     this.#checkPermissions = () => {
       if (access.authState() === checkedState) return null;
       checkedState = access.authState();
-      return access.refuseUser(userName, need());
+      return access.refuseUser(userName, need(), this.#call.context.login);
     };
   }
 

@@ -26,6 +26,9 @@ import {
 /** Open to everybody, but an invalid token is refused, so that its client logs in again. */
 export const ANYBODY = "anybody";
 
+/** Requires root, and a token from after the last change of its user's password. For cairn's own methods. */
+export const ADMIN = "admin";
+
 /**
  * Checked by the service, because the need depends on the request. Reads are checked when they are
  * answered, commands when they are applied.
@@ -33,7 +36,7 @@ export const ANYBODY = "anybody";
 export const WITHIN = "within the service";
 
 /** Permission that a method requires while authentication is on. */
-export type MethodNeed = StreamNeed | typeof ANYBODY;
+export type MethodNeed = StreamNeed | typeof ANYBODY | typeof ADMIN;
 export type StreamNeed = "nothing" | "login" | "root" | typeof WITHIN;
 
 interface StreamRule<Request> {
@@ -99,10 +102,10 @@ export const METHOD_RULES: {
       action === DowngradeRequestDowngradeAction.VALIDATE ? null : fieldsText({ version }),
   },
 
-  SettingList: { need: "root" },
-  SettingSet: { need: "root", audit: settingOf },
-  PrefixQuotaList: { need: "root" },
-  PrefixQuotaSet: { need: "root", audit: quotaOf },
+  SettingList: { need: ADMIN },
+  SettingSet: { need: ADMIN, audit: settingOf },
+  PrefixQuotaList: { need: ADMIN },
+  PrefixQuotaSet: { need: ADMIN, audit: quotaOf },
 
   KeyHistory: { need: WITHIN, learner: ifSerializable },
   RevisionAt: { need: WITHIN, learner: ifSerializable },

@@ -1,7 +1,6 @@
 /** Serves etcd's Lock calls. Clients wait in a line, and the first one holds the lock. */
 import {
-  EtcdError,
-  GrpcCode,
+  errLockSessionExpired,
   type LockRequest,
   type LockResponseInit,
   type LockService,
@@ -13,8 +12,6 @@ import { copyBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { linePrefix } from "../../client/index.ts";
 import { type RecipeParts, serveInLine, serveRecipe } from "./serve-recipe.ts";
 import { WaitingLines } from "./waiting-lines.ts";
-
-const errSessionExpired = new EtcdError(GrpcCode.Unknown, "mutex: session is expired");
 
 export class MemberLocks implements LockService {
   readonly #parts: RecipeParts;
@@ -28,7 +25,7 @@ export class MemberLocks implements LockService {
     const newcomer = { prefix: linePrefix(request.name), lease: request.lease, value: EMPTY_BYTES };
     serveInLine(this.#parts, call, newcomer, async (client, place, signal) => {
       const header = await this.#lines.waitUntilFirst(client, place, signal);
-      if (header === null) throw errSessionExpired;
+      if (header === null) throw errLockSessionExpired;
       call.succeed({ header, key: place.key });
     });
   }

@@ -8,7 +8,7 @@ import {
   errContextCanceled,
   errPermissionDenied,
   errStopped,
-  GrpcCode,
+  RelayedError,
   type Services,
 } from "../../api/index.ts";
 import { budget } from "../../base/budget.ts";
@@ -74,8 +74,7 @@ export function serveRecipe(
       if (!(error instanceof EtcdError)) throw error;
       if (isClientGone) return;
       if (left.signal.aborted && error === errContextCanceled) call.fail(errStopped);
-      // etcd passes these errors through a client of its own, which leaves only their text.
-      else call.fail(new EtcdError(GrpcCode.Unknown, error.message));
+      else call.fail(new RelayedError(error));
     })
     .finally(() => shutdownHooks?.delete(shutDown));
 }
@@ -97,7 +96,9 @@ export function serveInLine(
     let place: Place | undefined;
     try {
       place = await takePlace(client, { prefix, lease, value });
-      const context = { ...call.context, verifiedUser: access.userName(call.context) };
+      const name = access.userName(call.context);
+      const user = name === "" ? null : { name, passwordHash: null };
+      const context = { ...call.context, login: call.context.login ?? { user } };
       await wait(new EtcdClient(new MemberCaller(services, clock, context)), place, signal);
     } catch (error) {
       const cleanup = new EtcdClient(

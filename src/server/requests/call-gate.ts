@@ -23,6 +23,7 @@ import { type Clock, ResponsiveClock, type Timer } from "../../io/index.ts";
 import type { Access } from "../access/access.ts";
 import { networkOf, SharedPlaces } from "../access/shared-places.ts";
 import {
+  ADMIN,
   ANYBODY,
   METHOD_RULES,
   type MethodNeed,
@@ -195,6 +196,7 @@ export class CallGate {
     const awaitsElection = isStream && this.#hasRecentLeader;
     if (context.requireLeader && !awaitsElection && node.leader() === 0n) return errNoLeader;
     if (need === WITHIN || !access.isOn()) return null;
+    if (need === ADMIN) return access.refuseAdmin(context);
     return need === ANYBODY ? access.refuseToken(context, false) : access.refuse(context, need);
   }
 

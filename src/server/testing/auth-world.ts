@@ -11,9 +11,22 @@ import {
   type UnaryCall,
 } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
+import type { TokenSigner } from "../../io/index.ts";
 import type { MemberOptions } from "../wiring/member-options.ts";
 import { MemberWorld } from "./member-world.ts";
+import { TEST_AUTH } from "./stand-ins.ts";
 import { newTestCall } from "./test-call.ts";
+
+const SIGNER: TokenSigner = {
+  method: "HS256",
+  sign: (data, done) => done(data.slice(-8)),
+  verify: (data, signature) => Buffer.from(data.slice(-8)).equals(signature),
+};
+
+/** Options of a member that issues JWTs. */
+export const SIGNED_TOKENS = {
+  auth: { ...TEST_AUTH, tokens: { kind: "signed", ttlMs: 300_000, signer: SIGNER } },
+} as const;
 
 /** A member with authentication on, the user root, and a user who may read and write below `a/`. */
 export class AuthWorld extends MemberWorld {

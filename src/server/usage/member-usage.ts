@@ -45,7 +45,7 @@ export class MemberUsage {
   ): void {
     const { access, calls, space, watch, isOpen } = this.#parts;
     const stranger = isTrusted || isOpen ? null : errNotForStrangers;
-    const refused = access.isOn() ? access.refuse(context, "root") : stranger;
+    const refused = access.isOn() ? access.refuseAdmin(context) : stranger;
     if (refused !== null) {
       done(refused);
       return;

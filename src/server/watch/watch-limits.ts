@@ -1,5 +1,5 @@
 /** Defines the parts and limits of the watch service. */
-import type { CallContext, EtcdError, ResponseHeaderInit } from "../../api/index.ts";
+import type { CallContext, EtcdError, Login, ResponseHeaderInit } from "../../api/index.ts";
 import type { Clock, Random } from "../../io/index.ts";
 import type { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Identity, KeyAccess } from "../../state/auth/index.ts";
@@ -37,7 +37,7 @@ export interface WatchAccess {
    * Returns the error for a user who lacks the permission now, or null. Used for existing watchers,
    * however old their token is.
    */
-  refuseUser(userName: string, need: readonly KeyAccess[]): EtcdError | null;
+  refuseUser(userName: string, need: readonly KeyAccess[], login?: Login): EtcdError | null;
 }
 
 export interface WatchServiceParts {

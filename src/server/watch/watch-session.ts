@@ -454,9 +454,8 @@ export class WatchSession implements WatchSink, ResponseOutput {
 
   *#reviewWatchers(): Steps<void> {
     for (const watcher of this.#stream.watchers.values()) {
-      const denied = this.#parts.access.refuseUser(this.#userName, [
-        { writes: false, ...watchedRange(watcher) },
-      ]);
+      const need = [{ writes: false, ...watchedRange(watcher) }];
+      const denied = this.#parts.access.refuseUser(this.#userName, need, this.#call.context.login);
       if (denied !== null) this.#cancel(watcher.id, statusText(denied));
       budget.spend(REVIEW_UNITS);
       if (budget.isSpent()) yield;

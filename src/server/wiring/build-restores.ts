@@ -60,7 +60,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     const method = AUDITED[request.action];
     const audit = method === undefined ? undefined : auditLog?.begin(method, context);
     try {
-      const denied = access.isOn() ? access.refuse(context, "root") : null;
+      const denied = access.isOn() ? access.refuseAdmin(context) : null;
       const rejection = denied ?? gate.refuse(context, "Restore");
       if (rejection !== null) throw rejection;
       const status = await restores.request(request);

@@ -52,7 +52,10 @@ export interface MemberEdge {
   /** Checks that edges apply while they decode a large request. */
   readonly policy: RequestPolicy;
   /** Tells who makes a call, and what they may do. */
-  readonly access: Pick<Access, "isOn" | "authState" | "userName" | "readableWithin" | "refuse">;
+  readonly access: Pick<
+    Access,
+    "isOn" | "authState" | "userName" | "readableWithin" | "refuse" | "refuseAdmin" | "whenDenied"
+  >;
   readonly readTop: MemberUsage["read"];
   readonly restores: RestoreParts["restores"];
   readonly restoreAs: RestoreParts["restoreAs"];

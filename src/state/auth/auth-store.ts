@@ -75,8 +75,8 @@ const errRoleTooLong = nameTooLong("role");
 export type RevocationListener = (userName: string | null) => void;
 
 /**
- * Called with the users that lost permissions, or with null for all, so that their open calls can
- * be ended.
+ * Called with the users that lost permissions or their password, or with null for all, so that their
+ * open calls can be ended.
  */
 export type NarrowingListener = (userNames: ReadonlySet<string> | null) => void;
 
@@ -96,7 +96,7 @@ export class AuthStore {
   #permissions = new Map<string, Permissions>();
   #isEnabled = false;
   #revision = FIRST_REVISION;
-  #narrowed: NarrowingListener = () => {};
+  readonly #narrowingListeners = new Set<NarrowingListener>();
 
   constructor(database: Database, revoked: RevocationListener = () => {}) {
     this.#database = database;
@@ -111,8 +111,14 @@ export class AuthStore {
     this.#narrowed(null);
   }
 
-  onNarrowed(listener: NarrowingListener): void {
-    this.#narrowed = listener;
+  /** Returns a function that removes the listener. */
+  onNarrowed(listener: NarrowingListener): () => void {
+    this.#narrowingListeners.add(listener);
+    return () => this.#narrowingListeners.delete(listener);
+  }
+
+  #narrowed(userNames: ReadonlySet<string> | null): void {
+    for (const listener of this.#narrowingListeners) listener(userNames);
   }
 
   isEnabled(): boolean {
@@ -211,6 +217,7 @@ export class AuthStore {
     if (user === undefined) return errUserNotFound;
     this.#putUser(user.hasNoPassword ? user : { ...user, passwordHash });
     this.#revoked(name);
+    this.#narrowed(new Set([name]));
     return null;
   }
 

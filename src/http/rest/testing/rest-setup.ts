@@ -1,5 +1,6 @@
 /** The API for people over a member in memory, for tests. */
 import { errPermissionDenied } from "../../../api/index.ts";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import { silentLogger } from "../../../io/index.ts";
 import { MemberWorld } from "../../../server/testing/member-world.ts";
 import { ByteBudget } from "../../http2/index.ts";
@@ -46,6 +47,12 @@ export function setup(
       findKeys: (...asked) => world.member.state.store.survey().find(...asked),
       readableWithin: ({ context }, key, rangeEnd) =>
         world.member.edge.access.readableWithin(context, key, rangeEnd),
+      whenWriteDenied: ({ context }, key, listener) =>
+        world.member.edge.access.whenDenied(
+          context,
+          [{ writes: true, key, rangeEnd: EMPTY_BYTES }],
+          listener,
+        ),
       keysOfLease: (id) => world.member.state.lessor.keysOf(id),
       readStatus: () => {
         throw errPermissionDenied;
