@@ -6,8 +6,8 @@ import { sourceFiles } from "./source-files.ts";
 const LITERAL = String.raw`(?:"(?:[^"\\]|\\.)*"|\`(?:[^\`\\]|\\.)*\`)`;
 const MESSAGE = String.raw`\(\s*(${LITERAL}(?:\s*\+\s*${LITERAL})*)`;
 
-test("the troubleshooting table lists every error that stops a start with a fixed text", () => {
-  const page = readFileSync(`${repositoryDirectory}/docs/guides/troubleshooting.md`, "utf8");
+test("the table of errors at startup lists every error that stops a start with a fixed text", () => {
+  const page = readFileSync(`${repositoryDirectory}/docs/reference/start-errors.md`, "utf8");
   const listed = page
     .split("\n")
     .filter((line) => line.startsWith("| `"))

@@ -22,6 +22,13 @@ export function allCommandBlocks(): CommandBlock[] {
     .flatMap(commandBlocksOf);
 }
 
+/** Returns the text of each fenced block of a page that has the given language. */
+export function blocksIn(language: string, page: string): string[] {
+  const text = readFileSync(join(repositoryDirectory, page), "utf8");
+  const fence = new RegExp(`^\`{3}${language}\\n(.*?)^\`{3}$`, "gms");
+  return Array.from(text.matchAll(fence), ([, block]) => block);
+}
+
 export function commandBlocksOf(page: string): CommandBlock[] {
   const lines = readFileSync(join(repositoryDirectory, page), "utf8").split("\n");
   const blocks: CommandBlock[] = [];

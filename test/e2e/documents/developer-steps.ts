@@ -11,7 +11,7 @@ export const DEVELOPER_PAGES: Pages = {
   "docs/getting-started/quick-start.md": {
     steps: {
       "npm run build": { elsewhere: BUILT },
-      "cairn server": { until: /ready to serve client requests/ },
+      "cairn server": { until: /listens on/ },
       "cairn ctl put": { says: /^\/app\/size\n42$/m },
       "curl -X PUT": { says: /blue/ },
       "cairn ctl history": { says: /^\/app\/color\nred$/m },
@@ -52,6 +52,7 @@ until cairn archive test-restore "file://$PWD/default.archive" --revision 4; do 
     before: ONE_MEMBER,
     steps: { "cairn ctl put": { says: /^color\nred\ncolor\nred$/m } },
   },
+  "docs/concepts/quorum.md": { steps: { "cairn server": { until: /ready to serve client/ } } },
   "docs/concepts/compaction.md": {
     before: ONE_MEMBER,
     steps: {

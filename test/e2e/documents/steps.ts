@@ -1,5 +1,5 @@
 /** How the command blocks of the pages are run: one after the other, as they stand, but for those that are named here. */
-import type { CommandBlock } from "./command-blocks.ts";
+import { type CommandBlock, commandBlocksOf } from "./command-blocks.ts";
 import { DEVELOPER_PAGES, ONE_MEMBER } from "./developer-steps.ts";
 import { ENGINES, type Pages, type Step } from "./page-steps.ts";
 
@@ -85,6 +85,11 @@ kubectl() {
   esac
 }`;
 
+const [CREATE_CA, ONE_WITH_TLS, THREE_WITH_TLS] = commandBlocksOf("docs/guides/certificates.md");
+/** The commands of the guide to certificates, on which other pages build. */
+export const MEMBER_OF_THE_GUIDE = `${CREATE_CA.text}\n${ONE_WITH_TLS.text}`;
+const CLUSTER_OF_THE_GUIDE = `${CREATE_CA.text}\n${THREE_WITH_TLS.text}`;
+
 const OPERATOR_PAGES: Pages = {
   "README.md": {
     steps: {
@@ -101,6 +106,7 @@ const OPERATOR_PAGES: Pages = {
       "deploy/systemd/install.sh": { elsewhere: systemd },
       "export ETCDCTL_ENDPOINTS": { before: `rm -r certs${THREE_MEMBERS}` },
       "docker load": { elsewhere: containers },
+      "echo JOIN_SECRET": { elsewhere: "compose.test.ts runs the members of the file" },
       // The first block has made an authority.
       "namespace=default": { with: { "./cairn cert init": "true" } },
       "kubectl -n $namespace": { elsewhere: kubernetes },
@@ -109,12 +115,24 @@ const OPERATOR_PAGES: Pages = {
     },
   },
   "docs/guides/certificates.md": {
-    before: `${CONNECTED_CLUSTER}
-mkdir /tmp/ssl`,
+    before: "mkdir /tmp/ssl",
     steps: {
+      "cairn cert issue server solo": { says: /^OK$/m },
+      "founders=": { says: /^OK$/m },
       // A local directory stands for that of the member.
       "for n in": { with: { scp: "cp", "root@10.0.0.$n:/etc/etcd/ssl": "/tmp/ssl" } },
       "cairn ctl endpoint status": { says: /"certificate for members" : "20/ },
+    },
+  },
+  "docs/guides/self-managing.md": { before: CLUSTER_OF_THE_GUIDE },
+  "docs/guides/troubleshooting.md": {
+    before: ONE_MEMBER,
+    steps: {
+      // The doctor's exit status depends on the machine.
+      "(cairn version": {
+        with: { "2>&1": "2>&1 || true; cat report.txt" },
+        says: /cairn Version.*"Endpoint".*checks run/s,
+      },
     },
   },
   "deploy/cloud/README.md": {
