@@ -19,6 +19,7 @@ const RELEASES: readonly Release[] = [
   { newestCommand: 26, version: "0.3.0" },
   { newestCommand: 31, version: "0.4.0" },
   { newestCommand: 35, version: "0.5.0" },
+  { newestCommand: 36, version: "0.6.0" },
 ];
 /** First release that applies every command that this program applies. */
 export const OWN_RELEASE = RELEASES.at(-1)!;

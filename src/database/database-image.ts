@@ -64,6 +64,11 @@ export class DatabaseImage {
     this.appliedTerm = this.#number(META_TERM);
   }
 
+  /** Returns a row of the bucket `meta`, which can be too large for `forEach`. Throws TreeDamage. */
+  meta(key: Uint8Array): Uint8Array | undefined {
+    return this.#read.root().bucket(bucketNameBytes("meta"))!.get(key);
+  }
+
   /** Visits a small bucket in key order. Throws TreeDamage. */
   forEach(bucket: BucketName, visit: (key: Uint8Array, value: Uint8Array) => void): void {
     const cursor = this.#read.root().bucket(bucketNameBytes(bucket))!.cursor();
@@ -95,7 +100,6 @@ export class DatabaseImage {
   }
 
   #number(key: Uint8Array): number {
-    const value = this.#read.root().bucket(bucketNameBytes("meta"))!.get(key);
-    return numberOf(value);
+    return numberOf(this.meta(key));
   }
 }

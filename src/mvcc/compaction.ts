@@ -18,6 +18,7 @@ import { crc32c } from "../base/crc32c.ts";
 import { DatabaseDamage, revisionKey, type SweptRow } from "../database/index.ts";
 import { TOMBSTONE_BIT } from "./key-index/index.ts";
 import type { StoreCore } from "./store-core.ts";
+import { removeVersionDeadlines } from "./version-deadlines.ts";
 
 /** Result for etcd's log line `finished scheduled compaction` and its metrics. */
 export interface CompactionResult {
@@ -76,6 +77,7 @@ export class CompactionSweep {
       this.#next = this.#sweepLeaf(this.#next);
       if (this.#next !== null && (this.#rowsLeft <= 0 || budget.isSpent())) return false;
     }
+    while (!removeVersionDeadlines(database, this.revision)) if (budget.isSpent()) return false;
     if (!index.shrinkStep()) return false;
     if (this.#removed > 0) this.#core.dropCaches();
     return true;

@@ -30,4 +30,5 @@ export type {
   RangeResult,
   RevisionProblem,
 } from "./types.ts";
+export { removeVersionDeadlines } from "./version-deadlines.ts";
 export { WriteTimes } from "./write-times.ts";

@@ -22,6 +22,7 @@ import { readRecord } from "./store-reads.ts";
 import { StoreView } from "./store-view.ts";
 import { CHANGE_DELETE, CHANGE_PUT, StoredChange } from "./stored-change.ts";
 import type { ChangeBatch, ChangeEvent, KeySpan } from "./types.ts";
+import { type Expiry, putVersionDeadline } from "./version-deadlines.ts";
 
 const SUB_LIMIT = 2 ** 31;
 const NONE: ChangeEvent[] = [];
@@ -66,6 +67,16 @@ export class StoreTransaction {
   /** Returns the latest record of a key, with the changes of this transaction. */
   getRecord(key: Uint8Array): Uint8Array | undefined {
     return readRecord(this.#core, key, 0);
+  }
+
+  /** Records the expiry of a key's latest version. The caller then overwrites or deletes the key. */
+  recordExpiry(key: Uint8Array, expiry: Expiry): void {
+    const { index, database } = this.#core;
+    const id = index.find(key);
+    // A version that is replaced within its own revision never becomes part of the history.
+    if (id === 0 || !index.isLive(id) || index.mod(id) === this.#main) return;
+    budget.spend(CHANGE_UNITS);
+    putVersionDeadline(database, this.#main, index.mod(id), index.sub(id), expiry);
   }
 
   put(key: Uint8Array, value: Uint8Array, lease: bigint): void {

@@ -11,6 +11,7 @@ import { type KeyIndex, TOMBSTONE_BIT } from "./key-index/index.ts";
 import { encodeKeyOnly } from "./record.ts";
 import type { RecordList } from "./record-list.ts";
 import type { StoreCore } from "./store-core.ts";
+import { type Expiry, getVersionDeadline, hasVersionDeadlines } from "./version-deadlines.ts";
 
 /** The `subLimit` of a view that includes all changes of its revision. */
 export const ALL_CHANGES = TOMBSTONE_BIT;
@@ -114,6 +115,41 @@ export class StoreView {
     if (this.#isLatestChange) return this.#index.valueBytes(this.#id);
     const { valueStart, valueEnd } = this.readRecord(this.record());
     return valueEnd - valueStart;
+  }
+
+  /** Returns false if the index shows that the located key has no lease. */
+  mayHaveLease(): boolean {
+    return this.#index.mod(this.#id) !== this.#main || this.#index.isLeased(this.#id);
+  }
+
+  /** Returns whether the located key has been overwritten or deleted since. */
+  isReplaced(): boolean {
+    return this.#index.mod(this.#id) > this.#main;
+  }
+
+  /** Returns the expiry that was recorded when the located version was replaced, or null. */
+  recordedExpiry(): Expiry | null {
+    if (!this.isReplaced()) return null;
+    budget.spend(1);
+    return getVersionDeadline(this.#core.database, this.#nextChange(), this.#main, this.#sub);
+  }
+
+  /** Returns false if `recordedExpiry` is null for all keys of this view. */
+  hasRecordedExpiries(): boolean {
+    return !this.#isLatest() && hasVersionDeadlines(this.#core.database, this.revision);
+  }
+
+  /** Finds the revision that replaced the located version, by bisection. */
+  #nextChange(): number {
+    const index = this.#index;
+    let next = index.mod(this.#id);
+    // Most versions were replaced by the latest change of their key, so that is tried first.
+    for (let low = this.#main, at = next - 1; low < next - 1; at = Math.floor((low + next) / 2)) {
+      index.locate(this.#id, at);
+      if (index.foundMain > this.#main) next = index.foundMain;
+      else low = at;
+    }
+    return next;
   }
 
   /** Returns a lower bound for the size of the located key's record, without reading it. */

@@ -161,7 +161,7 @@ test("a single member that was suspended expires a key before the next read", ()
   expect(has(member, "k")).toBe(false);
 });
 
-test("a lease with a deadline ends when its last key is overwritten, and an ordinary lease does not", () => {
+test("a lease with a deadline ends with its last key, and an ordinary lease does not", () => {
   const { members, grant, txn, put, has, secondsLeft, restart } = started(1);
   const [member] = members;
   const [lease, ordinary] = [grant(member, 600), grant(member, 600, false)];
@@ -172,8 +172,7 @@ test("a lease with a deadline ends when its last key is overwritten, and an ordi
   txn(member, { success: [putOf("b"), putOf("d", lease)] });
   expect(secondsLeft(member, lease)).toBeGreaterThan(0);
   txn(member, { success: [{ request_delete_range: { key: utf8("d") } }] });
-  // A deletion can be undone with the same lease.
-  expect(put(member, "d", lease)).not.toBeNull();
+  expect(put(member, "d", lease)).toBeNull();
   put(member, "d");
   expect(secondsLeft(member, lease)).toBe(-1);
   expect(put(member, "e", lease)).toBeNull();

@@ -85,6 +85,8 @@ export interface KeyValue {
   value: Uint8Array;
   lease: bigint;
   expires_ms?: number | undefined;
+  ttl_ms?: number | undefined;
+  is_expiry_inferred?: boolean | undefined;
 }
 export interface KeyValueInit {
   key?: Uint8Array | undefined;
@@ -94,6 +96,8 @@ export interface KeyValueInit {
   value?: Uint8Array | undefined;
   lease?: bigint | undefined;
   expires_ms?: number | undefined;
+  ttl_ms?: number | undefined;
+  is_expiry_inferred?: boolean | undefined;
 }
 function readKeyValue(end: number): KeyValue {
   const message: KeyValue = {
@@ -114,6 +118,8 @@ function readKeyValue(end: number): KeyValue {
       case 42: message.value = reader.byteString(end); break;
       case 48: message.lease = reader.bigInt64(end); break;
       case 8000: message.expires_ms = reader.int64(end); break;
+      case 8008: message.ttl_ms = reader.int64(end); break;
+      case 8016: message.is_expiry_inferred = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -131,6 +137,8 @@ export function encodeKeyValue(writer: ProtoWriter, message: KeyValueInit): void
   if (message.value !== undefined && message.value.length !== 0) { writer.bytesField(42, message.value); }
   if (message.lease !== undefined && message.lease !== 0n) { writer.varint32(48); writer.bigInt64(message.lease); }
   if (message.expires_ms !== undefined) { writer.varint32(8000); writer.int64(message.expires_ms); }
+  if (message.ttl_ms !== undefined) { writer.varint32(8008); writer.int64(message.ttl_ms); }
+  if (message.is_expiry_inferred !== undefined) { writer.varint32(8016); writer.varint32(message.is_expiry_inferred ? 1 : 0); }
 }
 
 export interface Event {
@@ -380,6 +388,7 @@ export interface RangeRequest {
   min_create_revision: number;
   max_create_revision: number;
   with_expiry?: boolean | undefined;
+  only_expiring?: boolean | undefined;
 }
 export interface RangeRequestInit {
   key?: Uint8Array | undefined;
@@ -396,6 +405,7 @@ export interface RangeRequestInit {
   min_create_revision?: number | undefined;
   max_create_revision?: number | undefined;
   with_expiry?: boolean | undefined;
+  only_expiring?: boolean | undefined;
 }
 function readRangeRequest(end: number): RangeRequest {
   const message: RangeRequest = {
@@ -430,6 +440,7 @@ function readRangeRequest(end: number): RangeRequest {
       case 96: message.min_create_revision = reader.int64(end); break;
       case 104: message.max_create_revision = reader.int64(end); break;
       case 8000: message.with_expiry = reader.bool(end); break;
+      case 8008: message.only_expiring = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -454,6 +465,7 @@ export function encodeRangeRequest(writer: ProtoWriter, message: RangeRequestIni
   if (message.min_create_revision !== undefined && message.min_create_revision !== 0) { writer.varint32(96); writer.int64(message.min_create_revision); }
   if (message.max_create_revision !== undefined && message.max_create_revision !== 0) { writer.varint32(104); writer.int64(message.max_create_revision); }
   if (message.with_expiry !== undefined) { writer.varint32(8000); writer.varint32(message.with_expiry ? 1 : 0); }
+  if (message.only_expiring !== undefined) { writer.varint32(8008); writer.varint32(message.only_expiring ? 1 : 0); }
 }
 
 export interface RangeResponse {
@@ -507,6 +519,7 @@ export interface PutRequest {
   ignore_lease: boolean;
   ttl_ms?: number | undefined;
   is_refresh?: boolean | undefined;
+  deadline?: Deadline | undefined;
 }
 export interface PutRequestInit {
   key?: Uint8Array | undefined;
@@ -517,6 +530,7 @@ export interface PutRequestInit {
   ignore_lease?: boolean | undefined;
   ttl_ms?: number | undefined;
   is_refresh?: boolean | undefined;
+  deadline?: DeadlineInit | undefined;
 }
 function readPutRequest(end: number): PutRequest {
   const message: PutRequest = {
@@ -538,6 +552,7 @@ function readPutRequest(end: number): PutRequest {
       case 48: message.ignore_lease = reader.bool(end); break;
       case 8000: message.ttl_ms = reader.int64(end); break;
       case 8008: message.is_refresh = reader.bool(end); break;
+      case 8018: message.deadline = readNested(readDeadline, end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -556,6 +571,39 @@ export function encodePutRequest(writer: ProtoWriter, message: PutRequestInit): 
   if (message.ignore_lease !== undefined && message.ignore_lease) { writer.varint32(48); writer.varint32(1); }
   if (message.ttl_ms !== undefined) { writer.varint32(8000); writer.int64(message.ttl_ms); }
   if (message.is_refresh !== undefined) { writer.varint32(8008); writer.varint32(message.is_refresh ? 1 : 0); }
+  if (message.deadline !== undefined) { { writer.varint32(8018); const at = writer.beginNested(); encodeDeadline(writer, message.deadline); writer.endNested(at); } }
+}
+
+export interface Deadline {
+  expires_ms: number;
+  ttl_ms: number;
+}
+export interface DeadlineInit {
+  expires_ms?: number | undefined;
+  ttl_ms?: number | undefined;
+}
+function readDeadline(end: number): Deadline {
+  const message: Deadline = {
+    expires_ms: 0,
+    ttl_ms: 0,
+  };
+  while (reader.position < end) {
+    const tag = reader.tag(end);
+    switch (tag) {
+      case 8: message.expires_ms = reader.int64(end); break;
+      case 16: message.ttl_ms = reader.int64(end); break;
+      default: reader.skip(tag, end);
+    }
+  }
+  return message;
+}
+export function decodeDeadline(bytes: Uint8Array, start = 0, end = bytes.length): Deadline {
+  reader.reset(bytes, start);
+  return readDeadline(end);
+}
+export function encodeDeadline(writer: ProtoWriter, message: DeadlineInit): void {
+  if (message.expires_ms !== undefined && message.expires_ms !== 0) { writer.varint32(8); writer.int64(message.expires_ms); }
+  if (message.ttl_ms !== undefined && message.ttl_ms !== 0) { writer.varint32(16); writer.int64(message.ttl_ms); }
 }
 
 export interface PutResponse {
@@ -1706,6 +1754,7 @@ export interface LeaseTimeToLiveResponse {
   TTL: number;
   grantedTTL: number;
   keys: Uint8Array[];
+  has_deadline?: boolean | undefined;
 }
 export interface LeaseTimeToLiveResponseInit {
   header?: ResponseHeaderInit | undefined;
@@ -1713,6 +1762,7 @@ export interface LeaseTimeToLiveResponseInit {
   TTL?: number | undefined;
   grantedTTL?: number | undefined;
   keys?: readonly (Uint8Array)[] | undefined;
+  has_deadline?: boolean | undefined;
 }
 function readLeaseTimeToLiveResponse(end: number): LeaseTimeToLiveResponse {
   const message: LeaseTimeToLiveResponse = {
@@ -1730,6 +1780,7 @@ function readLeaseTimeToLiveResponse(end: number): LeaseTimeToLiveResponse {
       case 24: message.TTL = reader.int64(end); break;
       case 32: message.grantedTTL = reader.int64(end); break;
       case 42: message.keys.push(reader.byteString(end)); break;
+      case 8000: message.has_deadline = reader.bool(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -1745,6 +1796,7 @@ export function encodeLeaseTimeToLiveResponse(writer: ProtoWriter, message: Leas
   if (message.TTL !== undefined && message.TTL !== 0) { writer.varint32(24); writer.int64(message.TTL); }
   if (message.grantedTTL !== undefined && message.grantedTTL !== 0) { writer.varint32(32); writer.int64(message.grantedTTL); }
   if (message.keys !== undefined) for (const item of message.keys) { writer.bytesField(42, item); }
+  if (message.has_deadline !== undefined) { writer.varint32(8000); writer.varint32(message.has_deadline ? 1 : 0); }
 }
 
 export interface LeaseLeasesRequest {
@@ -4304,6 +4356,7 @@ export interface Lease {
   CheckpointedTTL: number;
   DeadlineMs: number;
   TtlMs?: number | undefined;
+  Rule?: number | undefined;
 }
 export interface LeaseInit {
   ID?: bigint | undefined;
@@ -4312,6 +4365,7 @@ export interface LeaseInit {
   CheckpointedTTL?: number | undefined;
   DeadlineMs?: number | undefined;
   TtlMs?: number | undefined;
+  Rule?: number | undefined;
 }
 function readLease(end: number): Lease {
   const message: Lease = {
@@ -4330,6 +4384,7 @@ function readLease(end: number): Lease {
       case 8000: message.CheckpointedTTL = reader.int64(end); break;
       case 8008: message.DeadlineMs = reader.int64(end); break;
       case 8016: message.TtlMs = reader.int64(end); break;
+      case 8024: message.Rule = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -4346,6 +4401,7 @@ export function encodeLease(writer: ProtoWriter, message: LeaseInit): void {
   if (message.CheckpointedTTL !== undefined && message.CheckpointedTTL !== 0) { writer.varint32(8000); writer.int64(message.CheckpointedTTL); }
   if (message.DeadlineMs !== undefined && message.DeadlineMs !== 0) { writer.varint32(8008); writer.int64(message.DeadlineMs); }
   if (message.TtlMs !== undefined) { writer.varint32(8016); writer.int64(message.TtlMs); }
+  if (message.Rule !== undefined) { writer.varint32(8024); writer.int64(message.Rule); }
 }
 
 export interface LeaseInternalRequest {

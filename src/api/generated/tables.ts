@@ -10,6 +10,8 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "value", number: 5, type: "bytes", repeated: false },
     { name: "lease", number: 6, type: "big:int64", repeated: false },
     { name: "expires_ms", number: 1000, type: "int64", repeated: false, optional: true },
+    { name: "ttl_ms", number: 1001, type: "int64", repeated: false, optional: true },
+    { name: "is_expiry_inferred", number: 1002, type: "bool", repeated: false, optional: true },
   ],
   Event: [
     { name: "type", number: 1, type: "enum:EventEventType", repeated: false },
@@ -56,6 +58,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "min_create_revision", number: 12, type: "int64", repeated: false },
     { name: "max_create_revision", number: 13, type: "int64", repeated: false },
     { name: "with_expiry", number: 1000, type: "bool", repeated: false, optional: true },
+    { name: "only_expiring", number: 1001, type: "bool", repeated: false, optional: true },
   ],
   RangeResponse: [
     { name: "header", number: 1, type: "message:ResponseHeader", repeated: false },
@@ -72,6 +75,11 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "ignore_lease", number: 6, type: "bool", repeated: false },
     { name: "ttl_ms", number: 1000, type: "int64", repeated: false, optional: true },
     { name: "is_refresh", number: 1001, type: "bool", repeated: false, optional: true },
+    { name: "deadline", number: 1002, type: "message:Deadline", repeated: false, optional: true },
+  ],
+  Deadline: [
+    { name: "expires_ms", number: 1, type: "int64", repeated: false },
+    { name: "ttl_ms", number: 2, type: "int64", repeated: false },
   ],
   PutResponse: [
     { name: "header", number: 1, type: "message:ResponseHeader", repeated: false },
@@ -236,6 +244,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "TTL", number: 3, type: "int64", repeated: false },
     { name: "grantedTTL", number: 4, type: "int64", repeated: false },
     { name: "keys", number: 5, type: "bytes", repeated: true },
+    { name: "has_deadline", number: 1000, type: "bool", repeated: false, optional: true },
   ],
   LeaseLeasesRequest: [
 
@@ -564,6 +573,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "CheckpointedTTL", number: 1000, type: "int64", repeated: false },
     { name: "DeadlineMs", number: 1001, type: "int64", repeated: false },
     { name: "TtlMs", number: 1002, type: "int64", repeated: false, optional: true },
+    { name: "Rule", number: 1003, type: "int64", repeated: false, optional: true },
   ],
   LeaseInternalRequest: [
     { name: "LeaseTimeToLiveRequest", number: 1, type: "message:LeaseTimeToLiveRequest", repeated: false },

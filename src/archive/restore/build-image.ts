@@ -58,6 +58,8 @@ export interface ImageOptions {
 }
 
 interface BuiltImage extends ImageSummary, ImageFacts {
+  /** Latest kind of command that the source has applied. */
+  readonly newestCommand: number;
   /** Runtime settings and prefix quotas of the source. */
   readonly settings: { values: ReadonlyMap<string, string>; prefixQuotas: PrefixQuota[] };
 }
@@ -150,7 +152,8 @@ class ImageBuilder {
     await this.#commit(image);
     const sizeBytes = image.sizeBytes();
     for (const database of this.#opened.splice(0)) database.close();
-    return { ...summary, settings, sizeBytes, firstRevision, lastRevision: this.#lastRevision };
+    const lastRevision = this.#lastRevision;
+    return { ...summary, newestCommand, settings, sizeBytes, firstRevision, lastRevision };
   }
 
   async abandon(reason: Error): Promise<void> {

@@ -18,7 +18,7 @@ import { copyBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Background } from "../../io/index.ts";
 import type { Store, WriteTimes } from "../../mvcc/index.ts";
 import type { Need } from "../../state/auth/index.ts";
-import { rangeNeed } from "../../state/machine/index.ts";
+import { type KeyExpiries, rangeNeed } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { ClusterClock } from "../requests/cluster-clock.ts";
@@ -37,6 +37,7 @@ export interface ArchiveAddress {
 export interface MemberHistoryParts {
   readonly store: Store;
   readonly times: WriteTimes;
+  readonly expiries: KeyExpiries;
   readonly reads: Reads;
   readonly access: Access;
   readonly headers: HeaderFactory;
@@ -92,7 +93,7 @@ export class MemberHistory implements HistoryService {
   }
 
   *#historyOf(key: Uint8Array, revision: number, limit: number): Steps<KeyHistoryResponseInit> {
-    const { store, times, headers } = this.#parts;
+    const { store, times, headers, expiries } = this.#parts;
     const countMax = limit > 0 ? Math.min(limit, CHANGES_MAX) : CHANGES_MAX;
     const latest = store.revision();
     const changes: KeyChangeInit[] = [];
@@ -109,6 +110,7 @@ export class MemberHistory implements HistoryService {
         bytes += kv.length;
         // The record may be a view of a cached page, which a later turn can reuse.
         const event = { type: isDeletion ? 1 : 0, kv: decodeKeyValue(copyBytes(kv)) };
+        if (event.kv.lease !== 0n) Object.assign(event.kv, expiries.fieldsAt(store.view(at), key));
         changes.push({ event, second: times.secondOf(at) });
         budget.spendItem(kv.length);
         if (budget.isSpent() && at > store.compactRevision()) next = at - 1;

@@ -42,6 +42,7 @@ import {
   isLargeTxn,
   isReadOnlyTxn,
   isSerializableTxn,
+  type KeyExpiries,
   putCost,
   rangeNeed,
   txnCost,
@@ -83,7 +84,8 @@ export interface KvServiceParts {
   readonly errorOf?: (error: unknown) => EtcdError;
   readonly counters: ApplyCounters;
   readonly access: Access;
-  readonly leases: Pick<Lessor, "areKeysWithin" | "deadlineOf">;
+  readonly leases: Pick<Lessor, "areKeysWithin">;
+  readonly expiries: KeyExpiries;
   /** See lease/deadlines.ts. */
   readonly deadlines: { hasPassed(deadlineMs: number): boolean; expire(waiter: Waiter): void };
   readonly txnOperationsMax: number;
@@ -141,20 +143,20 @@ export class MemberKv implements KvService {
   }
 
   #readRange(request: RangeRequest, call: UnaryCall<RangeAnswer>): void {
-    const { store, headers, reader, counters, leases, deadlines } = this.#parts;
+    const { store, headers, reader, counters, expiries, deadlines } = this.#parts;
     if (this.#refuses(call, () => rangeNeed(request))) return;
     counters.ranges++;
     if (isPlainGet(request)) {
       const record = store.getRecord(request.key);
       const wantsExpiry = request.with_expiry === true && record !== undefined;
-      const deadlineMs = wantsExpiry ? leases.deadlineOf(store.view().readRecord(record).lease) : 0;
-      if (deadlineMs > 0 && !request.serializable && deadlines.hasPassed(deadlineMs)) {
+      const expiry = wantsExpiry ? expiries.fieldsAt(store.view(), request.key, record) : null;
+      if (expiry !== null && !request.serializable && deadlines.hasPassed(expiry.expires_ms!)) {
         this.#serveAfterExpiry(request, call);
         return;
       }
       call.succeed({
         header: headers.header(store.revision()),
-        kvs: record === undefined ? NO_RECORDS : [withExpiry(record, deadlineMs)],
+        kvs: record === undefined ? NO_RECORDS : [withExpiry(record, expiry)],
         more: false,
         count: record === undefined ? 0 : 1,
       });
@@ -397,6 +399,7 @@ function isPlainGet(request: RangeRequest): boolean {
     request.revision <= 0 &&
     !request.count_only &&
     !request.keys_only &&
+    !request.only_expiring &&
     request.min_mod_revision === 0 &&
     request.max_mod_revision === 0 &&
     request.min_create_revision === 0 &&

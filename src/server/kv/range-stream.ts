@@ -27,8 +27,8 @@ import { budget, type Steps } from "../../base/budget.ts";
 import { copyBytes } from "../../base/bytes.ts";
 import { ChunkLoan } from "../../base/chunk-loan.ts";
 import type { Background } from "../../io/index.ts";
-import { RecordList, type Store } from "../../mvcc/index.ts";
-import { errorOfRevision, hasRevisionFilter } from "../../state/machine/index.ts";
+import { RecordList, type Store, type StoreView } from "../../mvcc/index.ts";
+import { errorOfRevision, hasFilter, type KeyExpiries } from "../../state/machine/index.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import { asStreamMessage, encodedRange } from "./encoded-response.ts";
 
@@ -45,6 +45,7 @@ const UNCACHED_RECORD_BYTES_MIN = 1024;
 
 export interface RangeStreamParts {
   readonly store: Store;
+  readonly expiries: KeyExpiries;
   readonly background: Background;
   readonly headers: HeaderFactory;
   readonly requestBytesMax: number;
@@ -58,7 +59,7 @@ export function checkRangeStream(request: RangeRequest): EtcdError | null {
   const { sort_order: order, sort_target: target } = request;
   const isKeyOrder = target === SortTarget.KEY && order === SortOrder.ASCEND;
   if (order !== SortOrder.NONE && !isKeyOrder) return errRangeStreamSort;
-  return hasRevisionFilter(request) ? errRangeStreamFilter : null;
+  return hasFilter(request) ? errRangeStreamFilter : null;
 }
 
 /** Starts streaming a range in the order of its keys. */
@@ -192,12 +193,25 @@ class RangeStreaming {
       this.#loan = new ChunkLoan();
       chunk.copyInto(this.#loan);
     }
-    const { keys_only } = this.#request;
-    const lastId = yield* view.readInto(chunk, this.#nextKey, this.#rangeEnd, keys_only);
+    const { keys_only, with_expiry } = this.#request;
+    const lastId = yield* with_expiry && !keys_only && this.#parts.expiries.mayHaveAny(view)
+      ? this.#readWithExpiry(view, chunk)
+      : view.readInto(chunk, this.#nextKey, this.#rangeEnd, keys_only);
     this.#sentCount += chunk.count;
     this.#sentBytes += chunk.bytes;
     if (lastId !== 0) this.#nextKey = view.keyAfter(lastId);
     return chunk;
+  }
+
+  /** Like `StoreView.readInto`, but adds its deadline to each record. */
+  *#readWithExpiry(view: StoreView, chunk: RecordList): Steps<number> {
+    let lastId = 0;
+    yield* view.scan(this.#nextKey, this.#rangeEnd, (id) => {
+      chunk.add(this.#parts.expiries.recordOf(view));
+      if (chunk.room() <= 0) lastId = id;
+      return lastId === 0;
+    });
+    return lastId;
   }
 
   /**

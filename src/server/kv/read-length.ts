@@ -4,7 +4,7 @@
  */
 import type { RangeRequest, TxnRequest } from "../../api/index.ts";
 import type { Store } from "../../mvcc/index.ts";
-import { hasRevisionFilter, isSorted, type PendingResponse } from "../../state/machine/index.ts";
+import { hasFilter, isSorted, type PendingResponse } from "../../state/machine/index.ts";
 
 /** Reads of fewer keys are short. This includes the pages of 500 keys in which Kubernetes lists. */
 const LONG_KEY_COUNT = 1000;
@@ -40,7 +40,7 @@ export function isShortWrite(store: Store, { reads, hasManyOperations }: Pending
 
 function keysOfRange(store: Store, request: RangeRequest): number {
   const count = keysBetween(store, request.key, request.range_end);
-  const stopsAtLimit = request.limit > 0 && !isSorted(request) && !hasRevisionFilter(request);
+  const stopsAtLimit = request.limit > 0 && !isSorted(request) && !hasFilter(request);
   return stopsAtLimit ? Math.min(count, request.limit) : count;
 }
 

@@ -24,7 +24,7 @@ import type { HistoryPin, Store } from "../../mvcc/index.ts";
 import type { Need } from "../../state/auth/index.ts";
 import {
   errorOfRevision,
-  type LeaseDeadlines,
+  type KeyExpiries,
   type PendingResponse,
   pendingRange,
   ResponseSize,
@@ -62,7 +62,7 @@ export interface ResponseReaderParts {
   /** Returns the response for a read that has thrown an error, or rethrows it. */
   readonly errorOf?: (error: unknown) => EtcdError;
   readonly store: Store;
-  readonly leases: LeaseDeadlines;
+  readonly expiries: KeyExpiries;
   readonly database: Pick<Database, "sizeBytes" | "pendingBytes">;
   readonly background: Background;
   readonly headers: HeaderFactory;
@@ -160,7 +160,7 @@ export class ResponseReader {
       yield* pending.estimate(store, size);
       if (size.expectedBytes > bytesMax) return tooLarge(this.#parts);
     }
-    yield* pending.read(store, size, this.#parts.leases);
+    yield* pending.read(store, size, this.#parts.expiries);
     const isSmall =
       !pending.hasManyOperations &&
       size.recordBytes() < ENCODED_BYTES_MIN &&

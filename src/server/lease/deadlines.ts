@@ -5,18 +5,21 @@
 import {
   encoded,
   encodeLeaseCheckpointRequest,
+  encodeLeaseGrantRequest,
   errLeaseProvided,
   errNoLeader,
   type LeaseCheckpointInit,
   type LeaseCheckpointRequestInit,
   type LeaseGrantRequest,
+  type ProtoWriter,
 } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
-import type { Lessor } from "../../state/lease/index.ts";
+import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../state/lease/index.ts";
 import {
   CommandKind,
   encodeCommand,
+  encodeExpiringWrite,
   firstDeadlineOf,
   isExpiry,
   kindOf,
@@ -25,7 +28,7 @@ import type { NodeView } from "../replication/node-view.ts";
 import type { ClusterClock } from "../requests/cluster-clock.ts";
 import type { KnownCommands } from "../requests/known-commands.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
-import { originOf, type Proposer } from "../requests/proposer.ts";
+import { originOf, type ProposeEncoded, type Proposer } from "../requests/proposer.ts";
 import { PendingDeadlines } from "./pending-deadlines.ts";
 
 const CHECK_MS = 500;
@@ -38,12 +41,15 @@ const CLOCK_RETRY_MS = 200;
 const REVISION_BYTES_MAX = 512 << 10;
 
 export interface DeadlinesParts {
-  readonly lessor: Pick<Lessor, "nextDeadlineMs">;
+  readonly lessor: Pick<Lessor, "nextDeadlineMs" | "ttlSecondsMin">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly node: NodeView & { appliedIndex(): number };
   readonly proposer: Pick<Proposer, "proposeAs">;
-  readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "ask">;
+  readonly knownCommands: Pick<
+    KnownCommands,
+    "isKnownToAll" | "isExpectedOfAll" | "hasOlderMember" | "ask"
+  >;
   readonly timeoutMs: number;
   /** Whether a CORRUPT alarm keeps leases from expiring. */
   readonly isSuspended: () => boolean;
@@ -137,39 +143,80 @@ export class Deadlines {
     return true;
   }
 
-  /**
-   * Completes a request for a lease with a deadline, and passes the kind of its command to `propose`. While a member
-   * runs an earlier release, the lease is an ordinary one.
-   */
-  prepareGrant(request: LeaseGrantRequest, waiter: Waiter, propose: (kind: number) => void): void {
-    const proposeWithTime = (startMs: number): void => {
-      request.start_ms = startMs;
-      propose(CommandKind.deadlineGrant);
-    };
-    this.#prepare(CommandKind.deadlineGrant, waiter, proposeWithTime, () =>
-      propose(CommandKind.leaseGrant),
-    );
+  /** Returns whether all members support `deadlineWrite`. */
+  areRecorded(): boolean {
+    return this.#parts.knownCommands.isKnownToAll(CommandKind.deadlineWrite);
   }
 
   /**
-   * Passes the time from which the TTLs of a write count to `propose`. While a member runs an earlier release, the
-   * write fails as it would on that member, and the client grants the leases itself.
+   * Passes the command for a lease with a deadline to `propose`. While a member runs a release before 0.4.0, the lease
+   * is an ordinary one.
    */
-  prepareWrite(waiter: Waiter, propose: (startMs: number) => void): void {
-    this.#prepare(CommandKind.expiringWrite, waiter, propose, () => waiter.fail(errLeaseProvided));
+  prepareGrant(request: LeaseGrantRequest, waiter: Waiter, propose: ProposeEncoded): void {
+    const { deadlineGrant, deadlineWrite, leaseGrant } = CommandKind;
+    this.#chooseKind(deadlineGrant, (kind) => {
+      if (kind === null) {
+        propose(leaseGrant, encoded(encodeLeaseGrantRequest, request));
+        return;
+      }
+      this.#withStartTime(waiter, (start_ms) => {
+        // The minimum depends on the election timeout, so only the proposing member may apply it.
+        const TTL = Math.max(request.TTL, this.#parts.lessor.ttlSecondsMin);
+        const grant = encoded(encodeLeaseGrantRequest, { ...request, TTL, start_ms });
+        if (kind !== deadlineWrite) propose(kind, grant);
+        else propose(kind, encodeExpiringWrite(start_ms, TTL * 1000, deadlineGrant, grant));
+      });
+    });
   }
 
-  #prepare(
-    kind: number,
+  /**
+   * Passes the command for a write with a TTL to `propose`. `ttlMs` is the result of `shortestTtlMs`. While a member
+   * does not support the write, it fails as it would on that member, and the client uses leases instead.
+   */
+  prepareWrite(
+    innerKind: number,
+    request: Uint8Array,
+    ttlMs: number,
     waiter: Waiter,
-    propose: (startMs: number) => void,
-    onUnsupported: () => void,
+    propose: ProposeEncoded,
   ): void {
+    this.#chooseKind(CommandKind.expiringWrite, (kind) => {
+      if (kind === null || (ttlMs === 0 && kind !== CommandKind.deadlineWrite)) {
+        waiter.fail(errLeaseProvided);
+        return;
+      }
+      this.#withStartTime(waiter, (startMs) =>
+        propose(kind, encodeExpiringWrite(startMs, Math.max(1, ttlMs), innerKind, request)),
+      );
+    });
+  }
+
+  /** Chooses `deadlineWrite` if all members support it, and otherwise `olderKind` or null. */
+  #chooseKind(olderKind: number, use: (kind: number | null) => void): void {
     const { knownCommands } = this.#parts;
-    const proceed = (): void =>
-      knownCommands.isKnownToAll(kind) ? this.#withStartTime(waiter, propose) : onUnsupported();
-    if (knownCommands.isKnownToAll(kind)) proceed();
-    else knownCommands.ask(kind, proceed, SUPPORT_TIMEOUT_MS);
+    const kind = CommandKind.deadlineWrite;
+    const choose = (): void => {
+      if (knownCommands.isExpectedOfAll(kind)) use(kind);
+      else use(knownCommands.isKnownToAll(olderKind) ? olderKind : null);
+    };
+    const isDecided =
+      knownCommands.isKnownToAll(kind) ||
+      (knownCommands.hasOlderMember(kind) && knownCommands.isKnownToAll(olderKind));
+    if (isDecided) choose();
+    else knownCommands.ask(kind, choose, SUPPORT_TIMEOUT_MS);
+  }
+
+  /** Proposes to remove leases that have a deadline but no keys. It fails while a member runs an earlier release. */
+  removeUnused(ids: readonly bigint[], waiter: Waiter): void {
+    const { proposer, clusterClock } = this.#parts;
+    const kind = CommandKind.deadlineWrite;
+    const leases = encoded(encodeLeaseCheckpointRequest, {
+      checkpoints: ids.map((ID) => ({ ID })),
+    });
+    const nowMs = Math.max(1, clusterClock.earliestMs() || 0);
+    const request = encodeExpiringWrite(nowMs, LEASE_TTL_SECONDS_MAX * 1000, kind, leases);
+    const encode = (writer: ProtoWriter): void => writer.part(request, 0, request.length);
+    proposer.proposeAs(MEMBER_ITSELF, kind, encode, null, waiter);
   }
 
   /** Gives leases their full TTL from now on, unless their deadlines have passed. */
@@ -218,7 +265,7 @@ export class Deadlines {
   /** Asks the other members for what an expiry needs to know about them. */
   #refresh(): void {
     const { clusterClock, knownCommands } = this.#parts;
-    const kind = CommandKind.boundedExpiry;
+    const kind = CommandKind.deadlineWrite;
     if (!knownCommands.isKnownToAll(kind)) knownCommands.ask(kind, () => {}, SUPPORT_TIMEOUT_MS);
     clusterClock.refresh();
   }

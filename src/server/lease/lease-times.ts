@@ -139,12 +139,13 @@ export class LeaseTimesTeller {
   }
 
   #answer(question: TimesQuestion, { secondsLeft, secondsGranted }: LeaseTimes): void {
-    const { headers, store, lists } = this.#parts;
+    const { headers, store, lists, lessor } = this.#parts;
     const header = headers.header(store.revision());
     const response: LeaseTimeToLiveResponseInit =
       secondsLeft < 0
         ? { header, ID: question.id, TTL: -1 }
         : { header, ID: question.id, TTL: secondsLeft, grantedTTL: secondsGranted };
+    if (secondsLeft >= 0 && lessor.deadlineOf(question.id) > 0) response.has_deadline = true;
     question.settle();
     if (question.withKeys) lists.listKeys(response, question.call);
     else question.call.succeed(response);

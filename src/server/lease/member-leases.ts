@@ -100,7 +100,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
   }
 
   leaseGrant(request: LeaseGrantRequest, call: UnaryCall<LeaseGrantResponseInit>): void {
-    const { quota, memory, proposer, lessor, leaseIds, deadlines } = this.#parts;
+    const { quota, memory, proposer, lessor, leaseIds } = this.#parts;
     const refused = quota.refuse(leaseGrantCost()) ?? memory.refuse(call, leaseGrantCost());
     if (refused !== null) {
       this.#parts.reclaimer.holdOrFail(refused, request, call, this.leaseGrant.bind(this));
@@ -111,10 +111,7 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
       return;
     }
     if (request.ID === 0n) request.ID = leaseIds.next((id) => lessor.has(id));
-    const propose = (kind: number): void =>
-      proposer.propose(kind, encodeLeaseGrantRequest, request, call);
-    if (request.has_deadline) deadlines.prepareGrant(request, call, propose);
-    else propose(CommandKind.leaseGrant);
+    proposer.propose(CommandKind.leaseGrant, encodeLeaseGrantRequest, request, call);
   }
 
   leaseRevoke(request: LeaseRevokeRequest, call: UnaryCall<LeaseRevokeResponseInit>): void {

@@ -65,6 +65,7 @@ const GROWTH: Readonly<Record<keyof typeof CommandKind, Growth>> = {
   deadlineUpdate: NONE,
   idempotentWrite: NONE,
   expiringWrite: ASKED_BY_SERVICE,
+  deadlineWrite: ASKED_BY_SERVICE,
   boundedExpiry: NONE,
   clockStep: NONE,
 };

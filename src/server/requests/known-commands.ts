@@ -61,6 +61,14 @@ export class KnownCommands {
     });
   }
 
+  /** Like `isKnownToAll`, but judges a member that has not responded by the version that it has published. */
+  isExpectedOfAll(kind: number): boolean {
+    if (this.isKnownToAll(kind)) return true;
+    const isExpected = ({ clientUrls, newestCommand = 0 }: Member): boolean =>
+      clientUrls.length === 0 || newestCommand >= kind;
+    return !this.hasOlderMember(kind) && this.#unsure(kind).every(isExpected);
+  }
+
   /** Asks the members that may not know the command. `done` gets null if all of them do. */
   ask(
     kind: number,

@@ -9,6 +9,7 @@ import {
   errRequestTooManyRequests,
   errStopped,
   GrpcCode,
+  type LeaseGrantRequest,
   ProtoWriter,
   type PutRequest,
   ReceivedWrite,
@@ -20,7 +21,6 @@ import { type Identity, MEMBER_ITSELF } from "../../state/auth/index.ts";
 import {
   CommandKind,
   encodeCommand,
-  encodeExpiringWrite,
   isKvWrite,
   type Reply,
   type StateMachine,
@@ -45,6 +45,20 @@ const COMMIT_APPLY_GAP_MAX = 5000;
 /** Higher limit for revocations of leases, because they relieve the member. */
 const REVOCATION_GAP_MAX = 2 * COMMIT_APPLY_GAP_MAX;
 
+export type ProposeEncoded = (kind: number, request: Uint8Array) => void;
+
+/** Builds the commands that set a deadline (lease/deadlines.ts). */
+interface DeadlineCommands {
+  prepareGrant(request: LeaseGrantRequest, waiter: Waiter, propose: ProposeEncoded): void;
+  prepareWrite(
+    kind: number,
+    request: Uint8Array,
+    ttlMs: number,
+    waiter: Waiter,
+    propose: ProposeEncoded,
+  ): void;
+}
+
 export interface ProposerParts {
   readonly node: NodeView;
   readonly loop: RaftLoop;
@@ -56,8 +70,7 @@ export interface ProposerParts {
   readonly prefersRevocations: boolean;
   readonly knownCommands: Pick<KnownCommands, "isKnownToAll" | "hasOlderMember" | "ask">;
   readonly idempotencyKeys: Pick<IdempotencyKeys, "wrap" | "isRecorded">;
-  /** See `Deadlines.prepareWrite`. */
-  readonly prepareExpiringWrite: (waiter: Waiter, propose: (startMs: number) => void) => void;
+  readonly deadlines: () => DeadlineCommands;
   /** Returns the caller's identity, or an error for an invalid token. */
   readonly identify: (context: CallContext) => Identity | EtcdError;
   readonly memory: Pick<MemoryGuard, "refuse">;
@@ -76,6 +89,7 @@ const OWN_COMMANDS: readonly number[] = [
   CommandKind.leaseCheckpoint,
   CommandKind.deadlineUpdate,
   CommandKind.boundedExpiry,
+  CommandKind.deadlineWrite,
 ];
 
 export class Proposer {
@@ -169,6 +183,11 @@ export class Proposer {
       waiter.fail(problem);
       return;
     }
+    if (kind === CommandKind.leaseGrant && (request as LeaseGrantRequest).has_deadline) {
+      const submit = this.#submitLater(asker, waiter, caller);
+      this.#parts.deadlines().prepareGrant(request as LeaseGrantRequest, waiter, submit);
+      return;
+    }
     const { bytes, position } = writer;
     const hasPuts = kind === CommandKind.put || kind === CommandKind.txn;
     const ttlMs = hasPuts ? shortestTtlMs(request as PutRequest | TxnRequest) : Infinity;
@@ -181,22 +200,17 @@ export class Proposer {
       ? idempotencyKeys.wrap(asker.userName, caller!.context, kind, bytes.subarray(0, position))
       : bytes.slice(0, position);
     if (ttlMs === Infinity) this.#submit(asker, innerKind, inner, inner.length, waiter, caller);
-    else this.#submitExpiring(asker, innerKind, inner, ttlMs, waiter, caller);
+    else {
+      const submit = this.#submitLater(asker, waiter, caller);
+      this.#parts.deadlines().prepareWrite(innerKind, inner, ttlMs, waiter, submit);
+    }
   }
 
-  #submitExpiring(
-    asker: Identity,
-    kind: number,
-    request: Uint8Array,
-    ttlMs: number,
-    waiter: Waiter,
-    caller: Caller | null,
-  ): void {
-    this.#parts.prepareExpiringWrite(waiter, (startMs) => {
-      const outer = encodeExpiringWrite(startMs, ttlMs, kind, request);
+  #submitLater(asker: Identity, waiter: Waiter, caller: Caller | null): ProposeEncoded {
+    return (kind, request) => {
       if (this.#stopping) waiter.fail(errStopped);
-      else this.#submit(asker, CommandKind.expiringWrite, outer, outer.length, waiter, caller);
-    });
+      else this.#submit(asker, kind, request, request.length, waiter, caller);
+    };
   }
 
   #submit(

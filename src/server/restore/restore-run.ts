@@ -12,6 +12,7 @@ import {
 import { byteSizeText } from "../../base/byte-size.ts";
 import { type Clock, DiskError, type Logger, type Pacing } from "../../io/index.ts";
 import {
+  CommandKind,
   encodeRestoreCancellation,
   encodeRestoreRequest,
   previewRestore,
@@ -21,6 +22,7 @@ import {
   revisionAfterRestore,
 } from "../../state/machine/index.ts";
 import { checkSpace, StagedFile, type StagingDisk } from "../install/staged-file.ts";
+import type { Deadlines } from "../lease/deadlines.ts";
 import type { RaftNode } from "../replication/raft-node.ts";
 import type { Bootstrapped } from "../start/bootstrap.ts";
 import { exceededQuotas } from "./exceeded-quotas.ts";
@@ -47,6 +49,7 @@ export interface RestoreRunParts extends StagingDisk {
   readonly rebuild: RebuildParts;
   /** Proposes the request of a restore entry, and resolves with its error or null. */
   readonly propose: (request: Uint8Array) => Promise<EtcdError | null>;
+  readonly deadlines: Pick<Deadlines, "removeUnused">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly pacing: Pacing;
@@ -63,6 +66,8 @@ type Commit = Extract<RestoreAction, { action: "commit" }>;
 
 export class RestoreRun {
   readonly status: RestoreStatus;
+  /** Latest kind of command that the source has applied. */
+  #sourceCommand = 0;
   readonly #parts: RestoreRunParts;
   readonly #keepLeases: boolean;
   readonly #isDryRun: boolean;
@@ -163,7 +168,7 @@ export class RestoreRun {
     const { id } = this.status;
     this.#enter("building");
     images.remove(id);
-    const { settings, ...summary } = await ports.buildImage({
+    const { settings, newestCommand, ...summary } = await ports.buildImage({
       sourcePath: this.#sourcePath,
       path: images.partPath(id),
       keepLeases: this.#keepLeases,
@@ -172,6 +177,7 @@ export class RestoreRun {
       onProgress: this.#checkWriting,
     });
     this.#sourceSettings = settings;
+    this.#sourceCommand = newestCommand;
     this.status.summary = summary;
     const { quotaBytes = this.#parts.quotaBytes() } = this.#planSettings();
     if (summary.sizeBytes > quotaBytes) {
@@ -209,6 +215,19 @@ export class RestoreRun {
     this.#enter("ready");
   }
 
+  /**
+   * The source's leases may have rules that releases before 0.6.0 would ignore. A `deadlineWrite` that changes nothing
+   * fails beside such members, and keeps them from opening the data afterwards.
+   */
+  async #requireLeaseRules(): Promise<void> {
+    const { state, deadlines } = this.#parts;
+    const kind = CommandKind.deadlineWrite;
+    if (this.#sourceCommand < kind) return;
+    if (state.membership.neededRelease.get().newestCommand >= kind) return;
+    await new Promise((succeed, fail) => deadlines.removeUnused([], { succeed, fail }));
+    this.#check();
+  }
+
   async #commit(withUsers: boolean, minRevision: number): Promise<void> {
     const { images, ports, clock, state, catchUp, propose, archiveWarnings } = this.#parts;
     const { status } = this;
@@ -216,6 +235,7 @@ export class RestoreRun {
     // The minimum only arrives with the confirmation, because a client derives it from the preview.
     if (minRevision > status.summary!.firstRevision) await this.#buildImage(minRevision);
     images.remove(`${id}-source`);
+    await this.#requireLeaseRules();
     const request = requestForImage(id, status.summary!, withUsers);
     const sizeBytes = images.fileBytes(id);
     await this.#distribute(sizeBytes);

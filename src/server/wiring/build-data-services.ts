@@ -1,6 +1,7 @@
 /** Builds the services for keys, watches, leases and history. */
 
 import { GRPC_OVERHEAD_BYTES } from "../../api/index.ts";
+import { KeyExpiries } from "../../state/machine/index.ts";
 import { MemberHistory } from "../kv/member-history.ts";
 import { MemberKv } from "../kv/member-kv.ts";
 import { RESPONSE_BYTES_MAX, ResponseReader } from "../kv/response-reader.ts";
@@ -32,10 +33,11 @@ export function buildDataServices(
   const timeoutMs = requestTimeoutMs(options);
 
   const errorOf = (error: unknown) => core.corruption.errorOf(error);
+  const expiries = new KeyExpiries(lessor, () => core.deadlines.areRecorded());
   const reader = new ResponseReader({
     errorOf,
     store,
-    leases: lessor,
+    expiries,
     database,
     background,
     headers,
@@ -60,6 +62,7 @@ export function buildDataServices(
     counters: stateMachine.counters,
     access,
     leases: lessor,
+    expiries,
     deadlines: core.deadlines,
     get txnOperationsMax() {
       return limits.txnOperationsMax;
@@ -115,6 +118,7 @@ export function buildDataServices(
   const history = new MemberHistory({
     store,
     times,
+    expiries,
     reads,
     access,
     headers,

@@ -51,7 +51,7 @@ export function buildProposals(
     prefersRevocations: options.prefersRevocations === true,
     knownCommands,
     idempotencyKeys,
-    prepareExpiringWrite: (waiter, propose) => deadlines.prepareWrite(waiter, propose),
+    deadlines: () => deadlines,
     identify: (context) => access.identify(context),
     memory,
     applyingSinceMs: applier.replyingSinceMs,

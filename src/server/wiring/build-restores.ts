@@ -41,6 +41,7 @@ export function buildRestores(options: MemberOptions, built: BuiltParts, parts: 
     pacing: built.pacing,
     peerRequests: built.peerRequests,
     knownCommands: built.knownCommands,
+    deadlines: built.deadlines,
     quotaBytes: () => built.limits.quotaBytes,
     rebuild: {
       membership: state.membership,

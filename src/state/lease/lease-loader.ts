@@ -30,11 +30,12 @@ export class LeaseLoader {
       const found = this.#isStarted ? this.#cursor.next() : this.#cursor.first();
       this.#isStarted = true;
       if (!found) return true;
-      const { ID, TTL, CheckpointedTTL, RemainingTTL, DeadlineMs, TtlMs } = decodeLease(
+      const { ID, TTL, CheckpointedTTL, RemainingTTL, DeadlineMs, TtlMs, Rule } = decodeLease(
         this.#cursor.value(),
       );
       const ttlSeconds = TtlMs ? TTL : Math.max(TTL, this.#ttlSecondsMin);
-      this.leases.set(newLease(ID, ttlSeconds, CheckpointedTTL || RemainingTTL, DeadlineMs, TtlMs));
+      const remainingSeconds = CheckpointedTTL || RemainingTTL;
+      this.leases.set(newLease(ID, ttlSeconds, remainingSeconds, DeadlineMs, TtlMs, Rule));
       if (DeadlineMs > 0) this.deadlines.add(DeadlineMs, ID);
     } while (!budget.isSpent());
     return false;

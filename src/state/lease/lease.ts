@@ -1,3 +1,13 @@
+/** What happens when a key is overwritten or deleted while it is attached to a lease. The numbers are stored. */
+export const LeaseRule = {
+  /** Nothing is recorded. This is the rule of ordinary leases, and of those that 0.4.0 and 0.5.0 granted. */
+  plain: 0,
+  /** The deadline is recorded with the replaced version. The lease remains, because older versions depend on it. */
+  recorded: 1,
+  /** The deadline is recorded with the replaced version, and the lease ends with its last key. */
+  endsWithKeys: 2,
+} as const;
+
 /** A copy of the state of a lease. Times are milliseconds on the leader's lease clock. */
 export interface Lease {
   readonly id: bigint;
@@ -9,6 +19,8 @@ export interface Lease {
   remainingTtlSeconds: number;
   /** Wall-clock time at which it expires whoever leads, in milliseconds since 1970; 0 if it has no deadline. */
   deadlineMs: number;
+  /** One of `LeaseRule`. */
+  rule: number;
   /** Time when it expires; Infinity on members that do not lead. */
   expiryMs: number;
   /** Time of its entry in the expiry queue, or Infinity if it has none. */
@@ -25,6 +37,7 @@ export function newLease(
   remainingTtlSeconds: number,
   deadlineMs: number,
   ttlMs: number = 0,
+  rule: number = LeaseRule.plain,
 ): Lease {
   return {
     id,
@@ -32,9 +45,16 @@ export function newLease(
     ttlMs,
     remainingTtlSeconds,
     deadlineMs,
+    rule,
     expiryMs: Infinity,
     queuedMs: Infinity,
     revokeIndex: 0,
     promotion: 0,
   };
+}
+
+/** Returns the expiry of a lease that has a deadline. */
+export function expiryOf(lease: Readonly<Lease>): Pick<Lease, "deadlineMs" | "ttlMs"> {
+  const { deadlineMs, ttlMs, ttlSeconds } = lease;
+  return { deadlineMs, ttlMs: ttlMs || ttlSeconds * 1000 };
 }

@@ -11,7 +11,7 @@ import { budget, type Steps } from "../../base/budget.ts";
 import type { Database } from "../../database/index.ts";
 import { AttachedKeys, type KeyCover } from "./attached-keys.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { type Lease, newLease } from "./lease.ts";
+import { expiryOf, type Lease, LeaseRule, newLease } from "./lease.ts";
 import { LeaseLoader } from "./lease-loader.ts";
 import { LeaseTable } from "./lease-table.ts";
 
@@ -62,6 +62,8 @@ export class Lessor {
   #haveDeadlinesChanged = false;
   /** Leases that do not end with their last key until the end of the entry. */
   readonly #retained = new Set<bigint>();
+  /** Retained leases that have lost their last key. */
+  readonly #emptied = new Set<bigint>();
   #keys: AttachedKeys;
   readonly #hashSeed: number;
   readonly #granted: (ttlSeconds: number) => void;
@@ -93,6 +95,7 @@ export class Lessor {
     this.#deadlines = deadlines;
     this.nextDeadlineMs = deadlines.firstMs();
     this.#retained.clear();
+    this.#emptied.clear();
     this.#keys = keys;
     this.#primary = null;
   }
@@ -148,6 +151,14 @@ export class Lessor {
     return lease;
   }
 
+  /** Grants a lease with a deadline. Unlike with `grant`, the result does not depend on this member's settings. */
+  grantExactly(id: bigint, ttlSeconds: number, startMs: number): Readonly<Lease> | GrantProblem {
+    if (ttlSeconds > LEASE_TTL_SECONDS_MAX) return "ttl-too-large";
+    if (this.#leases.has(id)) return "exists";
+    this.setTtl(id, Math.max(1, ttlSeconds) * 1000, startMs, true);
+    return this.#leases.get(id)!;
+  }
+
   /** Returns the lease of a key if it has a deadline and no other key depends on it, and otherwise 0n. */
   ownLeaseOf(key: Uint8Array): bigint {
     const keys = this.#keys;
@@ -165,10 +176,14 @@ export class Lessor {
     return id;
   }
 
-  /** Makes a lease end `ttlMs` after the wall-clock time `startMs`. The lease is created if it does not exist. */
-  setTtl(id: bigint, ttlMs: number, startMs: number): void {
+  /**
+   * Makes a lease end `ttlMs` after the wall-clock time `startMs`. The lease is created if it does not exist. With
+   * `isRecorded`, the versions of its keys keep their deadline from now on.
+   */
+  setTtl(id: bigint, ttlMs: number, startMs: number, isRecorded: boolean = false): void {
     const existing = this.#withTimes(this.#leases.get(id));
     const lease = existing ?? newLease(id, 0, 0, 0);
+    if (isRecorded) lease.rule ||= existing ? LeaseRule.recorded : LeaseRule.endsWithKeys;
     lease.ttlMs = ttlMs;
     lease.ttlSeconds = Math.ceil(ttlMs / 1000);
     lease.revokeIndex = 0;
@@ -180,6 +195,19 @@ export class Lessor {
   /** Returns the deadline of a lease, or 0 if it has none or does not exist. */
   deadlineOf(id: bigint): number {
     return this.#leases.get(id)?.deadlineMs ?? 0;
+  }
+
+  /** Returns the lease of a key if that lease has a deadline. */
+  expiringLeaseOf(key: Uint8Array): Readonly<Lease> | undefined {
+    const id = this.#deadlines.count === 0 ? 0n : this.#keys.leaseOf(key);
+    const lease = id === 0n ? undefined : this.#leases.get(id);
+    return lease !== undefined && lease.deadlineMs > 0 ? lease : undefined;
+  }
+
+  /** Returns whether a lease has a deadline and no keys, and was last granted or renewed at or before `wallMs`. */
+  isUnusedSince(lease: Readonly<Lease>, wallMs: number): boolean {
+    const { deadlineMs, ttlMs } = expiryOf(lease);
+    return deadlineMs > 0 && deadlineMs - ttlMs <= wallMs && this.#isEmpty(lease.id);
   }
 
   /**
@@ -222,21 +250,31 @@ export class Lessor {
     return this.#keys.areWithin(id, cover);
   }
 
-  /**
-   * Attaches a key to a lease, which must exist, and detaches it from any other; 0n only detaches it. A lease that was
-   * granted with a deadline ends when its last key is overwritten. One from `setTtl` remains, as after `detach`.
-   */
+  /** Attaches a written key to a lease, which must exist, and detaches it from any other; 0n only detaches it. */
   attach(key: Uint8Array, id: bigint): void {
-    const previous = this.#keys.attach(key, id);
-    if (previous === 0n || this.nextDeadlineMs === Infinity || this.#retained.has(previous)) return;
-    const lease = this.#leases.get(previous);
-    if (lease === undefined || lease.deadlineMs === 0 || lease.ttlMs > 0) return;
-    if (this.#keys.keyAfter(previous, null) === null) this.beginRevoke(previous);
+    this.#endIfUnused(this.#keys.attach(key, id), true);
   }
 
-  /** The lease remains, so that a deletion can be undone without making the key permanent. */
+  /** Detaches a deleted key from its lease. */
   detach(key: Uint8Array): void {
-    this.#keys.attach(key, 0n);
+    this.#endIfUnused(this.#keys.attach(key, 0n), false);
+  }
+
+  /**
+   * Ends a lease that has lost its last key, if its rule says so. Of the leases of earlier releases, only those that a
+   * grant with a deadline created end this way, and only when the key is overwritten.
+   */
+  #endIfUnused(id: bigint, isOverwritten: boolean): void {
+    const lease = id === 0n || this.#deadlines.count === 0 ? undefined : this.#leases.get(id);
+    if (lease === undefined || lease.deadlineMs === 0) return;
+    const endsWithKeys = lease.rule === LeaseRule.endsWithKeys;
+    if (!(endsWithKeys || (isOverwritten && lease.ttlMs === 0)) || !this.#isEmpty(id)) return;
+    if (!this.#retained.has(id)) this.beginRevoke(id);
+    else if (endsWithKeys) this.#emptied.add(id);
+  }
+
+  #isEmpty(id: bigint): boolean {
+    return this.#keys.keyAfter(id, null) === null;
   }
 
   /** Attaches a key that was read from the database, if its lease still exists. */
@@ -251,7 +289,11 @@ export class Lessor {
 
   /** Called when the changes of an entry become visible. */
   endEntry(): void {
-    if (this.#retained.size > 0) this.#retained.clear();
+    if (this.#retained.size > 0) {
+      for (const id of this.#emptied) if (this.#isEmpty(id)) this.beginRevoke(id);
+      this.#emptied.clear();
+      this.#retained.clear();
+    }
     if (this.#haveDeadlinesChanged) this.nextDeadlineMs = this.#deadlines.firstMs();
     this.#haveDeadlinesChanged = false;
   }
@@ -265,8 +307,7 @@ export class Lessor {
   moveDeadline(id: bigint, startMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.deadlineMs === 0) return;
-    const ttlMs = lease.ttlMs || lease.ttlSeconds * 1000;
-    this.#setDeadline(lease, Math.max(lease.deadlineMs, startMs + ttlMs));
+    this.#setDeadline(lease, Math.max(lease.deadlineMs, startMs + expiryOf(lease).ttlMs));
     this.#leases.set(lease);
     this.#persist(lease);
   }
@@ -432,6 +473,7 @@ export class Lessor {
       CheckpointedTTL: lease.remainingTtlSeconds,
       DeadlineMs: lease.deadlineMs,
       TtlMs: lease.ttlMs || undefined,
+      Rule: lease.rule || undefined,
     });
     this.#database.put("lease", leaseKey(lease.id), writer.finish());
   }

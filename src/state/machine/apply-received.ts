@@ -56,7 +56,8 @@ export function applyGuardedPut(
 }
 
 /**
- * Applies a put that was found in these bytes. Returns the new revision, or 0 if its lease is gone.
+ * Applies a put that was found in these bytes. Returns the new revision, or 0 if its lease is gone, or if it
+ * replaces a version with a deadline.
  */
 function applyPut(
   put: PlainPut,
@@ -69,6 +70,7 @@ function applyPut(
 ): number {
   const { value, lease } = put;
   if (lease !== 0n && !lessor.has(lease)) return 0;
+  if (lessor.expiringLeaseOf(key) !== undefined) return 0;
   const transaction = store.beginTransaction();
   transaction.putPart(key, bytes, value.start, value.end, lease, entry);
   lessor.attach(key, lease);

@@ -7,7 +7,7 @@
  * time. The terms' marks are therefore negated. Neither that release nor etcd updates the rows, so they are valid only
  * if their index is the applied one.
  */
-import { concatBytes, equalBytes, utf8 } from "../../base/bytes.ts";
+import { concatBytes, utf8 } from "../../base/bytes.ts";
 import {
   type Database,
   type DatabaseImage,
@@ -43,11 +43,7 @@ export function loadChain(chain: EntryChain, database: Database, store: Store): 
 
 /** Returns the marks in a database file, or null if it has no valid ones. */
 export function storedTermMarks(image: DatabaseImage): TermMarks | null {
-  const found = new Map<Uint8Array, Uint8Array>();
-  image.forEach("meta", (key, value) => {
-    for (const each of [INDEX, TERMS]) if (equalBytes(key, each)) found.set(each, value.slice());
-  });
-  return termMarksOf((key) => found.get(key), image.appliedIndex, image.appliedTerm);
+  return termMarksOf((key) => image.meta(key), image.appliedIndex, image.appliedTerm);
 }
 
 function termMarksOf(rows: Rows, appliedIndex: number, appliedTerm: number): TermMarks | null {

@@ -18,7 +18,8 @@
  * the key and the request, a flag, a tick count (idempotency-records.ts), and then the write's protobuf request.
  *
  * The request of an `expiringWrite` begins with three CBOR integers: the start time, the shortest TTL, and the kind
- * of the command whose request follows. That is a put, a transaction or an `idempotentWrite`.
+ * of the command whose request follows. That is a put, a transaction or an `idempotentWrite`. A `deadlineWrite` has
+ * the same form, and may also contain a `deadlineGrant` or a request of its own kind.
  */
 import { assert } from "../../base/assert.ts";
 import { copyRange, EMPTY_BYTES, TWO_32, utf8, utf8Text } from "../../base/bytes.ts";
@@ -107,7 +108,7 @@ export function encodeCommand(
   return out;
 }
 
-/** Returns the request of an `expiringWrite` that contains a command of the given kind. */
+/** Returns the request of an `expiringWrite` or a `deadlineWrite` that contains a command of the given kind. */
 export function encodeExpiringWrite(
   startMs: number,
   shortestTtlMs: number,
@@ -173,9 +174,9 @@ export function requestIdOf(bytes: Uint8Array, origin: number): number {
   return readHead(bytes, MAJOR_UNSIGNED) === origin ? readHead(bytes, MAJOR_UNSIGNED) : 0;
 }
 
-/** Returns the earliest deadline that an encoded command may set through a put, or Infinity. */
+/** Returns the earliest deadline that an encoded command may set through a put or a grant, or Infinity. */
 export function firstDeadlineOf(bytes: Uint8Array): number {
-  if (kindOf(bytes) !== CommandKind.expiringWrite) return Number.POSITIVE_INFINITY;
+  if (!hasStartTime(kindOf(bytes))) return Number.POSITIVE_INFINITY;
   readHead(bytes, MAJOR_UNSIGNED);
   readHead(bytes, MAJOR_UNSIGNED);
   skipBytes(bytes, MAJOR_TEXT);
@@ -211,7 +212,8 @@ export function decodeCommand(bytes: Uint8Array): Command | null {
   let at = requestStart;
   let startMs = 0;
   let hashes: Uint8Array | null = null;
-  if (kind === CommandKind.expiringWrite) {
+  const recordsDeadlines = kind === CommandKind.deadlineWrite;
+  if (hasStartTime(kind)) {
     readPosition = at;
     startMs = readHead(bytes, MAJOR_UNSIGNED);
     if (startMs <= 0 || readHead(bytes, MAJOR_UNSIGNED) <= 0) return null;
@@ -223,8 +225,27 @@ export function decodeCommand(bytes: Uint8Array): Command | null {
     hashes = bytes.subarray(at, at + IDEMPOTENCY_BYTES);
     at += IDEMPOTENCY_BYTES;
   }
-  if (at > requestStart && (at > bytes.length || !isKvWrite(kind))) return null;
-  return new Command(kind, origin, requestId, name, authRevision, bytes, at, hashes, startMs);
+  if (at > requestStart) {
+    const isOfLeases = kind === CommandKind.deadlineGrant || kind === CommandKind.deadlineWrite;
+    const isAllowed = isKvWrite(kind) || (isOfLeases && recordsDeadlines && hashes === null);
+    if (at > bytes.length || !isAllowed) return null;
+  }
+  return new Command(
+    kind,
+    origin,
+    requestId,
+    name,
+    authRevision,
+    bytes,
+    at,
+    hashes,
+    startMs,
+    recordsDeadlines,
+  );
+}
+
+function hasStartTime(kind: number): boolean {
+  return kind === CommandKind.expiringWrite || kind === CommandKind.deadlineWrite;
 }
 
 export function isKvWrite(kind: number): boolean {

@@ -48,6 +48,11 @@ export const CommandKind = {
   clockStep: 34,
   /** Like `settingSet`. Release 0.4.0 would ignore all settings if it found this one among them. */
   compactWhenFullSet: 35,
+  /**
+   * Like `expiringWrite`, but each version keeps its deadline, and a lease ends with its last key. It can also contain
+   * a `deadlineGrant`, whose TTL no member adjusts, or a request of its own kind, which removes unused leases.
+   */
+  deadlineWrite: 36,
 } as const;
 
 /** Returns the kind of the command that changes the setting with this flag name. */
@@ -79,8 +84,10 @@ export class Command {
   readonly requestStart: number;
   /** Identifies the user, the idempotency key and the request (idempotency-records.ts); null without a key. */
   readonly idempotency: Uint8Array | null;
-  /** Wall-clock time from which the TTLs of an `expiringWrite` count; 0 for any other command. */
+  /** Wall-clock time from which the TTLs of an `expiringWrite` or a `deadlineWrite` count; otherwise 0. */
   readonly startMs: number;
+  /** Whether the command came in a `deadlineWrite`. */
+  readonly recordsDeadlines: boolean;
 
   constructor(
     kind: number,
@@ -92,6 +99,7 @@ export class Command {
     requestStart: number,
     idempotency: Uint8Array | null = null,
     startMs: number = 0,
+    recordsDeadlines: boolean = false,
   ) {
     this.kind = kind;
     this.origin = origin;
@@ -102,6 +110,7 @@ export class Command {
     this.requestStart = requestStart;
     this.idempotency = idempotency;
     this.startMs = startMs;
+    this.recordsDeadlines = recordsDeadlines;
   }
 
   get isFromEtcd(): boolean {
@@ -114,41 +123,47 @@ export class Command {
   }
 }
 
-/** Names of the requests in metrics and logs, as in etcd. */
-export const COMMAND_NAMES: readonly string[] = [
-  "",
-  "Put",
-  "DeleteRange",
-  "Txn",
-  "Compaction",
-  "LeaseGrant",
-  "LeaseRevoke",
-  "LeaseCheckpoint",
-  "Alarm",
-  "ClusterVersionSet",
-  "ClusterMemberAttrSet",
-  "AuthEnable",
-  "AuthDisable",
-  "Authenticate",
-  "AuthUserAdd",
-  "AuthUserDelete",
-  "AuthUserChangePassword",
-  "AuthUserGrantRole",
-  "AuthUserRevokeRole",
-  "AuthRoleAdd",
-  "AuthRoleDelete",
-  "AuthRoleGrantPermission",
-  "AuthRoleRevokePermission",
-  "DowngradeInfoSet",
-  "SettingSet",
-  "PrefixQuotaSet",
-  "ClusterSizeSet",
-  "Restore",
-  "RaiseRevision",
-  "LeaseGrant",
-  "LeaseCheckpoint",
-  "IdempotentWrite",
-  "ExpiringWrite",
-  "LeaseCheckpoint",
-  "ClockStep",
-];
+const NAMES: Readonly<Record<keyof typeof CommandKind, string>> = {
+  put: "Put",
+  deleteRange: "DeleteRange",
+  txn: "Txn",
+  compaction: "Compaction",
+  leaseGrant: "LeaseGrant",
+  leaseRevoke: "LeaseRevoke",
+  leaseCheckpoint: "LeaseCheckpoint",
+  alarm: "Alarm",
+  clusterVersionSet: "ClusterVersionSet",
+  memberAttributesSet: "ClusterMemberAttrSet",
+  authEnable: "AuthEnable",
+  authDisable: "AuthDisable",
+  authenticate: "Authenticate",
+  authUserAdd: "AuthUserAdd",
+  authUserDelete: "AuthUserDelete",
+  authUserChangePassword: "AuthUserChangePassword",
+  authUserGrantRole: "AuthUserGrantRole",
+  authUserRevokeRole: "AuthUserRevokeRole",
+  authRoleAdd: "AuthRoleAdd",
+  authRoleDelete: "AuthRoleDelete",
+  authRoleGrantPermission: "AuthRoleGrantPermission",
+  authRoleRevokePermission: "AuthRoleRevokePermission",
+  downgradeInfoSet: "DowngradeInfoSet",
+  settingSet: "SettingSet",
+  prefixQuotaSet: "PrefixQuotaSet",
+  clusterSizeSet: "ClusterSizeSet",
+  restore: "Restore",
+  raiseRevision: "RaiseRevision",
+  deadlineGrant: "LeaseGrant",
+  deadlineUpdate: "LeaseCheckpoint",
+  idempotentWrite: "IdempotentWrite",
+  expiringWrite: "ExpiringWrite",
+  boundedExpiry: "LeaseCheckpoint",
+  clockStep: "ClockStep",
+  compactWhenFullSet: "CompactWhenFullSet",
+  deadlineWrite: "DeadlineWrite",
+};
+
+/** Names of the requests in metrics and logs, as in etcd, by the kind of their command. */
+export const COMMAND_NAMES: readonly string[] = Object.entries(CommandKind).reduce(
+  (names, [name, kind]) => Object.assign(names, { [kind]: NAMES[name as keyof typeof NAMES] }),
+  [""],
+);

@@ -28,6 +28,7 @@ export {
   REQUEST_HASH_BYTES,
   USER_HASH_BYTES,
 } from "./idempotency-records.ts";
+export { KeyExpiries, withExpiry } from "./key-expiries.ts";
 export { type KeyInterval, KeyIntervals } from "./key-intervals.ts";
 export { encodeLargeTxn, isLargeTxn, isLargeTxnCommand } from "./large-txn.ts";
 export {
@@ -54,10 +55,8 @@ export {
 } from "./pending-response.ts";
 export {
   errorOfRevision,
-  hasRevisionFilter,
+  hasFilter,
   isSorted,
-  type LeaseDeadlines,
-  withExpiry,
 } from "./range.ts";
 export {
   openReplicatedState,

@@ -17,7 +17,8 @@ import { budget, type Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { Database } from "../../database/index.ts";
 import { ALL_CHANGES, type Store, type StoreTransaction } from "../../mvcc/index.ts";
-import type { Lessor } from "../lease/index.ts";
+import { expiryOf, LeaseRule, type Lessor } from "../lease/index.ts";
+import type { Command } from "./command.ts";
 import type { ApplyCounters } from "./counters.ts";
 import {
   type KvResponse,
@@ -27,20 +28,26 @@ import {
   type ReadTarget,
   wholeRange,
 } from "./pending-response.ts";
+import { isExpiringPut } from "./request-checks.ts";
+
+/** The parts of a command that decide how its TTLs apply. */
+export type TtlContext = Pick<Command, "startMs" | "recordsDeadlines">;
+
+const NO_TTLS: TtlContext = { startMs: 0, recordsDeadlines: false };
 
 /** Begins the changes of an entry that may take several steps. The database does not commit until the entry ends. */
 export function beginSteppedWrite(
   { database, store, lessor }: { database: Database; store: Store; lessor: Lessor },
   counters: ApplyCounters,
-  startMs: number = 0,
+  ttls: TtlContext = NO_TTLS,
 ): KvWriter {
   database.holdCommits();
-  return new KvWriter(store, lessor, counters, startMs);
+  return new KvWriter(store, lessor, counters, ttls);
 }
 
 /** Returns whether a put has a TTL. Only a command with a start time can give it one. */
-export function hasTtl({ ttl_ms }: PutRequest, startMs: number): boolean {
-  return startMs > 0 && ttl_ms !== undefined;
+export function hasTtl(request: PutRequest, startMs: number): boolean {
+  return startMs > 0 && isExpiringPut(request);
 }
 
 export class KvWriter {
@@ -48,11 +55,11 @@ export class KvWriter {
   readonly #counters: ApplyCounters;
   readonly #transaction: StoreTransaction;
   readonly #beginRevision: number;
-  readonly #startMs: number;
+  readonly #ttls: TtlContext;
   readonly #reads: PendingRead[] = [];
 
-  constructor(store: Store, lessor: Lessor, counters: ApplyCounters, startMs: number = 0) {
-    this.#startMs = startMs;
+  constructor(store: Store, lessor: Lessor, counters: ApplyCounters, ttls: TtlContext = NO_TTLS) {
+    this.#ttls = ttls;
     this.#lessor = lessor;
     this.#counters = counters;
     this.#beginRevision = store.revision();
@@ -80,7 +87,7 @@ export class KvWriter {
   put(request: PutRequest): PutResponseInit | EtcdError {
     const { key } = request;
     let { value, lease } = request;
-    const isExpiring = hasTtl(request, this.#startMs);
+    const isExpiring = hasTtl(request, this.#ttls.startMs);
     const keepsLease = request.ignore_lease && !isExpiring;
     if (request.ignore_value || keepsLease) {
       const record = this.#transaction.getRecord(key);
@@ -96,16 +103,18 @@ export class KvWriter {
     }
     if (isExpiring) {
       const own = this.#lessor.ownLeaseOf(key);
-      lease = own || this.#lessor.freeId(lease, this.#startMs + this.#lessor.count());
-      this.#lessor.setTtl(lease, request.ttl_ms!, this.#startMs);
+      const isRefresh = own !== 0n && request.is_refresh && request.ignore_value;
+      if (!isRefresh) this.#recordExpiry(key);
+      lease = own || this.#lessor.freeId(lease, this.#ttls.startMs + this.#lessor.count());
+      this.#setTtl(lease, request);
       response.lease = lease;
       if (own === 0n) this.#counters.leasesGranted++;
-      else if (request.is_refresh && request.ignore_value) {
+      if (isRefresh) {
         response.header = { revision: this.revision() };
         response.is_unchanged = true;
         return response;
       }
-    }
+    } else this.#recordExpiry(key);
     this.#transaction.put(key, value, lease);
     this.#lessor.attach(key, lease);
     this.#counters.notePut(key.length + value.length);
@@ -115,7 +124,10 @@ export class KvWriter {
   *deleteRange({ key, range_end, prev_kv }: DeleteRangeRequest): Steps<DeleteRangeResponseInit> {
     const response: DeleteRangeResponseInit = {};
     if (prev_kv) this.#readCurrent({ field: "prev_kvs", response }, wholeRange(key, range_end));
-    const detach = (leased: Uint8Array): void => this.#lessor.detach(leased);
+    const detach = (leased: Uint8Array): void => {
+      this.#recordExpiry(leased);
+      this.#lessor.detach(leased);
+    };
     const deleted = yield* this.#transaction.deleteSteps(key, range_end, detach);
     this.#counters.deletes += deleted;
     response.header = { revision: this.revision() };
@@ -125,7 +137,10 @@ export class KvWriter {
 
   /** Removes a lease, and deletes its keys in the order of their bytes, as etcd does. */
   *revokeLease(id: bigint): Steps<void> {
+    const lease = this.#lessor.get(id)!;
+    const expiry = lease.rule === LeaseRule.plain ? null : expiryOf(lease);
     for (const key of this.#lessor.beginRevoke(id)) {
+      if (expiry !== null) this.#transaction.recordExpiry(key, expiry);
       if (this.#transaction.deleteKey(key)) this.#counters.deletes++;
       this.#lessor.detach(key);
       if (budget.isSpent()) yield;
@@ -140,6 +155,26 @@ export class KvWriter {
     // Reads after the last change see a whole revision, in which keys are counted faster.
     for (const read of this.#reads) if (read.subLimit === changeCount) read.subLimit = ALL_CHANGES;
     return new PendingResponse(response, this.#reads);
+  }
+
+  #setTtl(lease: bigint, { ttl_ms, deadline }: PutRequest): void {
+    const { startMs, recordsDeadlines } = this.#ttls;
+    if (deadline === undefined) {
+      this.#lessor.setTtl(lease, ttl_ms!, startMs, recordsDeadlines);
+      return;
+    }
+    // The leader's timer runs for the TTL, and must not end the lease before its deadline.
+    const ttlMs = Math.max(deadline.ttl_ms, deadline.expires_ms - startMs, 1);
+    this.#lessor.setTtl(lease, ttlMs, deadline.expires_ms - ttlMs, recordsDeadlines);
+  }
+
+  /** Keeps the deadline of a key in its history, before the key is overwritten or deleted. */
+  #recordExpiry(key: Uint8Array): void {
+    const lease = this.#lessor.expiringLeaseOf(key);
+    if (lease === undefined) return;
+    if (lease.rule !== LeaseRule.plain || this.#ttls.recordsDeadlines) {
+      this.#transaction.recordExpiry(key, expiryOf(lease));
+    }
   }
 
   #readCurrent(target: ReadTarget, request: RangeRequest): void {

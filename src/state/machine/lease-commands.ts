@@ -24,6 +24,8 @@ import { leaseNeed, refuse } from "./needs.ts";
 
 /** Upper bound of what a watch event adds to the key and the previous value. It decides how a log applies. */
 const EVENT_OVERHEAD_BYTES = 80;
+/** Time for which a client may still attach the first key to a lease. It decides how a log applies. */
+const UNUSED_LEASE_AGE_MS_MIN = 60_000;
 
 interface Parts {
   readonly database: Database;
@@ -50,11 +52,26 @@ export class LeaseCommands {
     if (refused !== null) return refused;
     const request = decodeLeaseGrantRequest(command.request);
     const startMs = command.kind === CommandKind.deadlineGrant ? request.start_ms : 0;
-    const lease = lessor.grant(request.ID, request.TTL, startMs);
+    const lease = command.recordsDeadlines
+      ? lessor.grantExactly(request.ID, request.TTL, command.startMs)
+      : lessor.grant(request.ID, request.TTL, startMs);
     if (lease === "exists") return errLeaseExist;
     if (lease === "ttl-too-large") return errLeaseTTLTooLarge;
     this.#counters.leasesGranted++;
     return { header: { revision: store.revision() }, ID: lease.id, TTL: lease.ttlSeconds };
+  }
+
+  /** Removes those of the named leases that have a deadline but no keys, unless they were granted recently. */
+  removeUnused({ request, startMs }: Command): object {
+    const { store, lessor } = this.#parts;
+    for (const { ID } of decodeLeaseCheckpointRequest(request).checkpoints) {
+      const lease = lessor.get(ID);
+      if (lease === undefined) continue;
+      if (!lessor.isUnusedSince(lease, startMs - UNUSED_LEASE_AGE_MS_MIN)) continue;
+      lessor.beginRevoke(ID);
+      this.#counters.leasesRevoked++;
+    }
+    return { header: { revision: store.revision() } };
   }
 
   *revoke(command: Command): Steps<object> {

@@ -15,7 +15,8 @@ import {
 import { budget, runSteps, type Steps } from "../../base/budget.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { ALL_CHANGES, type Store } from "../../mvcc/index.ts";
-import { type LeaseDeadlines, RangeRead } from "./range.ts";
+import type { KeyExpiries } from "./key-expiries.ts";
+import { RangeRead } from "./range.ts";
 
 /** Protobuf tag of `prev_kvs` in DeleteRangeResponse. The other two fields have the default tag. */
 const PREV_KVS_TAG = 0x1a;
@@ -117,12 +118,12 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
   }
 
   /** Runs the reads. The history must stay pinned until the last step. */
-  *read(store: Store, size: ResponseSize, leases?: LeaseDeadlines): Steps<void> {
+  *read(store: Store, size: ResponseSize, expiries?: KeyExpiries): Steps<void> {
     for (const pending of this.reads) {
       if (size.current !== null && budget.isSpent()) yield;
       const { target, request, revision, subLimit } = pending;
       const tag = target.field === "prev_kvs" ? PREV_KVS_TAG : undefined;
-      const read = new RangeRead(store.view(revision, subLimit), request, tag, leases);
+      const read = new RangeRead(store.view(revision, subLimit), request, tag, expiries);
       pending.result = read;
       size.finishedBytes = size.recordBytes();
       size.current = read;
@@ -146,8 +147,8 @@ export class PendingResponse<Response extends KvResponse = KvResponse> {
   }
 
   /** Reads the whole response without a pause and without a limit, for tools. */
-  readNow(store: Store): Response {
-    runSteps(this.read(store, new ResponseSize()));
+  readNow(store: Store, expiries?: KeyExpiries): Response {
+    runSteps(this.read(store, new ResponseSize(), expiries));
     return this.plain();
   }
 }

@@ -14,34 +14,23 @@ import {
   RangeRequestSortTarget as SortTarget,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
-import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { RecordList, type RevisionProblem, type StoreView } from "../../mvcc/index.ts";
-import type { Lessor } from "../lease/index.ts";
+import type { KeyExpiries } from "./key-expiries.ts";
 import { RangeSorter } from "./range-sorter.ts";
 
 export function errorOfRevision(problem: RevisionProblem): EtcdError {
   return problem === "compacted" ? errCompacted : errFutureRev;
 }
 
-export function hasRevisionFilter(request: RangeRequest): boolean {
+export function hasFilter(request: RangeRequest): boolean {
   return (
+    request.only_expiring === true ||
     request.min_mod_revision !== 0 ||
     request.max_mod_revision !== 0 ||
     request.min_create_revision !== 0 ||
     request.max_create_revision !== 0
   );
-}
-
-export type LeaseDeadlines = Pick<Lessor, "deadlineCount" | "deadlineOf">;
-
-const expiryWriter = new ProtoWriter(16);
-
-/** Returns a stored record with the field `expires_ms`, or the record itself if the deadline is 0. */
-export function withExpiry(record: Uint8Array, deadlineMs: number): Uint8Array {
-  if (deadlineMs === 0) return record;
-  expiryWriter.reset();
-  encodeKeyValue(expiryWriter, { expires_ms: deadlineMs });
-  return concatBytes([record, expiryWriter.bytes.subarray(0, expiryWriter.position)]);
 }
 
 export class RangeRead {
@@ -54,13 +43,13 @@ export class RangeRead {
   readonly #request: RangeRequest;
   readonly #limit: number;
   /** Null unless deadlines must be added to the records. */
-  readonly #leases: LeaseDeadlines | null;
+  readonly #expiries: KeyExpiries | null;
   #sorter: RangeSorter | null = null;
 
   /** The view decides the revision. `tag` is that of the records' field in the response. */
-  constructor(view: StoreView, request: RangeRequest, tag?: number, leases?: LeaseDeadlines) {
+  constructor(view: StoreView, request: RangeRequest, tag?: number, expiries?: KeyExpiries) {
     const wantsExpiry = request.with_expiry === true && !request.keys_only;
-    this.#leases = wantsExpiry && leases?.deadlineCount() ? leases : null;
+    this.#expiries = wantsExpiry && expiries?.mayHaveAny(view) ? expiries : null;
     this.#view = view;
     this.#request = request;
     this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
@@ -75,7 +64,7 @@ export class RangeRead {
   /** Returns a lower bound for the size of the records, from the index alone. */
   *recordBytesMin(): Steps<number> {
     const request = this.#request;
-    const isKnown = !hasRevisionFilter(request) && (request.limit <= 0 || !isSorted(request));
+    const isKnown = !hasFilter(request) && (request.limit <= 0 || !isSorted(request));
     if (request.count_only || !isKnown) return 0;
     let bytes = 0;
     let left = this.#limit;
@@ -90,9 +79,9 @@ export class RangeRead {
     const request = this.#request;
     const { key, range_end } = request;
     const view = this.#view;
-    if (request.count_only) {
+    if (request.count_only || (request.only_expiring && this.#expiries === null)) {
       this.count = yield* view.count(key, range_end);
-    } else if (isSorted(request) || hasRevisionFilter(request) || this.#leases !== null) {
+    } else if (isSorted(request) || hasFilter(request) || this.#expiries !== null) {
       yield* this.#arrange();
     } else {
       const { records } = this;
@@ -107,7 +96,7 @@ export class RangeRead {
     const request = this.#request;
     const { key, range_end, sort_target: target } = request;
     const view = this.#view;
-    const filters = hasRevisionFilter(request);
+    const filters = hasFilter(request);
     // One key more than the limit tells whether there are more.
     const wantedCount = this.#limit + 1;
     const isDescending = request.sort_order === SortOrder.DESCEND;
@@ -153,6 +142,7 @@ export class RangeRead {
   #passesFilters(): boolean {
     const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision } =
       this.#request;
+    if (this.#request.only_expiring && !this.#hasDeadline()) return false;
     const mod = this.#view.modRevision();
     if (min_mod_revision !== 0 && mod < min_mod_revision) return false;
     if (max_mod_revision !== 0 && mod > max_mod_revision) return false;
@@ -160,6 +150,10 @@ export class RangeRead {
     const create = this.#view.createRevision();
     if (min_create_revision !== 0 && create < min_create_revision) return false;
     return max_create_revision === 0 || create <= max_create_revision;
+  }
+
+  #hasDeadline(): boolean {
+    return this.#view.mayHaveLease() && this.#expiries!.fieldsOf(this.#view)?.ttl_ms !== undefined;
   }
 
   /** Adds the located key, which is number `position` in key order. */
@@ -189,10 +183,8 @@ export class RangeRead {
   #addRecord(): void {
     const { keys_only, sort_target } = this.#request;
     const view = this.#view;
-    if (this.#leases !== null) {
-      const record = view.record();
-      this.records.add(withExpiry(record, this.#leases.deadlineOf(view.readRecord(record).lease)));
-    } else if (!keys_only) this.records.add(view.record());
+    if (this.#expiries !== null) this.records.add(this.#expiries.recordOf(view));
+    else if (!keys_only) this.records.add(view.record());
     // When etcd sorts by value, it reads whole records and drops only their values.
     else if (sort_target === SortTarget.VALUE) this.records.add(withoutValue(view.record()));
     else this.records.add(view.keyOnlyRecord());

@@ -40,6 +40,7 @@ import {
   type ReadTarget,
   wholeRange,
 } from "./pending-response.ts";
+import { isExpiringPut } from "./request-checks.ts";
 
 /**
  * Errors that depend on the stored keys and leases. Their positions are stored, so new ones go last.
@@ -127,11 +128,12 @@ class ResponseBuilder {
     this.#outcome = outcome;
   }
 
-  put({ key, prev_kv, ttl_ms }: PutRequest): PutResponseInit {
+  put(request: PutRequest): PutResponseInit {
+    const { key, prev_kv } = request;
     const response: PutResponseInit = {};
     if (prev_kv) this.#read({ field: "prev_kv", response }, wholeRange(key, EMPTY_BYTES));
     // The recorded attempt of an increment had no TTL if the counter existed then.
-    if (ttl_ms !== undefined && this.#next < this.#outcome.length) {
+    if (isExpiringPut(request) && this.#next < this.#outcome.length) {
       const high = BigInt(this.#outcome[this.#next++]!);
       response.lease = BigInt.asIntN(64, (high << 32n) | BigInt(this.#outcome[this.#next++]!));
       if (this.#outcome[this.#next++] === 1) response.is_unchanged = true;

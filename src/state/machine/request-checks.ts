@@ -32,6 +32,12 @@ const errInvalidTtl = new EtcdError(
   GrpcCode.InvalidArgument,
   "etcdserver: ttl_ms must be positive",
 );
+const errInvalidDeadline = new EtcdError(
+  GrpcCode.InvalidArgument,
+  "etcdserver: a deadline must be after 1970, and its TTL must not be negative",
+);
+/** Leaves room for the longest TTL, counted from any plausible time. */
+const DEADLINE_MS_MAX = 2 * LEASE_TTL_SECONDS_MAX * 1000;
 
 export function checkRange(request: RangeRequest): EtcdError | null {
   if (request.key.length === 0) return errEmptyKey;
@@ -47,6 +53,11 @@ export function checkPut(request: PutRequest): EtcdError | null {
   if (request instanceof ReceivedWrite) return null;
   if (request.key.length === 0) return errEmptyKey;
   if (request.ignore_value && request.value.length !== 0) return errValueProvided;
+  if (request.deadline !== undefined) {
+    const { expires_ms, ttl_ms } = request.deadline;
+    if (Math.max(expires_ms, ttl_ms) > DEADLINE_MS_MAX) return errLeaseTTLTooLarge;
+    return expires_ms > 0 && ttl_ms >= 0 ? null : errInvalidDeadline;
+  }
   if (request.ttl_ms !== undefined) {
     if (request.ttl_ms > LEASE_TTL_SECONDS_MAX * 1000) return errLeaseTTLTooLarge;
     return request.ttl_ms > 0 ? null : errInvalidTtl;
@@ -55,10 +66,15 @@ export function checkPut(request: PutRequest): EtcdError | null {
   return null;
 }
 
-/** Returns the shortest TTL among the puts of a write, or Infinity if none has one. */
+/** Returns whether a put asks for a lease of its own. */
+export function isExpiringPut({ ttl_ms, deadline }: PutRequest): boolean {
+  return ttl_ms !== undefined || deadline !== undefined;
+}
+
+/** Returns the shortest TTL among the puts of a write: Infinity if none has one, and 0 for an exact deadline. */
 export function shortestTtlMs(request: PutRequest | TxnRequest): number {
   if (request instanceof ReceivedWrite) return Infinity;
-  if (!("success" in request)) return request.ttl_ms ?? Infinity;
+  if (!("success" in request)) return request.deadline ? 0 : (request.ttl_ms ?? Infinity);
   return Math.min(shortestInBranch(request.success), shortestInBranch(request.failure));
 }
 
@@ -237,7 +253,7 @@ const LEASE_COST_BYTES = 64;
 /** Returns the most bytes that a request may add to the database, as etcd's quota counts them. */
 export function putCost(request: PutRequest): number {
   if (request instanceof ReceivedWrite) return PUT_OVERHEAD_BYTES + request.putBytes;
-  const leaseBytes = request.ttl_ms === undefined ? 0 : LEASE_COST_BYTES;
+  const leaseBytes = isExpiringPut(request) ? LEASE_COST_BYTES : 0;
   return PUT_OVERHEAD_BYTES + leaseBytes + request.key.length + request.value.length;
 }
 

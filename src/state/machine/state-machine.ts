@@ -319,6 +319,8 @@ export class StateMachine {
       case CommandKind.leaseGrant:
       case CommandKind.deadlineGrant:
         return this.#leases.grant(command);
+      case CommandKind.deadlineWrite:
+        return this.#leases.removeUnused(command);
       case CommandKind.deadlineUpdate:
       case CommandKind.boundedExpiry:
         return this.#beginSteps(entry, command, this.#leases.updateDeadlines(command));
@@ -429,7 +431,7 @@ export class StateMachine {
     if (refused !== null) return refused;
     const needsLease = request.lease !== 0n && !hasTtl(request, command.startMs);
     if (needsLease && !lessor.has(request.lease)) return errLeaseNotFound;
-    const writer = new KvWriter(store, lessor, this.counters, command.startMs);
+    const writer = new KvWriter(store, lessor, this.counters, command);
     const response = writer.put(request);
     if (!(response instanceof EtcdError)) return writer.end(response);
     writer.end({});
@@ -455,7 +457,7 @@ export class StateMachine {
     }
     const request = decodeTxnRequest(command.bytes, command.requestStart);
     const refused = refuse(auth, command, () => txnNeed(request, lessor));
-    return refused ?? this.#beginSteps(entry, command, this.#txnSteps(request, command.startMs));
+    return refused ?? this.#beginSteps(entry, command, this.#txnSteps(request, command));
   }
 
   *#largeTxnSteps(command: Command): Steps<Reply> {
@@ -473,19 +475,19 @@ export class StateMachine {
         budget.spend(PERMISSIONS_PER_STEP);
       }
     }
-    const reply = yield* this.#txnSteps(request, command.startMs);
+    const reply = yield* this.#txnSteps(request, command);
     if (reply instanceof EtcdError) return reply;
     const pending = reply instanceof PendingResponse ? reply : new PendingResponse(reply, []);
     pending.hasManyOperations = true;
     return pending;
   }
 
-  *#txnSteps(request: TxnRequest, startMs: number): Steps<Reply> {
+  *#txnSteps(request: TxnRequest, command: Command): Steps<Reply> {
     const { store, lessor } = this.#parts;
     const path = yield* choosePath(store.view(), request);
-    const error = yield* checkPath(store, lessor, path, startMs);
+    const error = yield* checkPath(store, lessor, path, command.startMs);
     if (error !== null) return error;
-    const writer = beginSteppedWrite(this.#parts, this.counters, startMs);
+    const writer = beginSteppedWrite(this.#parts, this.counters, command);
     const response = yield* runPath(writer, path);
     this.counters.txns++;
     return writer.end(response);

@@ -17,7 +17,7 @@ import {
   snapshotFileName,
   withoutRefusedChanges,
 } from "../../../migrate/index.ts";
-import { isBareRevision } from "../../../mvcc/index.ts";
+import { isBareRevision, removeVersionDeadlines } from "../../../mvcc/index.ts";
 import { configurationOf, correctByLog, discardLostCommitOfCopy } from "../../../server/index.ts";
 import { Membership } from "../../../state/cluster/index.ts";
 import {
@@ -114,6 +114,7 @@ function prepareForEtcd(database: Database): void {
   // Delete the stored member configuration and storage version, which are out of date.
   for (const key of [META_CONF_STATE, META_STORAGE_VERSION]) database.delete("meta", key);
   removeCheckpoints(database);
+  while (!removeVersionDeadlines(database, Number.POSITIVE_INFINITY));
   removeEarlierBareRevisions(database);
   new IdempotencyRecords(database).deleteAll();
   database.commitToBothMetasNow();
