@@ -1,6 +1,7 @@
 /** Writes keys in guarded transactions that fit the limits of the cluster. */
 import { AppliedRevision } from "./applied-revision.ts";
 import { quote } from "./bytes.ts";
+import { expiryChecker } from "./expiry.ts";
 import { ATTEMPTS_MAX, Limits, peek, readKeys, withRetries } from "./reads.ts";
 import {
   type Guard,
@@ -13,6 +14,7 @@ import {
 
 /** Upper bound of the bytes that the encoding adds for the guards and operations of one key. */
 const OVERHEAD_BYTES = 96;
+const EXPIRY_BYTES = 24;
 
 /** A key to write, with the state in which it must still be. */
 export interface Write extends KeyRecord {
@@ -22,6 +24,8 @@ export interface Write extends KeyRecord {
   readonly source?: Guard | undefined;
   /** True if the key already has the value, so that only the source is deleted. */
   readonly isPresent?: boolean;
+  /** True if the version belongs to another key, whose lease ID must not be taken for a deadline. */
+  readonly isCopy?: boolean;
   /** True if the key is deleted instead of written. */
   readonly isDeletion?: boolean;
 }
@@ -46,6 +50,8 @@ export class BatchWriter<Item extends Write> {
   #before = 0;
   /** Whether the history has shown that the current transaction was not applied. */
   #isRuledOut = false;
+  /** False once the cluster has rejected a deadline. Keys are then attached to the leases that they had. */
+  #writesDeadlines = true;
 
   /** `report` is called exactly once for each write, unless an error ends the work. */
   constructor(store: Store, report: (write: Item, outcome: WriteOutcome) => void) {
@@ -90,7 +96,7 @@ export class BatchWriter<Item extends Write> {
   /** Returns the writes that have to be tried again. */
   async #commit(batch: readonly Item[]): Promise<readonly Item[]> {
     const store = this.#store;
-    const transaction = transactionOf(batch);
+    const transaction = transactionOf(batch, this.#writesDeadlines);
     const findApplied = await this.#finderOf(batch, transaction);
     for (let round = 0; round < ATTEMPTS_MAX; round++) {
       let revision = await this.#send(transaction, findApplied);
@@ -193,7 +199,8 @@ export class BatchWriter<Item extends Write> {
     const halfOf = (size: (write: Write) => number): number =>
       batch.reduce((sum, write) => sum + size(write), 0) >> 1;
     if (failure === "leaseNotFound") return this.#withoutEndedLeases(batch, error);
-    if (failure === "tooManyOperations" && batch.length > 1) {
+    if (failure === "deadlinesUnsupported" && this.#writesDeadlines) this.#writesDeadlines = false;
+    else if (failure === "tooManyOperations" && batch.length > 1) {
       this.limits.operationsMax = halfOf(operationsOf);
     } else if (failure !== "tooLarge") throw error;
     else if (batch.length > 1) this.limits.bytesMax = halfOf(bytesOf);
@@ -210,10 +217,10 @@ export class BatchWriter<Item extends Write> {
   }
 
   async #withoutEndedLeases(batch: readonly Item[], error: unknown): Promise<Item[]> {
-    const isAlive = leaseChecker(this.#store);
+    const stateOf = expiryChecker(this.#store);
     const left: Item[] = [];
     for (const write of batch) {
-      if (write.lease === undefined || (await isAlive(write.lease))) left.push(write);
+      if ((await stateOf(putOf(write, this.#writesDeadlines))) !== "expired") left.push(write);
       else this.#report(write, "gone");
     }
     if (left.length === batch.length) throw error;
@@ -221,33 +228,34 @@ export class BatchWriter<Item extends Write> {
   }
 }
 
-/** Maximum number of leases whose state is remembered. */
-const KNOWN_LEASES_MAX = 10_000;
-
-/** Returns a function that checks whether a lease exists, and caches the result. */
-export function leaseChecker(store: Store): (lease: string) => Promise<boolean> {
-  const known = new Map<string, boolean>();
-  return async (lease) => {
-    const isAlive = known.get(lease) ?? (await withRetries(store, () => store.isLeaseAlive(lease)));
-    if (known.size === KNOWN_LEASES_MAX) known.clear();
-    known.set(lease, isAlive);
-    return isAlive;
-  };
-}
-
 function operationsOf({ source }: Write): number {
   return source === undefined ? 1 : 2;
 }
 
-function bytesOf({ key, value, source }: Write): number {
-  return OVERHEAD_BYTES + 2 * (key.length + (source?.key.length ?? 0)) + value.length;
+function bytesOf({ key, value, source, expiry }: Write): number {
+  const overhead = OVERHEAD_BYTES + (expiry === undefined ? 0 : EXPIRY_BYTES);
+  return overhead + 2 * (key.length + (source?.key.length ?? 0)) + value.length;
 }
 
-function transactionOf(batch: readonly Write[]): Transaction {
+/** A moved key keeps its lease, because the same transaction deletes the source. */
+function putOf(write: Write, writesDeadlines: boolean): KeyRecord {
+  const { key, value, lease, expiry, source, isCopy } = write;
+  if (expiry === undefined || source !== undefined || !writesDeadlines)
+    return { key, value, lease };
+  return { key, value, lease: isCopy ? randomLeaseId() : lease, expiry };
+}
+
+function randomLeaseId(): string {
+  return ((crypto.getRandomValues(new BigUint64Array(1))[0]! >> 2n) | 1n).toString(16);
+}
+
+function transactionOf(batch: readonly Write[], writesDeadlines: boolean): Transaction {
   const sources = batch.flatMap(({ source }) => source ?? []);
   return {
     guards: [...batch.map(({ key, expected }) => ({ key, revision: expected })), ...sources],
-    puts: batch.filter(({ isPresent, isDeletion }) => !isPresent && !isDeletion),
+    puts: batch
+      .filter(({ isPresent, isDeletion }) => !isPresent && !isDeletion)
+      .map((write) => putOf(write, writesDeadlines)),
     deletes: [...batch.filter(({ isDeletion }) => isDeletion), ...sources].map(({ key }) => key),
   };
 }

@@ -1,23 +1,46 @@
 /** The export format: a header line, the lines of `?list=ndjson`, and a last line with their number. */
 import type { JsonBytes } from "../api/answers/index.ts";
 import { asciiJson, compare, fromJson, join, quote, startsWith, toJson } from "./bytes.ts";
-import { scan } from "./reads.ts";
-import { type KeyRecord, type Selection, type Store, TransferError } from "./store.ts";
+import { expiryOfJson, expiryToJson } from "./expiry.ts";
+import { scan, withRetries } from "./reads.ts";
+import { type Expiry, type KeyRecord, type Selection, type Store, TransferError } from "./store.ts";
 
 const FORMAT = "cairn-export";
+/** A file has the later version only if it contains a deadline, so that older releases can import all others. */
 const VERSION = 1;
+const VERSION_WITH_DEADLINES = 2;
 const LINE_LENGTH_MAX = 64 * 1024 * 1024;
 const LINE_ITEMS_MAX = 32;
-const RECORD_FIELDS = ["key", "value", "lease", "revision", "created", "version"];
+const RECORD_FIELDS = [
+  "key",
+  "value",
+  "lease",
+  "revision",
+  "created",
+  "version",
+  "expiresAt",
+  "ttlMs",
+];
+const TIMESTAMP = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;
 const EVERYTHING: Selection = { key: new Uint8Array(0), isPrefix: true };
 
 function lineOf(json: object): string {
   return `${asciiJson(JSON.stringify(json))}\n`;
 }
 
-export function exportHeader({ key, isPrefix }: Selection, revision: number): string {
+export function exportHeader(
+  { key, isPrefix }: Selection,
+  revision: number,
+  hasDeadlines: boolean,
+): string {
+  const version = hasDeadlines ? VERSION_WITH_DEADLINES : VERSION;
   const selected = isPrefix ? "prefix" : "key";
-  return lineOf({ format: FORMAT, version: VERSION, [selected]: toJson(key), revision });
+  return lineOf({ format: FORMAT, version, [selected]: toJson(key), revision });
+}
+
+/** Returns whether the export that begins with this line contains deadlines. */
+export function hasDeadlinesByHeader(line: string): boolean {
+  return (JSON.parse(line) as Fields).version === VERSION_WITH_DEADLINES;
 }
 
 export function exportTrailer(count: number): string {
@@ -38,10 +61,27 @@ export async function* exportKeys(
   revision = 0,
 ): AsyncGenerator<ExportPart, void, void> {
   let count = 0;
+  let hasDeadlines = false;
   for await (const page of scan(store, selection, { revision })) {
-    let text = count === 0 ? exportHeader(selection, page.revision) : "";
-    for (const { key, value, revision, created, version, lease } of page.records) {
-      text += lineOf({ key: toJson(key), value: toJson(value), revision, created, version, lease });
+    if (count === 0) {
+      hasDeadlines =
+        page.records.some(({ expiry }) => expiry !== undefined) ||
+        (page.hasMore &&
+          (await withRetries(store, () => store.hasDeadlines(selection, page.revision))));
+    }
+    let text = count === 0 ? exportHeader(selection, page.revision, hasDeadlines) : "";
+    for (const { key, value, revision, created, version, lease, expiry } of page.records) {
+      const { expiresAt, ttlMs } = expiryToJson(hasDeadlines ? expiry : undefined);
+      text += lineOf({
+        key: toJson(key),
+        value: toJson(value),
+        revision,
+        created,
+        version,
+        lease,
+        expiresAt,
+        ttlMs,
+      });
     }
     count += page.records.length;
     if (!page.hasMore) text += exportTrailer(count);
@@ -177,7 +217,7 @@ class ExportParser {
   }
 
   #header(fields: Fields): Selection {
-    if (fields.version !== VERSION)
+    if (fields.version !== VERSION && fields.version !== VERSION_WITH_DEADLINES)
       this.#fail("this export format requires a newer version of cairn");
     const isPrefix = "prefix" in fields;
     return { key: this.#bytes(fields, isPrefix ? "prefix" : "key"), isPrefix };
@@ -203,7 +243,23 @@ class ExportParser {
     if (lease !== undefined && !isLease) this.#fail("lease must be a lease ID in hexadecimal");
     this.#previousKey = key;
     this.#count++;
-    return { key, value: this.#bytes(fields, "value"), lease };
+    return { key, value: this.#bytes(fields, "value"), lease, expiry: this.#expiry(fields) };
+  }
+
+  #expiry({ lease, expiresAt, ttlMs }: Fields): Expiry | undefined {
+    if (expiresAt === undefined && ttlMs === undefined) return undefined;
+    if (
+      typeof expiresAt !== "string" ||
+      !TIMESTAMP.test(expiresAt) ||
+      !(Date.parse(expiresAt) > 0)
+    ) {
+      this.#fail("expiresAt must be a time such as 2026-12-24T10:05:00.000Z");
+    }
+    if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && (ttlMs as number) > 0)) {
+      this.#fail("ttlMs must be a positive whole number");
+    }
+    if (lease === undefined) this.#fail("a key with expiresAt must also have a lease");
+    return expiryOfJson({ expiresAt, ttlMs: ttlMs as number | undefined });
   }
 
   #bytes(fields: Fields, name: string): Uint8Array {

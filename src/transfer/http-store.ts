@@ -1,6 +1,8 @@
 /** A store that uses the HTTP API of a member. */
 import type { JsonBytes } from "../api/answers/index.ts";
 import { fromJson, toBase64 } from "./bytes.ts";
+import { type ExpiryJson, expiryOfJson, expiryToJson } from "./expiry.ts";
+import { hasDeadlinesByHeader } from "./export-file.ts";
 import { failureOfMessage, type Store, type StoredRecord } from "./store.ts";
 
 /** Statuses of a network error, of a proxy without its member, and of a member without a leader. */
@@ -9,7 +11,7 @@ const UNAVAILABLE_STATUSES: readonly unknown[] = [0, 502, 503, 504];
 /** Sends a request. For a failure it throws an error with the member's message and a `status`, 0 without a response. */
 export type Send = (path: string, options?: RequestInit) => Promise<Response>;
 
-interface JsonRecord extends Omit<StoredRecord, "key" | "value"> {
+interface JsonRecord extends Omit<StoredRecord, "key" | "value" | "expiry">, ExpiryJson {
   readonly key: JsonBytes;
   readonly value: JsonBytes;
 }
@@ -18,6 +20,10 @@ interface ListResponse {
   readonly entries: readonly JsonRecord[];
   readonly revision: number;
   readonly next?: string;
+}
+
+interface LeasesResponse {
+  readonly leases: readonly { readonly hasDeadline?: boolean }[];
 }
 
 interface TxnResponse {
@@ -70,10 +76,11 @@ export function httpStore(send: Send, sleep: Store["sleep"]): Store {
           if: guards.map(({ key, revision }) => ({ key: base64(key), revision })),
           // biome-ignore lint/suspicious/noThenProperty: it is an array, which no promise calls.
           then: [
-            ...puts.map(({ key, value, lease }) => ({
+            ...puts.map(({ key, value, lease, expiry }) => ({
               put: base64(key),
               value: base64(value),
               lease,
+              expiry: expiry && expiryToJson(expiry),
             })),
             ...deletes.map((key) => ({ delete: base64(key) })),
           ],
@@ -82,9 +89,17 @@ export function httpStore(send: Send, sleep: Store["sleep"]): Store {
       );
       return succeeded ? revision : null;
     },
-    async isLeaseAlive(lease) {
-      return (await json<{ leases: readonly object[] }>(`/leases?id=${lease}`)).leases.length > 0;
+    async leaseState(lease) {
+      const [found] = (await json<LeasesResponse>(`/leases?id=${lease}`)).leases;
+      if (found === undefined) return "ended";
+      return found.hasDeadline ? "deadline" : "renewed";
     },
+    async hasDeadlines({ key, isPrefix }, revision) {
+      const path = `/kv/?name=${urlField(key)}&list=export&limit=1&revision=${revision}`;
+      const file = await (await send(isPrefix ? path : `${path}&exact`)).text();
+      return hasDeadlinesByHeader(file.slice(0, file.indexOf("\n")));
+    },
+    wallMs: () => Date.now(),
     failureOf(error) {
       const { status = -1, message = "" } = error as { status?: number; message?: string };
       if (status === 413) return "tooLarge";
@@ -111,5 +126,7 @@ function urlField(bytes: Uint8Array): string {
 }
 
 function recordOf(json: JsonRecord): StoredRecord {
-  return { ...json, key: fromJson(json.key), value: fromJson(json.value) };
+  const { key, value, lease, revision, created, version } = json;
+  const expiry = expiryOfJson(json);
+  return { key: fromJson(key), value: fromJson(value), lease, expiry, revision, created, version };
 }

@@ -1,5 +1,6 @@
-export { leaseChecker, type Write } from "./batch-writer.ts";
+export type { Write } from "./batch-writer.ts";
 export { asciiJson } from "./bytes.ts";
+export { expiryChecker, expiryOfJson } from "./expiry.ts";
 export {
   type ExportPart,
   exportHeader,
@@ -13,6 +14,7 @@ export { matcherOf, SEARCH_BYTES_MAX } from "./search.ts";
 export {
   type Failure,
   failureOfMessage,
+  type LeaseState,
   type Page,
   type PageRequest,
   type Selection,
@@ -31,6 +33,7 @@ export {
   planTransfer,
   type Report,
   type Result,
+  sharedLeasesNote,
   type Transfer,
 } from "./transfer.ts";
 export { type UndeleteProgress, undelete } from "./undelete.ts";

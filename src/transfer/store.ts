@@ -1,17 +1,33 @@
 /** The operations that a transfer needs from a cluster, independent of the protocol. */
 import { compare } from "./bytes.ts";
 
+/** The deadline of a version in milliseconds since 1970, and the TTL that a renewal gives it. */
+export interface Expiry {
+  readonly deadlineMs: number;
+  readonly ttlMs: number;
+}
+
 /** A key with its value. */
 export interface KeyRecord {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   /** Lease ID in hexadecimal. */
   readonly lease?: string | undefined;
+  /** Set if the deadline is known. A put then gives the key a lease of its own, for which `lease` suggests the ID. */
+  readonly expiry?: Expiry | undefined;
 }
 
 export function isSameRecord(a: KeyRecord, b: KeyRecord | undefined): boolean {
-  return b !== undefined && a.lease === b.lease && compare(a.value, b.value) === 0;
+  return b !== undefined && isSameExpiry(a, b) && compare(a.value, b.value) === 0;
 }
+
+/** One lease can have many deadlines in its life, so leases are only compared if a deadline is not known. */
+function isSameExpiry(a: KeyRecord, b: KeyRecord): boolean {
+  return a.expiry && b.expiry ? a.expiry.deadlineMs === b.expiry.deadlineMs : a.lease === b.lease;
+}
+
+/** Whether a lease exists, and if so, whether it expires in real time or lives as long as it is renewed. */
+export type LeaseState = "ended" | "renewed" | "deadline";
 
 export interface StoredRecord extends KeyRecord {
   /** Revision of the last modification. */
@@ -63,7 +79,8 @@ export type Failure =
   | "compacted"
   | "tooManyOperations"
   | "tooLarge"
-  | "leaseNotFound";
+  | "leaseNotFound"
+  | "deadlinesUnsupported";
 
 export interface Store {
   /** Whether a request can be sent twice without notice, so that a commit fails on its own earlier result. */
@@ -73,7 +90,11 @@ export interface Store {
   readKeys(keys: readonly Uint8Array[]): Promise<(StoredRecord | undefined)[]>;
   /** Returns the revision of the transaction, or null if a guard failed. */
   commit(transaction: Transaction): Promise<number | null>;
-  isLeaseAlive(lease: string): Promise<boolean>;
+  leaseState(lease: string): Promise<LeaseState>;
+  /** Returns whether a key of the selection has an `expiry` at the revision. */
+  hasDeadlines(selection: Selection, revision: number): Promise<boolean>;
+  /** Returns the time by which deadlines are judged, in milliseconds since 1970. */
+  wallMs(): number;
   /** Classifies an error that one of the methods threw. Any other error ends the transfer with an unknown outcome. */
   failureOf(error: unknown): Failure | undefined;
   /** Waits before a retry. Without it, an unavailable cluster ends the transfer. */
@@ -89,6 +110,7 @@ const FAILURE_MESSAGES: readonly (readonly [RegExp, Failure])[] = [
   [/too many operations in txn request/, "tooManyOperations"],
   [/request is too large|response is larger than|message larger than max/, "tooLarge"],
   [/requested lease not found/, "leaseNotFound"],
+  [/lease is provided/, "deadlinesUnsupported"],
   [/too many requests|too many writes with idempotency keys/, "overloaded"],
 ];
 

@@ -275,7 +275,7 @@ test("invalid files are rejected with their line", async () => {
   const line = '{"key":"a","value":""}\n';
   for (const [content, message] of [
     [line, "line 1: the export header is missing"],
-    [header.replace("1", "2"), "requires a newer version"],
+    [header.replace("1", "3"), "requires a newer version"],
     [`${header}{"key":"a"}`, "line 2: value must be"],
     [`${header}{"key":"a","value":"\\ud800"}`, "value must be"],
     [`${header}{"key":"a","value":{"base64":"*"}}`, "invalid base64"],

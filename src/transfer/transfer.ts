@@ -1,7 +1,8 @@
 /** Plans and applies a copy, a move or an import. Both passes stream, so memory does not grow with the keys. */
-import { BatchWriter, leaseChecker, type Write } from "./batch-writer.ts";
+import { BatchWriter, type Write } from "./batch-writer.ts";
 import { compare, join, quote, startsWith } from "./bytes.ts";
 import { CountedSources } from "./counted-sources.ts";
+import { expiryChecker } from "./expiry.ts";
 import { type ImportFile, readExport } from "./export-file.ts";
 import { Limits, peek, readKeys, scan } from "./reads.ts";
 import {
@@ -37,9 +38,9 @@ export type Transfer = Options &
 /**
  * What happens to a key:
  * - created, overwritten: it is written.
- * - identical: the destination already has this value and lease. A move still deletes the source.
+ * - identical: the destination already has this value and expiry. A move still deletes the source.
  * - existing: it is skipped, because the destination has another value and `overwrite` is not set.
- * - gone: it is skipped, because its lease has ended or it was deleted.
+ * - gone: it is skipped, because it has expired or was deleted.
  * - changed: it is skipped, because somebody wrote the destination, or the source of a move, after the plan's revision.
  */
 export const OUTCOMES = [
@@ -64,6 +65,10 @@ export interface Report {
   bytes: number;
   /** Number of keys that are written with a lease. */
   leased: number;
+  /** Number of keys that are attached to the lease of a key with another name, and so depend on its owner. */
+  sharedLeases: number;
+  /** Imported keys whose deadline the file does not record. They have the current deadline of their lease. */
+  readonly unrecorded: { count: number; readonly examples: Example[] };
   readonly counts: Record<Outcome, number>;
   /** The first keys of each outcome. */
   readonly examples: Record<Outcome, Example[]>;
@@ -102,6 +107,7 @@ interface Item extends KeyRecord {
 interface Step extends Write {
   readonly from: Uint8Array;
   readonly outcome: Outcome;
+  readonly isUnrecorded: boolean;
 }
 
 /**
@@ -195,6 +201,19 @@ export function affectedCount({ transfer }: Plan, { counts }: Report): number {
   return counts.created + counts.overwritten + (transfer.kind === "move" ? counts.identical : 0);
 }
 
+/** Returns what the user must know about keys that stay attached to the leases of their sources, or "". */
+export function sharedLeasesNote({ sharedLeases: count }: Report): string {
+  if (count === 0) return "";
+  const subject =
+    count === 1
+      ? "1 key keeps the lease of its source"
+      : `${count} keys keep the leases of their sources`;
+  return (
+    `${subject}; with authentication, whoever renews such a lease or attaches a key to it ` +
+    "needs write permission for all of its keys, including those at the destination"
+  );
+}
+
 type KeyTransfer = Extract<Transfer, { readonly from: Selection }>;
 
 /** Reports the keys that were written to the source during a move, including those behind the scan's position. */
@@ -247,7 +266,7 @@ interface Pass {
 /** Compares each page of the source with the destination. */
 async function* stepsOf(pass: Pass, onCompacted: () => void): AsyncGenerator<Step[], void, void> {
   const { store, transfer, limits } = pass;
-  const isAlive = leaseChecker(store);
+  const stateOf = expiryChecker(store);
   for await (const page of itemsOf(pass, onCompacted)) {
     for (let at = 0; at < page.length; ) {
       const items = page.slice(at, at + limits.operationsMax);
@@ -256,15 +275,26 @@ async function* stepsOf(pass: Pass, onCompacted: () => void): AsyncGenerator<Ste
       const destinations = await readKeys(store, limits, keys);
       const steps: Step[] = [];
       for (const [i, item] of items.entries()) {
-        const { key, value, lease, from, sourceRevision } = item;
-        // The lease of a key that was just read from the cluster exists.
-        const isGone = transfer.kind === "import" && lease !== undefined && !(await isAlive(lease));
-        const outcome = isGone ? "gone" : outcomeOf(pass, item, destinations[i]);
+        const { key, value, lease, expiry, from, sourceRevision } = item;
+        // A key that was just read from the cluster has not expired.
+        const isChecked = transfer.kind === "import" && lease !== undefined;
+        const state = isChecked ? await stateOf(item) : "valid";
+        const outcome = state === "expired" ? "gone" : outcomeOf(pass, item, destinations[i]);
         const source =
           transfer.kind === "move" ? { key: from, revision: sourceRevision } : undefined;
-        const expected = destinations[i]?.revision ?? 0;
-        const isPresent = outcome === "identical";
-        steps.push({ key, value, lease, from, outcome, source, expected, isPresent });
+        steps.push({
+          key,
+          value,
+          lease,
+          expiry,
+          from,
+          outcome,
+          source,
+          expected: destinations[i]?.revision ?? 0,
+          isPresent: outcome === "identical",
+          isCopy: compare(key, from) !== 0,
+          isUnrecorded: state === "unrecorded",
+        });
       }
       yield steps;
     }
@@ -306,7 +336,7 @@ async function* itemsOf(
 function itemOf(
   { kind, to, dropLeases }: Transfer,
   selection: Selection,
-  { key: from, value, lease }: KeyRecord,
+  { key: from, value, lease, expiry }: KeyRecord,
   sourceRevision: number,
 ): Item {
   const key = to === undefined ? from : join(to, from.subarray(selection.key.length));
@@ -316,7 +346,8 @@ function itemOf(
     const reason = `${quote(from)} would become ${quote(key)}, which is inside the source`;
     throw new TransferError(reason);
   }
-  return { key, value, lease: dropLeases ? undefined : lease, from, sourceRevision };
+  if (dropLeases) return { key, value, from, sourceRevision };
+  return { key, value, lease, expiry, from, sourceRevision };
 }
 
 function isWritten(outcome: Outcome): boolean {
@@ -330,19 +361,28 @@ function emptyReport(): Report {
     total: 0,
     bytes: 0,
     leased: 0,
+    sharedLeases: 0,
+    unrecorded: { count: 0, examples: [] },
     counts: byOutcome(() => 0),
     examples: byOutcome(() => []),
   };
 }
 
-function record(report: Report, item: KeyRecord & { from: Uint8Array }, outcome: Outcome): void {
-  const { key, value, lease, from } = item;
+function record(
+  report: Report,
+  item: Partial<Step> & KeyRecord & Pick<Step, "from">,
+  outcome: Outcome,
+): void {
+  const { key, value, lease, expiry, from, isCopy, isUnrecorded } = item;
+  // The keys may be views of a whole response.
+  const example = (): Example => ({ from: new Uint8Array(from), to: new Uint8Array(key) });
   report.total++;
-  if (++report.counts[outcome] <= EXAMPLES_MAX) {
-    // The keys may be views of a whole response.
-    report.examples[outcome].push({ from: new Uint8Array(from), to: new Uint8Array(key) });
+  if (++report.counts[outcome] <= EXAMPLES_MAX) report.examples[outcome].push(example());
+  if (isUnrecorded && (isWritten(outcome) || outcome === "identical")) {
+    if (++report.unrecorded.count <= EXAMPLES_MAX) report.unrecorded.examples.push(example());
   }
   if (!isWritten(outcome)) return;
   report.bytes += key.length + value.length;
   if (lease !== undefined) report.leased++;
+  if (lease !== undefined && expiry === undefined && isCopy) report.sharedLeases++;
 }

@@ -1,6 +1,7 @@
 /** Writes earlier values of keys back, for `cairn ctl undelete` and the console. */
-import { BatchWriter, type Write } from "./batch-writer.ts";
+import { BatchWriter, type Write, type WriteOutcome } from "./batch-writer.ts";
 import { quote } from "./bytes.ts";
+import { hasPassed } from "./expiry.ts";
 import { type Store, TransferError } from "./store.ts";
 
 /** Maximum number of keys that an error names. */
@@ -9,7 +10,7 @@ const READ_AHEAD_BYTES_MAX = 64 << 20;
 /** Estimated memory that a write takes besides its key and value. */
 const WRITE_OVERHEAD_BYTES = 256;
 
-/** A key is skipped if it was modified after it was read ("conflicts"), or if its lease has ended ("expired"). */
+/** A key is skipped if it was modified after it was read ("conflicts"), or if it has expired ("expired"). */
 export type UndeleteOutcome = "written" | "deleted" | "conflicts" | "expired";
 
 /** The number of keys with each outcome, and the state of the transactions. */
@@ -20,6 +21,8 @@ export interface UndeleteProgress extends Readonly<Record<UndeleteOutcome, numbe
   /** Whether the last transaction may have been applied although its keys are not counted. */
   readonly isInDoubt: boolean;
 }
+
+type Writes = AsyncIterable<Write> | Iterable<Write>;
 
 export interface UndeleteOptions {
   readonly signal?: AbortSignal;
@@ -37,16 +40,17 @@ export interface UndeleteOptions {
  */
 export async function undelete(
   store: Store,
-  writes: AsyncIterable<Write>,
+  writes: Writes,
   { signal, spool, onKey, onProgress }: UndeleteOptions,
 ): Promise<UndeleteProgress> {
   const counts = { written: 0, deleted: 0, conflicts: 0, expired: 0 };
-  const writer = new BatchWriter<Write>(store, ({ key, isDeletion }, result) => {
+  const report = ({ key, isDeletion }: Write, result: WriteOutcome): void => {
     const applied = isDeletion ? "deleted" : "written";
     const outcome = result === "written" ? applied : result === "gone" ? "expired" : "conflicts";
     counts[outcome]++;
     onKey?.(key, outcome, counts[outcome]);
-  });
+  };
+  const writer = new BatchWriter<Write>(store, report);
   const tooLarge = { count: 0, names: [] as string[] };
   writer.onTooLarge = ({ key }) => {
     if (++tooLarge.count <= NAMED_KEYS_MAX) tooLarge.names.push(quote(key));
@@ -59,7 +63,8 @@ export async function undelete(
     for await (const write of readAhead(writes, spool)) {
       signal?.throwIfAborted();
       const { transactions } = writer;
-      await writer.add([write], signal);
+      if (hasPassed(store, write.expiry)) report(write, "gone");
+      else await writer.add([write], signal);
       if (writer.transactions > transactions) onProgress?.(progress());
     }
     await writer.flush(signal);
@@ -82,7 +87,7 @@ export async function undelete(
  * that they come from. Without `spool`, those that exceed the memory limit are read later.
  */
 async function* readAhead(
-  writes: AsyncIterable<Write>,
+  writes: Writes,
   spool: UndeleteOptions["spool"],
 ): AsyncGenerator<Write, void, void> {
   const iterator = copies(writes);
@@ -105,7 +110,7 @@ async function* readAhead(
 }
 
 /** Keys and values may be views of a response, which must not be kept or spooled with each of them. */
-async function* copies(writes: AsyncIterable<Write>): AsyncGenerator<Write, void, void> {
+async function* copies(writes: Writes): AsyncGenerator<Write, void, void> {
   for await (const write of writes) {
     yield { ...write, key: new Uint8Array(write.key), value: new Uint8Array(write.value) };
   }

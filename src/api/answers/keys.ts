@@ -12,7 +12,14 @@ export type JsonBytes = z.output<typeof textOrBytes>;
 
 const expiresAt = z
   .optional(z.iso.datetime())
-  .check(z.describe("Deadline of a key with a time to live, in a read of that single key."));
+  .check(z.describe("Last deadline that this version had, if it has a time to live."));
+const ttlMs = z
+  .optional(z.int())
+  .check(
+    z.describe(
+      "Time to live in milliseconds. It is omitted if an earlier release did not record the deadline.",
+    ),
+  );
 
 /** Form of a key in answers. */
 export const entry = z.strictObject({
@@ -23,6 +30,7 @@ export const entry = z.strictObject({
   version: z.int(),
   lease: z.optional(z.string()),
   expiresAt,
+  ttlMs,
 });
 
 export const treePage = z.strictObject({
@@ -72,6 +80,8 @@ export const history = z.strictObject({
         .optional(z.string())
         .check(z.describe("For a Kubernetes object, the field manager that made this change.")),
       lease: z.optional(z.string()),
+      expiresAt,
+      ttlMs,
       version: z.int(),
     }),
   ),
@@ -88,6 +98,7 @@ export const decodedValue = z.strictObject({
   version: z.int(),
   lease: z.optional(z.string()),
   expiresAt,
+  ttlMs,
   type: z.enum(VALUE_FORMS),
   types: z
     .array(z.enum(VALUE_FORMS))

@@ -13,6 +13,7 @@ export const leaseOverview = z.strictObject({
       id: z.string(),
       ttl: z.int().check(z.describe("Seconds until it expires.")),
       granted: z.int().check(z.describe("TTL in seconds that the lease was granted with.")),
+      hasDeadline: z.optional(z.boolean()).check(z.describe("True if it expires in real time.")),
       keyCount: z.int(),
       keys: z
         .array(textOrBytes)

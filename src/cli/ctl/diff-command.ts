@@ -1,11 +1,12 @@
 /** `diff`: shows which keys differ between two moments, and how. */
 import type { KeyValue } from "../../api/index.ts";
-import type { KeyRange } from "../../base/bytes.ts";
+import { equalBytes, type KeyRange } from "../../base/bytes.ts";
 import { badArguments, boolFlag, type Command, type FlagSet, stringFlag } from "../args/index.ts";
 import { jsonBytes, jsonObject, jsonString, keyText, messageJson } from "../output/index.ts";
 import { prefixRange, singleKey } from "../output/key-range.ts";
 import type { ControlContext } from "./context.ts";
-import { type Difference, differences } from "./past/compare-states.ts";
+import { type Difference, differences, hasOtherDeadline } from "./past/compare-states.ts";
+import { deadlineText } from "./past/deadline-text.ts";
 import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf } from "./past/moment.ts";
 import { PastState } from "./past/past-state.ts";
 import { withSession } from "./session.ts";
@@ -82,7 +83,16 @@ async function differenceText(each: Difference): Promise<string> {
   const { key, before, after } = each;
   const revisions = [before, after].flatMap((kv) => (kv ? [`revision ${kv.mod_revision}`] : []));
   const heading = `${kindOf(each)} ${keyText(key)} (${revisions.join(" to ")})`;
-  return `${[heading, ...valueDiff(before, after)].join("\n")}\n`;
+  const isSameValue = before && after && equalBytes(before.value, after.value);
+  const lines = [heading, ...expiryLines(each), ...(isSameValue ? [] : valueDiff(before, after))];
+  return `${lines.join("\n")}\n`;
+}
+
+function expiryLines({ before, after }: Difference): string[] {
+  const versions = [before, after].filter((kv) => kv !== undefined);
+  if (versions.every((kv) => kv.expires_ms === undefined)) return [];
+  const isSame = before && after && !hasOtherDeadline(before, after) && !before.is_expiry_inferred;
+  return [`expiry: ${(isSame ? [after] : versions).map(deadlineText).join(" to ")}`];
 }
 
 function differenceJson(each: Difference, isShort: boolean): string {

@@ -118,7 +118,10 @@ async function rangeInPast(
 ): Promise<RangeResponse> {
   const state = await PastState.open(session, flags, moment, request.serializable);
   try {
-    return await state.range(request);
+    return await state.range({
+      ...request,
+      with_expiry: flags.text("write-out") === "json" || undefined,
+    });
   } finally {
     await state.close();
   }

@@ -13,6 +13,7 @@ import {
 } from "../args/index.ts";
 import { jsonList, jsonObject, jsonString, messageEntries } from "../output/index.ts";
 import type { ControlContext } from "./context.ts";
+import { deadlineText } from "./past/deadline-text.ts";
 import { archiveOfOlder, changesOf, readsArchive } from "./past/key-changes.ts";
 import { MOMENT_HELP, momentOf, NotArchived, TIMELINE_FLAGS, timeText } from "./past/moment.ts";
 import { leaseText } from "./printers/lease-text.ts";
@@ -118,6 +119,7 @@ async function changeText(change: KeyChange, before: KeyChange | null): Promise<
     ...(change.second > 0 ? [`Date:   ${timeText(change.second)}`] : []),
     ...(writer === "" ? [] : [`Writer: ${writer}`]),
     ...(kv.lease === 0n ? [] : [`Lease:  ${leaseText(kv.lease)}`]),
+    ...(kv.expires_ms === undefined ? [] : [`Expiry: ${deadlineText(kv)}`]),
   ];
   const shown = kind === "deleted" ? [] : valueDiff(recordOf(before), kv);
   const body = shown.map((line) => `    ${line}\n`).join("");

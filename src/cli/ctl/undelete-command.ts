@@ -9,7 +9,11 @@ import { ARCHIVE_FLAGS, MOMENT_HELP, momentOf, NOW } from "./past/moment.ts";
 import { PastState } from "./past/past-state.ts";
 import { lostKeys, type Skipped, writeAgain } from "./past/write-again.ts";
 import { type Session, withSession } from "./session.ts";
-import { keyCountText as keys, transactionCountText } from "./transfer/report-text.ts";
+import {
+  keyCountText as keys,
+  transactionCountText,
+  UNRECORDED_TEXT,
+} from "./transfer/report-text.ts";
 
 /** Keys that are named; the others are counted. */
 const SHOWN_KEYS = 20;
@@ -22,7 +26,8 @@ export const undeleteCommand: Command<ControlContext> = {
   long:
     "Shows a preview, and restores the keys only with --yes. The keys are written in a single transaction\n" +
     "if they fit. By default, the command skips keys that have been written since --at (see --overwrite),\n" +
-    "and keys whose lease has expired or was revoked (see --with-expired).\n\n" +
+    "and keys whose deadline has passed or whose lease has ended (see --with-expired). A key that had a\n" +
+    "TTL gets its earlier deadline again.\n\n" +
     "  undelete --at 10m --prefix /app/\n" +
     "  undelete --at 10m --prefix /app/ --yes",
   flags: [
@@ -36,7 +41,7 @@ export const undeleteCommand: Command<ControlContext> = {
     ),
     boolFlag(
       "with-expired",
-      "also restore keys whose lease no longer exists; they are written without a lease",
+      "also restore keys whose deadline has passed or whose lease has ended; they no longer expire",
     ),
     ...ARCHIVE_FLAGS,
   ],
@@ -91,14 +96,16 @@ async function runAsText(
 ): Promise<void> {
   const { stdout, stderr } = session.context.io;
   const skipped: Skipped = { writtenSince: 0, expired: 0 };
-  const [restored, created] = [new KeyList(), new KeyList()];
-  for await (const { key, isDeletion } of lostKeys(session, flags, range, { past, now, skipped })) {
+  const [restored, created, unrecorded] = [new KeyList(), new KeyList(), new KeyList()];
+  const sides = { past, now, skipped, onUnrecorded: (key: Uint8Array) => unrecorded.add(key) };
+  for await (const { key, isDeletion } of lostKeys(session, flags, range, sides)) {
     (isDeletion ? created : restored).add(key);
   }
   const isConfirmed = flags.flag("yes");
   const at = `revision ${past.revision}`;
   stdout.write(restored.text(isConfirmed ? "writing" : "would write", `as of ${at}`));
   stdout.write(created.text(isConfirmed ? "deleting" : "would delete", `created since ${at}`));
+  stdout.write(unrecorded.text("note:", UNRECORDED_TEXT));
   const isEmpty = restored.count + created.count === 0;
   if (isEmpty) {
     const reason = flags.flag("exact") ? "" : `: no key has been deleted since ${at}`;
@@ -151,8 +158,15 @@ async function runAsJson(
   const skipped: Skipped = { writtenSince: 0, expired: 0 };
   const found: string[] = [];
   const created: string[] = [];
+  const unrecorded: string[] = [];
   const isExact = flags.flag("exact");
-  for await (const { key, isDeletion } of lostKeys(session, flags, range, { past, now, skipped })) {
+  const sides = {
+    past,
+    now,
+    skipped,
+    onUnrecorded: (key: Uint8Array) => unrecorded.push(jsonBytes(key)),
+  };
+  for await (const { key, isDeletion } of lostKeys(session, flags, range, sides)) {
     (isDeletion ? created : found).push(jsonBytes(key));
   }
   const lost = lostKeys(session, flags, range, { past, now, skipped: { ...skipped } });
@@ -161,6 +175,7 @@ async function runAsJson(
     `${jsonObject([
       ["at_revision", String(past.revision)],
       ["keys", jsonList(found)],
+      ["unrecorded", unrecorded.length > 0 ? jsonList(unrecorded) : undefined],
       ["written_since", String(skipped.writtenSince)],
       ["expired", String(skipped.expired + (result?.expired ?? 0))],
       ["written", String(result?.written ?? 0)],

@@ -96,13 +96,14 @@ export function entryOf(record: KeyValue) {
   return { key: jsonBytes(record.key), value: jsonBytes(record.value), ...numbersOf(record) };
 }
 
-export function numbersOf({ lease, expires_ms, ...numbers }: KeyValue) {
+export function numbersOf({ lease, expires_ms, ttl_ms, ...numbers }: KeyValue) {
   return {
     revision: numbers.mod_revision,
     created: numbers.create_revision,
     version: numbers.version,
     ...(lease === 0n ? {} : { lease: lease.toString(16) }),
     expiresAt: expires_ms === undefined ? undefined : new Date(expires_ms).toISOString(),
+    ttlMs: ttl_ms,
   };
 }
 

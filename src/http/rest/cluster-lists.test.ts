@@ -29,7 +29,7 @@ test("a lease is listed with its keys until it expires", async () => {
   expect(ttl).toBeWithin(50, 61);
   expect(all).toEqual({
     count: 1,
-    leases: [{ id: lease!, ttl, granted: 60, keyCount: 1, keys: ["a"] }],
+    leases: [{ id: lease!, ttl, granted: 60, hasDeadline: true, keyCount: 1, keys: ["a"] }],
     locks: [],
   });
   expect(await read(`GET /leases?id=${lease}`)).toMatchObject({ leases: [{ id: lease }] });

@@ -3,7 +3,7 @@ import { errCompacted, type KeyChange, type KeyValue } from "../../api/index.ts"
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { parsePointInTime } from "../../base/point-in-time.ts";
 import { historyProblem, revisionAtRequest } from "../../client/index.ts";
-import { Refusal } from "./answers.ts";
+import { numbersOf, Refusal } from "./answers.ts";
 import { largeJsonResponse } from "./json-texts.ts";
 import { hold } from "./member-calls.ts";
 import { pagePath } from "./names.ts";
@@ -109,13 +109,15 @@ async function valueBefore(
 
 function entryOfChange({ event, second }: KeyChange, shown: object) {
   const { type, kv } = event!;
-  const { mod_revision, version, lease } = kv!;
+  const { revision, version, lease, expiresAt, ttlMs } = numbersOf(kv!);
   return {
-    revision: mod_revision,
+    revision,
     ...(second > 0 && { time: new Date(second * 1000).toISOString() }),
     type: type === 1 ? "delete" : "put",
     ...shown,
-    ...(lease !== 0n && { lease: lease.toString(16) }),
+    lease,
+    expiresAt,
+    ttlMs,
     version,
   };
 }

@@ -20,6 +20,7 @@ const LEASES_TAG = 0x12;
 const TTL_TAG = 0x18;
 const GRANTED_TAG = 0x20;
 const KEYS_TAG = 0x2a;
+const HAS_DEADLINE_TAG = 0x1f40;
 
 export const leasesOperation: Operation = operation({
   method: "GET",
@@ -109,9 +110,11 @@ async function leaseOf(
   const isPlace = (key: Uint8Array): boolean => equalBytes(key.subarray(-end.length), end);
   const reader = new PieceReader(pieces);
   hold(memory, reader.byteCount);
-  const { ttl, granted, keyCount, places, others } = await run(readLease(reader, isPlace));
+  const { ttl, granted, hasDeadline, keyCount, places, others } = await run(
+    readLease(reader, isPlace),
+  );
   if (ttl < 0) return undefined;
-  const lease = { id, ttl, granted, keyCount };
+  const lease = { id, ttl, granted, hasDeadline, keyCount };
   if (hasAllKeys) return { ...lease, keys: allKeys(pieces, isPlace) };
   const keys = [...places, ...others.slice(0, Math.max(0, KEYS_LISTED - places.length))];
   memory.release(reader.byteCount - keys.reduce((sum, key) => sum + key.length, 0));
@@ -121,6 +124,7 @@ async function leaseOf(
 interface LeaseSummary {
   ttl: number;
   granted: number;
+  hasDeadline?: boolean;
   keyCount: number;
   /** First places in line for locks, and first other keys. */
   readonly places: Uint8Array[];
@@ -138,6 +142,7 @@ function* readLease(
       const number = reader.number();
       lease.ttl = number.int64(number.bytes.length);
     } else if (tag === GRANTED_TAG) lease.granted = reader.varint();
+    else if (tag === HAS_DEADLINE_TAG) lease.hasDeadline = reader.varint() !== 0;
     else if (tag === KEYS_TAG) {
       const key = reader.take(reader.varint());
       const [kept, keptMax] = isPlace(key)

@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import type { KeyValue } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import { compareBytes, concatBytes, latin1Bytes, prefixRangeEnd } from "../../base/bytes.ts";
+import { deadlineProbeOf, hasDeadline } from "../../transfer/etcd/index.ts";
 import {
   asciiJson,
   exportHeader,
@@ -63,9 +64,11 @@ type ListCall = Call<
   z.output<typeof listQuery> & { readonly revision?: number; readonly stale?: string }
 >;
 
+type Render = (part: Part) => Texts | Promise<Texts>;
+
 export function answerList(call: ListCall): Promise<Response> {
   const { list, keys } = call.query;
-  const respond = (type: string, keysOnly: boolean, render: (part: Part) => Texts) =>
+  const respond = (type: string, keysOnly: boolean, render: Render) =>
     streamedResponse(rendered(call, keysOnly, render), { "Content-Type": type }, call.run);
   const keysOnly = keys !== undefined;
   if (list === "json") return respond(JSON_TYPE, keysOnly, jsonList(call));
@@ -78,12 +81,12 @@ export function answerList(call: ListCall): Promise<Response> {
 async function* rendered(
   call: ListCall,
   keysOnly: boolean,
-  render: (part: Part) => Texts,
+  render: Render,
 ): AsyncGenerator<Texts, void, void> {
   for await (const part of partsOf(call, keysOnly)) {
     const bytes = byteCountOf(part);
     hold(call.memory, bytes);
-    yield render(part);
+    yield await render(part);
     call.memory.release(bytes);
   }
 }
@@ -106,17 +109,43 @@ function* lines({ kvs }: Part, keysOnly: boolean): Generator<string, void> {
   }
 }
 
-function exportFile({ name, query }: ListCall): (part: Part) => Texts {
+function exportFile(call: ListCall): Render {
+  const { name, query } = call;
   let isFirst = true;
   let count = 0;
-  return function* (part) {
-    if (isFirst)
-      yield exportHeader({ key: name, isPrefix: query.exact === undefined }, part.revision);
+  let hasDeadlines = false;
+  function* texts(part: Part): Generator<string, void> {
+    const selection = { key: name, isPrefix: query.exact === undefined };
+    if (isFirst) yield exportHeader(selection, part.revision, hasDeadlines);
     isFirst = false;
+    for (const kv of part.kvs) {
+      if (!(hasDeadlines && hasDeadline(kv))) kv.expires_ms = kv.ttl_ms = undefined;
+    }
     for (const text of lines(part, false)) yield asciiJson(text);
     count += part.kvs.length;
     if (part.end !== null) yield exportTrailer(count);
+  }
+  return async (part) => {
+    if (isFirst) {
+      hasDeadlines =
+        part.kvs.some(hasDeadline) ||
+        (part.end !== "all" && (await findsDeadline(call, part.revision)));
+    }
+    return texts(part);
   };
+}
+
+/** Returns whether the user can read a key with a deadline in the list's range. */
+async function findsDeadline(call: ListCall, revision: number): Promise<boolean> {
+  const { spans } = await readablePart({ ...call, query: { revision, stale: "" } }, rangeOf(call));
+  for (const span of spans) {
+    const { kvs } = await call.encoded.range({
+      ...deadlineProbeOf(span, revision),
+      serializable: true,
+    });
+    if (kvs.some(hasDeadline)) return true;
+  }
+  return false;
 }
 
 function jsonList(call: ListCall): (part: Part) => Texts {
@@ -172,13 +201,17 @@ interface Part {
 
 type Parts = AsyncGenerator<Part, void, void>;
 
-/** Reads the list a little at a time, so it holds up no other request, and waits while the client does not read. */
-function partsOf(call: ListCall, keys_only: boolean): Parts {
-  const { name, query } = call;
+function rangeOf({ name, query }: ListCall): Span {
   const start = query.after === undefined ? name : behind(latin1Bytes(query.after));
   const first = compareBytes(start, name) < 0 ? name : start;
   const range_end = query.exact === undefined ? prefixRangeEnd(name) : behind(name);
-  const range = { key: first.length === 0 ? NUL : first, range_end };
+  return { key: first.length === 0 ? NUL : first, range_end };
+}
+
+/** Reads the list a little at a time, so it holds up no other request, and waits while the client does not read. */
+function partsOf(call: ListCall, keys_only: boolean): Parts {
+  const { name, query } = call;
+  const range = rangeOf(call);
   if (query.exact !== undefined && name.length === 0)
     throw new Refusal(400, "?exact requires a key name");
   if (query.search !== undefined || query["ignore-case"] !== undefined) {
@@ -200,7 +233,7 @@ async function* allOf(call: ListCall, range: Span, keys_only: boolean): Parts {
     const limit = Math.min(partCount, left);
     // Only the first part asks the other members for the newest state.
     const serializable = query.stale !== undefined || count > 0;
-    const request = { ...range, key, limit, revision, keys_only, serializable };
+    const request = { ...range, key, limit, revision, keys_only, serializable, with_expiry: true };
     const { kvs, more, ...answer } = await encoded.range(request);
     if (revision === 0) revision = answer.revision;
     if (count === 0) count = answer.count;
@@ -284,7 +317,13 @@ async function* matchesOf(call: ListCall, range: Span, keys_only: boolean): Part
     let kvs: KeyValue[] = [];
     let bytes = 0;
     for (const key of keys) {
-      const page = await encoded.range({ key, revision, keys_only, serializable: true });
+      const page = await encoded.range({
+        key,
+        revision,
+        keys_only,
+        serializable: true,
+        with_expiry: true,
+      });
       kvs.push(...page.kvs);
       bytes += page.byteCount;
       if (--left === 0) return yield { ...part, kvs, end: "limit" };

@@ -1,6 +1,14 @@
 /** Gives the transfer module access to the member, in the name of a request's sender. */
 import { AppliedWriteError, EtcdError } from "../../api/index.ts";
-import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../transfer/etcd/index.ts";
+import {
+  deadlineProbeOf,
+  hasDeadline,
+  leaseIdOf,
+  leaseStateOf,
+  rangeOfPage,
+  recordOf,
+  txnRequestOf,
+} from "../../transfer/etcd/index.ts";
 import { failureOfMessage, type Store, type StoredRecord } from "../../transfer/index.ts";
 import { hold } from "./member-calls.ts";
 import type { Call } from "./operation.ts";
@@ -20,7 +28,7 @@ export function memberStore(call: Call): Store {
       memory.releaseAll();
       await preparePast({ ...call, query: { revision } }, range);
       const limit = Math.min(request.limit, PAGE_KEYS_MAX);
-      const page = await encoded.range({ ...range, revision, limit });
+      const page = await encoded.range({ ...range, revision, limit, with_expiry: true });
       hold(memory, page.byteCount);
       const records = page.kvs.map(recordOf);
       return { records, revision: revision || page.revision, hasMore: page.more };
@@ -30,7 +38,11 @@ export function memberStore(call: Call): Store {
       let bytes = 0;
       for (const key of keys) {
         // After one linearizable read, this member has everything that was written before the call.
-        const { kvs, byteCount } = await encoded.range({ key, serializable: records.length > 0 });
+        const { kvs, byteCount } = await encoded.range({
+          key,
+          serializable: records.length > 0,
+          with_expiry: true,
+        });
         hold(memory, byteCount);
         bytes += byteCount;
         records.push(kvs.map(recordOf)[0]);
@@ -48,9 +60,14 @@ export function memberStore(call: Call): Store {
         throw error;
       }
     },
-    async isLeaseAlive(lease) {
-      return (await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, { signal })).TTL > 0;
+    async leaseState(lease) {
+      return leaseStateOf(await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, { signal }));
     },
+    async hasDeadlines({ key, isPrefix }, revision) {
+      const range = rangeOfPage({ key, isPrefix, after: undefined });
+      return (await encoded.range(deadlineProbeOf(range, revision))).kvs.some(hasDeadline);
+    },
+    wallMs: () => client.clock.wallMs(),
     failureOf: (error) =>
       error instanceof EtcdError ? failureOfMessage(error.message) : undefined,
   };

@@ -65,7 +65,7 @@ test("parameters that would be ignored are rejected", async () => {
 });
 
 test("the HTTP store moves, exports and imports keys with any bytes", async () => {
-  const { send, text, done } = setup(undefined, 2000);
+  const { world, send, text, done } = setup(undefined, 2000);
   const store = httpStore(
     async (path, { method = "GET", body } = {}) => {
       const response = await send(`${method} ${path}`, {}, body);
@@ -74,6 +74,7 @@ test("the HTTP store moves, exports and imports keys with any bytes", async () =
     },
     async () => {},
   );
+  store.wallMs = () => world.clock.wallMs();
   const run = async (transfer) =>
     (await done(applyTransfer(store, await done(planTransfer(store, transfer))))).counts;
   for (let i = 10; i < 40; i++) await text(`PUT /kv/%FF%26/${i}`, {}, latin1Bytes(`\xfe${i}`));

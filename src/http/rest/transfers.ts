@@ -10,6 +10,7 @@ import {
   type Plan,
   planTransfer,
   type Result,
+  sharedLeasesNote,
   type Transfer,
   TransferError,
 } from "../../transfer/index.ts";
@@ -33,6 +34,8 @@ const writeQuery = z.strictObject({
   ),
 });
 
+const example = z.strictObject({ from: textOrBytes, to: textOrBytes });
+
 const described = {
   method: "POST",
   answers: {
@@ -45,11 +48,13 @@ const described = {
     applied: z.boolean(),
     planRevision: z.int(),
     counts: z.record(z.enum(OUTCOMES), z.int()),
-    examples: z.record(
-      z.enum(OUTCOMES),
-      z.array(z.strictObject({ from: textOrBytes, to: textOrBytes })),
-    ),
+    examples: z.record(z.enum(OUTCOMES), z.array(example)),
     bytes: z.int(),
+    unrecorded: optional(
+      z.strictObject({ count: z.int(), examples: z.array(example) }),
+      "Keys whose deadline the file does not record. They have the current deadline of their lease.",
+    ),
+    warning: z.optional(z.string()),
     transactions: z.optional(z.int()),
     revision: z.optional(z.int()),
     isSnapshot: z.optional(z.boolean()),
@@ -156,13 +161,15 @@ async function respond(
 }
 
 function reportResponse(call: Call, plan: Plan, result: Result | undefined): Promise<Response> {
-  const { counts, examples, bytes } = result ?? plan;
+  const { counts, examples, bytes, unrecorded } = result ?? plan;
   return largeJsonResponse(call, {
     applied: result !== undefined,
     planRevision: plan.revision,
     counts,
     examples,
     bytes,
+    unrecorded: unrecorded.count > 0 ? unrecorded : undefined,
+    warning: sharedLeasesNote(result ?? plan) || undefined,
     transactions: result?.transactions,
     revision: result?.revision,
     isSnapshot: result?.isSnapshot,

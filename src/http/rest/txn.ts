@@ -16,6 +16,8 @@ import {
 import { budget, type Steps } from "../../base/budget.ts";
 import { prefixRangeEnd } from "../../base/bytes.ts";
 import { sendExpiringTxn } from "../../client/index.ts";
+import { putRequestOf } from "../../transfer/etcd/index.ts";
+import { expiryOfJson } from "../../transfer/index.ts";
 import { textResponse } from "../fetch/streamed-response.ts";
 import { JSON_TYPE, Refusal } from "./answers.ts";
 import {
@@ -91,6 +93,10 @@ const step = z.union(
       lease: z.optional(leaseId),
       ttl: optional(duration, TTL_TEXT),
       "keep-ttl": optional(z.boolean(), KEEP_TTL_TEXT),
+      expiry: optional(
+        z.strictObject({ expiresAt: z.iso.datetime({ offset: true }), ttlMs: number }),
+        "Give the key the expiry of an earlier version again. It requires that version's `lease`.",
+      ),
     }),
     z.strictObject({ get: bytes, prefix, limit: z.optional(number) }),
     z.strictObject({ delete: bytes, prefix }),
@@ -173,11 +179,17 @@ function* readRequest(
     }
   });
   const given = checked(outline, json);
-  return {
+  const request = {
     compare: yield* eachChecked(condition, given.if, "if", compareOf),
     success: yield* eachChecked(step, given.then, "then", (each) => requestOf(each, expiryOf)),
     failure: yield* eachChecked(step, given.else, "else", (each) => requestOf(each, expiryOf)),
   };
+  // A write must stay the request that earlier releases make of it, so that its idempotency key matches on all members.
+  const operations = [...request.success, ...request.failure];
+  if (operations.every(({ request_range }) => request_range !== undefined)) {
+    for (const { request_range } of operations) request_range!.with_expiry = true;
+  }
+  return request;
 }
 
 function* eachChecked<Type extends z.ZodMiniType, Item>(
@@ -211,6 +223,20 @@ function compareOf(given: z.output<typeof condition>): CompareInit {
 }
 
 function requestOf(given: z.output<typeof step>, expiryOf: ExpiryParser): RequestOpInit {
+  if ("put" in given && given.expiry !== undefined) {
+    const { put: key, value, lease, expiry } = given;
+    if (!lease || given.ttl !== undefined || given["keep-ttl"]) {
+      throw new Refusal(400, "expiry requires lease, and cannot be combined with ttl or keep-ttl");
+    }
+    return {
+      request_put: putRequestOf({
+        key,
+        value,
+        lease: lease.toString(16),
+        expiry: expiryOfJson(expiry),
+      }),
+    };
+  }
   if ("put" in given) {
     return { request_put: { key: given.put, value: given.value, ...expiryOf(given) } };
   }

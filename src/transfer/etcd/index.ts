@@ -3,14 +3,28 @@ import {
   CompareCompareResult,
   CompareCompareTarget,
   type KeyValue,
+  type LeaseTimeToLiveResponse,
+  type PutRequestInit,
+  type RangeRequestInit,
   type TxnRequestInit,
 } from "../../api/index.ts";
 import { concatBytes, type KeyRange, rangeOfPrefix } from "../../base/bytes.ts";
-import type { PageRequest, StoredRecord, Transaction } from "../store.ts";
+import type {
+  KeyRecord,
+  LeaseState,
+  PageRequest,
+  Selection,
+  StoredRecord,
+  Transaction,
+} from "../store.ts";
 
 const NUL = Uint8Array.of(0);
 
-export function rangeOfPage({ key, isPrefix, after }: PageRequest): KeyRange {
+export function rangeOfPage({
+  key,
+  isPrefix,
+  after,
+}: Selection & Pick<PageRequest, "after">): KeyRange {
   const whole = isPrefix ? rangeOfPrefix(key) : { key, range_end: concatBytes([key, NUL]) };
   return after === undefined ? whole : { ...whole, key: concatBytes([after, NUL]) };
 }
@@ -20,12 +34,31 @@ export function txnRequestOf({ guards, puts, deletes }: Transaction): TxnRequest
   return {
     compare: guards.map(({ key, revision }) => ({ key, target, result, mod_revision: revision })),
     success: [
-      ...puts.map(({ key, value, lease }) => ({
-        request_put: { key, value, lease: leaseIdOf(lease) },
-      })),
+      ...puts.map((put) => ({ request_put: putRequestOf(put) })),
       ...deletes.map((key) => ({ request_delete_range: { key } })),
     ],
   };
+}
+
+export function putRequestOf({ key, value, lease, expiry }: KeyRecord): PutRequestInit {
+  if (expiry === undefined) return { key, value, lease: leaseIdOf(lease) };
+  const deadline = { expires_ms: expiry.deadlineMs, ttl_ms: expiry.ttlMs };
+  // A server that does not know `deadline` rejects the combination of the other two fields.
+  return { key, value, lease: leaseIdOf(lease), ignore_lease: true, deadline };
+}
+
+/** Returns a request for the first key of a range that has a deadline. `hasDeadline` checks its result. */
+export function deadlineProbeOf(range: KeyRange, revision: number): RangeRequestInit {
+  return { ...range, revision, limit: 1, with_expiry: true, only_expiring: true };
+}
+
+export function hasDeadline({ ttl_ms }: KeyValue): boolean {
+  return ttl_ms !== undefined;
+}
+
+export function leaseStateOf({ TTL, has_deadline }: LeaseTimeToLiveResponse): LeaseState {
+  if (TTL <= 0) return "ended";
+  return has_deadline ? "deadline" : "renewed";
 }
 
 export function recordOf(kv: KeyValue): StoredRecord {
@@ -33,6 +66,7 @@ export function recordOf(kv: KeyValue): StoredRecord {
     key: kv.key,
     value: kv.value,
     lease: kv.lease === 0n ? undefined : kv.lease.toString(16),
+    expiry: hasDeadline(kv) ? { deadlineMs: kv.expires_ms!, ttlMs: kv.ttl_ms! } : undefined,
     revision: kv.mod_revision,
     created: kv.create_revision,
     version: kv.version,

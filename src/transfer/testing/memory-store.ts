@@ -81,8 +81,16 @@ export class MemoryStore implements Store {
     });
   }
 
-  async isLeaseAlive(lease: string) {
-    return this.leases.has(lease);
+  async leaseState(lease: string) {
+    return this.leases.has(lease) ? "renewed" : "ended";
+  }
+
+  async hasDeadlines() {
+    return false;
+  }
+
+  wallMs() {
+    return 0;
   }
 
   failureOf(error: unknown) {

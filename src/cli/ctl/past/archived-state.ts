@@ -17,7 +17,8 @@ import { ArchiveProblem, MissingMoment, type RestoreOptions } from "../../../arc
 import { NewerFormat } from "../../../base/newer-format.ts";
 import { DiskError, ObjectStoreError } from "../../../io/index.ts";
 import { WriteTimes } from "../../../mvcc/index.ts";
-import { errorOfRevision, pendingRange } from "../../../state/machine/index.ts";
+import { Lessor } from "../../../state/lease/index.ts";
+import { errorOfRevision, KeyExpiries, pendingRange } from "../../../state/machine/index.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import { openFileDatabase, openFileStore } from "../../util/database/file-store.ts";
@@ -73,6 +74,7 @@ export async function openArchivedState(
     const database = openFileDatabase(file);
     const store = openFileStore(file, database);
     const times = new WriteTimes(database);
+    const expiries = new KeyExpiries(new Lessor(database, { ttlSecondsMin: 0 }));
     return {
       // The entry of a mass expiry may have created further revisions.
       revision: Math.min(store.revision(), "revision" in moment ? moment.revision : Infinity),
@@ -82,7 +84,7 @@ export async function openArchivedState(
         const request = decodeRangeRequest(encoded(encodeRangeRequest, init));
         const problem = store.revisionProblem(request.revision);
         if (problem !== undefined) throw errorOfRevision(problem);
-        const answer = pendingRange(request, store.revision()).readNow(store);
+        const answer = pendingRange(request, store.revision()).readNow(store, expiries);
         return decodeRangeResponse(encoded(encodeRangeResponse, answer));
       },
       changes(key) {
@@ -93,6 +95,8 @@ export async function openArchivedState(
             kv: decodeKeyValue(record),
             prev_kv: undefined,
           };
+          if (event.kv.lease !== 0n)
+            Object.assign(event.kv, expiries.fieldsAt(store.view(revision), key));
           return changes.push({ event, second: times.secondOf(revision) }) > 0;
         });
         return changes;

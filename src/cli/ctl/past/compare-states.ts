@@ -20,15 +20,15 @@ export interface Difference {
 }
 
 /**
- * Yields keys that were added, deleted, or have another value. Without `wantsValues` the records of
- * added and deleted keys may have no value.
+ * Yields keys that were added, deleted, or have another value, or for which `isChanged` returns true. Without
+ * `wantsValues` the records of added and deleted keys may have no value.
  */
 export async function* differences(
   before: ComparedState,
   after: ComparedState,
   range: KeyRange,
   wantsValues: boolean,
-  comparesLeases: boolean = false,
+  isChanged: (before: KeyValue, after: KeyValue) => boolean = hasOtherDeadline,
 ): AsyncGenerator<Difference, void, void> {
   for await (const group of grouped(changedKeys(before, after, range), GROUP_KEYS)) {
     const isRead = (each: Difference) => wantsValues || (each.before && each.after) !== undefined;
@@ -43,10 +43,14 @@ export async function* differences(
       const old = olds.get(each) ?? each.before;
       const now = news.get(each) ?? each.after;
       const isSame = old !== undefined && now !== undefined && equalBytes(old.value, now.value);
-      if (isSame && (!comparesLeases || old.lease === now.lease)) continue;
+      if (isSame && !isChanged(old, now)) continue;
       yield { key: each.key, before: old, after: now };
     }
   }
+}
+
+export function hasOtherDeadline(before: KeyValue, after: KeyValue): boolean {
+  return before.expires_ms !== after.expires_ms;
 }
 
 /** Yields keys that may differ, without their values. */

@@ -99,10 +99,18 @@ export class PastState {
     if (first === undefined) return [];
     // Mostly they are neighbours.
     const range_end = concatBytes([keys.at(-1)!, ZERO]);
-    const { kvs } = await this.range({ key: first, range_end, limit: keys.length });
+    const { kvs } = await this.range({
+      key: first,
+      range_end,
+      limit: keys.length,
+      with_expiry: true,
+    });
     const found = new Map(kvs.map((kv) => [latin1Text(kv.key), kv]));
     return Promise.all(
-      keys.map(async (key) => found.get(latin1Text(key)) ?? (await this.range({ key })).kvs[0]),
+      keys.map(
+        async (key) =>
+          found.get(latin1Text(key)) ?? (await this.range({ key, with_expiry: true })).kvs[0],
+      ),
     );
   }
 

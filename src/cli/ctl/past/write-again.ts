@@ -1,8 +1,9 @@
 /** Finds keys that are missing since a moment, and writes them again. */
-import { EMPTY_BYTES, type KeyRange } from "../../../base/bytes.ts";
+import type { KeyValue } from "../../../api/index.ts";
+import { EMPTY_BYTES, equalBytes, type KeyRange } from "../../../base/bytes.ts";
 import { recordOf } from "../../../transfer/etcd/index.ts";
 import {
-  leaseChecker,
+  expiryChecker,
   TransferError,
   type UndeleteProgress,
   undelete,
@@ -12,7 +13,7 @@ import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
 import type { Session } from "../session.ts";
 import { spoolItems } from "../transfer/files.ts";
 import { GrpcStore } from "../transfer/grpc-store.ts";
-import { changedKeys, differences } from "./compare-states.ts";
+import { changedKeys, differences, hasOtherDeadline } from "./compare-states.ts";
 import type { PastState } from "./past-state.ts";
 
 /** Counts keys that are not written again. */
@@ -25,6 +26,8 @@ interface Sides {
   readonly past: PastState;
   readonly now: PastState;
   readonly skipped: Skipped;
+  /** Called for each key that has or gets the current deadline of its lease, because its own was not recorded. */
+  readonly onUnrecorded?: (key: Uint8Array) => void;
 }
 
 /** Yields the records to write, in the order of their keys. With --exact, the keys to delete come first. */
@@ -32,9 +35,9 @@ export async function* lostKeys(
   session: Session,
   flags: FlagSet,
   range: KeyRange,
-  { past, now, skipped }: Sides,
+  { past, now, skipped, onUnrecorded }: Sides,
 ): AsyncGenerator<Write, void, void> {
-  const isAlive = leaseChecker(new GrpcStore(session));
+  const stateOf = expiryChecker(new GrpcStore(session));
   const isExact = flags.flag("exact");
   if (isExact) {
     // The restored keys may need this space under the quota of their prefix.
@@ -49,12 +52,23 @@ export async function* lostKeys(
     }
   }
   const overwrites = isExact || flags.flag("overwrite");
-  for await (const { before, after } of differences(past, now, range, true, isExact)) {
+  const hasOtherExpiry = (before: KeyValue, after: KeyValue): boolean =>
+    hasOtherDeadline(before, after) ||
+    (isExact && before.expires_ms === undefined && before.lease !== after.lease);
+  const isListed = (before: KeyValue, after: KeyValue): boolean =>
+    overwrites && (before.is_expiry_inferred === true || hasOtherExpiry(before, after));
+  for await (const { before, after } of differences(past, now, range, true, isListed)) {
     if (before === undefined) continue;
+    if (after !== undefined && !overwrites) {
+      skipped.writtenSince++;
+      continue;
+    }
     const record = { ...recordOf(before), expected: after?.mod_revision ?? 0 };
-    if (after !== undefined && !overwrites) skipped.writtenSince++;
-    else if (record.lease === undefined || (await isAlive(record.lease))) yield record;
-    else if (flags.flag("with-expired")) yield { ...record, lease: undefined };
+    const state = await stateOf(record);
+    if (state === "unrecorded") onUnrecorded?.(record.key);
+    if (after && equalBytes(before.value, after.value) && !hasOtherExpiry(before, after)) continue;
+    if (state !== "expired") yield record;
+    else if (flags.flag("with-expired")) yield { ...record, lease: undefined, expiry: undefined };
     else skipped.expired++;
   }
 }

@@ -1,12 +1,22 @@
 /** Gives the transfer module access to a cluster over etcd's API. */
 import { EtcdError, errNoSpace, GrpcCode, type RangeResponse } from "../../../api/index.ts";
 import { compareBytes, equalBytes, type KeyRange } from "../../../base/bytes.ts";
-import { leaseIdOf, rangeOfPage, recordOf, txnRequestOf } from "../../../transfer/etcd/index.ts";
+import {
+  deadlineProbeOf,
+  hasDeadline,
+  leaseIdOf,
+  leaseStateOf,
+  rangeOfPage,
+  recordOf,
+  txnRequestOf,
+} from "../../../transfer/etcd/index.ts";
 import {
   type Failure,
   failureOfMessage,
+  type LeaseState,
   type Page,
   type PageRequest,
+  type Selection,
   type Store,
   type StoredRecord,
   type Transaction,
@@ -54,10 +64,16 @@ export class GrpcStore implements Store {
     });
     if (this.#window !== undefined && startsInWindow(range, this.#window)) {
       const range_end = this.#window.end;
-      const response = await this.#range({ key: range.key, range_end, revision, limit });
+      const response = await this.#range({
+        key: range.key,
+        range_end,
+        revision,
+        limit,
+        with_expiry: true,
+      });
       if (response.kvs.length > 0) return pageOf(response, true);
     }
-    const response = await this.#range({ ...range, revision, limit });
+    const response = await this.#range({ ...range, revision, limit, with_expiry: true });
     this.#hasConnected = true;
     if (after !== undefined && response.count > 2 * WINDOW_KEYS) {
       const keys = { ...range, revision, limit: WINDOW_KEYS, keys_only: true };
@@ -69,7 +85,7 @@ export class GrpcStore implements Store {
 
   async readKeys(keys: readonly Uint8Array[]): Promise<(StoredRecord | undefined)[]> {
     const { client, bounded } = this.#session;
-    const success = keys.map((key) => ({ request_range: { key } }));
+    const success = keys.map((key) => ({ request_range: { key, with_expiry: true } }));
     const { responses } = await client.kv.txn({ success }, bounded);
     this.#hasConnected = true;
     return responses.map(({ response_range }) => response_range!.kvs.map(recordOf)[0]);
@@ -82,9 +98,18 @@ export class GrpcStore implements Store {
     return succeeded ? header!.revision : null;
   }
 
-  async isLeaseAlive(lease: string): Promise<boolean> {
+  async leaseState(lease: string): Promise<LeaseState> {
     const { client, bounded } = this.#session;
-    return (await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, bounded)).TTL > 0;
+    return leaseStateOf(await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, bounded));
+  }
+
+  async hasDeadlines({ key, isPrefix }: Selection, revision: number): Promise<boolean> {
+    const range = rangeOfPage({ key, isPrefix, after: undefined });
+    return (await this.#range(deadlineProbeOf(range, revision))).kvs.some(hasDeadline);
+  }
+
+  wallMs(): number {
+    return this.#session.context.clock.wallMs();
   }
 
   failureOf(error: unknown): Failure | undefined {

@@ -1,15 +1,21 @@
 /** Formats the plan and the result of a transfer. */
 import {
   affectedCount,
+  type Example,
   OUTCOMES,
   type Outcome,
   type Plan,
   type Report,
   type Result,
+  sharedLeasesNote,
 } from "../../../transfer/index.ts";
-import { byteSizeText, jsonBytes, jsonList, jsonObject } from "../../output/index.ts";
+import { byteSizeText, jsonBytes, jsonList, jsonObject, jsonString } from "../../output/index.ts";
 
 export type KeyFormat = (key: Uint8Array) => string;
+
+/** Follows the number of such keys. */
+export const UNRECORDED_TEXT =
+  "whose earlier deadline was not recorded will expire at the current deadline of their lease";
 
 const PAST_TENSE = { copy: "copied", move: "moved", import: "imported" } as const;
 
@@ -33,7 +39,7 @@ function headingOf({ transfer }: Plan, outcome: Outcome): string {
       return "skipped because the destination has a different value or lease";
     case "gone":
       return transfer.kind === "import"
-        ? "skipped because the lease does not exist (--drop-leases imports them)"
+        ? "skipped because the lease does not exist or the deadline has passed (--drop-leases imports them)"
         : "skipped because the key was deleted or its lease expired";
     case "changed":
       return "skipped because of a concurrent write";
@@ -42,13 +48,27 @@ function headingOf({ transfer }: Plan, outcome: Outcome): string {
 
 function sectionText(plan: Plan, report: Report, outcome: Outcome, format: KeyFormat): string {
   const [count, examples] = [report.counts[outcome], report.examples[outcome]];
+  return listText(plan, { count, examples }, headingOf(plan, outcome), format);
+}
+
+function listText(
+  plan: Plan,
+  { count, examples }: Report["unrecorded"],
+  detail: string,
+  format: KeyFormat,
+): string {
   if (count === 0) return "";
   const lines = examples.map(({ from, to }) =>
     plan.transfer.to === undefined ? format(to) : `${format(from)} -> ${format(to)}`,
   );
   if (count > examples.length) lines.push(`and ${count - examples.length} more`);
-  const heading = `${keyCountText(count)} ${headingOf(plan, outcome)}:`;
+  const heading = `${keyCountText(count)} ${detail}:`;
   return `${[heading, ...lines].join("\n  ")}\n`;
+}
+
+function noteText(report: Report): string {
+  const note = sharedLeasesNote(report);
+  return note && `${note}\n`;
 }
 
 export function planText(plan: Plan, format: KeyFormat): string {
@@ -56,6 +76,7 @@ export function planText(plan: Plan, format: KeyFormat): string {
   if (plan.leased > 0) {
     sections.push(`${keyCountText(plan.leased)} will expire with a lease (see --drop-leases)\n`);
   }
+  sections.push(listText(plan, plan.unrecorded, UNRECORDED_TEXT, format), noteText(plan));
   return `${sections.join("")}${byteSizeText(plan.bytes)} to write, as of revision ${plan.revision}\n`;
 }
 
@@ -65,7 +86,7 @@ export function resultText(plan: Plan, result: Result, format: KeyFormat): strin
   if (transactions > 0) {
     text += ` in ${transactionCountText(transactions)}, up to revision ${revision}`;
   }
-  text += "\n";
+  text += `\n${noteText(result)}`;
   for (const outcome of ["existing", "gone", "changed"] as const) {
     if (counts[outcome] > plan.counts[outcome]) text += sectionText(plan, result, outcome, format);
   }
@@ -75,12 +96,13 @@ export function resultText(plan: Plan, result: Result, format: KeyFormat): strin
 
 /** Describes the result, or the plan if it was not applied. */
 export function reportJson(plan: Plan, result: Result | undefined): string {
-  const { counts, examples, bytes } = result ?? plan;
+  const { counts, examples, bytes, unrecorded } = result ?? plan;
   const byOutcome = (json: (outcome: Outcome) => string): string =>
     jsonObject(OUTCOMES.map((outcome) => [outcome, json(outcome)]));
-  const examplesOf = (outcome: Outcome): string =>
+  const note = sharedLeasesNote(result ?? plan);
+  const listOf = (keys: readonly Example[]): string =>
     jsonList(
-      examples[outcome].map(({ from, to }) =>
+      keys.map(({ from, to }) =>
         jsonObject([
           ["from", jsonBytes(from)],
           ["to", jsonBytes(to)],
@@ -91,8 +113,18 @@ export function reportJson(plan: Plan, result: Result | undefined): string {
     ["applied", String(result !== undefined)],
     ["plan_revision", String(plan.revision)],
     ["counts", byOutcome((outcome) => String(counts[outcome]))],
-    ["examples", byOutcome(examplesOf)],
+    ["examples", byOutcome((outcome) => listOf(examples[outcome]))],
     ["bytes", String(bytes)],
+    [
+      "unrecorded",
+      unrecorded.count === 0
+        ? undefined
+        : jsonObject([
+            ["count", String(unrecorded.count)],
+            ["examples", listOf(unrecorded.examples)],
+          ]),
+    ],
+    ["warning", note === "" ? undefined : jsonString(note)],
     ["transactions", result && String(result.transactions)],
     ["revision", result && String(result.revision)],
     ["snapshot", result && String(result.isSnapshot)],

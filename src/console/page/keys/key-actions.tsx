@@ -6,8 +6,8 @@ import { keyAddress } from "../parts/key-link.tsx";
 import { ProblemNote } from "../parts/states.tsx";
 import { goTo } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
-import { readEntry } from "../state/keys.ts";
-import { mayWrite, putBack } from "../state/writes.ts";
+import { mayWrite } from "../state/writes.ts";
+import { putKeyBack } from "../transfer/put-back.ts";
 import { TransferButtons } from "../transfer/transfer-buttons.tsx";
 import { Deletion } from "./deletion.tsx";
 
@@ -40,8 +40,7 @@ export function KeyActions({ name, value, isPast }: KeyActionsProps) {
 
 function PutBack({ name, value }: Pick<KeyActionsProps, "name" | "value">) {
   const { isBusy, problem, run } = useAction(async () => {
-    const isBack = await putBack(name, value.revision, await readEntry(name));
-    if (!isBack) throw new Error("This key cannot be restored because its lease has expired.");
+    await putKeyBack(name, value.revision);
     goTo(keyAddress(name));
   });
   return (

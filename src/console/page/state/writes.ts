@@ -1,8 +1,7 @@
 /** Changes keys, each only if it is still in the state that the user has seen. */
-import type { JsonBytes } from "../../../api/answers/index.ts";
 import { writeIdHeader } from "../../../transfer/index.ts";
-import { bytesOfJson, type KeyName } from "./key-name.ts";
-import { getJson, Problem, sendWithTimeout } from "./requests.ts";
+import type { KeyName } from "./key-name.ts";
+import { Problem, sendWithTimeout } from "./requests.ts";
 import { createStore } from "./store.ts";
 
 /** Errors with status 503 that mean that nothing was written. */
@@ -72,11 +71,11 @@ export async function writeKey(
   name: KeyName,
   value: string | Uint8Array<ArrayBuffer>,
   seen: Seen | null,
-  { lease: newLease, ttl }: { readonly lease?: string | undefined; readonly ttl?: string } = {},
+  { ttl }: { readonly ttl?: string } = {},
 ): Promise<void> {
   const headers: Record<string, string> =
     seen === null ? { "If-None-Match": "*" } : { "If-Match": String(seen.revision) };
-  const lease = seen === null ? newLease : seen.lease;
+  const lease = seen?.lease;
   const leaseQuery = lease === undefined ? "" : `?lease=${lease}`;
   const query = ttl ? `?ttl=${encodeURIComponent(ttl)}` : leaseQuery;
   await change(`/kv/${name}${query}`, { method: "PUT", headers, body: value });
@@ -102,24 +101,4 @@ async function deleted(
   const { revision, deleted: count } = await response.json().catch(() => ({ deleted: 0 }));
   // If the keys were gone already, the previous revision may not have them either.
   return count === 0 ? seen : revision - 1;
-}
-
-interface Before extends Seen {
-  readonly value: JsonBytes;
-}
-
-/**
- * Writes the value of an earlier revision again. A deleted key gets its lease back. Returns false
- * if the lease has ended, because nobody wants the keys of dead clients.
- */
-export async function putBack(name: KeyName, revision: number, now: Seen | null): Promise<boolean> {
-  const { value, lease } = await getJson<Before>(`/kv/${name}?revision=${revision}`);
-  if (now === null && lease !== undefined && !(await isAlive(lease))) return false;
-  await writeKey(name, bytesOfJson(value), now, { lease });
-  return true;
-}
-
-async function isAlive(lease: string): Promise<boolean> {
-  const { leases } = await getJson<{ leases: readonly object[] }>(`/leases?id=${lease}`);
-  return leases.length > 0;
 }

@@ -6,6 +6,7 @@ import {
   type Outcome,
   type Plan,
   type Report,
+  sharedLeasesNote,
 } from "../../../transfer/index.ts";
 import { keyAddress, prefixAddress } from "../parts/key-link.tsx";
 import { nameOfBytes, textOfName } from "../state/key-name.ts";
@@ -46,6 +47,12 @@ export function groupsOf(
   }));
 }
 
+export function unrecordedGroupOf({ unrecorded: { count, examples } }: Plan): KeyGroup {
+  const label =
+    "whose earlier deadline was not recorded will expire at the current deadline of their lease";
+  return { label, count, examples: examples.map(({ to }) => ({ to: nameOfBytes(to) })) };
+}
+
 function titleOf({ transfer }: Plan): string {
   if (transfer.kind === "import") return "Import";
   const shown = (key: Uint8Array): string => `“${visibleName(textOfName(nameOfBytes(key)))}”`;
@@ -81,7 +88,7 @@ export function runTransfer(plan: Plan): Promise<boolean> {
           isInDoubt: result.isInDoubt,
           skipped: groupsOf(plan, result, ["existing", "gone", "changed"]),
           note: result.isSnapshot
-            ? undefined
+            ? sharedLeasesNote(result) || undefined
             : `Revision ${plan.revision} was compacted, so some keys were copied from later revisions.`,
         }),
     });

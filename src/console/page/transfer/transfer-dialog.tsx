@@ -6,6 +6,7 @@ import {
   type Plan,
   planTransfer,
   type Selection,
+  sharedLeasesNote,
   type Transfer,
 } from "../../../transfer/index.ts";
 import { useAction } from "../parts/action.ts";
@@ -17,7 +18,7 @@ import { countOf, countText } from "../text/format.ts";
 import { useJob } from "./job.ts";
 import { KeyGroups } from "./key-groups.tsx";
 import { memberStore } from "./member-store.ts";
-import { groupsOf, KINDS, runTransfer } from "./run-transfer.ts";
+import { groupsOf, KINDS, runTransfer, unrecordedGroupOf } from "./run-transfer.ts";
 import { useAbort } from "./use-abort.ts";
 
 interface TransferDialogProps {
@@ -184,12 +185,13 @@ function Preview({ plan }: { readonly plan: Plan }) {
   if (total === 0) return <p role="status">The source has no keys.</p>;
   return (
     <>
-      <KeyGroups groups={groupsOf(plan, plan)} />
+      <KeyGroups groups={[...groupsOf(plan, plan), unrecordedGroupOf(plan)]} />
       <p class="note" role="status">
         {affectedCount(plan, plan) === 0
           ? "There is nothing to write."
           : `${byteSizeText(bytes)} to write. ${guard}`}
         {leased > 0 && ` ${countOf(leased, "key")} will expire with a lease.`}
+        {plan.sharedLeases > 0 && ` ${sharedLeasesNote(plan)}.`}
       </p>
     </>
   );
