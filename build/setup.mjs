@@ -13,7 +13,8 @@ const CREDENTIAL_LIBRARY = /^(@aws-sdk\/|@smithy\/|@azure\/|google-auth-library$
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const modules = join(root, "node_modules");
-const bun = join(modules, ".bin", process.platform === "win32" ? "bun.cmd" : "bun");
+// The file has this name on every platform. Node cannot start the link in .bin on Windows, which is a batch file.
+const bun = join(modules, "bun", "bin", "bun.exe");
 const read = (...path) => JSON.parse(readFileSync(join(root, ...path), "utf8"));
 const { devDependencies } = read("package.json");
 
@@ -50,7 +51,12 @@ if (!isFresh() || !(onlyMember ? ofMember : all).every(isThere)) {
   execFileSync(command, [...lead, ...args, "--no-audit", "--no-fund", "--loglevel=error"], {
     cwd: root,
     // `npm pack --os=… --cpu=…` packs for another machine, but on this one.
-    env: { ...process.env, npm_config_os: undefined, npm_config_cpu: undefined },
+    env: {
+      ...process.env,
+      npm_config_os: undefined,
+      npm_config_cpu: undefined,
+      npm_config_libc: undefined,
+    },
     stdio: ["ignore", 2, 2],
   });
 }

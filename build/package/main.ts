@@ -4,7 +4,7 @@
  *   --whole     `lib` with the executable for this machine in it, for a git install
  *   --release   `lib`, a package for each platform with its executable, and a package.json without the tools; `npm pack`
  *               runs this first, and restore.mjs at the end. With --os and --cpu, npm's own flags, it makes the package of
- *               one platform only.
+ *               one platform only, which has glibc unless --libc=musl is given.
  */
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,20 +13,22 @@ import { bundledPackages } from "../bundled.ts";
 import { compileExecutable } from "../executable.ts";
 import { writeMemberThread } from "../member-thread.ts";
 import { NOTICES, notices } from "../notices.ts";
-import { isOwn, TARGETS, type Target } from "../targets.ts";
+import { isOwn, PACKAGE_TARGETS, platformOf, type Target } from "../targets.ts";
 import { lib, writeLib } from "./libraries.ts";
 import { type Manifest, mainManifest, platformManifest, toJson } from "./manifests.ts";
 
 const root = join(import.meta.dir, "..", "..");
 const manifestPath = join(root, "package.json");
-const { npm_config_os, npm_config_cpu, npm_config_pack_destination } = process.env;
+const { npm_config_os, npm_config_cpu, npm_config_libc, npm_config_pack_destination } = process.env;
 
-function isWanted({ os, cpu }: Target): boolean {
-  return (npm_config_os ?? os) === os && (npm_config_cpu ?? cpu) === cpu;
+function isWanted({ os, cpu, libc }: Target): boolean {
+  if ((npm_config_os ?? npm_config_cpu ?? npm_config_libc) === undefined) return true;
+  const hasLibc = (npm_config_libc === "musl") === (libc === "musl");
+  return (npm_config_os ?? os) === os && (npm_config_cpu ?? cpu) === cpu && hasLibc;
 }
 
 async function packPlatform(manifest: Manifest, target: Target): Promise<void> {
-  const folder = join(root, "dist", "package", `${target.os}-${target.cpu}`);
+  const folder = join(root, "dist", "package", platformOf(target));
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const name = target.os === "win32" ? "cairn.exe" : "cairn";
@@ -48,12 +50,15 @@ const manifest: Manifest = JSON.parse(readFileSync(manifestPath, "utf8"));
 switch (process.argv[2]) {
   case "--whole":
     await writeLib();
-    copyFileSync(compileExecutable(null), join(lib, "cairn"));
+    copyFileSync(
+      compileExecutable(null),
+      join(lib, process.platform === "win32" ? "cairn.exe" : "cairn"),
+    );
     await writeMemberThread(lib);
     writeFileSync(join(lib, NOTICES), notices(bundledPackages()));
     break;
   case "--release":
-    for (const target of TARGETS.filter(isWanted)) await packPlatform(manifest, target);
+    for (const target of PACKAGE_TARGETS.filter(isWanted)) await packPlatform(manifest, target);
     await writeLib();
     copyFileSync(manifestPath, join(root, "dist", "package.json"));
     writeFileSync(manifestPath, toJson(mainManifest(manifest)));

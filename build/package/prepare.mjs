@@ -22,7 +22,7 @@ function build(mode, cwd = root) {
   // Yarn takes the name of the packed file from the standard output.
   const options = { cwd, stdio: ["ignore", 2, 2] };
   execFileSync(process.execPath, ["build/setup.mjs"], options);
-  const bun = join(cwd, "node_modules", ".bin", process.platform === "win32" ? "bun.cmd" : "bun");
+  const bun = join(cwd, "node_modules", "bun", "bin", "bun.exe");
   execFileSync(bun, ["build/package/main.ts", mode], options);
 }
 

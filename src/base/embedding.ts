@@ -9,6 +9,15 @@ export type Embedding = "started" | "opened" | "shared";
 /** Environment variable that passes the `Embedding` to a member's process. */
 export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";
 
+/**
+ * Environment variable with the process ID of the program that has started the member. Unless the member is shared,
+ * the program holds its standard input open, and the end of that input stops the member.
+ */
+export const PROGRAM_VARIABLE = "CAIRN_PROGRAM";
+
+/** Environment variable that is set if the program has outlived an earlier member, and may still hold leases. */
+export const RESTART_VARIABLE = "CAIRN_RESTART";
+
 /** In --cors of an embedded member, this origin stands for every page that is served from the same machine. */
 export const LOCAL_ORIGIN = "http://localhost";
 

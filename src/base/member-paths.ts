@@ -21,6 +21,9 @@ export function memberPaths(dataDirectory: string, walDirectory: string): Member
   };
 }
 
+/** Record of the process that is using the data directory, relative to that directory. */
+export const OWNER_FILE = "member/owner";
+
 /** Database of a restore command, in the data directory. It remains only if the command is killed. */
 export const UNFINISHED_RESTORE = "restore.unfinished";
 

@@ -13,11 +13,31 @@
  * Allocator and compiler read their settings only from the environment, before any JavaScript runs, so
  * the process restarts itself once. This file is small because it runs twice.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { PROGRAM_VARIABLE } from "../base/embedding.ts";
 import { environmentForLimit, START_ENVIRONMENT } from "../base/start-environment.ts";
 
 /** Replacement character that the runtime puts in place of bytes that are not UTF-8. */
 const REPLACEMENT = "\ufffd";
+
+/** Files that the runtime opens for itself. */
+const OWN_FILE = /^(?:anon_inode:|\/proc\/|\/dev\/(?:urandom|null)$)/;
+
+/** Returns whether a program has passed on a descriptor by accident, such as the lock of the cron job that runs it. */
+function hasStrayDescriptor(): boolean {
+  const isStray = (name: string): boolean => {
+    try {
+      return Number(name) > 2 && !OWN_FILE.test(readlinkSync(`/proc/self/fd/${name}`));
+    } catch {
+      return false; // This was the descriptor of the listing.
+    }
+  };
+  try {
+    return readdirSync("/proc/self/fd").some(isStray);
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Restarts the process with the runtime settings in its environment. Process id and standard
@@ -25,6 +45,10 @@ const REPLACEMENT = "\ufffd";
  */
 function setUpRuntime(): void {
   const wanted = { ...START_ENVIRONMENT, ...environmentForLimit(process.argv, process.env) };
+  // A restart closes all other descriptors, and the variable prevents a second one.
+  if (process.env[PROGRAM_VARIABLE] !== undefined && hasStrayDescriptor()) {
+    wanted.CAIRN_DESCRIPTORS_CLOSED = "1";
+  }
   const isSet = Object.keys(wanted).every((name) => process.env[name] !== undefined);
   // A restart closes the sockets that a supervisor handed over.
   const hasSockets = process.env.LISTEN_FDS !== undefined;

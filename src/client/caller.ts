@@ -24,6 +24,8 @@ export interface Observed {
   revision: number;
   /** Monotonic time until which no member was reachable; Infinity while that lasts. */
   outageEndMs: number;
+  /** Generation of the embedded store that `revision` belongs to. See `EmbeddedLink`. */
+  generation: number;
 }
 
 export interface Caller {
@@ -71,6 +73,17 @@ export const errUnsafeRetry = new UnsentError(
   GrpcCode.Unavailable,
   "the response to the write was lost, and the write cannot be retried safely",
 );
+
+/** A request was not sent, because its revisions belong to a store that has been replaced. */
+export const errStoreReplaced = new UnsentError(
+  GrpcCode.OutOfRange,
+  "the directory was replaced by another store, in which the earlier revisions do not exist",
+);
+
+/** Returns the clock for what the cluster measures too, such as leases. It includes the pauses of this program. */
+export function realTimeOf({ clock }: Pick<Caller, "clock">): Clock {
+  return (clock as { realTime?: Clock }).realTime ?? clock;
+}
 
 /** The error of a write's last attempt. Whatever it says, an earlier attempt may have been applied. */
 export class InDoubtError extends EtcdError {}

@@ -30,6 +30,7 @@ import {
   isTokenError,
   type Observed,
   type OpenStream,
+  realTimeOf,
   type StreamListener,
   UnsentError,
 } from "./caller.ts";
@@ -69,7 +70,11 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
   implements Caller
 {
   readonly clock: Clock;
-  readonly observed: Observed = { revision: 0, outageEndMs: Number.NEGATIVE_INFINITY };
+  readonly observed: Observed = {
+    revision: 0,
+    outageEndMs: Number.NEGATIVE_INFINITY,
+    generation: 0,
+  };
   readonly #unreachable = new Set<string>();
   readonly #onConnectionChange: ClientOptions["onConnectionChange"];
   readonly #embedded: ClientOptions["embedded"];
@@ -124,7 +129,10 @@ export abstract class ClusterCaller<Method extends Pick<RpcRow, "path" | "isRead
     const { observed } = this;
     if (failure === null) {
       this.#unreachable.delete(endpoint);
-      observed.outageEndMs = Math.min(observed.outageEndMs, this.clock.monotonicMs());
+      const generation = this.#embedded?.generation?.() ?? 0;
+      if (generation !== observed.generation) observed.revision = 0;
+      observed.generation = generation;
+      observed.outageEndMs = Math.min(observed.outageEndMs, realTimeOf(this).monotonicMs());
     } else if (failure.startsWith("connection error")) {
       // A connection that is merely closed, as proxies do with idle ones, is not an outage.
       const isOutage = this.#unreachable.add(endpoint).size >= this.endpointCount;

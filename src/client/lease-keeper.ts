@@ -12,7 +12,7 @@ import {
   type LeaseKeepAliveResponse,
 } from "../api/index.ts";
 import type { Timer } from "../io/index.ts";
-import type { Caller, OpenStream } from "./caller.ts";
+import { type Caller, type OpenStream, realTimeOf } from "./caller.ts";
 import { openAnswers } from "./calls.ts";
 import type { CallOptions } from "./options.ts";
 import { newBackoff, prepareRetry } from "./retry.ts";
@@ -69,7 +69,7 @@ export function keepLeaseAlive(
   { lifeMs = FIRST_ANSWER_MS, isBackground = false }: KeeperOptions = {},
 ): LeaseKeeper {
   const keeper = new Keeper(caller, id, listener, isBackground);
-  keeper.extend(caller.clock.monotonicMs(), lifeMs);
+  keeper.extend(realTimeOf(caller).monotonicMs(), lifeMs);
   keeper.noticeSleep();
   keeper.open();
   return { stop: () => keeper.end(null) };
@@ -109,7 +109,7 @@ class Keeper {
 
   /** Asks a member at once when the machine wakes up: leases go on to expire while all timers stand still. */
   noticeSleep(): void {
-    const { clock } = this.#caller;
+    const clock = realTimeOf(this.#caller);
     const nowMs = clock.monotonicMs();
     const wallAheadMs = clock.wallMs() - nowMs;
     const sleptMs = wallAheadMs - this.#wallAheadMs;
@@ -126,7 +126,7 @@ class Keeper {
   #expireAt(atMs: number): void {
     this.#expiryMs = atMs;
     this.#expiry?.cancel();
-    const leftMs = Math.max(0, atMs - this.#caller.clock.monotonicMs());
+    const leftMs = Math.max(0, atMs - realTimeOf(this.#caller).monotonicMs());
     this.#expiry = this.#timer(leftMs, () => this.end(null));
   }
 
@@ -169,7 +169,7 @@ class Keeper {
   }
 
   #timer(delayMs: number, run: () => void): Timer {
-    const timer = this.#caller.clock.setTimer(delayMs, run);
+    const timer = realTimeOf(this.#caller).setTimer(delayMs, run);
     if (this.#isBackground) timer.unref?.();
     return timer;
   }
@@ -177,7 +177,7 @@ class Keeper {
   #renew(): void {
     if (this.#stream === null) return;
     this.#isAsked = true;
-    this.#sentAtMs = this.#caller.clock.monotonicMs();
+    this.#sentAtMs = realTimeOf(this.#caller).monotonicMs();
     this.#stream.send({ ID: this.#id });
     // A member that does not answer in time may be cut off; another one can still renew the lease.
     this.#later(this.#lifeMs / 6, () => {

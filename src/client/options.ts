@@ -44,6 +44,8 @@ export interface EmbeddedLink {
   locate(): Promise<string>;
   /** Returns whether a call that a replaced member has rejected for `waitedMs` should continue to retry. */
   awaitsReturn(waitedMs: number, timeoutMs: number): boolean;
+  /** Returns how often the store has been replaced by another one, whose revisions are unrelated. */
+  generation?(): number;
 }
 
 /** The argument of `connect` with which `open` and `startMember` create their clients. @internal */
@@ -52,6 +54,8 @@ export interface StoreTarget {
   readonly embedded?: EmbeddedLink;
   /** Default for the option of the same name. */
   readonly idempotencyKeys?: boolean;
+  /** Whether all clients with the same `embedded` share their connections. */
+  readonly isShared?: boolean;
 }
 
 export interface ClientOptions {
@@ -124,6 +128,8 @@ export interface CallOptions {
   readonly mayRepeat?: boolean;
   /** Set by `ClusterCaller` for the attempts of a write. @internal */
   readonly idempotentWrite?: IdempotentWrite | undefined;
+  /** The request names revisions of this generation of the store, and is not sent to another one. @internal */
+  readonly generation?: number | undefined;
   /** If true, this request does not keep the program from exiting. */
   readonly isBackground?: boolean;
 }

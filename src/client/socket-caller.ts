@@ -11,6 +11,7 @@ import {
 import { Balancer } from "./balancer.ts";
 import {
   type ClientMethod,
+  errStoreReplaced,
   errUnsafeRetry,
   type OpenStream,
   type StreamListener,
@@ -240,12 +241,15 @@ export class SocketCaller extends ClusterCaller<ClientMethod, Uint8Array, Uint8A
   ): GrpcCall {
     // The caller may have aborted since the connection was found.
     if (deadline.signal?.aborted) throw errContextCanceled;
+    const { generation = this.observed.generation } = options;
+    if (generation !== this.observed.generation) throw errStoreReplaced;
     const session = connection.use();
     if (session === null) {
       throw new EtcdError(GrpcCode.Unavailable, "there is no connection available");
     }
     const more: string[] = key === undefined ? [] : [IDEMPOTENCY_KEY, key];
-    if (deadline.atMs !== Number.POSITIVE_INFINITY) {
+    // An embedded member would count the pauses that it shares with its program.
+    if (deadline.atMs !== Number.POSITIVE_INFINITY && this.#options.embedded === undefined) {
       const leftMs = Math.max(1, Math.ceil(deadline.atMs - this.clock.monotonicMs()));
       more.push("grpc-timeout", grpcTimeout(leftMs));
     }

@@ -2,7 +2,14 @@
 
 import { byteSizeText } from "../base/byte-size.ts";
 import { type Http2Limits, type KeepaliveOptions, limitsWithStreams } from "../http/index.ts";
-import { BunClock, BunDisk, BunPasswordHasher, BunRandom, newBunDigest } from "../io/bun/index.ts";
+import {
+  BunClock,
+  BunDisk,
+  BunPasswordHasher,
+  BunRandom,
+  newBunDigest,
+  type WriteObserver,
+} from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import { MemoryDisk } from "../io/index.ts";
 import type { MemberOptions, RemoteCluster } from "../server/index.ts";
@@ -27,7 +34,8 @@ export function memberOptions(
   config: Config,
   log: RootLogger,
   remoteCluster: RemoteCluster | undefined,
-  hooks: Pick<MemberOptions, "transport" | "onDiskFailure" | "onRemoved">,
+  hooks: Pick<MemberOptions, "transport" | "onDiskFailure" | "onRemoved" | "lockObserver">,
+  observer?: WriteObserver,
 ): MemberOptions | ConfigProblem {
   const retention = retentionOf(
     config["auto-compaction-mode"],
@@ -47,7 +55,7 @@ export function memberOptions(
   return {
     ...(config["in-memory"]
       ? { disk: new MemoryDisk(), walSegmentBytes: MEMORY_SEGMENT_BYTES, isInMemory: true }
-      : { disk: new BunDisk({ withoutSync: config["unsafe-no-fsync"] }) }),
+      : { disk: new BunDisk({ withoutSync: config["unsafe-no-fsync"], observer }) }),
     clock,
     random: new BunRandom(),
     newDigest: newBunDigest,

@@ -6,9 +6,10 @@
 import { assert } from "../base/assert.ts";
 import type { Embedding } from "../base/embedding.ts";
 import { type Corruption, isCorruption } from "../database/index.ts";
+import type { WriteObserver } from "../io/bun/index.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import type { Timer } from "../io/index.ts";
-import type { Member, VerifiedDatabase } from "../server/index.ts";
+import type { Member, MemberOptions, VerifiedDatabase } from "../server/index.ts";
 import type { MemberListeners } from "./network/listeners.ts";
 import type { AcceptedRecovery } from "./recovery/watch-requests.ts";
 import type { Config } from "./settings/flag-table.ts";
@@ -65,6 +66,8 @@ export interface MemberHost {
   readonly sockets?: readonly number[];
   /** Set if the member belongs to a program, and so has no operator. */
   readonly embedding?: Embedding | undefined;
+  /** Is told of the lock of the data directory and of the writes to it. Absent for a member in memory. */
+  readonly directory?: (WriteObserver & MemberOptions["lockObserver"]) | undefined;
   /** Program and first arguments that run `cairn`, for work beside the member. Absent if there is none. */
   readonly program?: readonly string[];
   /**

@@ -93,8 +93,10 @@ async function createEnvironment(
   const surveys = managing && new managing.SurveyListeners(prepared, log);
   const peers = await findPeers(config, certificates.peer, log);
   const { transport } = peers;
-  const hooks = { transport, onDiskFailure: host.fail, onRemoved };
-  const options = unlessProblem(memberOptions(config, log, peers.remoteCluster, hooks));
+  const hooks = { transport, onDiskFailure: host.fail, onRemoved, lockObserver: host.directory };
+  const options = unlessProblem(
+    memberOptions(config, log, peers.remoteCluster, hooks, host.directory),
+  );
   const { clock, logger } = options;
   log.info("starting an etcd server", startFields(config, options));
   warnOfPlatform(process.platform, log);

@@ -34,7 +34,7 @@ export {
   type MissingWrites,
 } from "./start/lost-commit.ts";
 export { keepOutFirstRelease, refuseNewerState } from "./start/older-and-newer.ts";
-export { waitForDatabase } from "./start/open-database.ts";
+export { sleepBlocking, waitForDatabase } from "./start/open-database.ts";
 export { recordRestoredRevision } from "./start/restored-revision.ts";
 export {
   DamagedFiles,

@@ -8,7 +8,12 @@ afterEach(() => jest.useRealTimers());
 
 function readyMember() {
   const stop = mock();
-  const programs = new AttachedPrograms(() => stop.mock.calls.length === 0, stop);
+  const programs = new AttachedPrograms({
+    isServing: () => stop.mock.calls.length === 0,
+    onAttended() {},
+    onUnattended() {},
+    stop,
+  });
   programs.admit();
   const attach = async (version = CAIRN_VERSION) => {
     const methods = { setEncoding: () => socket, write: mock(), end: mock() };
@@ -37,4 +42,9 @@ test("a member makes way for another version once its own programs have gone", a
   await attach("99.0.0");
   expect(stop).toHaveBeenCalledTimes(1);
   expect((await attach()).write).not.toHaveBeenCalled();
+});
+
+test("a new member tells its version to a program that was upgraded while it ran", async () => {
+  const { attach } = readyMember();
+  expect((await attach("0.0.1")).end).toHaveBeenCalledWith(`${CAIRN_VERSION}\n`);
 });

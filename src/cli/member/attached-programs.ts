@@ -8,22 +8,34 @@ const INPUT_LENGTH_MAX = 256;
 /** Maximum size of the warnings that wait for one program, or for the first one. */
 const BACKLOG_LENGTH_MAX = 64 << 10;
 
+export interface SharedMember {
+  /** Checks the member's files, and returns false if it is stopping. */
+  isServing(): boolean;
+  onAttended(): void;
+  /** Called when the last program has ended without closing the store. */
+  onUnattended(): void;
+  stop(): void;
+}
+
 export class AttachedPrograms {
   readonly #attached = new Set<Socket>();
   readonly #ready = Promise.withResolvers<void>();
-  readonly #isServing: () => boolean;
-  readonly #stop: () => void;
+  readonly #member: SharedMember;
+  #hasServed = false;
   #backlog = "";
   #linger: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(isServing: () => boolean, stop: () => void) {
-    this.#isServing = isServing;
-    this.#stop = stop;
+  constructor(member: SharedMember) {
+    this.#member = member;
+  }
+
+  get isEmpty(): boolean {
+    return this.#attached.size === 0;
   }
 
   /** Begins to respond to programs, including those that have connected during the start. */
   admit(): void {
-    this.#linger = setTimeout(this.#stop, LINGER_MS);
+    this.#linger = setTimeout(() => this.#member.stop(), LINGER_MS);
     this.#ready.resolve();
   }
 
@@ -40,7 +52,8 @@ export class AttachedPrograms {
     socket.on("error", () => {}); // The event "close" follows.
     socket.on("close", () => {
       if (!this.#attached.delete(socket) || this.#attached.size > 0) return;
-      this.#linger = setTimeout(this.#stop, LINGER_MS);
+      this.#member.onUnattended();
+      this.#linger = setTimeout(() => this.#member.stop(), LINGER_MS);
     });
   }
 
@@ -55,21 +68,24 @@ export class AttachedPrograms {
 
   /** A stopping member does not respond. Its exit closes the connection, and the program starts the next one. */
   #greet(socket: Socket, version: string): void {
-    if (socket.destroyed || !this.#isServing()) return;
+    if (socket.destroyed || !this.#member.isServing()) return;
     if (version !== CAIRN_VERSION) {
       // A program that was upgraded and restarted must not fail because its old member still lingers.
-      if (this.#attached.size === 0) this.#stop();
+      // One that has started this member itself, after an upgrade under it, would only start another one like it.
+      if (this.#attached.size === 0 && this.#hasServed) this.#member.stop();
       else socket.end(`${CAIRN_VERSION}\n`);
       return;
     }
     clearTimeout(this.#linger);
+    this.#hasServed = true;
+    this.#member.onAttended();
     this.#attached.add(socket);
     socket.write(`${CAIRN_VERSION}\n${this.#backlog}`);
     this.#backlog = "";
   }
 
   #dismiss(socket: Socket): void {
-    if (this.#attached.size === 1) this.#stop();
+    if (this.#attached.size === 1) this.#member.stop();
     else {
       this.#attached.delete(socket);
       socket.end();

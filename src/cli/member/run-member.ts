@@ -5,7 +5,7 @@
 import { availableParallelism } from "node:os";
 import { EMBEDDING_VARIABLE, type Embedding } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
-import { discardCompiledCode } from "../../io/bun/index.ts";
+import { BunClock, discardCompiledCode, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
 import { hostLookups } from "../../io/dns/index.ts";
 import { DiskError } from "../../io/index.ts";
@@ -13,6 +13,7 @@ import {
   type FindPeers,
   ListenerProblem,
   type MemberHost,
+  OwnerRecord,
   type RunningMember,
   startMember,
   stopAfterArchiving,
@@ -25,12 +26,19 @@ import { DAMAGED_DATA, dieOfFaults, dieOfQuit, isDamage } from "./die-of-faults.
 import { allowsHints, commandOf, greetingOf, otherPortsOf } from "./greeting.ts";
 import { handedSockets } from "./handed-sockets.ts";
 import { notifySupervisor } from "./notify.ts";
+import { delaySignals, hasProgram, hasProgramExited, onProgramEnd } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK, failStart } from "./refuse.ts";
 import { shownArguments } from "./shown-arguments.ts";
 
 /** Returned instead of an exit code when the member keeps running. */
 const STAYS = -1;
 const SIGNALS = { SIGTERM: "terminated", SIGINT: "interrupt" } as const;
+
+/** What the host of a shared member adds. It also takes over the signals once the member serves. */
+export interface Sharing {
+  readonly files: WriteObserver;
+  opened(member: RunningMember, owner: OwnerRecord): void;
+}
 
 /**
  * Returns an exit code if the member cannot start. `findPeers` is absent for a member of a cluster
@@ -40,21 +48,23 @@ export async function runMember(
   config: Config,
   log: RootLogger,
   findPeers?: FindPeers,
-  onOpened?: (member: RunningMember) => void,
+  sharing?: Sharing,
 ): Promise<number> {
   hostLookups.limit(lookupsAtOnceMax());
   let running: RunningMember | null = null;
   let loss: Error | undefined;
   const stopStart = (): Promise<void> | undefined =>
     loss && stopAfterArchiving(() => running, config, host, loss);
-  const onStop = stopOnSignals(log);
+  const owner = ownerRecordOf(config, log);
+  const onStop = (hasProgram && !sharing ? stopWithProgram : stopOnSignals)(log, owner);
   const host: MemberHost = {
     log,
     commandLine: [process.argv0, ...shownArguments(process.argv.slice(2), "public")],
     traceAttributes: process.env.OTEL_RESOURCE_ATTRIBUTES ?? "",
     opened: (member) => {
       running = member;
-      onOpened?.(member);
+      owner.renew();
+      sharing?.opened(member, owner);
       const isEarly = (): boolean => member.archive === null && !member.isStopping;
       onStop(() => (isEarly() && stopStart()) || member.stop());
     },
@@ -65,6 +75,7 @@ export async function runMember(
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
+    directory: config["in-memory"] ? undefined : directoryObserver(owner, sharing?.files),
     program: ownProgram(),
     stopped: () => process.exit(EXIT_OK),
   };
@@ -89,6 +100,34 @@ export async function runMember(
     );
   }
   return STAYS;
+}
+
+function ownerRecordOf(config: Config, log: RootLogger): OwnerRecord {
+  const owner = new OwnerRecord({
+    dataDirectory: config["data-dir"],
+    clock: new BunClock(),
+    onLost: ({ message }) => {
+      log.fatal("the data directory has another owner; exiting to avoid overwriting its data", {
+        error: message,
+      });
+      process.exit(EXIT_FAILED);
+    },
+  });
+  process.on("exit", () => owner.release());
+  return owner;
+}
+
+function directoryObserver(owner: OwnerRecord, files?: WriteObserver): MemberHost["directory"] {
+  return {
+    // The wait blocks the thread, which therefore cannot see the end of its input.
+    onWaiting: () => void (hasProgramExited() && process.exit(EXIT_OK)),
+    onLocked: () => owner.onLocked(),
+    beforeWrite(path) {
+      files?.beforeWrite(path);
+      owner.beforeWrite();
+    },
+    afterWrite: (path) => files?.afterWrite(path),
+  };
 }
 
 const AFTER_DAMAGE =
@@ -129,7 +168,7 @@ function problemText(error: unknown): string {
  * Returns a function that sets how the member stops on SIGTERM or SIGINT. The process then dies of the
  * signal, like etcd. Before the first call it dies at once, because a start may block on a lock.
  */
-function stopOnSignals(log: RootLogger): (stopMember: () => unknown) => void {
+function stopOnSignals(log: RootLogger, owner: OwnerRecord): (stopMember: () => unknown) => void {
   let stopMember: (() => unknown) | null = null;
   let isStopping = false;
   const stop = async (signal: keyof typeof SIGNALS): Promise<void> => {
@@ -140,6 +179,7 @@ function stopOnSignals(log: RootLogger): (stopMember: () => unknown) => void {
     await stopMember!();
     // A signal cannot kill the first process of a container, so it exits instead.
     if (process.pid === 1) process.exit(EXIT_OK);
+    owner.release();
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   };
@@ -151,6 +191,24 @@ function stopOnSignals(log: RootLogger): (stopMember: () => unknown) => void {
         process.on(signal, () => void stop(signal));
       }
     }
+    stopMember = next;
+  };
+}
+
+/** Like `stopOnSignals`, for a member that belongs to one program. */
+function stopWithProgram(log: RootLogger): (stopMember: () => unknown) => void {
+  let stopMember: (() => unknown) | null = null;
+  let isStopping = false;
+  const stop = async (): Promise<void> => {
+    if (isStopping) return;
+    isStopping = true;
+    log.info("the program has ended or has stopped its member; shutting down");
+    await stopMember?.();
+    process.exit(EXIT_OK);
+  };
+  onProgramEnd(stop);
+  return (next) => {
+    if (stopMember === null) delaySignals(stop);
     stopMember = next;
   };
 }

@@ -6,18 +6,21 @@
  * lock but cannot get the first one knows at once that the directory is in use by a process that it cannot share with.
  */
 import { once } from "node:events";
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { CONTROL_SUFFIX, ENDPOINT_FILE } from "../../base/embedding.ts";
+import { memberPaths } from "../../base/member-paths.ts";
 import { BunDisk } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
-import type { RunningMember } from "../../member/index.ts";
+import type { OwnerRecord, RunningMember } from "../../member/index.ts";
 import type { Config } from "../../member/settings/index.ts";
 import { logLockPath } from "../../wal/index.ts";
 import { AttachedPrograms } from "./attached-programs.ts";
+import { delaySignals, hasProgram, hasProgramExited } from "./program-signals.ts";
 import { EXIT_FAILED, EXIT_OK } from "./refuse.ts";
 import { runMember } from "./run-member.ts";
+import { UnattendedFiles } from "./unattended-files.ts";
 
 /** Time between two checks that the data directory and the sockets are still in place. */
 const CHECK_MS = 100;
@@ -25,10 +28,17 @@ const CHECK_MS = 100;
 const STOP_GRACE_MS = 100;
 
 export class SharedHost {
-  readonly #programs = new AttachedPrograms(
-    () => this.#check(),
-    () => this.#stop(),
-  );
+  readonly #programs = new AttachedPrograms({
+    isServing: () => this.#checkForProgram(),
+    onAttended: () => this.#files.unwatch(),
+    onUnattended: () => this.#onUnattended(),
+    stop: () => this.#stop(),
+  });
+  // The log has every acknowledged write, so the member need not stop cleanly. Nobody is there to be told.
+  readonly #files = new UnattendedFiles(() => process.exit(EXIT_OK));
+  #directories: readonly string[] = [];
+  #owner: OwnerRecord | null = null;
+  #isSignaled = false;
   /** The client socket, the control socket and their lock. */
   #socketFiles: readonly string[] = [];
   #running: RunningMember | null = null;
@@ -44,22 +54,35 @@ export class SharedHost {
   async run(config: Config, log: RootLogger): Promise<number> {
     const url = config["listen-client-urls"][0]!;
     if (!(await this.#listen(url.slice("unix://".length)))) return EXIT_OK;
-    const status = await runMember(config, log, undefined, (running) => {
-      this.#running = running;
+    const status = await runMember(config, log, undefined, {
+      files: this.#files,
+      opened: (running, owner) => {
+        this.#running = running;
+        this.#owner = owner;
+      },
     });
     if (status >= 0) return status;
     const directory = config["data-dir"];
     const identity = new BunDisk().open(logLockPath(config["wal-dir"]), { readOnly: true });
+    const { walDirectory, snapshotDirectory } = memberPaths(directory, config["wal-dir"]);
+    this.#directories = [walDirectory, snapshotDirectory];
+    // No member writes this file, but a copy over the directory does.
+    const modifiedMs = () => statSync(identity.path, { throwIfNoEntry: false })?.mtimeMs;
+    const firstModifiedMs = modifiedMs();
     this.#exitIfDataIsGone = () => {
-      if (identity.isCurrent()) return;
+      this.#files.check();
+      if (identity.isCurrent() && modifiedMs() === firstModifiedMs) return;
       // A clean stop would write into whatever directory has taken its place.
       log.fatal("the data directory was removed or replaced while it was open", { directory });
       process.exit(EXIT_FAILED);
     };
     writeFileSync(join(directory, ENDPOINT_FILE), `${url}\n`);
-    for (const signal of ["SIGTERM", "SIGINT"] as const) {
-      process.removeAllListeners(signal).on(signal, () => this.#stop());
-    }
+    delaySignals(
+      () => this.#stop(),
+      () => {
+        this.#isSignaled = true;
+      },
+    );
     setInterval(() => this.#check(), CHECK_MS);
     this.#programs.admit();
     return status;
@@ -85,7 +108,21 @@ export class SharedHost {
     // A member that restarts within this process closes its client socket for a moment.
     const isListening = this.#running!.isServingClients && !this.#running!.isStopping;
     if (isListening && !this.#socketFiles.every((path) => existsSync(path))) this.#stop();
+    // The member belongs to the service of the program that has started it. Other programs start the next one.
+    const isNeeded = hasProgram && !hasProgramExited() && !this.#programs.isEmpty;
+    if (this.#isSignaled && !isNeeded) this.#stop();
     return !this.#isStopping;
+  }
+
+  #checkForProgram(): boolean {
+    if (!this.#check()) return false;
+    this.#owner!.renew();
+    return true;
+  }
+
+  #onUnattended(): void {
+    this.#exitIfDataIsGone();
+    this.#files.watch(this.#directories);
   }
 
   #stop(): void {

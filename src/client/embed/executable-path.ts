@@ -4,52 +4,105 @@
  *
  * This code may have been bundled into a program, so it resolves the package by name instead of using relative paths.
  */
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import nodeModule from "node:module";
 import { dirname, join } from "node:path";
 import { MemberError } from "./member-error.ts";
+import { referToTracedFiles } from "./traced-files.ts";
 
 const SUFFIX = process.platform === "win32" ? ".exe" : "";
 const PLATFORM = `${process.platform}-${process.arch}`;
 
+const TRACING_ADVICE =
+  "If file tracing has left it out of a deployment, add it; in Next.js, set outputFileTracingIncludes: " +
+  '{ "/**": ["./node_modules/cairn-kv/package.json", "./node_modules/@cairn-kv/**"] }';
+
+// A bundler that writes CommonJS leaves this undefined.
+const OWN_FILE: string | undefined = import.meta.url;
+
+/** The working directory is left out, because whoever controls it could supply the executable. */
+function origins(): (string | undefined)[] {
+  return [OWN_FILE, process.argv[1]];
+}
+
 /** Returns the path of the executable for this platform, or throws an error that says how to get it. */
 export function executablePath(): string {
-  // A bundler that writes CommonJS leaves this undefined.
-  const own: string | undefined = import.meta.url;
-  const places = own?.endsWith(".ts") ? ["dist/cairn"] : ["lib/cairn", "etcd"];
-  // The working directory is left out, because whoever controls it could supply the executable.
-  return findExecutable([own, process.argv[1]], places);
+  // This is never true, but keeps bundlers from removing the function.
+  if (process.pid < 0) referToTracedFiles();
+  return findExecutable(
+    origins(),
+    OWN_FILE?.endsWith(".ts") ? ["dist/cairn"] : ["lib/cairn", "etcd"],
+  );
+}
+
+/** Returns the version of the package on disk, which an upgrade may have changed since this code was loaded. */
+export function installedVersion(): string {
+  return versionOf(mainManifest(origins()));
 }
 
 /** `origins` are the files from which packages are resolved, and `places` are relative to the package `cairn-kv`. */
 export function findExecutable(
   origins: readonly (string | undefined)[],
   places: readonly string[],
+  isMusl: () => boolean = runsOnMusl,
 ): string {
-  const main = findManifest("cairn-kv", origins);
-  if (main === undefined) {
-    throw new MemberError(
-      "cannot find the package cairn-kv, which contains the executable. A bundled program " +
-        "needs cairn-kv in a node_modules directory next to the bundle or in a parent directory",
-    );
-  }
+  const main = mainManifest(origins);
   const paths = places.map((place) => join(dirname(main), `${place}${SUFFIX}`));
   const own = paths.find((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
   if (own !== undefined) return own;
 
-  const name = `@cairn-kv/${PLATFORM}`;
+  // The package for the other C library is tried too, because a system can have both.
+  const platforms = [PLATFORM, `${PLATFORM}-musl`];
+  if (isMusl()) platforms.reverse();
   const version = versionOf(main);
-  const advice = `Install cairn-kv-${PLATFORM}-${version}.tgz, which "npm pack" creates in cairn's repository`;
-  const platform = findManifest(name, [main, ...origins]);
-  if (platform === undefined) {
-    throw new MemberError(`cairn's executable for ${PLATFORM} is not installed. ${advice}`);
+  const advice = `Install cairn-kv-${platforms[0]}-${version}.tgz, which "npm pack" creates in cairn's repository`;
+  for (const platform of platforms) {
+    const name = `@cairn-kv/${platform}`;
+    const manifest = findManifest(name, [main, ...origins]);
+    if (manifest === undefined) continue;
+    if (versionOf(manifest) !== version) {
+      throw new MemberError(
+        `${name} has version ${versionOf(manifest)}, but cairn-kv has version ${version}. ${advice}`,
+      );
+    }
+    return join(dirname(manifest), `cairn${SUFFIX}`);
   }
-  if (versionOf(platform) !== version) {
-    throw new MemberError(
-      `${name} has version ${versionOf(platform)}, but cairn-kv has version ${version}. ${advice}`,
-    );
+  throw new MemberError(
+    `cairn's executable for ${platforms[0]} is not installed. ${advice}. ${TRACING_ADVICE}`,
+  );
+}
+
+/** Explains why the executable could not be run. Linux reports a missing C library as a missing executable. */
+export function startFailureText(
+  path: string,
+  error: NodeJS.ErrnoException,
+  isMusl: () => boolean = runsOnMusl,
+): string {
+  if (error.code !== "ENOENT") return error.message;
+  if (!existsSync(path)) return `${path} is missing. ${TRACING_ADVICE}`;
+  const [own, platform] = isMusl() ? ["musl", `${PLATFORM}-musl`] : ["glibc", PLATFORM];
+  return (
+    `${path} was built for another C library than ${own}, which this system uses. ` +
+    `Install the package @cairn-kv/${platform}, or install cairn-kv from git on this system`
+  );
+}
+
+/** Returns whether this program uses musl as its C library, as on Alpine. */
+export function runsOnMusl(): boolean {
+  try {
+    return readFileSync("/proc/self/maps", "latin1").includes("/ld-musl-");
+  } catch {
+    return false;
   }
-  return join(dirname(platform), `cairn${SUFFIX}`);
+}
+
+function mainManifest(origins: readonly (string | undefined)[]): string {
+  const main = findManifest("cairn-kv", origins);
+  if (main !== undefined) return main;
+  throw new MemberError(
+    "cannot find the package cairn-kv, which contains the executable. A bundled program needs " +
+      `cairn-kv in a node_modules directory next to the bundle or in a parent directory. ${TRACING_ADVICE}`,
+  );
 }
 
 function findManifest(name: string, origins: readonly (string | undefined)[]): string | undefined {

@@ -15,6 +15,8 @@ const MESSAGES_MAX = 1000;
 /** The member logs this at the level "info", but the program would hang without a word. */
 const WAITING = "waiting for another process to release the db file";
 
+const CORRUPT = "this member's data is corrupt";
+
 /** Beginnings of the warnings that are not printed. Any other warning is, including those of later releases. */
 const OMITTED: readonly string[] = [
   // These are normal for an embedded member.
@@ -54,7 +56,17 @@ export function parseLine(line: string): LogEntry {
 export function describeEntry({ msg, error }: LogEntry): string | undefined {
   // Like etcd, a member reports every failed start under this misleading message.
   if (msg === "discovery failed") return error;
+  if (error && msg?.startsWith(CORRUPT)) return describeCorruption(error);
   return error ? `${msg}: ${error}` : msg;
+}
+
+/** Replaces the advice for the operator of a cluster. */
+function describeCorruption(error: string): string {
+  const facts = error.split(/(?<=[.;]) /).filter((part) => !part.includes("cairn util repair"));
+  return (
+    `the store is corrupt: ${facts.join(" ").replace(/[.;]$/, "")}. A copy that was made while the ` +
+    "store was open can look like this. Move the directory aside, and restore a backup in its place"
+  );
 }
 
 /** Returns a function that receives the lines of one member's log, and prints its warnings. */
@@ -70,6 +82,10 @@ export function warningPrinter(): (line: string) => void {
     if (nowMs - (printedMs.get(msg) ?? -REPEAT_MS) < REPEAT_MS) return;
     if (printedMs.size >= MESSAGES_MAX) printedMs.clear();
     printedMs.set(msg, nowMs);
+    if (msg.startsWith(CORRUPT) && fields.error) {
+      console.warn(`cairn-kv: ${describeCorruption(fields.error)}`);
+      return;
+    }
     const text =
       msg === WAITING
         ? "waiting for another member to release the data directory; use open() to share it"

@@ -1,34 +1,57 @@
 /** A member as a child process of this program. */
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
-import { EMBEDDING_VARIABLE, type Embedding } from "../../base/embedding.ts";
-import { START_ENVIRONMENT } from "../../base/start-environment.ts";
-import { executablePath } from "./executable-path.ts";
-import type { Keeper } from "./keeper.ts";
+import {
+  EMBEDDING_VARIABLE,
+  type Embedding,
+  PROGRAM_VARIABLE,
+  RESTART_VARIABLE,
+} from "../../base/embedding.ts";
+import { executablePath, startFailureText } from "./executable-path.ts";
+import { inheritedEnvironment } from "./member-environment.ts";
 import { readLines } from "./member-log.ts";
 import { argumentsOf, MemberRun, type RunOptions } from "./member-run.ts";
+
+export interface ProcessOptions {
+  /** Default: "started". Only a shared member outlives this program. */
+  readonly embedding?: Embedding;
+  /** See `RESTART_VARIABLE`. */
+  readonly isRestart?: boolean;
+  /** Is told of the process while it runs. */
+  readonly keeper?: { add(pid: number): void; remove(pid?: number): void };
+}
 
 export class MemberProcess extends MemberRun {
   readonly #child: ChildProcess;
 
-  /** Without a keeper, the member outlives this program. */
-  constructor(options: RunOptions, keeper: Keeper | null, embedding: Embedding = "started") {
+  constructor(
+    options: RunOptions,
+    { embedding = "started", isRestart, keeper }: ProcessOptions = {},
+  ) {
     super(options);
-    const child = spawn(executablePath(), ["server", ...argumentsOf(options.flags)], {
+    const isShared = embedding === "shared";
+    const env = inheritedEnvironment(process.env);
+    env[EMBEDDING_VARIABLE] = embedding;
+    env[PROGRAM_VARIABLE] = String(process.pid);
+    if (isRestart) env[RESTART_VARIABLE] = "1";
+    const path = executablePath();
+    const child = spawn(path, ["server", ...argumentsOf(options.flags)], {
       argv0: "cairn", // in a release archive, the file has the name of another program
       // Ctrl-C signals the whole process group, but the program may need its member to shut down.
-      detached: keeper?.isActive ?? true,
-      cwd: keeper === null ? "/" : undefined,
+      detached: process.platform !== "win32",
+      cwd: isShared ? "/" : undefined,
       windowsHide: true,
-      env: environment(embedding),
-      stdio: ["ignore", "ignore", "pipe"],
+      env,
+      stdio: [isShared ? "ignore" : "pipe", "ignore", "pipe"],
     });
     this.#child = child;
     if (child.pid !== undefined) keeper?.add(child.pid);
-    readLines(child.stderr, (lines) => this.hear(lines));
+    child.stdin?.on("error", () => {}); // The event "close" follows.
+    (child.stdin as Partial<Socket> | null)?.unref?.();
+    readLines(child.stderr!, (lines) => this.hear(lines));
     child.on("error", (error) => {
       keeper?.remove(child.pid);
-      this.failed(`the member could not be started: ${error.message}`);
+      this.failed(`the member could not be started: ${startFailureText(path, error)}`);
     });
     child.on("close", (code, signal) => {
       keeper?.remove(child.pid);
@@ -57,12 +80,10 @@ export class MemberProcess extends MemberRun {
   }
 
   override end(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
-    return this.endBy(() => this.send(signal));
+    return this.endBy(() => {
+      // The end of its input stops a member that runs, and the signal one that is still starting.
+      this.#child.stdin?.end();
+      this.send(signal);
+    });
   }
-}
-
-/** Settings in the environment are those of other members. */
-function environment(embedding: Embedding): NodeJS.ProcessEnv {
-  const own = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
-  return { ...START_ENVIRONMENT, ...Object.fromEntries(own), [EMBEDDING_VARIABLE]: embedding };
 }

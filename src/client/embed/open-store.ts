@@ -9,8 +9,10 @@ export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
   readonly url: string;
   /** Aborts with a MemberError when the member has exited. */
   readonly signal: AbortSignal;
-  /** If the member's files are no longer those at its location, resolves only when it has exited. */
-  verify?(): Promise<void>;
+  /** Differs between two members if the second one has another store, or a copy of the first one's. */
+  readonly storeId?: string;
+  /** If the member's files are no longer those at its location, gives the member up, which aborts `signal`. */
+  verify?(): void;
   /** Throws if the data is gone, so that a restart would continue with an empty store. */
   checkRestart?(): void;
   /** Stops the member, unless other programs use it. */
@@ -18,7 +20,8 @@ export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
 }
 
 export interface StoreParts {
-  readonly start: () => Promise<StoreMember>;
+  /** `isRestart` is true if the clients may still hold leases of an earlier member. */
+  readonly start: (isRestart: boolean) => Promise<StoreMember>;
   /** Whether another member would continue with the same data. */
   readonly isDurable: boolean;
   readonly onClosed: () => void;
@@ -29,9 +32,17 @@ export class OpenStore {
   #member: StoreMember | null = null;
   #starting: Promise<StoreMember> | null = null;
   #released: Promise<unknown> = Promise.resolve();
-  /** Callers without options share its connection, so that opening a store for every request leaks nothing. */
-  #client: Kv | null = null;
   #openCount = 0;
+  #generation = 0;
+  readonly #link: EmbeddedLink = {
+    locate: async () => {
+      this.#member?.verify?.();
+      if (this.#member?.signal.aborted && this.#starting === null) this.#member.checkRestart?.();
+      return (await this.#runningMember()).url;
+    },
+    awaitsReturn: (waitedMs, timeoutMs) => this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
+    generation: () => this.#generation,
+  };
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
@@ -42,10 +53,13 @@ export class OpenStore {
     this.#openCount++;
     let kv: Kv;
     try {
-      await keepAliveDuring(this.#member?.verify?.());
+      this.#member?.verify?.();
       const { url } = await this.#runningMember();
-      this.#client ??= this.#connect(url);
-      kv = options === undefined ? this.#client.namespace("") : this.#connect(url, options);
+      const idempotencyKeys = this.#parts.isDurable;
+      kv = connectStore(
+        { storeUrls: url, embedded: this.#link, idempotencyKeys, isShared: true },
+        options,
+      );
     } catch (error) {
       await this.#leave();
       throw error;
@@ -56,22 +70,8 @@ export class OpenStore {
       closed ??= closeClient().finally(() => this.#leave());
       return closed;
     };
+    if (options?.signal?.aborted) await kv.close();
     return kv;
-  }
-
-  #connect(url: string, options?: ConnectOptions): Kv {
-    const embedded: EmbeddedLink = {
-      locate: async () => {
-        if (this.#member?.signal.aborted && this.#starting === null) this.#member.checkRestart?.();
-        return (await this.#runningMember()).url;
-      },
-      awaitsReturn: (waitedMs, timeoutMs) =>
-        this.#member?.awaitsReturn(waitedMs, timeoutMs) ?? true,
-    };
-    return connectStore(
-      { storeUrls: url, embedded, idempotencyKeys: this.#parts.isDurable },
-      options,
-    );
   }
 
   async #runningMember(): Promise<StoreMember> {
@@ -88,7 +88,9 @@ export class OpenStore {
   async #start(): Promise<StoreMember> {
     try {
       await this.#released;
-      this.#member = await this.#parts.start();
+      const previous = this.#member;
+      this.#member = await this.#parts.start(previous !== null);
+      if (previous !== null && previous.storeId !== this.#member.storeId) this.#generation++;
       return this.#member;
     } finally {
       this.#starting = null;
@@ -99,12 +101,9 @@ export class OpenStore {
     // A member that a call is starting must be released too. That call reports a failure.
     while (this.#starting !== null) await this.#starting.catch(() => {});
     if (--this.#openCount > 0) return;
-    const [client, member] = [this.#client, this.#member];
-    this.#client = null;
+    const member = this.#member;
     this.#member = null;
-    const released = keepAliveDuring(
-      Promise.resolve(client?.close()).then(() => member?.release()),
-    );
+    const released = keepAliveDuring(member?.release());
     this.#released = released.catch(() => {});
     try {
       await released;

@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { CAIRN_VERSION } from "../../base/version.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
 import { connectStore } from "./connect-store.ts";
+import { checkStoreExists, storeIdOf } from "./directory-identity.ts";
 import { type ParsedLocation, parseLocation, type StoreLocation, URL_SCHEME } from "./location.ts";
 import { MemberError } from "./member-error.ts";
 import { OpenStore, type StoreMember } from "./open-store.ts";
@@ -35,7 +36,7 @@ export async function open(location: StoreLocation, options?: ConnectOptions): P
   const store =
     stores.get(name) ??
     new OpenStore({
-      start: () => startMemberFor({ kind, text: name }),
+      start: (isRestart) => startMemberFor({ kind, text: name }, isRestart),
       isDurable: kind !== "memory",
       onClosed: () => stores.delete(name),
     });
@@ -67,8 +68,15 @@ function realPathOf(path: string): string {
   return isMissing ? join(realPathOf(dirname(path)), basename(path)) : realpathSync.native(path);
 }
 
-function startMemberFor({ kind, text }: ParsedLocation): Promise<StoreMember> {
-  if (kind !== "directory") return startPrivateMember(kind === "bucket" ? { archive: text } : {});
-  if (process.platform === "win32") return startPrivateMember({ dataDir: text });
-  return attachSharedMember(text);
+async function startMemberFor(
+  { kind, text }: ParsedLocation,
+  isRestart: boolean,
+): Promise<StoreMember> {
+  if (kind !== "directory") {
+    return startPrivateMember(kind === "bucket" ? { archive: text } : {}, isRestart);
+  }
+  const shared = process.platform === "win32" ? null : await attachSharedMember(text, isRestart);
+  if (shared !== null) return shared;
+  const member = await startPrivateMember({ dataDir: text }, isRestart);
+  return { ...member, storeId: storeIdOf(text), checkRestart: () => checkStoreExists(text) };
 }

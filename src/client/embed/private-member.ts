@@ -1,14 +1,19 @@
 /** The member of a store that `open` does not share with other programs. */
 import { onFreePorts } from "./free-ports.ts";
-import { Keeper } from "./keeper.ts";
 import { MemberProcess } from "./member-process.ts";
 import { type MemberSettings, runOptionsOf } from "./member-settings.ts";
 import type { StoreMember } from "./open-store.ts";
 
-export function startPrivateMember(settings: MemberSettings): Promise<StoreMember> {
+export function startPrivateMember(
+  settings: MemberSettings,
+  isRestart: boolean,
+): Promise<StoreMember> {
   return onFreePorts(1, async ([port]) => {
     const url = `http://127.0.0.1:${port}`;
-    const member = new MemberProcess(runOptionsOf(settings, url), new Keeper(""), "opened");
+    const member = new MemberProcess(runOptionsOf(settings, url), {
+      embedding: "opened",
+      isRestart,
+    });
     await member.ready;
     member.unref();
     return {

@@ -7,32 +7,41 @@ import { CAIRN_VERSION } from "../../base/version.ts";
 import { pause } from "../../io/index.ts";
 import { warnOnce } from "../index.ts";
 import { clock } from "./clock.ts";
-import { ensureDirectory } from "./directory-identity.ts";
+import { checkStoreExists, ensureDirectory, storeIdOf } from "./directory-identity.ts";
+import { installedVersion } from "./executable-path.ts";
 import { MemberError } from "./member-error.ts";
 import { readLines, warningPrinter } from "./member-log.ts";
 import { MemberProcess } from "./member-process.ts";
 import { runOptionsOf } from "./member-settings.ts";
 import type { StoreMember } from "./open-store.ts";
-import { isWritable, socketPathOf } from "./socket-path.ts";
+import { hasSocket, isWritable, prepareSocket, socketPathsOf } from "./socket-path.ts";
 
 /** A start is repeated if its member is killed, or if another member is just starting or exiting. */
 const STARTS_MAX = 20;
 const PAUSE_MS = 10;
 const SLOW_START_MS = 10_000;
 
-/** `directory` is a real path. */
-export async function attachSharedMember(directory: string): Promise<StoreMember> {
+/** `directory` is a real path. Resolves with null if there is no place for a socket. */
+export async function attachSharedMember(
+  directory: string,
+  isRestart: boolean,
+): Promise<StoreMember | null> {
   const slow = clock.setTimer(SLOW_START_MS, () =>
     warnOnce(`still waiting for the member of ${directory}, which is starting or is suspended`),
   );
   try {
     let lastOutcome = "";
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      const path = socketPathOf(ensureDirectory(directory));
-      const member = await attach(directory, path);
-      if (member !== null) return member;
+      const paths = socketPathsOf(directory, ensureDirectory(directory));
+      for (const path of paths.filter(hasSocket)) {
+        const member = await attach(directory, path);
+        if (member !== null) return member;
+      }
+      checkOwner(directory);
+      const path = prepareSocket(paths);
+      if (path === null) return null;
       if (starts > 0) await pause(clock, starts * PAUSE_MS);
-      lastOutcome = await start(directory, path);
+      lastOutcome = await start(directory, path, isRestart);
     }
     throw new MemberError(`no member stayed up after ${STARTS_MAX} starts: ${lastOutcome}`);
   } catch (error) {
@@ -43,11 +52,17 @@ export async function attachSharedMember(directory: string): Promise<StoreMember
 }
 
 /** Returns a description of the outcome. Throws if another attempt would fail too. */
-async function start(directory: string, path: string): Promise<string> {
-  checkOwner(directory);
+async function start(directory: string, path: string, isRestart: boolean): Promise<string> {
+  const installed = installedVersion();
+  if (installed !== CAIRN_VERSION) {
+    throw new MemberError(
+      `this program has loaded cairn-kv ${CAIRN_VERSION}, but ${installed} is installed now. ` +
+        "Restart the program, or build it again if it is a bundle",
+    );
+  }
   // The warnings arrive through the control socket.
   const options = runOptionsOf({ dataDir: directory, onLog: () => {} }, `unix://${path}`);
-  const member = new MemberProcess(options, null, "shared");
+  const member = new MemberProcess(options, { embedding: "shared", isRestart });
   try {
     await member.ready;
     member.disown();
@@ -97,30 +112,27 @@ function attach(directory: string, path: string): Promise<StoreMember | null> {
 function attachedMember(directory: string, path: string, socket: Socket): StoreMember {
   const exit = new AbortController();
   let isReleased = false;
-  const closed = new Promise<void>((resolve) => {
-    socket.on("close", () => {
-      if (!isReleased) warnOnce(`the member of ${directory} has exited; the next call restarts it`);
-      exit.abort(new MemberError("the member has exited"));
-      resolve();
-    });
-  });
-  // The member keeps this file open, so no other file can get its inode, and exits when it is gone.
-  const lockPath = `${memberPaths(directory, "").walDirectory}/lock`;
-  const currentInode = (): number | undefined => statSync(lockPath, { throwIfNoEntry: false })?.ino;
-  const inode = currentInode();
+  const onExit = (): void => {
+    if (!isReleased && !exit.signal.aborted) {
+      warnOnce(`the member of ${directory} has exited; the next call restarts it`);
+    }
+    exit.abort(new MemberError("the member has exited"));
+  };
+  const closed = new Promise<void>((resolve) => socket.on("close", () => resolve(onExit())));
+  const storeId = storeIdOf(directory);
   socket.unref();
   return {
     url: `unix://${path}`,
     signal: exit.signal,
+    storeId,
     awaitsReturn: () => true,
-    verify: async () => (currentInode() === inode ? undefined : closed),
-    checkRestart() {
-      if (existsSync(memberPaths(directory, "").memberDirectory)) return;
-      throw new MemberError(
-        `${directory} was removed or moved while it was open. ` +
-          "Put it back, or call open() again to create an empty store",
-      );
+    verify() {
+      if (storeIdOf(directory) === storeId) return;
+      // The member checks its files before it accepts this program again.
+      onExit();
+      socket.destroy();
     },
+    checkRestart: () => checkStoreExists(directory),
     release() {
       isReleased = true;
       socket.write("close\n");

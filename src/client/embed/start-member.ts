@@ -2,7 +2,6 @@ import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
 import { connectStore } from "./connect-store.ts";
 import { onFreePorts } from "./free-ports.ts";
-import { Keeper } from "./keeper.ts";
 import { MemberProcess } from "./member-process.ts";
 import { checkSettings, type MemberSettings, runOptionsOf } from "./member-settings.ts";
 import { MemberThread, threadCode } from "./member-thread.ts";
@@ -44,8 +43,7 @@ async function start(settings: MemberSettings, port: number): Promise<LocalMembe
   // data directory locked for as long as the program runs.
   const { archive, "in-memory": inMemory } = options.flags;
   const code = inMemory === "true" && !archive ? threadCode() : null;
-  const member =
-    code === null ? new MemberProcess(options, new Keeper("")) : new MemberThread(options, code);
+  const member = code === null ? new MemberProcess(options) : new MemberThread(options, code);
   await member.ready;
   const embedded: EmbeddedLink = {
     async locate() {

@@ -22,7 +22,7 @@ import { binaryOf, keyBytesOf } from "./values.ts";
 type Message = Record<string, unknown>;
 type AnyCalls = Record<string, (request: unknown, options: CallOptions) => unknown>;
 
-const RULES: Rules<Omit<CallOptions, "isRetried" | "idempotentWrite">> = {
+const RULES: Rules<Omit<CallOptions, "isRetried" | "idempotentWrite" | "generation">> = {
   timeoutMs: rounded,
   requireLeader: boolean,
   awaitsLeader: boolean,

@@ -1,17 +1,28 @@
 /** `connect` for Node, Bun and Deno. */
 import { SystemClock } from "../../io/index.ts";
 import { Client } from "../client.ts";
-import type { StoreTarget } from "../options.ts";
-import { type ConnectOptions, connectWith, type NewClient } from "./connect.ts";
+import { LocalClock } from "../local-clock.ts";
+import type { EmbeddedLink, StoreTarget } from "../options.ts";
+import {
+  type ConnectOptions,
+  checkArguments,
+  closeOnAbort,
+  connectWith,
+  type NewClient,
+} from "./connect.ts";
 import { newFetchClient } from "./connect-fetch.ts";
 import type { Kv } from "./kv.ts";
+import { SharedConnections } from "./shared-connections.ts";
 
 const newClient: NewClient = (options, fetch) => {
   // Frameworks that bundle for Node also deploy to Workers, where sockets lack most options.
   const isWorker = globalThis.navigator?.userAgent === "Cloudflare-Workers";
   if (fetch !== undefined || isWorker) return newFetchClient(options, fetch);
-  return new Client({ ...options, clock: new SystemClock() });
+  const clock = new SystemClock();
+  return new Client({ ...options, clock: options.embedded ? new LocalClock(clock) : clock });
 };
+
+const sharedConnections = new WeakMap<EmbeddedLink, SharedConnections>();
 
 /**
  * Creates a client for a cluster. It connects on the first request, over gRPC if the runtime has
@@ -32,5 +43,9 @@ export function connect(
     client.locksKeepAlive = true;
     return client;
   };
-  return connectWith(newStoreClient, target.storeUrls, options);
+  if (!target.isShared) return connectWith(newStoreClient, target.storeUrls, options);
+  const checked = checkArguments(target.storeUrls, options);
+  const connections = sharedConnections.get(target.embedded!) ?? new SharedConnections();
+  sharedConnections.set(target.embedded!, connections);
+  return closeOnAbort(connections.connect(newStoreClient, checked), checked.options);
 }

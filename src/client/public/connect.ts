@@ -120,10 +120,27 @@ const CONNECT_RULES: Rules<ConnectOptions> = {
 /** Creates the client of a transport. */
 export type NewClient = (options: Omit<ClientOptions, "clock">, fetch?: Fetch) => EtcdClient;
 
+export interface CheckedArguments {
+  readonly settings: Parameters<NewClient>[0];
+  readonly options: ConnectOptions;
+}
+
+export function connectWith(newClient: NewClient, urls: unknown, given?: ConnectOptions): Kv {
+  const { settings, options } = checkArguments(urls, given);
+  const client = newClient(settings, options.fetch as Fetch | undefined);
+  if (options.signal?.aborted) client.close();
+  return closeOnAbort(new Kv(client, options), options);
+}
+
+export function closeOnAbort(kv: Kv, { signal }: ConnectOptions): Kv {
+  signal?.addEventListener("abort", () => void kv.close(), { once: true });
+  return kv;
+}
+
 /** Checks the arguments of `connect`, which are the same for every transport. */
-export function connectWith(newClient: NewClient, urls: unknown, options?: ConnectOptions): Kv {
+export function checkArguments(urls: unknown, options?: ConnectOptions): CheckedArguments {
   options = checkOptions("connect", options, CONNECT_RULES, /^(?:namespace|tls|ssl)$/);
-  const { tls, token, signal } = options;
+  const { tls, token } = options;
   const { endpoints, credentials } = parseUrls(urls);
   const { user, password } = options.user === undefined ? { ...options, ...credentials } : options;
   if (password !== undefined && user === undefined) {
@@ -145,11 +162,7 @@ export function connectWith(newClient: NewClient, urls: unknown, options?: Conne
     // The members know what they take (--max-request-bytes).
     sendBytesMax: Number.POSITIVE_INFINITY,
   };
-  const client = newClient(settings, options.fetch as Fetch | undefined);
-  const kv = new Kv(client, options);
-  if (signal?.aborted) client.close();
-  else signal?.addEventListener("abort", () => void kv.close(), { once: true });
-  return kv;
+  return { settings, options };
 }
 
 type Credentials = Pick<ConnectOptions, "user" | "password">;

@@ -6,10 +6,17 @@ import {
   errLeaseNotFound,
   errNoSpace,
   errRequestTooManyRequests,
+  errTooManyOps,
   GrpcCode,
 } from "../../api/index.ts";
 import { shareAcrossCopies } from "../../base/shared-class.ts";
-import { CompactedHistoryError, InDoubtError, isTokenError, UnsentError } from "../caller.ts";
+import {
+  CompactedHistoryError,
+  errStoreReplaced,
+  InDoubtError,
+  isTokenError,
+  UnsentError,
+} from "../caller.ts";
 
 /**
  * Code of a `KvError`. Codes never change their meaning.
@@ -245,6 +252,10 @@ const REFUSALS: ReadonlyMap<number, ErrorCode> = new Map([
 
 const UNSENT_RESPONSE = "grpc: trying to send message larger than max";
 
+const TXN_LIMIT =
+  "; by default, the limit is 128 writes and 128 conditions or reads. " +
+  'To raise it, run "cairn ctl config set max-txn-ops N"';
+
 const DIAL_FAILURE = /desc = "(?:transport: )?(?:Error while dialing: )?(?:dial tcp )?(.*)"$/s;
 
 /** Returns the reason for a failed connection without gRPC's wrapping. */
@@ -277,6 +288,8 @@ function toKvError(error: EtcdError, isWrite: boolean, signal: AbortSignal | und
   if (error instanceof CompactedHistoryError)
     return new CompactedError(message, error.oldestRevision);
   if (message.includes("required revision has been compacted")) return new CompactedError(message);
+  if (message === errStoreReplaced.message) return new CompactedError(message);
+  if (message === errTooManyOps.message) return new KvError("INVALID", message + TXN_LIMIT);
   if (message === errLeaseNotFound.message) return new LeaseLostError(message);
   if (message === errRequestTooManyRequests.message) return new KvError("LIMIT", message);
   if (isTokenError(error) || message === errAuthFailed.message)

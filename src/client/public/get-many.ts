@@ -7,6 +7,7 @@ import {
   errTooManyOps,
   GrpcCode,
 } from "../../api/index.ts";
+import { errStoreReplaced } from "../caller.ts";
 import { reject } from "./arguments.ts";
 import type { Entry } from "./entry.ts";
 import { publicError } from "./errors.ts";
@@ -27,14 +28,16 @@ export async function getMany(
   const entries: (Entry | null)[] = [];
   let { at: revision = 0, mayBeOld = false, serializable = mayBeOld } = options;
   let batchKeys = BATCH_KEYS_MAX;
+  let generation: number | undefined;
   while (entries.length < keys.length) {
     const success = keys
       .slice(entries.length, entries.length + batchKeys)
       .map((key) => ({ request_range: { key, revision, serializable, with_expiry: true } }));
     try {
-      const limits = scope.optionsOf({ ...remaining(), serializable });
+      const limits = scope.optionsOf({ ...remaining(), serializable, generation });
       const { header, responses } = await scope.etcd.kv.txn({ success }, limits);
       revision ||= header!.revision;
+      generation = scope.generation;
       for (const { response_range } of responses) {
         const kv = response_range!.kvs[0];
         entries.push(kv === undefined ? null : scope.entryOf(kv));
@@ -44,9 +47,10 @@ export async function getMany(
       if (isTooLarge(error) && success.length > 1) batchKeys = success.length >> 1;
       // This member is behind the one that served the first batch.
       else if (error.message === errFutureRev.message && serializable) serializable = false;
-      else if (error.message === errCompacted.message && !options.at) {
+      else if (isOutdated(error) && !options.at) {
         entries.length = 0;
         revision = 0;
+        generation = undefined;
       } else throw publicError(error, false, options.signal);
     }
   }
@@ -58,6 +62,10 @@ function ownKeysOf(scope: Scope, names: Iterable<Key>): Uint8Array[] {
   const isList = typeof names === "object" && Symbol.iterator in Object(names) && !binaryOf(names);
   if (!isList) reject("the keys of getMany", "an array or another iterable of keys", names);
   return Array.from(names, (name) => scope.ownKeyOf(name));
+}
+
+function isOutdated({ message }: EtcdError): boolean {
+  return message === errCompacted.message || message === errStoreReplaced.message;
 }
 
 function isTooLarge({ code, message }: EtcdError): boolean {

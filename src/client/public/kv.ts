@@ -99,12 +99,12 @@ export class Kv {
   #etcd: EtcdApi<EtcdCallOptions> | null = null;
 
   /** Used by `connect` and members in the same process. @internal */
-  constructor(client: EtcdClient, options: KvOptions | Scope = {}) {
+  constructor(client: EtcdClient, options: KvOptions | Scope = {}, outer?: Scope) {
     if (options instanceof Scope) this.#scope = options;
     else {
       const { namespace, timeout = TIMEOUT_DEFAULT_MS } = options;
       const prefix = namespace === undefined ? EMPTY_BYTES : new Uint8Array(keyBytesOf(namespace));
-      this.#scope = new Scope(client, prefix, millisecondsOf(timeout));
+      this.#scope = new Scope(client, prefix, millisecondsOf(timeout), outer);
     }
   }
 

@@ -1,4 +1,5 @@
 import { type EtcdError, errLeaseNotFound } from "../../api/index.ts";
+import { realTimeOf } from "../caller.ts";
 import { keepLeaseAlive, type LeaseKeeper, renewLease } from "../lease-keeper.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { warnOnce } from "./arguments.ts";
@@ -73,9 +74,9 @@ export class Lease implements Held {
       try {
         // The grant may have been retried for a while, so only a renewal shows how much time is left.
         return await scope.persist(limits(), async (options) => {
-          const startMs = etcd.clock.monotonicMs();
+          const startMs = realTimeOf(etcd).monotonicMs();
           const { TTL } = await renewLease(etcd, ID, options);
-          return new Lease(scope, ID, TTL * 1000 - (etcd.clock.monotonicMs() - startMs));
+          return new Lease(scope, ID, TTL * 1000 - (realTimeOf(etcd).monotonicMs() - startMs));
         });
       } catch (error) {
         // If the lease expired before its first renewal, another one is needed.

@@ -55,6 +55,7 @@ export interface Listing extends AsyncGenerator<Entry, void, void> {
 
 export interface Page {
   readonly clusterId: bigint;
+  readonly generation: number | undefined;
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
   /** Whether the range has keys after this page. */
@@ -121,10 +122,14 @@ export async function* pagesOf(
   scope: Scope,
   range: KeyRange,
   options: ListOptions,
-  read = (request: RangeRequestInit) =>
-    scope.calls.range({ ...request, with_expiry: true }, scope.optionsOf(options)),
+  send = (request: RangeRequestInit, generation: number | undefined) =>
+    scope.calls.range(
+      { ...request, with_expiry: true },
+      scope.optionsOf({ ...options, generation }),
+    ),
 ): AsyncGenerator<Page, void, void> {
   let revision = options.at ?? 0;
+  let generation: number | undefined;
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let pageKeys = FIRST_PAGE_KEYS;
   const { keysOnly: keys_only = false, reverse = false } = options;
@@ -134,7 +139,8 @@ export async function* pagesOf(
     const request: RangeRequestInit = { ...range, revision, limit, keys_only, sort_order };
     let page: RangeResponse;
     try {
-      page = await read(request);
+      page = await send(request, generation);
+      generation = scope.generation;
     } catch (error) {
       // The next values may be a thousand times as large as those before.
       if (!(error instanceof KvError && error.code === "LIMIT") || limit === 1) throw error;
@@ -143,7 +149,7 @@ export async function* pagesOf(
     }
     const { header, kvs, more } = page;
     revision ||= header?.revision ?? 0;
-    yield { clusterId: header?.cluster_id ?? 0n, revision, kvs, more };
+    yield { clusterId: header?.cluster_id ?? 0n, generation, revision, kvs, more };
     left -= kvs.length;
     if (!more || kvs.length === 0) return;
     range = rangeAfter(range, kvs[kvs.length - 1]!.key, reverse);

@@ -24,6 +24,11 @@ export interface CallOptions {
   readonly timeout?: Duration | undefined;
 }
 
+/** Options of a request that continues from the revisions of an earlier one. */
+export interface FollowUpOptions extends CallOptions {
+  readonly generation?: number | undefined;
+}
+
 /** Resources that end with the client. */
 export interface Held {
   release(): Promise<void>;
@@ -48,6 +53,11 @@ export class Scope {
     this.prefix = prefix;
     this.timeoutMs = timeoutMs;
     this.#outer = outer;
+  }
+
+  /** Returns the number that changes when the store is replaced, as far as this client knows. */
+  get generation(): number | undefined {
+    return this.etcd.observed?.generation;
   }
 
   /** Scope of the client that has the connections. */
@@ -132,19 +142,20 @@ export class Scope {
   }
 
   optionsOf(
-    options: CallOptions & { serializable?: boolean; mayBeOld?: boolean },
+    options: FollowUpOptions & { serializable?: boolean; mayBeOld?: boolean },
   ): EtcdCallOptions {
     this.#checkOpen();
-    const { signal, timeout, mayBeOld = false, serializable = mayBeOld } = options;
+    const { signal, timeout, generation, mayBeOld = false, serializable = mayBeOld } = options;
     const timeoutMs = timeout === undefined ? this.timeoutMs : millisecondsOf(timeout);
-    return { signal, timeoutMs, awaitsLeader: !serializable };
+    return { signal, timeoutMs, awaitsLeader: !serializable, generation };
   }
 
   /** Starts the timeout of a call that takes several requests. The result returns the options for the next one. */
-  startDeadline(options: CallOptions): () => CallOptions {
+  startDeadline(options: FollowUpOptions): () => FollowUpOptions {
     const { clock } = this.etcd;
     const endMs = clock.monotonicMs() + this.optionsOf(options).timeoutMs!;
-    return () => ({ signal: options.signal, timeout: Math.max(0, endMs - clock.monotonicMs()) });
+    const { signal, generation } = options;
+    return () => ({ signal, generation, timeout: Math.max(0, endMs - clock.monotonicMs()) });
   }
 
   /**

@@ -16,7 +16,7 @@ import {
   UNSAFE_IN_DELETE,
   UNSAFE_IN_TRANSACTION,
 } from "./option-rules.ts";
-import type { CallOptions, Scope } from "./scope.ts";
+import type { CallOptions, FollowUpOptions, Scope } from "./scope.ts";
 import { expiryOf, sendTxn } from "./ttl.ts";
 import { type Key, ownBytesOf, type Value } from "./values.ts";
 
@@ -50,7 +50,7 @@ const PAUSE_MS_MAX = 250;
  */
 export class Transaction {
   readonly #scope: Scope;
-  readonly #options: CallOptions;
+  #options: FollowUpOptions;
   /** Revision of all reads, which the answer to the first one tells; null before that. */
   #revision: Promise<number> | null = null;
   readonly #reads = new Map<string, { readonly key: Uint8Array; readonly kv: KeyValue | null }>();
@@ -158,6 +158,8 @@ export class Transaction {
     } catch (error) {
       // The branch is all that is needed of the response.
       if (error instanceof AppliedError && error.succeeded !== undefined) return error.succeeded;
+      // The store was replaced since the reads.
+      if (error instanceof CompactedError && !error.mayHaveHappened) return false;
       throw error;
     }
   }
@@ -171,7 +173,10 @@ export class Transaction {
       );
     const answer = this.#revision === null ? readAt(0) : this.#revision.then(readAt);
     if (this.#revision === null) {
-      this.#revision = answer.then(({ header }) => header?.revision ?? 0);
+      this.#revision = answer.then(({ header }) => {
+        this.#options = { ...this.#options, generation: this.#scope.generation };
+        return header?.revision ?? 0;
+      });
       this.#revision.catch(() => {
         this.#revision = null;
       });

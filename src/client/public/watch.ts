@@ -9,7 +9,7 @@ import {
 } from "../../api/index.ts";
 import { type KeyRange, latin1Bytes, latin1Text } from "../../base/bytes.ts";
 import { pause } from "../../io/index.ts";
-import { CompactedHistoryError } from "../caller.ts";
+import { CompactedHistoryError, realTimeOf } from "../caller.ts";
 import { watchOnce } from "../line.ts";
 import type { CallOptions as EtcdCallOptions } from "../options.ts";
 import { resumeRevision } from "../resume-revision.ts";
@@ -103,6 +103,8 @@ class RestoredError extends CompactedError {}
 /** The latest state that a watch has seen. Both numbers are 0 before the first response. */
 interface Seen {
   clusterId: bigint;
+  /** Generation of the store, once the watch depends on its revisions. */
+  generation: number | undefined;
   revision: number;
 }
 
@@ -110,6 +112,7 @@ interface Seen {
 interface Call {
   /** Latest revision that the client had seen, or 0. */
   readonly revision: number;
+  readonly generation: number | undefined;
   /** Whether the cluster's current revision may include changes that were made well after the call. */
   isLate(): boolean;
 }
@@ -128,10 +131,13 @@ export function changesOf(
   if (snapshot && after !== undefined) {
     warnOnce('a watch that starts with a "snapshot" ignores the option "after"');
   }
-  const { clock, observed } = scope.etcd;
+  const { observed } = scope.etcd;
+  const clock = realTimeOf(scope.etcd);
+  let { generation } = scope;
   const calledAtMs = clock.monotonicMs();
   const call: Call = {
     revision: observed?.revision ?? 0,
+    generation,
     isLate: () =>
       clock.monotonicMs() - calledAtMs > START_MS_MAX || (observed?.outageEndMs ?? -1) > calledAtMs,
   };
@@ -144,6 +150,7 @@ export function changesOf(
       if (isStarted || snapshot || after !== undefined) return after;
       const limits = { ...scope.optionsOf({ signal: options.signal }), isBackground: true };
       const header = await currentHeader(scope, range, limits);
+      generation = scope.generation;
       return call.isLate() ? undefined : header?.revision;
     })
     .catch(() => undefined); // The watch itself retries or reports the failure.
@@ -158,8 +165,13 @@ export function changesOf(
     try {
       if (snapshot) yield* fromSnapshot(scope, range, { ...options, signal });
       else {
-        const seen = { clusterId: 0n, revision: 0 };
-        yield* follow(scope, range, seen, { ...options, signal, after: await start }, call);
+        const first = await start;
+        const seen = {
+          clusterId: 0n,
+          revision: 0,
+          generation: first === undefined ? undefined : generation,
+        };
+        yield* follow(scope, range, seen, { ...options, signal, after: first }, call);
       }
     } catch (error) {
       if (!isReturned) throw publicError(error, false, signal);
@@ -205,14 +217,16 @@ async function* follow(
   watching: for (;;) {
     const create = { ...range, start_revision: next, prev_kv: withBefore, progress_notify: true };
     try {
-      for await (const response of watchOnce(scope.etcd, create, options)) {
+      const limits = { ...options, generation: seen.generation };
+      for await (const response of watchOnce(scope.etcd, create, limits)) {
+        seen.generation ??= scope.generation;
         if (response.created && differs(seen, response.header)) {
           // The member may only be behind the others, so a linearizable read decides.
           checkHistory(seen, await currentHeader(scope, range, options), snapshot === true);
         } else if (response.created && next - 1 > (response.header?.revision ?? next)) {
           checkStart(next - 1, await currentHeader(scope, range, options));
         }
-        if (next === 0 && call && response.header) {
+        if (next === 0 && call && call.generation === seen.generation && response.header) {
           const isLate = wasUnavailable || call.isLate();
           earlier = await earlierStart(scope, range, call, response.header, isLate, options);
           next = earlier + 1;
@@ -322,6 +336,7 @@ async function* fromSnapshot(
   /** Revisions of the keys that the reader has seen, by their bytes. */
   const known = new Map<string, number>();
   for (;;) {
+    const { generation } = scope;
     try {
       const seen = yield* differences(scope, range, known, options.signal);
       if (options.ready) yield { type: "ready", revision: seen.revision };
@@ -334,7 +349,8 @@ async function* fromSnapshot(
     } catch (error) {
       if (!(publicError(error, false) instanceof CompactedError)) throw error;
       // After a restore, the same revision can stand for another value.
-      if (error instanceof RestoredError) for (const key of known.keys()) known.set(key, 0);
+      const isRestored = error instanceof RestoredError || scope.generation !== generation;
+      if (isRestored) for (const key of known.keys()) known.set(key, 0);
     }
   }
 }
@@ -349,8 +365,11 @@ async function* differences(
   const gone = new Set(known.keys());
   let revision = 0;
   let clusterId = 0n;
-  const read = (request: RangeRequestInit) =>
-    scope.persist({ signal }, (options) =>
+  // The known revisions belong to this generation.
+  const generation = known.size > 0 ? scope.generation : undefined;
+  let pagesGeneration: number | undefined;
+  const read = (request: RangeRequestInit, earlier: number | undefined) =>
+    scope.persist({ signal, generation: earlier ?? generation }, (options) =>
       // A page that exceeds the memory limit is not retried, but read in smaller parts.
       scope.etcd.kv.range(request, options).catch((error: unknown) => {
         const shown = publicError(error, false, signal);
@@ -360,6 +379,7 @@ async function* differences(
   for await (const page of pagesOf(scope, range, {}, read)) {
     clusterId = page.clusterId;
     revision = page.revision;
+    pagesGeneration = page.generation;
     for (const kv of page.kvs) {
       const entry = scope.entryOf(kv);
       const key = latin1Text(entry.keyBytes);
@@ -373,5 +393,5 @@ async function* differences(
     known.delete(key);
     yield { type: "delete", entry: scope.deletedEntry(latin1Bytes(key), revision), before: null };
   }
-  return { clusterId, revision };
+  return { clusterId, revision, generation: pagesGeneration };
 }

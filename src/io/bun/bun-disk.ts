@@ -41,7 +41,14 @@ function attempt<T>(operation: string, path: string, run: () => T): T {
   }
 }
 
+/** Is told of every change of a file's content or name. Its methods may end the process instead of returning. */
+export interface WriteObserver {
+  beforeWrite(path: string): void;
+  afterWrite(path: string): void;
+}
+
 export interface DiskOptions {
+  readonly observer?: WriteObserver | undefined;
   /**
    * Makes syncs succeed without doing anything, so that a loss of power loses data. Only for tests.
    */
@@ -81,8 +88,10 @@ export function directoriesBetween(highest: string, lowest: string): string[] {
 export class BunDisk implements Disk {
   readonly #withoutSync: boolean;
   readonly #keepsOwners: boolean;
+  readonly #observer: WriteObserver | undefined;
 
-  constructor({ withoutSync = false, keepsOwners = false }: DiskOptions = {}) {
+  constructor({ withoutSync = false, keepsOwners = false, observer }: DiskOptions = {}) {
+    this.#observer = observer;
     this.#withoutSync = withoutSync;
     this.#keepsOwners = keepsOwners && process.getuid?.() === 0;
   }
@@ -95,7 +104,8 @@ export class BunDisk implements Disk {
       const isNew = this.#keepsOwners && options.create === true && !fs.existsSync(path);
       const descriptor = fs.openSync(path, flags, FILE_MODE);
       if (isNew) giveAway(path, descriptor);
-      return new BunDiskFile(path, descriptor, this.#withoutSync);
+      if (options.create) this.#observer?.afterWrite(path);
+      return new BunDiskFile(path, descriptor, this.#withoutSync, this.#observer);
     });
   }
 
@@ -134,7 +144,9 @@ export class BunDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
+    this.#observer?.beforeWrite(to);
     attempt("rename", from, () => unlinkWithoutWaiting(to, () => platformFiles.rename(from, to)));
+    for (const path of [from, to]) this.#observer?.afterWrite(path);
   }
 
   exchange(one: string, other: string): boolean {
@@ -142,9 +154,11 @@ export class BunDisk implements Disk {
   }
 
   remove(path: string): void {
+    this.#observer?.beforeWrite(path);
     attempt("remove", path, () =>
       unlinkWithoutWaiting(path, () => fs.rmSync(path, { recursive: true })),
     );
+    this.#observer?.afterWrite(path);
   }
 
   syncDirectory(path: string): void {
@@ -161,8 +175,10 @@ class BunDiskFile implements DiskFile {
   readonly #descriptor: number;
   #isLocked = false;
   readonly #withoutSync: boolean;
+  readonly #observer: WriteObserver | undefined;
 
-  constructor(path: string, descriptor: number, withoutSync: boolean) {
+  constructor(path: string, descriptor: number, withoutSync: boolean, observer?: WriteObserver) {
+    this.#observer = observer;
     this.path = path;
     this.#descriptor = descriptor;
     this.#withoutSync = withoutSync;
@@ -193,6 +209,7 @@ class BunDiskFile implements DiskFile {
   }
 
   writeAt(buffer: Uint8Array, offset: number, length: number, position: number): void {
+    this.#observer?.beforeWrite(this.path);
     try {
       let done = 0;
       while (done < length) {
@@ -205,6 +222,7 @@ class BunDiskFile implements DiskFile {
     } catch (cause) {
       throw cause instanceof DiskError ? cause : wrap("write", this.path, cause);
     }
+    this.#observer?.afterWrite(this.path);
   }
 
   writeManyAt(buffers: readonly Uint8Array[], position: number): void {
@@ -216,9 +234,11 @@ class BunDiskFile implements DiskFile {
   #writeGroup(buffers: Uint8Array[], position: number): number {
     let total = 0;
     for (const buffer of buffers) total += buffer.length;
+    this.#observer?.beforeWrite(this.path);
     const count = attempt("write", this.path, () => {
       return fs.writevSync(this.#descriptor, buffers, position);
     });
+    this.#observer?.afterWrite(this.path);
     if (count === total) return total;
     // A write may be incomplete. The rest is written one buffer at a time.
     let skipped = 0;
@@ -252,11 +272,15 @@ class BunDiskFile implements DiskFile {
   }
 
   truncate(sizeBytes: number): void {
+    this.#observer?.beforeWrite(this.path);
     attempt("truncate", this.path, () => fs.ftruncateSync(this.#descriptor, sizeBytes));
+    this.#observer?.afterWrite(this.path);
   }
 
   truncateInBackground(sizeBytes: number, done: (error: DiskError | null) => void): void {
+    this.#observer?.beforeWrite(this.path);
     const finish = (cause: Error | null): void => {
+      this.#observer?.afterWrite(this.path);
       done(cause ? wrap("truncate", this.path, cause) : null);
     };
     fs.fstat(this.#descriptor, (cause, stats) => {
@@ -268,7 +292,9 @@ class BunDiskFile implements DiskFile {
   preallocate(sizeBytes: number): void {
     const present = this.sizeBytes();
     if (present >= sizeBytes) return;
+    this.#observer?.beforeWrite(this.path);
     const problem = libc()?.fallocate(this.#descriptor, present, sizeBytes - present);
+    this.#observer?.afterWrite(this.path);
     if (problem === 0) return;
     try {
       const code = NO_ROOM.get(problem ?? -1);

@@ -1,6 +1,6 @@
 export { SystemClock as BunClock } from "../system-clock.ts";
 export { newBunDigest } from "./bun-digest.ts";
-export { BunDisk } from "./bun-disk.ts";
+export { BunDisk, type WriteObserver } from "./bun-disk.ts";
 export { BunPasswordHasher } from "./bun-password-hasher.ts";
 export { BunProcessMemory, discardCompiledCode } from "./bun-process-memory.ts";
 export { BunRandom } from "./bun-random.ts";
@@ -8,6 +8,7 @@ export { waitForFreedSpace } from "./free-space.ts";
 export { KeyFileSigner } from "./key-file-signer.ts";
 export { KeyList, keySourceOf } from "./key-list.ts";
 export { libc } from "./libc.ts";
+export { mountIdentityOf } from "./mount-identity.ts";
 export { platformFiles } from "./platform/own-platform.ts";
 export { openFilesMax, processSample, RUNTIME } from "./process-sample.ts";
 export { SIGNING_METHODS } from "./signing-keys.ts";

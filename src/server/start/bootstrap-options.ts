@@ -18,6 +18,14 @@ import type {
 import type { FirstStartSettings } from "./first-start.ts";
 import { releaseFor } from "./older-and-newer.ts";
 
+/** Both methods may block, or end the start by throwing a StartProblem. */
+interface LockObserver {
+  /** Called after each attempt that finds the database locked by another process. */
+  onWaiting(): void;
+  /** Called when the database is locked, before anything is read from it. */
+  onLocked(): void;
+}
+
 export interface BootstrapOptions extends FirstStartSettings {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -30,6 +38,7 @@ export interface BootstrapOptions extends FirstStartSettings {
   readonly walObserver?: WalObserver;
   /** Set if the member belongs to a program, and so has no operator. */
   readonly embedding?: Embedding | undefined;
+  readonly lockObserver?: LockObserver | undefined;
   /** Restarts with this member's data as a cluster of one. */
   readonly forceNewCluster?: boolean;
   /** Amount by which a forced start raises the revision after the last entry of its log. */

@@ -14,8 +14,13 @@ import { StartProblem } from "./start-problem.ts";
 
 const LOCK_WARNING_EVERY = 10_000;
 const LOCK_RETRY_MS = 100;
+/** Time for which `open` waits for the lock. The member of a program that has just ended stops within it. */
+const OPEN_WAIT_MS = 3000;
 
-type LockOptions = Pick<BootstrapOptions, "disk" | "logger" | "clock" | "embedding">;
+type LockOptions = Pick<
+  BootstrapOptions,
+  "disk" | "logger" | "clock" | "embedding" | "lockObserver"
+>;
 
 /** Opens the database in `locked`, which comes from `openLocked`. Closes the file if that fails. */
 export function openDatabase(
@@ -65,6 +70,7 @@ export function openLocked(options: LockOptions, path: string): DiskFile {
     const file = options.disk.open(path, { create: true });
     try {
       lock(options, file, path);
+      options.lockObserver?.onLocked();
     } catch (error) {
       file.close();
       if (!(error instanceof DiskError)) throw error;
@@ -93,16 +99,23 @@ export function waitForDatabase(options: LockOptions, paths: MemberPaths): void 
   }
 }
 
-function lock({ logger, clock, embedding }: LockOptions, file: DiskFile, path: string): void {
+function lock(options: LockOptions, file: DiskFile, path: string): void {
+  const { logger, clock, embedding, lockObserver } = options;
+  const isOpened = embedding === "opened" || embedding === "shared";
   let warnedMs = clock.monotonicMs();
   for (let attempts = 0; !file.tryLock(); attempts++) {
-    if (embedding === "opened" || embedding === "shared") {
+    lockObserver?.onWaiting();
+    if (isOpened && attempts * LOCK_RETRY_MS >= OPEN_WAIT_MS) {
       throw new StartProblem(
         `another process has locked ${path}. Programs can share a directory only if they all use ` +
-          "open(), as the same user and in the same container, and not on Windows",
+          "open(), run as the same user and see the same /tmp, and not on Windows. A container or " +
+          "a systemd service with PrivateTmp or DynamicUser has its own /tmp: run both programs " +
+          "inside of it, or set PrivateTmp=no",
       );
     }
-    if (attempts === 0) logger.info("waiting for another process to release the db file", { path });
+    if (attempts === 0 && !isOpened) {
+      logger.info("waiting for another process to release the db file", { path });
+    }
     // Warns while it waits for the other process, as etcd does.
     if (clock.monotonicMs() - warnedMs >= LOCK_WARNING_EVERY) {
       warnedMs = clock.monotonicMs();

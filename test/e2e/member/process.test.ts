@@ -266,7 +266,11 @@ describe.skipIf(!cairnExists())("the server process", () => {
       expect(modeOf("")).toBe(0o700);
       expect(modeOf("member")).toBe(0o700);
       expect(modeOf("member/snap/db")).toBe(0o600);
-      expect(readdirSync(join(member.dataDirectory, "member")).toSorted()).toEqual(["snap", "wal"]);
+      expect(readdirSync(join(member.dataDirectory, "member")).toSorted()).toEqual([
+        "owner",
+        "snap",
+        "wal",
+      ]);
     },
     TEST_MS,
   );

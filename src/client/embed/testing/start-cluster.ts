@@ -7,10 +7,10 @@ import { callback, checkOptions, type Rules } from "../../index.ts";
 import { type ConnectOptions, connect, type Kv } from "../../public/index.ts";
 import { clock } from "../clock.ts";
 import { onFreePorts } from "../free-ports.ts";
-import { Keeper } from "../keeper.ts";
 import { MemberError } from "../member-error.ts";
 import { MemberProcess } from "../member-process.ts";
 import { checkFlags, type MemberSettings, textsOf } from "../member-settings.ts";
+import { Keeper } from "./keeper.ts";
 import { PeerLinks } from "./peer-links.ts";
 
 export interface ClusterSettings extends Pick<MemberSettings, "flags"> {
@@ -184,7 +184,10 @@ class TestCluster implements Cluster {
   #run(member: number): MemberProcess {
     const { onLog } = this.#settings;
     const ownLog = onLog && ((line: string) => onLog(line, member));
-    return new MemberProcess({ flags: this.#flags[member]!, onLog: ownLog }, this.#keeper);
+    return new MemberProcess(
+      { flags: this.#flags[member]!, onLog: ownLog },
+      { keeper: this.#keeper },
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Cleans up after this process, even if it is killed: a shell waits until this process is gone,
  * ends the members that it left, and removes their folder. Where there is no shell, like on Windows,
- * a killed process leaves its members behind.
+ * a killed process leaves the folder behind.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,27 +9,25 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import type { Socket } from "node:net";
 import type { Writable } from "node:stream";
-import { keepAliveDuring } from "./clock.ts";
+import { keepAliveDuring } from "../clock.ts";
 
 const SHELL = "/bin/sh";
 /**
  * Each line of the input names the members that run now. The end of the input is the end of their
- * owner. Members whose data is kept shut down cleanly, which they limit to --shutdown-grace-period.
- * The others are killed, and may still finish a write, so their folder can need a second attempt.
+ * owner. A killed member may still finish a write, so the folder can need a second attempt.
  */
 const SCRIPT = `trap '' INT TERM HUP
 PATH=$PATH:/usr/bin:/bin
 while read -r line; do running=$line; done
-[ -z "$1" ] && signal=TERM || signal=KILL
-[ -z "$running" ] || kill -s $signal $running 2>/dev/null
-[ -z "$1" ] || for try in 1 2 3 4 5; do rm -rf -- "$1" && break; sleep 0.2; done`;
+[ -z "$running" ] || kill -s KILL $running 2>/dev/null
+for try in 1 2 3 4 5; do rm -rf -- "$1" && break; sleep 0.2; done`;
 
 export class Keeper {
   readonly #folder: string;
   readonly #running = new Set<number>();
   readonly #shell: ChildProcess | null;
 
-  /** `folder` is removed at the end; "" for none, which needs no `end`. */
+  /** `folder` is removed at the end. */
   constructor(folder: string) {
     this.#folder = folder;
     if (!existsSync(SHELL)) {
@@ -44,21 +42,14 @@ export class Keeper {
     input.on("error", () => {}); // somebody ended the shell
   }
 
-  /** Whether members are stopped when this process exits. */
-  get isActive(): boolean {
-    return this.#shell !== null;
-  }
-
   add(pid: number): void {
     this.#running.add(pid);
     this.#tell();
   }
 
-  /** The shell without a folder ends with its last member. */
   remove(pid = 0): void {
     this.#running.delete(pid);
     this.#tell();
-    if (this.#folder === "" && this.#running.size === 0) this.#shell?.stdin?.end();
   }
 
   /** Resolves when the folder is gone. */

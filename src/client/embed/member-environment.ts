@@ -1,0 +1,23 @@
+/** Chooses a member's environment variables. It gets all that are not listed here, because credentials may need any. */
+import { START_ENVIRONMENT } from "../../base/start-environment.ts";
+
+/** Variables with which the executable would start as something else, or not at all. */
+export const HIJACKING = /^BUN_(?:INSPECT.*|OPTIONS|BE_BUN)$/;
+
+const WITHHELD: readonly RegExp[] = [
+  // These are the settings of other members.
+  /^(?:ETCD_.*|CAIRN_(?:EMBEDDING|PROGRAM|RESTART|DESCRIPTORS_CLOSED))$/,
+  // These configure the program's runtime. Node's variables for certificates and proxies apply to a bucket too.
+  /^(?:BUN|JSC|MIMALLOC|UV_THREADPOOL)_/,
+  /^NODE_(?:OPTIONS|UNIQUE_ID|V8_COVERAGE|(?:CHANNEL|COMPILE_CACHE|DEBUG|INSPECT|TEST).*)$/,
+  /^VSCODE_INSPECTOR_OPTIONS$/,
+  // These connect the program to systemd.
+  /^(?:NOTIFY_SOCKET|LISTEN_(?:PID|PIDFDID|FDS|FDNAMES)|WATCHDOG_(?:PID|USEC)|FDSTORE)$/,
+  /^(?:JOURNAL_STREAM|INVOCATION_ID|MAINPID|MANAGERPID|SYSTEMD_EXEC_PID|MEMORY_PRESSURE_.*)$/,
+];
+
+export function inheritedEnvironment(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const isInherited = (name: string): boolean => !WITHHELD.some((each) => each.test(name));
+  const inherited = Object.entries(own).filter(([name]) => isInherited(name));
+  return { ...START_ENVIRONMENT, ...Object.fromEntries(inherited) };
+}
