@@ -193,9 +193,19 @@ function keySubject(key: Uint8Array, bytes: number): Subject {
   return { prefix: utf8Text(copyPart(key, 0, groupLength(key))), list: "", bytes };
 }
 
-function rangeSubject({ key, range_end }: RangeRequest): Subject {
+function rangeSubject(request: RangeRequest): Subject {
+  const { key, range_end } = request;
   const subject = keySubject(key, key.length + range_end.length);
-  return range_end.length === 0 ? subject : { ...subject, list: rangeText(key, range_end) };
+  if (range_end.length === 0 || isStepThroughTree(request)) return subject;
+  return { ...subject, list: rangeText(key, range_end) };
+}
+
+/**
+ * Recognizes the reads with which the console and `get --tree` skip from one prefix to the next. Each has
+ * another range, so they would crowd out the lists of applications. They still count for their client and prefix.
+ */
+function isStepThroughTree({ keys_only, serializable, revision, limit }: RangeRequest): boolean {
+  return keys_only && serializable && revision > 0 && limit > 0;
 }
 
 /** Formats a range for people, such as "a/*" for a prefix. */

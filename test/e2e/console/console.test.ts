@@ -58,6 +58,43 @@ describeInBrowser("the console in a browser", (browser) => {
     expect(problems).toEqual([]);
   });
 
+  test("a key has the same size in the tree, beside it and in its history", async () => {
+    await open("/keys?key=config/shop/banner");
+    const size = `${"config/shop/banner".length + "Free shipping until Sunday".length} B`;
+    for (const part of ["[role=treeitem][aria-selected=true]", ".line-of-facts", ".time-line"]) {
+      await page.locator(part, { hasText: size }).waitFor();
+    }
+  });
+
+  test("leases are sorted by expiry, and a lock shows its holder", async () => {
+    for (const [ID, TTL] of [
+      [0x11, 9000],
+      [0x22, 1800],
+      [0x33, 18_000],
+    ]) {
+      const body = JSON.stringify({ ID, TTL });
+      await fetch(`${member.url}/v3/lease/grant`, { method: "POST", body });
+    }
+    // The holder's key is older than the waiter's, but sorts after it.
+    for (const id of ["33", "11"]) {
+      await fetch(`${member.url}/kv/turn/${id}?lease=${id}`, { method: "PUT", body: "" });
+    }
+    await open("/leases");
+    await page.locator("tr", { hasText: /turn\/.*lease …33.*expires in 4 h/ }).waitFor();
+    const ids = await page.locator("section:last-of-type td:first-child code").allInnerTexts();
+    expect(ids.filter((id) => id.length === 3)).toEqual(["…22", "…11", "…33"]);
+  });
+
+  test("figures have their units, and the console's own steps through the tree are not listed", async () => {
+    await open("");
+    await see(/ of 2 GiB$/);
+    await open("/keys");
+    await page.getByRole("treeitem", { name: "config/" }).waitFor();
+    await open("/load");
+    await see("Keys/s");
+    expect(await page.innerText("main")).not.toContain("to the end");
+  });
+
   test("texts of users stay texts", async () => {
     const markup = "<img src=x onerror=alert(1)>";
     const turned = "\u202egnp.exe\u0007";
@@ -161,7 +198,7 @@ describeInBrowser("the console in a browser", (browser) => {
     await open("/keys?key=token");
     expect(await copiedValue()).toBe("word\n");
     await page.getByRole("link", { name: "Show changes" }).click();
-    await see("The size changed from 4 bytes to 5 bytes.");
+    await see("The value changed from 4 bytes to 5 bytes.");
     expect(await page.innerText("article")).not.toContain("same value");
   });
 

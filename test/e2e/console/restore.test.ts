@@ -29,6 +29,9 @@ describeInBrowser("the console's restore page", (browser) => {
     await page.goto(`http://${endpoint}/console/archive`);
     const words = (await page.getByText("cairn ctl restore").innerText()).split(" ").slice(2);
     expect(await page.getByText("This cluster was restored").count()).toBe(0);
+    const slider = page.getByRole("slider");
+    expect(await slider.inputValue()).toBe(await slider.getAttribute("max"));
+    expect(await slider.getAttribute("min")).not.toBe(await slider.getAttribute("max"));
     const cmd = [...cairnCommand("ctl"), `--endpoints=${endpoint}`, ...words, "--yes"];
     expect(await runProgram({ cmd, limitMs: WAIT_MS })).toMatchObject({ code: 0 });
     await page.getByText("raised its revision from 2 to").waitFor();

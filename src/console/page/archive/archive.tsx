@@ -15,7 +15,7 @@ const EVERY_MS = 60_000;
 export function Archive() {
   return (
     <div class="page">
-      <h1>Restore</h1>
+      <h1>Archive</h1>
       <Moments />
       <section>
         <h2>Restore the cluster</h2>

@@ -58,10 +58,12 @@ interface ChooserProps {
 }
 
 function Chooser({ address, timeline, oldest, newest }: ChooserProps) {
-  const [first, last] = [Date.parse(oldest.time), Date.parse(newest.time)];
-  const [chosen, setChosen] = useState<number | null>(null);
   // The command accepts whole seconds, and none before the oldest moment.
-  const time = new Date(Math.ceil(Math.min(chosen ?? last, last) / 1000) * 1000);
+  const first = Math.ceil(Date.parse(oldest.time) / 1000);
+  const last = Math.ceil(Date.parse(newest.time) / 1000);
+  const [chosen, setChosen] = useState<number | null>(null);
+  const second = Math.min(chosen ?? last, last);
+  const time = new Date(second * 1000);
   const at = `${time.toISOString().slice(0, -5)}Z`;
   const moment = chosen === null ? "" : ` --at ${at}`;
   const command = `cairn util restore --from ${address} --timeline ${timeline} --data-dir restored${moment}`;
@@ -73,17 +75,17 @@ function Chooser({ address, timeline, oldest, newest }: ChooserProps) {
         </span>
         <input
           type="range"
-          min={first}
+          min={Math.min(first, last - 1)}
           max={last}
-          step="1000"
-          value={time.getTime()}
+          value={second}
+          disabled={first >= last}
           aria-valuetext={exactTime(time)}
           onInput={(event: Event) => setChosen(Number((event.target as HTMLInputElement).value))}
         />
       </label>
       <p class="scale">
-        <small>{exactTime(new Date(first))}</small>
-        <small>{exactTime(new Date(last))}</small>
+        <small>{exactTime(new Date(first * 1000))}</small>
+        <small>{exactTime(new Date(last * 1000))}</small>
       </p>
       <Command
         purpose="This command shows what would change, and then asks before it restores the running cluster:"

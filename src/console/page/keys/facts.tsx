@@ -1,9 +1,9 @@
 import type { DecodedValue } from "../../../api/answers/index.ts";
-import { byteSizeText } from "../../../base/byte-size.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { addressOf } from "../state/address.ts";
 import type { KeyName } from "../state/key-name.ts";
 import { countText, exactTime } from "../text/format.ts";
+import { KeySize } from "./key-size.tsx";
 
 interface FactsProps {
   readonly name: KeyName;
@@ -20,7 +20,7 @@ export function Facts({ name, value, isPast }: FactsProps) {
       <span>revision {countText(revision)}</span>
       <span>version {countText(version)}</span>
       <span>created at revision {countText(created)}</span>
-      <span>{byteSizeText(bytes)}</span>
+      <KeySize name={name} valueBytes={bytes} />
       {expiresAt !== undefined && !isPast && <span>expires {exactTime(new Date(expiresAt))}</span>}
       {lease !== undefined && (
         <span>

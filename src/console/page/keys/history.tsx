@@ -1,7 +1,6 @@
 /** Shows the revisions of a key, the newest first. */
 import { useState } from "hono/jsx/dom";
 import type { History } from "../../../api/answers/index.ts";
-import { byteSizeText } from "../../../base/byte-size.ts";
 import { keyAddress } from "../parts/key-link.tsx";
 import { Moment } from "../parts/moment.tsx";
 import { Shown } from "../parts/states.tsx";
@@ -10,6 +9,7 @@ import type { Revision } from "../state/keys.ts";
 import { getJson } from "../state/requests.ts";
 import { useData } from "../state/use-data.ts";
 import { countText } from "../text/format.ts";
+import { KeySize } from "./key-size.tsx";
 
 const PAGE_ENTRIES = 20;
 
@@ -98,7 +98,9 @@ function Entry({ name, entry, before, compared }: EntryProps) {
       )}
       <span class="when">{time !== undefined && <Moment time={time} />}</span>
       <span class="writer">{writer}</span>
-      <span class="number">{bytes !== undefined && byteSizeText(bytes)}</span>
+      <span class="number">
+        {bytes !== undefined && <KeySize name={name} valueBytes={bytes} />}
+      </span>
       {type === "put" && compared !== null && revision < compared ? (
         <a href={difference(compared, revision)}>Compare from here</a>
       ) : (

@@ -149,7 +149,7 @@ function ChangesSince({ name, since, form, value }: ChangesSinceProps) {
       )}
       {data.bytes !== value.bytes && (
         <p class="note">
-          The size changed from {countOf(data.bytes, "byte")} to {countOf(value.bytes, "byte")}.
+          The value changed from {countOf(data.bytes, "byte")} to {countOf(value.bytes, "byte")}.
         </p>
       )}
       <Changes before={withoutRevision(data)} after={withoutRevision(value)} />

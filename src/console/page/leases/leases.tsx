@@ -1,7 +1,6 @@
 /** Shows leases with their keys, and the locks that clients hold. */
 import { useState } from "hono/jsx/dom";
 import type { LeaseOverview } from "../../../api/answers/index.ts";
-import { CopyButton } from "../parts/copy-button.tsx";
 import { KeyLink } from "../parts/key-link.tsx";
 import { Shown } from "../parts/states.tsx";
 import { type Column, Table } from "../parts/table.tsx";
@@ -10,6 +9,8 @@ import { nameOfJson } from "../state/key-name.ts";
 import { getJson } from "../state/requests.ts";
 import { useData } from "../state/use-data.ts";
 import { countOf, countText, spanText } from "../text/format.ts";
+import { Holder } from "./holder.tsx";
+import { LeaseId } from "./lease-id.tsx";
 
 type Lease = LeaseOverview["leases"][number];
 type Lock = NonNullable<LeaseOverview["locks"]>[number];
@@ -17,8 +18,6 @@ type Lock = NonNullable<LeaseOverview["locks"]>[number];
 const EVERY_MS = 5000;
 const SHOWN = 50;
 const KEYS_SHOWN = 3;
-/** Characters at the end of an id that are shown, because leases of one member begin alike. */
-const SHORT_ID = 6;
 
 export function Leases() {
   const { lease: wanted } = useAddress().fields;
@@ -35,14 +34,14 @@ export function Leases() {
               <Table
                 title="Locks"
                 rows={locks}
-                rowsMax={locks.length}
+                rowsMax={limit}
                 columns={LOCK_COLUMNS}
                 empty="No client holds a lock."
               />
             )}
             <Table
               title={wanted === undefined && count > 0 ? countOf(count, "lease") : "Leases"}
-              rows={leases}
+              rows={leases.toSorted((a, b) => a.ttl - b.ttl)}
               rowsMax={limit}
               columns={LEASE_COLUMNS}
               empty={
@@ -51,7 +50,7 @@ export function Leases() {
                   : "This lease has expired or was revoked, and its keys were deleted."
               }
             />
-            {count > limit && (
+            {Math.max(count, locks?.length ?? 0) > limit && (
               <button type="button" class="quiet" onClick={() => setLimit(limit * 2)}>
                 Show more ({countText(count)} in total)
               </button>
@@ -65,19 +64,12 @@ export function Leases() {
 
 const LOCK_COLUMNS: readonly Column<Lock>[] = [
   { name: "Lock", cell: ({ name }) => <KeyLink name={`${nameOfJson(name)}/`} isPrefix /> },
+  { name: "Holder", isWide: true, cell: ({ name }) => <Holder lock={nameOfJson(name)} /> },
   { name: "Waiters", isNumber: true, cell: ({ waiting }) => countText(waiting) },
 ];
 
 const LEASE_COLUMNS: readonly Column<Lease>[] = [
-  {
-    name: "Lease",
-    cell: ({ id }) => (
-      <>
-        <code title={id}>…{id.slice(-SHORT_ID)}</code>
-        <CopyButton text={id} label={`Copy the ID ${id}`} />
-      </>
-    ),
-  },
+  { name: "Lease", cell: ({ id }) => <LeaseId id={id} /> },
   {
     name: "Expires in",
     isNumber: true,

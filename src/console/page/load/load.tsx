@@ -28,11 +28,11 @@ function Report({ top }: { readonly top: TopReport }) {
   const uses = columnsOf(Math.max(1, seconds));
   return (
     <>
-      <p class="note">
-        Requests per second that this member served in the last {spanText(Math.max(1, seconds))}.
-        Other members are not included.
-      </p>
       <Space space={space} growthSeconds={growthSeconds} />
+      <p class="note">
+        The following tables show the requests that this member served in the last{" "}
+        {spanText(Math.max(1, seconds))}. Other members are not included.
+      </p>
       <Table
         title="Prefixes"
         rows={prefixes}
@@ -63,12 +63,12 @@ function Range({ name }: { readonly name: string }) {
 
 function columnsOf(seconds: number): Column<CallUse>[] {
   return [
-    { name: "Requests", isNumber: true, cell: ({ calls }) => rounded(calls / seconds) },
-    { name: "Keys", isNumber: true, isMinor: true, cell: ({ keys }) => rounded(keys / seconds) },
+    { name: "Requests/s", isNumber: true, cell: ({ calls }) => rounded(calls / seconds) },
+    { name: "Keys/s", isNumber: true, isMinor: true, cell: ({ keys }) => rounded(keys / seconds) },
     {
-      name: "Bytes",
+      name: "Traffic",
       isNumber: true,
-      cell: ({ bytes }) => byteSizeText(Math.round(bytes / seconds)),
+      cell: ({ bytes }) => `${byteSizeText(Math.round(bytes / seconds))}/s`,
     },
     {
       name: "Slowest",

@@ -1,6 +1,6 @@
 import { Chart } from "../parts/chart.tsx";
 import type { Load } from "../state/cluster.ts";
-import { millisecondsText, rounded } from "../text/format.ts";
+import { latencyText, rounded } from "../text/format.ts";
 
 export function Curves({ load: { history } }: { readonly load: Load }) {
   const { stepSeconds, requestsPerSecond, p99Ms, diskSyncP99Ms } = history;
@@ -15,17 +15,12 @@ export function Curves({ load: { history } }: { readonly load: Load }) {
           stepSeconds={stepSeconds}
           text={perSecond}
         />
-        <Chart
-          title="p99 latency"
-          values={p99Ms}
-          stepSeconds={stepSeconds}
-          text={millisecondsText}
-        />
+        <Chart title="p99 latency" values={p99Ms} stepSeconds={stepSeconds} text={latencyText} />
         <Chart
           title="p99 disk sync"
           values={diskSyncP99Ms}
           stepSeconds={stepSeconds}
-          text={millisecondsText}
+          text={latencyText}
         />
       </div>
     </section>

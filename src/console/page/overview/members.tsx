@@ -3,7 +3,7 @@ import { CopyButton } from "../parts/copy-button.tsx";
 import { Share } from "../parts/share.tsx";
 import type { Cluster, Member } from "../state/cluster.ts";
 import { useConnection } from "../state/status.ts";
-import { countText, millisecondsText } from "../text/format.ts";
+import { countText, latencyText } from "../text/format.ts";
 
 const SHORT_ID = 6;
 
@@ -70,7 +70,7 @@ function Card({ member, cluster }: { readonly member: Member; readonly cluster: 
         {lag !== undefined && <dt>State</dt>}
         {lag !== undefined && <dd>{lagText(lag, cluster)}</dd>}
         {load !== undefined && <dt>Disk sync</dt>}
-        {load !== undefined && <dd>{millisecondsText(load.diskSyncP99Ms)}</dd>}
+        {load !== undefined && <dd>{latencyText(load.diskSyncP99Ms)}</dd>}
         {dbInUseBytes !== undefined && <dt>Data</dt>}
         {dbInUseBytes !== undefined && (
           <dd title={`${byteSizeText(dbBytes ?? 0)} on disk`}>{byteSizeText(dbInUseBytes)}</dd>

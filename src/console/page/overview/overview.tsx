@@ -11,7 +11,7 @@ import { type Certificate, type Cluster, useCluster } from "../state/cluster.ts"
 import { getJson } from "../state/requests.ts";
 import { useConnection, useIsRestricted, useOutage } from "../state/status.ts";
 import { useData } from "../state/use-data.ts";
-import { countText } from "../text/format.ts";
+import { countText, quotaText } from "../text/format.ts";
 import { Curves } from "./curves.tsx";
 import { Findings } from "./findings.tsx";
 import { Members } from "./members.tsx";
@@ -79,7 +79,7 @@ function Health({ cluster, isCurrent }: HealthProps) {
   // The rest of the summary repeats the findings.
   const headline = summary.split(/(?<=\.) /, 1)[0]!;
   const bytes = Math.max(...members.map(({ dbInUseBytes = 0 }) => dbInUseBytes));
-  const quota = quotaBytes === null ? "" : ` of ${byteSizeText(quotaBytes)}`;
+  const quota = quotaBytes === null ? "" : ` of ${quotaText(quotaBytes)}`;
   return (
     <>
       <Verdict isCurrent={isCurrent} isWell={isWell} summary={headline} />

@@ -31,6 +31,21 @@ export function millisecondsText(ms: number): string {
   return ms >= 1000 ? `${rounded(ms / 1000)} s` : `${rounded(ms)} ms`;
 }
 
+/** Formats a percentile of durations, which is 0 if nothing was measured. */
+export function latencyText(ms: number): string {
+  return ms === 0 ? "\u2013" : millisecondsText(ms);
+}
+
+/** Formats a quota in the binary units in which it is set, such as "2 GiB". */
+export function quotaText(bytes: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, at) => bytes >= 1024 ** at),
+  );
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${units[power]}`;
+}
+
 /** Returns a text such as "12 s", "3 min", "5 h" or "4 days". */
 export function spanText(seconds: number): string {
   const units: [seconds: number, unit: string][] = [

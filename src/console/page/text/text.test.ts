@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { blockEnds } from "./fold.ts";
-import { agoText, rounded, spanText } from "./format.ts";
+import { agoText, latencyText, quotaText, rounded, spanText } from "./format.ts";
 import { hexTable } from "./hex.ts";
 import { withLineEndsOf } from "./line-ends.ts";
 import { pairsOf } from "./pairs.ts";
@@ -52,4 +52,14 @@ test("an edited text keeps its kind of line ends", () => {
   expect(withLineEndsOf("a\r\nb\r\n", "a\nc\n")).toBe("a\r\nc\r\n");
   for (const mixed of ["a\r\nb\n", "a\rb", "a\n\rb"])
     expect(withLineEndsOf(mixed, mixed)).toBeNull();
+});
+
+test("quotas have binary units, and a latency that was not measured has no value", () => {
+  expect([500, 256 * 2 ** 20, 2 ** 31, 8e9].map(quotaText)).toEqual([
+    "500 B",
+    "256 MiB",
+    "2 GiB",
+    "7.5 GiB",
+  ]);
+  expect([0, 0.2].map(latencyText)).toEqual(["\u2013", "0.20 ms"]);
 });
