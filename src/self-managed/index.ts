@@ -1,6 +1,12 @@
 export { callBackUrls, isApplicant } from "./call-back.ts";
 export { isCleanStop, type StopRecord } from "./clean-stop.ts";
-export { compareLogs, type LeaderlessStep, leaderlessStep } from "./leaderless-step.ts";
+export {
+  compareLogs,
+  type LeaderlessStep,
+  leaderlessStep,
+  logEndText,
+  outdatedLogError,
+} from "./leaderless-step.ts";
 export { type Change, type ManagedMember, nextChange, quorumOf } from "./next-change.ts";
 export {
   type ArchiveState,
@@ -14,6 +20,7 @@ export {
   type Identity,
   isActiveOrUnknown,
   isSamePlace,
+  type LogEnd,
   manualRemovalOf,
   type PeerState,
   type Surveyed,

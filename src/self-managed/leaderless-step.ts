@@ -21,12 +21,31 @@ export function leaderlessStep(
   const isReplaced = running.some(({ caller, hasLeader }) => caller === "removed" && hasLeader);
   if (isReplaced || isSuperseded(clusterId, removedIds, peers)) return { kind: "leave" };
   if (running.some(({ hasLeader }) => hasLeader)) return { kind: "follow" };
-  // A recovery would make that peer discard writes that may have been acknowledged.
-  const [latest] = running.toSorted((one, other) => compareLogs(other, one));
-  if (latest !== undefined && compareLogs(latest, own) > 0) {
-    return { kind: "wait", obstacle: `${latest.name} has a more recent log` };
-  }
+  const outdated = outdatedLogError(own, running);
+  if (outdated !== null) return { kind: "wait", obstacle: outdated };
   return { kind: "wait", obstacle: own.lastIndex === 0 ? "this member has no data" : null };
+}
+
+/** Returns why a recovery from this log would discard writes that may have been acknowledged, or null. */
+export function outdatedLogError(
+  own: LogEnd,
+  peers: readonly (LogEnd & { readonly name: string })[],
+): string | null {
+  const recent = peers
+    .filter((peer) => compareLogs(peer, own) > 0)
+    .sort((one, other) => compareLogs(other, one));
+  const [latest] = recent;
+  if (latest === undefined) return null;
+  const names = recent.map(({ name }) => name).join(" and ");
+  return (
+    `${latest.name} has a more recent log (${logEndText(latest)}) than this member (${logEndText(own)}). ` +
+    `Run this command on ${latest.name} instead. Stopping ${names} overrides this choice, but ` +
+    "loses the writes that this member and its archive lack, even if they were acknowledged"
+  );
+}
+
+export function logEndText({ lastTerm, lastIndex }: LogEnd): string {
+  return `term ${lastTerm}, entry ${lastIndex}`;
 }
 
 /** Compares logs as a Raft election does. */

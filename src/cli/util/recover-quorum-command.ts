@@ -17,6 +17,7 @@ import {
 } from "../../base/member-paths.ts";
 import { type Disk, DiskError, pause } from "../../io/index.ts";
 import { boolFlag, type Command, ExitCode, ExitError, stringFlag } from "../args/index.ts";
+import { withManualPaths } from "../manual-path.ts";
 import { readerOf } from "../output/index.ts";
 import type { UtilityContext } from "./context.ts";
 import { mayBeInUse } from "./snapshot-status-command.ts";
@@ -33,9 +34,9 @@ The revision is raised, and the archive continues without a promotion.
 The member must be running. The command shows what it will do, and asks for confirmation on a terminal.
 It succeeds once the recovery is durable and the member serves clients.
 
-The member rejects the request if it still has a leader, if any of its peers does, or if the archive is still
-receiving writes. A self-managed member also rejects it if a peer has a more recent log, or is also recovering
-the quorum. In any other cluster, choose the survivor with the highest Raft index, and stop the others.
+Start every member that still has data first. The member compares their logs with its own, and if another one is
+more recent, rejects the request and names that member. It also rejects the request if it or a peer has a leader,
+if the archive is still receiving writes, or if a self-managed peer is also recovering the quorum.
 
 Wipe the disks of the removed members, or make sure that those members never start while the surviving member
 is down. Otherwise they may form a separate quorum with their old data, and any writes that they acknowledge
@@ -83,7 +84,7 @@ export const recoverQuorumCommand: Command<UtilityContext> = {
     const asks = io.stdin.isTTY === true && !flags.flag("yes");
     let shown = "";
     const onPlan = (text: string): void => {
-      if (text !== shown) io.stdout.write(text);
+      if (text !== shown) io.stdout.write(withManualPaths(text));
       shown = text;
     };
     const request = async (isPreview: boolean): Promise<void> => {

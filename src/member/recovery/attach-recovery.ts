@@ -2,6 +2,7 @@
 import type { RunningMember } from "../running-member.ts";
 import type { Start } from "../start-member.ts";
 import { checkManualPeers } from "./manual-peers.ts";
+import { serveLogEnd } from "./peer-logs.ts";
 import { watchRequests } from "./watch-requests.ts";
 
 /** Ends the member once it has accepted a request. */
@@ -11,6 +12,7 @@ export function attachRecovery(
 ): void {
   if (config["in-memory"] || peers.settings?.followsEtcd === true) return;
   const { member } = running;
+  serveLogEnd(member);
   watchRequests({
     member,
     archive: archive?.files ?? null,

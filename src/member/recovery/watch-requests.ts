@@ -1,9 +1,11 @@
 /** Waits for a request to recover the quorum, and decides on it while the member is running. */
 import { type ArchiveFiles, RECOVERY_REVISIONS_MIN } from "../../archive/index.ts";
 import { memberPaths, REPLACED_MEMBER } from "../../base/member-paths.ts";
+import { logEndText } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
+import { comparePeerLogs, type LogComparison } from "./peer-logs.ts";
 import { planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import { RecoveryFiles } from "./recovery-files.ts";
 import type { Inspection, RecoveryChanges, Target } from "./survivor-archive.ts";
@@ -83,10 +85,13 @@ async function decide(
   }
   if (parts.isStopping()) return null;
   // The archive may be slow, and the state of the peers must be recent when the member decides.
+  const logs = await comparePeerLogs(member);
+  if (parts.isStopping()) return null;
   const obstacle = await parts.checkPeers(isPreview);
   if (parts.isStopping() || files.expiryMs() !== expiryMs) return null;
   if (hasLeader(member) || node.raft.lastIndex !== lastIndex) return HAS_LEADER;
   if (obstacle !== null) return obstacle;
+  if (logs.error !== null) return logs.error;
   if (lastIndex === 0) return "this member has no data";
   const plan = planRecovery({
     archive: inspection.view,
@@ -110,7 +115,7 @@ async function decide(
     revision,
     revisionBump: canRaise ? Math.max(RECOVERY_REVISIONS_MIN, unseen) : 0,
   };
-  const text = describePlan(member, plan, inspection, recovery);
+  const text = describePlan(member, plan, inspection, recovery, logs);
   files.describe(text);
   if (isPreview || !files.accept()) return null;
   const message = "recovering the quorum at an operator's request; removing all other members";
@@ -123,12 +128,14 @@ function describePlan(
   plan: RecoveryPlan,
   { view }: Inspection,
   { revisionBump, restores }: AcceptedRecovery,
+  logs: LogComparison,
 ): string {
   const others = state.membership.members().filter(({ id }) => id !== memberId);
   const names = others.map(({ id, name }) => name || hexId(id)).join(", ") || "none";
   const revision = state.store.revision();
   const lines = [
-    `Survivor: ${options.name}, at revision ${revision}. Its log ends at entry ${node.raft.lastIndex}.`,
+    `Survivor: ${options.name}, at revision ${revision}. Its log ends at ${logEndText(node.raft)}.`,
+    ...logs.lines,
     `Members to remove: ${names}.`,
   ];
   if (view.kind !== "timeline" || plan.kind === "detach") {

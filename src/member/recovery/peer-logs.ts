@@ -1,0 +1,68 @@
+/** Compares a survivor's log with those of the peers that it is connected to. */
+import * as z from "zod/mini";
+import { EMPTY_BYTES, utf8, utf8Text } from "../../base/bytes.ts";
+import type { PeerAnswer } from "../../peer/index.ts";
+import { type LogEnd, outdatedLogError } from "../../self-managed/index.ts";
+import type { Member } from "../../server/index.ts";
+import { hexId } from "../../state/cluster/index.ts";
+
+const LOG_END_REQUEST = "log-end";
+const LOG_END = z.object({ lastTerm: z.number(), lastIndex: z.number() });
+const TIMEOUT_MS = 5000;
+
+export interface LogComparison {
+  /** Names the peer that must recover the quorum instead; null if no peer has a more recent log. */
+  readonly error: string | null;
+  /** Lines for the preview, which say whose logs were compared. */
+  readonly lines: readonly string[];
+}
+
+export function serveLogEnd({ edge, node }: Member): void {
+  edge.answerPeers(LOG_END_REQUEST, (_from, _body, respond) => {
+    const { lastTerm, lastIndex } = node.raft;
+    respond({ status: 0, body: utf8(JSON.stringify({ lastTerm, lastIndex })) });
+  });
+}
+
+export async function comparePeerLogs(member: Member): Promise<LogComparison> {
+  const { state, memberId, node, options } = member;
+  const { transport } = options;
+  const connected = state.membership
+    .members()
+    .filter(({ id }) => id !== memberId && !Number.isNaN(transport.activeSinceMs(id)));
+  const reported: (LogEnd & { name: string })[] = [];
+  const silent: string[] = [];
+  const responses = connected.map(
+    ({ id }) =>
+      new Promise<PeerAnswer | null>((resolve) =>
+        transport.request(id, LOG_END_REQUEST, EMPTY_BYTES, TIMEOUT_MS, resolve),
+      ),
+  );
+  for (const [at, { id, name }] of connected.entries()) {
+    const end = decodeLogEnd(await responses[at]!);
+    if (end === null) silent.push(name || hexId(id));
+    else reported.push({ ...end, name: name || hexId(id) });
+  }
+  const lines = [
+    reported.length > 0
+      ? `Compared: no log is more recent on ${reported.map(({ name }) => name).join(", ")}.`
+      : "Compared: no other member has reported its log. If one still has its data, start it first.",
+  ];
+  if (silent.length > 0) {
+    lines.push(
+      `Warning: the log of ${silent.join(", ")} is unknown, and may have writes that this member lacks. ` +
+        'To compare the logs yourself, see "Force a new cluster" in docs/reference/offline-recovery.md.',
+    );
+  }
+  return { error: outdatedLogError(node.raft, reported), lines };
+}
+
+/** Returns null after a timeout, and for a peer that runs an earlier release or has no disk. */
+function decodeLogEnd(response: PeerAnswer | null): LogEnd | null {
+  if (response?.status !== 0) return null;
+  try {
+    return LOG_END.parse(JSON.parse(utf8Text(response.body)));
+  } catch {
+    return null;
+  }
+}
