@@ -252,6 +252,11 @@ until cairn archive test-restore ${ARCHIVE} --revision 4; do sleep 0.2; done`,
         with: { "etcd.db": "etcd.db --yes" },
         says: /1 key added: .*\/app\/size/,
       },
+      "cairn ctl undelete --exact": {
+        before: "etcdctl put /app/color bad; etcdctl put /app/extra 1",
+        with: { "10m --yes": "$revision --yes; etcdctl get --prefix /app/ | xargs" },
+        says: /^\/app\/color \w+(?<!bad) \/app\/size 42$/m,
+      },
       "cairn ctl undelete": {
         before: `revision=$(etcdctl get any -w fields | awk '/"Revision"/ { print $3 }')
 etcdctl del /app/ --prefix`,
