@@ -93,6 +93,7 @@ export function memberOptions(
     compactionPace: compactionPaceOf(config),
     entriesPerSnapshot: config["snapshot-count"],
     catchupEntries: config["snapshot-catchup-entries"],
+    isCatchupAutomatic: config.isCatchupAutomatic,
     snapshotFilesMax: config["max-snapshots"],
     walSegmentsMax: config["max-wals"],
     progressIntervalMs: config["watch-progress-notify-interval"],
