@@ -1,8 +1,6 @@
 // Rate limits that many servers share: a user gets 5 calls in each window, whatever server they reach.
-import { startMember } from "cairn-kv/member";
+import { open } from "cairn-kv";
 
-// A store in memory for this example. A service calls connect("http://…") of cairn-kv/client.
-const member = await startMember();
 const CALLS_MAX = 5;
 
 /** A user's first call begins a window of one minute. The store deletes the counter when the window is over. */
@@ -10,7 +8,9 @@ async function allows(kv, user) {
   return (await kv.increment(`limits/${user}`, 1, { ttl: "1m" })) <= CALLS_MAX;
 }
 
-const servers = [1, 2, 3].map(() => member.connect());
+// A store in memory for this example. A service opens a directory, or the address of a cluster.
+// Each call writes a version of its counter, and the store keeps old versions for a minute.
+const servers = await Promise.all([1, 2, 3].map(() => open(":memory:", { history: "1m" })));
 const allowed = { ann: 0, bob: 0 };
 async function call(user, number) {
   if (await allows(servers[number % servers.length], user)) allowed[user]++;
@@ -22,4 +22,3 @@ await Promise.all(calls);
 console.log(`ann made 12 calls and got ${allowed.ann}; bob made 3 and got ${allowed.bob}`);
 if (allowed.ann < CALLS_MAX || allowed.bob !== 3) throw new Error("the limit is wrong");
 await Promise.all(servers.map((kv) => kv.close()));
-await member.stop();

@@ -1,10 +1,11 @@
 // Sessions that many servers share: a session ends when it has been idle for 30 minutes, or when its user logs out.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { startMember } from "cairn-kv/member";
+import { open } from "cairn-kv";
 
-// A store in memory for this example. A service calls connect("http://…") of cairn-kv/client.
-const member = await startMember();
+// A store in memory for this example. A service opens a directory, or the address of a cluster.
+// Ended sessions are removed from the store's history after an hour.
+const clients = await Promise.all([1, 2].map(() => open(":memory:", { history: "1h" })));
 
 function sessionStore(kv) {
   const sessions = kv.namespace("sessions/");
@@ -47,7 +48,7 @@ function sessionStore(kv) {
   };
 }
 
-const [first, second] = [1, 2].map(() => sessionStore(member.connect()));
+const [first, second] = clients.map(sessionStore);
 const add = (item) => (data) => ({ ...data, cart: [...data.cart, item].sort() });
 
 const guest = await first.create({ cart: [] });
@@ -64,4 +65,4 @@ await first.destroy(ann);
 assert.equal(await second.update(ann, add("cake")), false);
 assert.equal(await second.load(ann), null);
 assert.deepEqual(await first.load(await first.logIn(undefined, "bob")), { user: "bob" });
-await member.stop();
+await Promise.all(clients.map((kv) => kv.close()));

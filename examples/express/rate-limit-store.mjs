@@ -1,4 +1,5 @@
 // A store for express-rate-limit: app.use(rateLimit({ store: new RateLimitStore(kv), windowMs: 1000, limit: 5 }))
+// Get the client with open("./store", { history: "1h" }), so that old counts do not fill the store.
 export class RateLimitStore {
   #counters;
   #ttl;

@@ -1,4 +1,5 @@
 // A store for express-session: app.use(session({ store: new SessionStore(kv), secret, resave: false }))
+// Get the client with open("./store", { history: "1h" }), so that old sessions do not fill the store.
 import session from "express-session";
 
 export class SessionStore extends session.Store {

@@ -30,5 +30,8 @@ export const LOCAL_ORIGIN = "http://localhost";
  */
 export const CONTROL_SUFFIX = ".control";
 
+/** Begins the line with which a shared member reports each change of the number of its programs. */
+export const PROGRAMS_PREFIX = "programs ";
+
 /** File in a data directory that contains the URL of its shared member, for tools such as `cairn ctl`. */
 export const ENDPOINT_FILE = "member/endpoint";

@@ -1,5 +1,6 @@
 /** The programs that use a shared member. `CONTROL_SUFFIX` describes the protocol. */
 import type { Socket } from "node:net";
+import { PROGRAMS_PREFIX } from "../../base/embedding.ts";
 import { CAIRN_VERSION } from "../../base/version.ts";
 
 /** Time for which the member waits for another program after the last one has exited. */
@@ -51,7 +52,9 @@ export class AttachedPrograms {
     });
     socket.on("error", () => {}); // The event "close" follows.
     socket.on("close", () => {
-      if (!this.#attached.delete(socket) || this.#attached.size > 0) return;
+      if (!this.#attached.delete(socket)) return;
+      this.#announceCount();
+      if (this.#attached.size > 0) return;
       this.#member.onUnattended();
       this.#linger = setTimeout(() => this.#member.stop(), LINGER_MS);
     });
@@ -82,12 +85,18 @@ export class AttachedPrograms {
     this.#attached.add(socket);
     socket.write(`${CAIRN_VERSION}\n${this.#backlog}`);
     this.#backlog = "";
+    if (this.#attached.size > 1) this.#announceCount();
+  }
+
+  #announceCount(): void {
+    for (const socket of this.#attached) socket.write(`${PROGRAMS_PREFIX}${this.#attached.size}\n`);
   }
 
   #dismiss(socket: Socket): void {
     if (this.#attached.size === 1) this.#member.stop();
     else {
       this.#attached.delete(socket);
+      this.#announceCount();
       socket.end();
     }
   }

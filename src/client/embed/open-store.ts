@@ -3,6 +3,7 @@ import type { EmbeddedLink } from "../index.ts";
 import type { ConnectOptions, Kv } from "../public/index.ts";
 import { keepAliveDuring } from "./clock.ts";
 import { connectStore } from "./connect-store.ts";
+import { setHistory } from "./set-history.ts";
 
 /** A running member that does not keep the program alive. */
 export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
@@ -15,6 +16,8 @@ export interface StoreMember extends Pick<EmbeddedLink, "awaitsReturn"> {
   verify?(): void;
   /** Throws if the data is gone, so that a restart would continue with an empty store. */
   checkRestart?(): void;
+  /** Returns whether another program is attached to the member. */
+  isShared?(): boolean;
   /** Stops the member, unless other programs use it. */
   release(): Promise<void>;
 }
@@ -49,7 +52,7 @@ export class OpenStore {
   }
 
   /** Returns a client that can be closed without affecting the others. Closing the last one releases the member. */
-  async open(options: ConnectOptions | undefined): Promise<Kv> {
+  async open(options: ConnectOptions | undefined, history: string | null): Promise<Kv> {
     this.#openCount++;
     let kv: Kv;
     try {
@@ -71,6 +74,13 @@ export class OpenStore {
       return closed;
     };
     if (options?.signal?.aborted) await kv.close();
+    else if (history !== null) {
+      const isShared = (): boolean => this.#member?.isShared?.() ?? false;
+      await setHistory(kv, history, isShared).catch(async (error: unknown) => {
+        await kv.close();
+        throw error;
+      });
+    }
     return kv;
   }
 

@@ -2,9 +2,10 @@ import { lstatSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { CAIRN_VERSION } from "../../base/version.ts";
-import type { ConnectOptions, Kv } from "../public/index.ts";
+import type { Kv } from "../public/index.ts";
 import { connectStore } from "./connect-store.ts";
 import { checkStoreExists, storeIdOf } from "./directory-identity.ts";
+import { clusterOptions, type OpenOptions, splitOptions } from "./history-option.ts";
 import { type ParsedLocation, parseLocation, type StoreLocation, URL_SCHEME } from "./location.ts";
 import { MemberError } from "./member-error.ts";
 import { OpenStore, type StoreMember } from "./open-store.ts";
@@ -23,14 +24,15 @@ const REMOTE_OPTIONS = ["fetch"];
  * const kv = await open("./store"); // or "s3://bucket/store", "https://db.example:2379" or ":memory:"
  * await kv.put("greeting", "hello");
  */
-export async function open(location: StoreLocation, options?: ConnectOptions): Promise<Kv> {
+export async function open(location: StoreLocation, options?: OpenOptions): Promise<Kv> {
   const { kind, text } = parseLocation(location);
   const rejected = kind === "cluster" ? MEMBER_OPTIONS : [...MEMBER_OPTIONS, ...REMOTE_OPTIONS];
   const option = rejected.find((name) => Object(options)[name] !== undefined);
   if (option !== undefined) {
     throw new TypeError(`open does not take the option "${option}" here; use startMember instead`);
   }
-  if (kind === "cluster") return connectStore({ storeUrls: location }, options);
+  if (kind === "cluster") return connectStore({ storeUrls: location }, clusterOptions(options));
+  const { history, connectOptions } = splitOptions(options);
   const name = kind === "directory" ? realDirectory(text) : text;
   const stores = openStores();
   const store =
@@ -41,7 +43,7 @@ export async function open(location: StoreLocation, options?: ConnectOptions): P
       onClosed: () => stores.delete(name),
     });
   stores.set(name, store);
-  return store.open(options);
+  return store.open(connectOptions, history);
 }
 
 /** The stores are global, because a development server may evaluate this module again. */

@@ -1,7 +1,7 @@
 /** Attaches this program to the member of a directory, and starts that member if none is running. */
 import { existsSync, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { CONTROL_SUFFIX } from "../../base/embedding.ts";
+import { CONTROL_SUFFIX, PROGRAMS_PREFIX } from "../../base/embedding.ts";
 import { memberPaths } from "../../base/member-paths.ts";
 import { CAIRN_VERSION } from "../../base/version.ts";
 import { pause } from "../../io/index.ts";
@@ -91,10 +91,14 @@ function attach(directory: string, path: string): Promise<StoreMember | null> {
       socket.write(`${CAIRN_VERSION}\n`),
     );
     const printWarning = warningPrinter();
+    let programs = 1;
     let onLine = (version: string): void => {
-      onLine = printWarning;
+      onLine = (line) => {
+        if (line.startsWith(PROGRAMS_PREFIX)) programs = Number(line.slice(PROGRAMS_PREFIX.length));
+        else printWarning(line);
+      };
       if (version === CAIRN_VERSION) {
-        resolve(attachedMember(directory, path, socket));
+        resolve({ ...attachedMember(directory, path, socket), isShared: () => programs > 1 });
         return;
       }
       socket.destroy();

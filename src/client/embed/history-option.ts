@@ -1,0 +1,54 @@
+/** The option `history` of `open`. Edge runtimes load this file too, so it imports no part of the client. */
+import { scanDurationMs } from "../../base/duration.ts";
+import type { ConnectOptions, Duration } from "../public/index.ts";
+
+/**
+ * Options of `open`.
+ *
+ * @example
+ * const kv = await open("./sessions", { history: "1h" });
+ */
+export interface OpenOptions extends ConnectOptions {
+  /**
+   * Time for which overwritten and deleted values are kept, such as "1h". The store remembers it. By default, they are
+   * kept until the store is full. A cluster keeps its own setting.
+   */
+  readonly history?: Exclude<Duration, number> | undefined;
+}
+
+/** A store records the time of a write in seconds. */
+const HISTORY_MS_MIN = 1000;
+
+let hasWarnedOfCluster = false;
+
+/** Separates the checked option `history`, or null if it is not set, from the options of `connect`. */
+export function splitOptions(options: OpenOptions | undefined): {
+  readonly history: string | null;
+  readonly connectOptions: ConnectOptions | undefined;
+} {
+  const history: unknown = options?.history;
+  if (history === undefined || history === null || history === false) {
+    return { history: null, connectOptions: options };
+  }
+  const ms = typeof history === "string" ? scanDurationMs(history) : null;
+  if (typeof ms !== "number" || ms < HISTORY_MS_MIN) {
+    const given = typeof history === "string" ? JSON.stringify(history) : String(history);
+    throw new TypeError(
+      `history must be a duration with a unit, such as "1h", and at least one second, not ${given}`,
+    );
+  }
+  const { history: _history, ...connectOptions } = options!;
+  return { history: history as string, connectOptions };
+}
+
+/** Returns the options with which `open` connects to a cluster. */
+export function clusterOptions(options: OpenOptions | undefined): ConnectOptions | undefined {
+  const { history, connectOptions } = splitOptions(options);
+  if (history !== null && !hasWarnedOfCluster) {
+    hasWarnedOfCluster = true;
+    console.warn(
+      'cairn-kv: a cluster keeps its own setting auto-compaction-retention, so open ignores the option "history"',
+    );
+  }
+  return connectOptions;
+}
