@@ -75,6 +75,7 @@ describe.skipIf(process.platform !== "linux")("the image archive", () => {
       expect(lstatSync(join(root, "usr/local/bin", name)).mode).toBe(0o100755);
     }
     expect(statSync(join(root, "var/lib/etcd")).mode & 0o7777).toBe(0o1777);
+    expect(statSync(join(root, "tmp")).mode & 0o7777).toBe(0o1777);
   });
 
   test("does not depend on the umask", () => {

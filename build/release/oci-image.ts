@@ -22,8 +22,9 @@ import { inTemporaryDirectory, normalizeModes, packTar } from "./tar.ts";
 
 /** The user that images without a shell use by custom, for `--user` and `runAsUser`. */
 const NONROOT = 65532;
-/** Any user may make a data directory there, as in /tmp; the directory itself is then its owner's alone. */
-const DATA_PARENT_MODE = 0o1777;
+/** Any user may create a directory in these, which then belongs to that user alone. */
+const SHARED_DIRECTORIES = ["var/lib/etcd", "tmp"];
+const SHARED_MODE = 0o1777;
 const MEDIA = "application/vnd.oci.image";
 
 export interface ImageOptions {
@@ -149,7 +150,7 @@ function configOf(options: ImageOptions, layerDigest: string): object {
   };
 }
 
-/** Returns the layer as a tar: the programs, the C library, notices, a user, and the directory for data. */
+/** Returns the layer as a tar: the programs, the C library, notices, a user, and the writable directories. */
 function layerOf({ executable, cLibrary, documents, time }: ImageOptions): Uint8Array {
   return inTemporaryDirectory((work) => {
     const root = join(work, "root");
@@ -172,10 +173,9 @@ function layerOf({ executable, cLibrary, documents, time }: ImageOptions): Uint8
     const user = `nonroot:x:${NONROOT}:${NONROOT}:nonroot:/var/lib/etcd:/sbin/nologin`;
     write(root, "etc/passwd", `root:x:0:0:root:/:/sbin/nologin\n${user}\n`);
     write(root, "etc/group", `root:x:0:\nnonroot:x:${NONROOT}:\n`);
-    const data = join(root, "var/lib/etcd");
-    mkdirSync(data, { recursive: true });
+    for (const path of SHARED_DIRECTORIES) mkdirSync(join(root, path), { recursive: true });
     normalizeModes(root);
-    chmodSync(data, DATA_PARENT_MODE);
+    for (const path of SHARED_DIRECTORIES) chmodSync(join(root, path), SHARED_MODE);
     const outfile = join(work, "layer.tar");
     packTar({ directory: root, outfile, time });
     return readFileSync(outfile);

@@ -32,6 +32,9 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         seccompProfile: { type: RuntimeDefault }
+      volumes:
+        # Recovery commands need temporary files.
+        - { name: tmp, emptyDir: {} }
       containers:
         - name: etcd
           image: cairn:v0.6.0
@@ -56,6 +59,8 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: tmp, mountPath: /tmp }
           ports:
             - { name: client, containerPort: 2379 }
             - { name: http-metrics, containerPort: 2381 }

@@ -98,6 +98,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # Recovery commands need temporary files, and only the data volume is writable.
+            - { name: TMPDIR, value: /var/lib/etcd }
             # For `kubectl exec cairn-0 -- etcdctl …`.
             - { name: ETCDCTL_ENDPOINTS, value: "https://127.0.0.1:2379" }
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }

@@ -76,7 +76,12 @@ spec:
         - name: etcd-certs
           mountPath: /etc/kubernetes/pki/etcd
           readOnly: true
+        - name: tmp
+          mountPath: /tmp
   volumes:
+    # Recovery commands need temporary files.
+    - name: tmp
+      emptyDir: {}
     - name: etcd-data
       hostPath: { path: /var/lib/etcd, type: DirectoryOrCreate }
     - name: etcd-certs

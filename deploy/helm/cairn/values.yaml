@@ -30,7 +30,7 @@ resources:
 persistence:
   # With false, the members use an emptyDir, and archive.url is required.
   enabled: true
-  # At least twice the quota. The README describes how to increase it later.
+  # Four times the quota. The README describes how to increase it later.
   size: 8Gi
   # The default storage class is used if this is empty.
   storageClass: ""

@@ -1,10 +1,10 @@
 /** Provides the temporary directory into which `test-restore` and `rollback` restore. */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { BunDisk } from "../../io/bun/index.ts";
-import { badArguments, ExitCode, ExitError, type FlagSet } from "../args/index.ts";
+import { badArguments, type FlagSet } from "../args/index.ts";
+import { makeTemporaryDirectory } from "../temporary-directory.ts";
 import { removeUnlessFinished } from "../util/restore/unfinished-output.ts";
+
+const ADVICE = "use --directory to choose another location";
 
 /** Creates the directory that --directory names, or a temporary one, and always removes it afterwards. */
 export async function withScratchDirectory<Result>(
@@ -17,21 +17,10 @@ export async function withScratchDirectory<Result>(
   let result: Result | undefined;
   await removeUnlessFinished(disk, async (output) => {
     if (given !== "") output.makeDirectory(given);
-    const directory = given === "" ? makeTemporaryDirectory() : given;
+    const directory = given === "" ? makeTemporaryDirectory("cairn-rehearsal-", ADVICE) : given;
     output.addCreated(directory);
     result = await work(directory);
     output.remove();
   });
   return result!;
-}
-
-function makeTemporaryDirectory(): string {
-  try {
-    return mkdtempSync(join(tmpdir(), "cairn-rehearsal-"));
-  } catch (error) {
-    throw new ExitError(
-      ExitCode.error,
-      `${(error as Error).message}; use --directory to choose another location`,
-    );
-  }
 }

@@ -122,14 +122,14 @@ function scenariosOf(cluster: Cluster) {
       await expectCluster(3);
     },
     async "the quota and the volumes grow"() {
-      await assert.rejects(shell(`${UPGRADE} --set quota=8Gi,persistence.size=16Gi`), /Growing/);
+      await assert.rejects(shell(`${UPGRADE} --set quota=8Gi,persistence.size=32Gi`), /Growing/);
       await documented("kubectl patch pvc");
       await expectCluster(3);
       assert.match(
         await shell("kubectl get pod cairn-0 -o yaml"),
         /quota-backend-bytes=8589934592/,
       );
-      assert.match(await shell("kubectl get pvc data-cairn-2 -o yaml"), /storage: 16Gi/);
+      assert.match(await shell("kubectl get pvc data-cairn-2 -o yaml"), /storage: 32Gi/);
     },
     async "a rollback across the growth removes no member, and works without the StatefulSet"() {
       const [{ revision }] = JSON.parse(await shell("helm list --output json"));

@@ -84,6 +84,13 @@ test.each(CONTAINERS)("%s starts this version with its flags", (_file, container
   expect(parseArguments(flags)).not.toBeInstanceOf(ConfigProblem);
 });
 
+test.each(MANIFESTS)("%s has a writable directory for temporary files", (file) => {
+  const [{ env = [], volumeMounts = [] }] = containersOf(file);
+  const directory = env.find(({ name }) => name === "TMPDIR")?.value ?? "/tmp";
+  const writable = volumeMounts.filter(({ readOnly }) => !readOnly);
+  expect(writable.map(({ mountPath }) => mountPath)).toContain(directory);
+});
+
 test.each(Object.entries(WITHOUT_DISK))("the limits of %s fit each other", (_file, container) => {
   const config = makeConfig(parseArguments(container.command.slice(1)).given).config;
   const memoryBytes =

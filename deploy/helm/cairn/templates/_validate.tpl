@@ -79,7 +79,7 @@
 {{- $limit := get (include "cairn.resources" . | fromJson).limits "ephemeral-storage" -}}
 {{- with ternary .Values.persistence.size $limit $hasVolumes -}}
   {{- if lt (include "cairn.quantity" . | float64) (mulf 2 (include "cairn.quotaBytes" $ | float64)) -}}
-    {{- fail (printf "%s must be at least twice the quota, to hold a snapshot beside the database" $key) -}}
+    {{- fail (printf "%s must be at least twice the quota, to hold a snapshot beside the database; make it four times the quota, so that restores and restore tests have room too" $key) -}}
   {{- end -}}
 {{- end -}}
 {{- if and .Values.exportToEtcd.enabled (not (and .Values.paused $hasVolumes)) -}}

@@ -1,6 +1,5 @@
 /** Restores a moment from an archive into a temporary file, and reads keys from there. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import {
   decodeKeyValue,
@@ -21,6 +20,7 @@ import { Lessor } from "../../../state/lease/index.ts";
 import { errorOfRevision, KeyExpiries, pendingRange } from "../../../state/machine/index.ts";
 import { openArchiveOf } from "../../archive/open-archive-of.ts";
 import { ExitCode, ExitError, type FlagSet } from "../../args/index.ts";
+import { makeTemporaryDirectory } from "../../temporary-directory.ts";
 import { openFileDatabase, openFileStore } from "../../util/database/file-store.ts";
 import type { ControlContext } from "../context.ts";
 import type { Session } from "../session.ts";
@@ -53,7 +53,7 @@ export async function openArchivedState(
   const { disk, clock, onInterrupt } = context;
   const { files } = await openArchiveOf(flags, place.url, clock, place.endpoint);
   const clusterId = (await client.maintenance.status({}, bounded)).header!.cluster_id;
-  const directory = mkdtempSync(join(tmpdir(), "cairn-archive-"));
+  const directory = makeTemporaryDirectory("cairn-archive-");
   const remove = () => rmSync(directory, { recursive: true, force: true });
   const forget = onInterrupt(() => {
     remove();

@@ -1,5 +1,5 @@
 /** The files and streams of `export`, `import` and `undelete`. */
-import { constants, mkdtempSync, rmSync } from "node:fs";
+import { constants, rmSync } from "node:fs";
 import {
   access,
   type FileHandle,
@@ -17,6 +17,7 @@ import { fileErrorText } from "../../../base/file-error-text.ts";
 import type { ImportFile } from "../../../transfer/index.ts";
 import { ExitCode, ExitError } from "../../args/index.ts";
 import type { CommandInput } from "../../output/index.ts";
+import { makeTemporaryDirectory } from "../../temporary-directory.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 /** Values may be secrets. */
@@ -119,7 +120,7 @@ async function* encodeItems(items: AsyncIterable<unknown>): AsyncGenerator<Uint8
 
 /** Copies a stream into a temporary file that has no name, so that nothing is left behind. */
 async function spool(input: CommandInput): Promise<FileHandle> {
-  const directory = mkdtempSync(join(tmpdir(), "cairn-import-"));
+  const directory = makeTemporaryDirectory("cairn-import-");
   const path = join(directory, "input");
   const file = await onFile("open", path, open(path, "wx+", OWNER_ONLY));
   rmSync(directory, { recursive: true, force: true });
