@@ -42,6 +42,9 @@ export interface MemberSample {
   readonly quotaBytes: number;
   /** Estimated size of the history that --compact-when-full can remove; 0 without that setting. */
   readonly reclaimableBytes: number;
+  readonly space: SpaceBreakdown;
+  /** Whether the member rejects writes, because its disk is almost full. */
+  readonly isDiskFull: boolean;
   /** Unix time at which the member last requested a compaction because it was full, or 0. */
   readonly compactedWhenFullSeconds: number;
   readonly compactionsWhenFullTotal: number;
@@ -247,4 +250,19 @@ export interface ScrubStatistics {
   readonly passes: number;
   /** Unix time at which the latest pass finished; 0 before the first. */
   readonly finishedSeconds: number;
+}
+
+/** What uses a member's space. The first four add up to the database's size in use. */
+export interface SpaceBreakdown {
+  /** Current keys and values. */
+  readonly liveBytes: number;
+  /** Older versions and deletions. */
+  readonly historyBytes: number;
+  readonly leaseBytes: number;
+  /** Idempotency records, users, roles and the unused parts of pages. */
+  readonly otherBytes: number;
+  /** Free pages that open snapshots keep from being reused. */
+  readonly pinnedBytes: number;
+  /** Files of the write-ahead log. */
+  readonly logBytes: number;
 }

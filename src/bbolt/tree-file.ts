@@ -19,7 +19,7 @@ import { ReadTransaction } from "./read-transaction.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 import type { TreeDamage } from "./tree-damage.ts";
 import type { UsageMap } from "./usage-map.ts";
-import { type WriterHost, WriteTransaction } from "./write-transaction.ts";
+import { growthStepBytes, type WriterHost, WriteTransaction } from "./write-transaction.ts";
 
 export interface TreeFileOptions {
   readOnly?: boolean;
@@ -149,6 +149,21 @@ export class TreeFile {
     const next = this.#writer ?? this.#committing ?? this.#meta;
     const tailPages = Math.max(0, this.#meta.pageCount - next.pageCount);
     return (this.#freelist.freePages + this.#freelist.pendingPages + tailPages) * this.pageBytes;
+  }
+
+  /** Length of the file, including the room that is allocated in advance. */
+  fileBytes(): number {
+    return this.#file.sizeBytes;
+  }
+
+  /** Room that the file allocates in advance when it next grows. */
+  growthStepBytes(): number {
+    return growthStepBytes(this.#meta.pageCount, this.pageBytes);
+  }
+
+  /** Size of the pages that are no longer used, but cannot be reused yet. */
+  pendingBytes(): number {
+    return this.#freelist.pendingPages * this.pageBytes;
   }
 
   /** Size of the cached pages. */

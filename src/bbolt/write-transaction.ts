@@ -44,6 +44,13 @@ const GROWTH_BYTES_MIN = 1 << 20;
 const GROWTH_BYTES_MAX = 16 << 20;
 const GROWTH_DIVISOR = 8;
 
+/** Returns the room beyond its pages that a file gets when it grows. */
+export function growthStepBytes(pageCount: number, pageBytes: number): number {
+  const part = (pageCount * pageBytes) / GROWTH_DIVISOR;
+  const step = Math.min(Math.max(part, GROWTH_BYTES_MIN), GROWTH_BYTES_MAX);
+  return Math.ceil(step / pageBytes) * pageBytes;
+}
+
 /** Cost of turning a page into a node, and of encoding it again. */
 const CHANGED_PAGE_UNITS = 10;
 
@@ -310,9 +317,7 @@ export class WriteTransaction implements WriterStore {
   }
 
   #growthStep(): number {
-    const part = (this.#pageCount * this.pageBytes) / GROWTH_DIVISOR;
-    const step = Math.min(Math.max(part, GROWTH_BYTES_MIN), GROWTH_BYTES_MAX);
-    return Math.ceil(step / this.pageBytes) * this.pageBytes;
+    return growthStepBytes(this.#pageCount, this.pageBytes);
   }
 
   #growth(): number {

@@ -3,12 +3,18 @@
  * closed.
  */
 import type { BucketReader, ReadTransaction, SnapshotReader } from "../bbolt/index.ts";
+import { DiskError } from "../io/index.ts";
 import { type BucketName, bucketNameBytes, META_CONSISTENT_INDEX, META_TERM } from "./buckets.ts";
 import { DatabaseDamage } from "./database-damage.ts";
 import { numberOf } from "./revision-key.ts";
 import { RevisionRows } from "./revision-rows.ts";
 
 export class DatabaseSnapshot {
+  /** Number of reads of the stream, which shows whether a transfer makes progress. */
+  reads = 0;
+  /** Called after `revoke`. */
+  onRevoked: () => void = () => {};
+  #isRevoked = false;
   readonly #read: ReadTransaction;
   readonly #stream: SnapshotReader;
   readonly #path: string;
@@ -43,12 +49,21 @@ export class DatabaseSnapshot {
    * Fills target[offset, offset + length) with the next bytes. Returns their number, 0 at the end.
    */
   read(target: Uint8Array, offset = 0, length: number = target.length - offset): number {
+    this.#beginRead();
     return this.#stream.read(target, offset, length);
   }
 
   /** Reads from any position, and does not move the stream. */
   readAt(position: number, target: Uint8Array): number {
+    this.#beginRead();
     return this.#stream.readAt(position, target);
+  }
+
+  #beginRead(): void {
+    if (this.#isRevoked) {
+      throw new DiskError("read", this.#path, "ETIMEDOUT", "the transfer stalled and was ended");
+    }
+    this.reads++;
   }
 
   /** Returns the value of a key in this state. */
@@ -82,7 +97,15 @@ export class DatabaseSnapshot {
     return this.#read;
   }
 
+  /** Releases the state before its holder does. Further reads of the stream throw DiskError. */
+  revoke(): void {
+    this.close();
+    this.#isRevoked = true;
+    this.onRevoked();
+  }
+
   close(): void {
+    if (this.#isRevoked) return;
     this.#read.close();
     this.#closed();
   }

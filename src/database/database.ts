@@ -47,6 +47,7 @@ export class Database extends BatchedBuckets {
   #isFrozen = false;
   #onDamage: (damage: TreeDamage) => void = () => {};
   #snapshots = 0;
+  readonly #transfers = new Set<DatabaseSnapshot>();
   #cachePart = 1;
   #soon: ((fire: () => void) => void) | null = null;
   #onStage: (stage: CommitStage) => void = () => {};
@@ -217,6 +218,25 @@ export class Database extends BatchedBuckets {
     return this.tree.sizeBytes();
   }
 
+  /** Returns the length of the file, which is allocated in steps and can exceed `sizeBytes`. */
+  fileBytes(): number {
+    return this.tree.fileBytes();
+  }
+
+  growthStepBytes(): number {
+    return this.tree.growthStepBytes();
+  }
+
+  /** Returns the size of the free pages that open snapshots keep from being reused. */
+  pinnedBytes(): number {
+    return this.#snapshots === 0 ? 0 : this.tree.pendingBytes();
+  }
+
+  /** The open snapshots whose progress depends on a client, a peer or the archive. */
+  get transfers(): ReadonlySet<DatabaseSnapshot> {
+    return this.#transfers;
+  }
+
   /** Returns the memory that the page cache holds. */
   cachedBytes(): number {
     return this.tree.cachedBytes();
@@ -231,17 +251,20 @@ export class Database extends BatchedBuckets {
     return this.#snapshots;
   }
 
-  /** Opens a snapshot of the last committed state. */
-  openSnapshot(): DatabaseSnapshot {
+  /** Opens a snapshot of the last committed state. A transfer may be revoked if it stalls, but a scan never is. */
+  openSnapshot(purpose: "transfer" | "scan" = "transfer"): DatabaseSnapshot {
     this.#snapshots++;
     const tree = this.tree;
     const read = tree.beginRead();
     const stream = tree.snapshotReader(read, bucketNameBytes("key"));
-    return new DatabaseSnapshot(read, stream, this.path, () => {
+    const snapshot: DatabaseSnapshot = new DatabaseSnapshot(read, stream, this.path, () => {
       this.#snapshots--;
+      this.#transfers.delete(snapshot);
       // The file was replaced in the meantime, and this was its last reader.
       if (tree !== this.tree && tree.openReaders() === 0) tree.close();
     });
+    if (purpose === "transfer") this.#transfers.add(snapshot);
+    return snapshot;
   }
 
   /** Begins no further commit before `resume`. Calls `idle` when none is running. */

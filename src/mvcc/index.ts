@@ -6,7 +6,7 @@ export type {
 } from "./checkpoint/index.ts";
 export { CheckpointWriter } from "./checkpoint/index.ts";
 export type { CompactionResult } from "./compaction.ts";
-export { REVISION_LIMIT } from "./key-index/index.ts";
+export { REVISION_LIMIT, ROW_OVERHEAD_BYTES } from "./key-index/index.ts";
 export type { FoundKeys } from "./key-survey.ts";
 export type { KeyValueHash } from "./key-value-hash.ts";
 export { KeyValueHashTask } from "./key-value-hash.ts";

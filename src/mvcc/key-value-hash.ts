@@ -91,7 +91,7 @@ export class KeyValueHashTask {
       return null;
     }
     this.#compactRevision = compactRevision;
-    this.#snapshot = database.openSnapshot();
+    this.#snapshot = database.openSnapshot("scan");
     this.#rows = this.#snapshot.rows(0, 0);
     return this.#rows;
   }

@@ -5,6 +5,7 @@
 import { budget } from "../base/budget.ts";
 import { latin1Text } from "../base/bytes.ts";
 import { groupLength } from "../base/key-prefix.ts";
+import { ROW_OVERHEAD_BYTES } from "./key-index/index.ts";
 import type { StoreCore } from "./store-core.ts";
 
 export interface PrefixSpace {
@@ -17,8 +18,6 @@ export interface PrefixSpace {
 }
 
 const KEYS_MAX = 20_000;
-/** Bytes that a record takes beside its key and value, about. */
-const RECORD_BYTES = 50;
 /** Records that are read of deleted keys, of one prefix and in all. The others count as their average. */
 const RECORDS_PER_PREFIX_MAX = 20;
 const RECORDS_MAX = 200;
@@ -42,7 +41,6 @@ export class SpaceSample {
   #taken = 0;
   #found = 0;
   #bytes = 0;
-  #liveBytes = 0;
   /** Records that were read, of all prefixes. */
   readonly #read = new Sum();
 
@@ -85,11 +83,6 @@ export class SpaceSample {
     return largest.sort((a, b) => b.share - a.share);
   }
 
-  /** Returns the fraction of all bytes that a compaction of the whole history would keep. */
-  liveShare(): number {
-    return this.#liveBytes / Math.max(1, this.#bytes);
-  }
-
   #add(core: StoreCore, id: number): void {
     const { index } = core;
     const key = index.copyKey(id);
@@ -99,9 +92,8 @@ export class SpaceSample {
     this.#prefixes.set(prefix, sum);
     const older = index.olderCount(id);
     // Older records of a key are mostly as long as the newest.
-    let bytes = key.length + index.valueBytes(id) + RECORD_BYTES;
+    let bytes = key.length + index.valueBytes(id) + ROW_OVERHEAD_BYTES;
     if (index.isLive(id)) {
-      this.#liveBytes += bytes;
       bytes *= 1 + older;
       sum.keys++;
       this.#found++;

@@ -22,7 +22,7 @@ import { readRecord } from "./store-reads.ts";
 import { StoreView } from "./store-view.ts";
 import { CHANGE_DELETE, CHANGE_PUT, StoredChange } from "./stored-change.ts";
 import type { ChangeBatch, ChangeEvent, KeySpan } from "./types.ts";
-import { type Expiry, putVersionDeadline } from "./version-deadlines.ts";
+import { type Expiry, putVersionDeadline, VERSION_DEADLINE_BYTES } from "./version-deadlines.ts";
 
 const SUB_LIMIT = 2 ** 31;
 const NONE: ChangeEvent[] = [];
@@ -77,6 +77,7 @@ export class StoreTransaction {
     if (id === 0 || !index.isLive(id) || index.mod(id) === this.#main) return;
     budget.spend(CHANGE_UNITS);
     putVersionDeadline(database, this.#main, index.mod(id), index.sub(id), expiry);
+    index.sizes.supersededBytes += VERSION_DEADLINE_BYTES;
   }
 
   put(key: Uint8Array, value: Uint8Array, lease: bigint): void {

@@ -20,6 +20,7 @@ import {
   CheckpointWriter,
 } from "./checkpoint/index.ts";
 import { type CompactionResult, CompactionSweep } from "./compaction.ts";
+import type { RecordSizes } from "./key-index/index.ts";
 import { KeySurvey } from "./key-survey.ts";
 import { EMPTY_HASH, type KeyValueHash, KeyValueHashTask } from "./key-value-hash.ts";
 import type { PrefixTotals } from "./prefix-totals.ts";
@@ -423,6 +424,16 @@ export class Store implements PinnableChangeSource {
   /** Sets the size of the cache of packed records. */
   limitRecordCache(bytesMax: number): void {
     this.#core.blocks.setLimit(bytesMax);
+  }
+
+  /** Returns the running totals of the records' sizes. A received snapshot replaces the object. */
+  recordSizes(): Readonly<RecordSizes> {
+    return this.#core.index.sizes;
+  }
+
+  /** Returns the part of `indexBytes` that a compaction of the whole history would free. */
+  historyIndexBytes(): number {
+    return this.#core.index.historyBytes();
   }
 
   /** Returns the size of the key index in memory. */

@@ -19,6 +19,9 @@ export interface Expiry {
   readonly ttlMs: number;
 }
 
+/** Space that a row takes, counted twice because the pages of its bucket are half full. */
+export const VERSION_DEADLINE_BYTES = 100;
+
 const PREFIX = utf8("cairnExp");
 /** Sorts after the keys of all rows, and before every other name in the bucket that follows them. */
 const END = utf8("cairnExq");

@@ -10,7 +10,7 @@ export const SEGMENT_BYTES_MIN = 250_000;
 /** Time for which a segment should last at the current load. */
 const SEGMENT_MS = 60_000;
 /** A segment takes at most this fraction of the space that the log can use. */
-const DISK_SHARE = 1 / 16;
+export const SEGMENT_DISK_SHARE: number = 1 / 16;
 
 export class SegmentSizes {
   /** Size of the first segment, and of those of an idle log. */
@@ -43,7 +43,7 @@ export class SegmentSizes {
     this.#writtenAtCutBytes = writtenBytes;
     if (this.bytesMin === this.#configuredBytesMax) return this.bytesMin;
     const freeBytes = leastFreeBytes(this.#disk, [this.#directory]) ?? Number.POSITIVE_INFINITY;
-    const forDisk = Math.max(this.bytesMin, (freeBytes + logBytes) * DISK_SHARE);
+    const forDisk = Math.max(this.bytesMin, (freeBytes + logBytes) * SEGMENT_DISK_SHARE);
     this.bytesMax = Math.min(this.#configuredBytesMax, forDisk);
     const bytes = Math.min(forLoad, 2 * Math.max(segmentBytes, filledBytes), this.bytesMax);
     return Math.max(this.bytesMin, Math.floor(bytes / 8) * 8);

@@ -152,6 +152,12 @@ const MEMBER_ROWS: readonly Row<MemberSample>[] = [
     (s) => s.memoryLimitBytes,
   ],
   [
+    "cairn_disk_full",
+    "gauge",
+    "Whether the member is the only voter and rejects writes because its disk is almost full.",
+    (s) => +s.isDiskFull,
+  ],
+  [
     "cairn_memory_full",
     "gauge",
     "Whether the member rejects all writes because it has reached its memory limit.",
@@ -425,6 +431,16 @@ function labelledFamilies(member: () => MemberSample, process: () => ProcessSamp
           labels: [name, stage],
           value: +enabled,
         })),
+    ),
+    gauge(
+      "cairn_space_bytes",
+      "Estimated space of live keys, history, leases, other state, pinned pages and the log.",
+      ["kind"],
+      () => {
+        const { space } = member();
+        const kinds = ["live", "history", "lease", "other", "pinned", "log"] as const;
+        return kinds.map((kind) => ({ labels: [kind], value: space[`${kind}Bytes`] }));
+      },
     ),
     gauge("etcd_debugging_server_alarms", "Active alarms.", ["alarm_type", "server_id"], () =>
       member().alarms.map(({ memberId, type }) => ({

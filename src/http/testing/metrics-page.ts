@@ -27,6 +27,14 @@ function sampleSource(): MetricsSource & { counts: Record<string, number> } {
       isLearner: false,
       alarms: [{ memberId: 0xabn, type: "NOSPACE" }],
       divergedIds: [],
+      space: {
+        liveBytes: 1,
+        historyBytes: 2,
+        leaseBytes: 3,
+        otherBytes: 4,
+        pinnedBytes: 5,
+        logBytes: 6,
+      },
       prefixQuotas: [
         { prefix: "/a", limitBytes: 900, usedBytes: 800, refusedTotal: 7 },
         { prefix: "/b", limitBytes: 0, usedBytes: 5, refusedTotal: 0 },

@@ -11,6 +11,8 @@ import { clusterSummary } from "./summary.ts";
 const NOW_MS = Date.UTC(2026, 11, 1);
 const DAY_SECONDS = 24 * 3600;
 
+const NO_SPACE = { liveBytes: 0, historyBytes: 0, leaseBytes: 0, otherBytes: 0 };
+
 const REPORT: MemberReport = {
   version: "3.7.1",
   leader: 2n,
@@ -383,6 +385,28 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
         ["history", /was full/, /No action/],
       ],
     ],
+    [
+      "leases fill a store without keys",
+      {
+        ...report({ inUseBytes: 990, space: { ...NO_SPACE, leaseBytes: 900, otherBytes: 90 } }),
+        alarms: [{ memberID: 3n, alarm: AlarmType.NOSPACE }],
+      },
+      [
+        ["alarms", /exceeded its space quota/, /^Leases take most.*lease revoke/],
+        ["space", /holds 900 B of leases, 90 B of other state/, /^Leases take most/],
+      ],
+    ],
+    [
+      "other state nearly fills the store",
+      report({ inUseBytes: 900, space: { ...NO_SPACE, liveBytes: 100, otherBytes: 800 } }),
+      [["space", /800 B of other state/, /^Users, roles or idempotency records/]],
+    ],
+    [
+      "a single voter's disk is full",
+      report({ isDiskFull: true, space: { ...NO_SPACE, liveBytes: 100 } }),
+      [["room", /rejects writes, because its disk.*100 B of live keys/, /^Delete keys/]],
+    ],
+    ["history gives way to a small disk", report({ diskFreeBytes: 1e8, reclaimableBytes: 50 }), []],
     [
       "the memory limit is reached",
       report({ isMemoryFull: true }),

@@ -21,12 +21,14 @@ import {
   selfManagement,
   survivorOf,
 } from "./self-managed-checks.ts";
+import { contentsText, stateRemedy } from "./space-advice.ts";
 import { certificateRemedy } from "./unreachable.ts";
 
 const LAG_ENTRIES = 5000;
 const SPACE_PART = 0.8;
 /** Free space that the write-ahead log needs for a few more segments. The alert CairnDiskAlmostFull uses the same. */
 const LOG_RESERVE_BYTES = 256e6;
+const SMALL_LOG_BYTES = 16e6;
 const SYNC_SECONDS = 0.1;
 const CLOCK_MS = 2000;
 const FILES_PART = 0.8;
@@ -39,6 +41,8 @@ const HISTORY_REVISIONS = 100_000;
 /** Time for which a compaction by --compact-when-full is reported. */
 const COMPACTION_REPORT_MS = 3_600_000;
 const WAITING_EVENTS = 10_000;
+const RAISE_QUOTA = "raise the quota: cairn ctl config set quota-backend-bytes SIZE";
+const DELETE_KEYS = "Delete keys and compact (cairn ctl compaction REVISION)";
 const CHECK_PEER_URLS =
   "Check that the members can reach each other's peer URLs: cairn ctl member list -w table";
 
@@ -317,6 +321,13 @@ const alarms: ClusterCheck = {
       }
       if (alarm === AlarmType.NOSPACE) {
         const what = `The cluster rejects writes, because ${name} has exceeded its space quota.`;
+        const cleanup = member?.report ? stateRemedy(member.report) : null;
+        if (cleanup !== null) {
+          const remedy =
+            `${cleanup}, or ${RAISE_QUOTA}. ` +
+            "Without --compact-when-full, also run: cairn ctl alarm disarm";
+          return { severity: "fault", what, remedy };
+        }
         const remedy = reporting(facts).some(({ report }) => wasCompactedWhenFull(report, facts))
           ? "Either raise the quota (cairn ctl config set quota-backend-bytes SIZE), or delete keys. " +
             "With --compact-when-full, writes then resume by themselves."
@@ -346,16 +357,24 @@ const space = each(
     });
     const percent = Math.floor((100 * inUseBytes) / quotaBytes);
     const most = largest.length === 0 ? "" : ` Largest prefixes: ${largest.join(", ")}.`;
-    const what = `${memberName} uses ${percent}% of its ${byteSizeText(quotaBytes)} space quota.${most}`;
+    const what =
+      `${memberName} uses ${percent}% of its ${byteSizeText(quotaBytes)} space quota.` +
+      `${contentsText(report)}${most}`;
+    const state = stateRemedy(report);
+    if (state !== null) return { severity: "risk", what, remedy: `${state}, or ${RAISE_QUOTA}` };
     const first = facts.space.find(({ name, keys }) => name !== "" && keys > 0);
     const limit =
       first === undefined
         ? ""
         : ` To limit the largest prefix, run: cairn ctl quota set ${shellWord(first.name)} SIZE`;
-    const cleanup = wasCompactedWhenFull(report, facts)
+    const needsNoCompaction =
+      wasCompactedWhenFull(report, facts) ||
+      report.reclaimableBytes > 0 ||
+      report.space?.historyBytes === 0;
+    const cleanup = needsNoCompaction
       ? "Delete unused keys"
       : "Compact the history: cairn ctl compaction REVISION. Then delete unused keys";
-    const remedy = `${cleanup}, or raise the quota: cairn ctl config set quota-backend-bytes SIZE.${limit}`;
+    const remedy = `${cleanup}, or ${RAISE_QUOTA}.${limit}`;
     return { severity: "risk", what, remedy };
   },
 );
@@ -386,7 +405,7 @@ const history = each("history", "Is the history being compacted?", (report, name
       `The latest ${kept} revisions remain.`;
     const remedy =
       "No action is needed unless clients depend on older revisions. To keep more of them, " +
-      "raise the limit that the log names: quota-backend-bytes or memory-limit.";
+      "raise the limit that the log names: quota-backend-bytes, memory-limit or the size of the disk.";
     return { severity: "risk", what, remedy };
   }
   if (report.reclaimableBytes > 0) return null;
@@ -401,18 +420,12 @@ const history = each("history", "Is the history being compacted?", (report, name
   return { severity: "risk", what, remedy };
 });
 
-const memory = each(
-  "memory",
-  "Is there enough memory for more writes?",
-  ({ isMemoryFull }, name) => {
-    if (!isMemoryFull) return null;
-    const what = `${name} has reached its memory limit and rejects all writes.`;
-    const remedy =
-      "Delete keys and compact (cairn ctl compaction REVISION), or " +
-      "restart the member with a higher --memory-limit.";
-    return { severity: "fault", what, remedy };
-  },
-);
+const memory = each("memory", "Is there enough memory for more writes?", (report, name) => {
+  if (!report.isMemoryFull) return null;
+  const what = `${name} has reached its memory limit and rejects all writes.${contentsText(report)}`;
+  const remedy = `${stateRemedy(report) ?? DELETE_KEYS}, or restart the member with a higher --memory-limit.`;
+  return { severity: "fault", what, remedy };
+});
 
 const corruption = each("corruption", "Is every database file intact?", (report, name) => {
   if (report.corruption === null) return null;
@@ -442,11 +455,20 @@ const disk = each("disk", "Is the disk of the write-ahead log fast enough?", (re
 
 const room = each("room", "Does every disk have enough free space?", (report, name) => {
   const { diskFreeBytes, inUseBytes } = report;
-  const neededBytes = LOG_RESERVE_BYTES + inUseBytes;
+  if (report.isDiskFull) {
+    const what = `${name} rejects writes, because its disk is almost full.${contentsText(report)}`;
+    const remedy = `${stateRemedy(report) ?? DELETE_KEYS}, enlarge the disk, or remove other files from it.`;
+    return { severity: "fault", what, remedy };
+  }
+  // A small disk is enough for a member whose history gives way to it.
+  const logBytes =
+    report.reclaimableBytes > 0 ? Math.max(SMALL_LOG_BYTES, inUseBytes / 4) : Infinity;
+  const neededBytes = Math.min(LOG_RESERVE_BYTES, logBytes) + inUseBytes;
   if (diskFreeBytes === undefined || diskFreeBytes >= neededBytes) return null;
   const what =
     `The disk of ${name} has only ${byteSizeText(diskFreeBytes)} of free space, but should have ` +
-    `${byteSizeText(neededBytes)} for the log and a second copy of the database. A member exits when its disk is full.`;
+    `${byteSizeText(neededBytes)} for the log and a second copy of the database. ` +
+    "When the disk is full, a single voter rejects writes, and any other member exits.";
   const remedy =
     "Enlarge the disk, or remove other files from it. Do not delete the member's own files.";
   return { severity: "risk", what, remedy };

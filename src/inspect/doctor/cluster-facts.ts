@@ -1,6 +1,6 @@
 /** Facts that the checks look at. */
 import type { Management, PeerProblem } from "../../api/answers/index.ts";
-import type { AlarmMember, Expiry, SpaceUse } from "../../api/index.ts";
+import type { AlarmMember, Expiry, SpaceBreakdown, SpaceUse } from "../../api/index.ts";
 
 export interface PrefixUse {
   readonly prefix: string;
@@ -39,6 +39,10 @@ export interface MemberReport {
   readonly quotaBytes: number;
   /** Estimated size of the history that --compact-when-full can remove; 0 without that setting. */
   readonly reclaimableBytes: number;
+  /** Absent if the member does not report it. */
+  readonly space?: SpaceBreakdown | undefined;
+  /** Whether it rejects writes because its disk is almost full. */
+  readonly isDiskFull: boolean;
   /** Unix time at which the member last requested a compaction because it was full, or 0. */
   readonly compactedWhenFullSeconds: number;
   readonly prefixQuotas: readonly PrefixUse[];

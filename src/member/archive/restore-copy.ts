@@ -19,8 +19,9 @@ export interface CopyRequest {
   readonly signal: AbortSignal;
 }
 
-/** Space that the copy leaves to the member: two segments of its log. */
-const SPARE_DISK_BYTES = 128 << 20;
+/** Space that the copy leaves to the member: a quarter of the database's size, within these bounds. */
+const SPARE_DISK_BYTES_MIN = 16 << 20;
+const SPARE_DISK_BYTES_MAX = 128 << 20;
 /** Memory of a copy without keys. */
 const COPY_BYTES = 192 << 20;
 const CHECK_INTERVAL_MS = 50;
@@ -45,14 +46,17 @@ export async function restoreCopy(request: CopyRequest): Promise<Omit<StateHash,
   const { config, member, timeline, state } = request;
   const { options } = member;
   removeCopy(options.disk, config);
-  checkDisk(options, 2 * member.state.storage.database.sizeBytes());
+  const sizeBytes = member.state.storage.database.sizeBytes();
+  const spareBytes = Math.min(SPARE_DISK_BYTES_MAX, Math.max(SPARE_DISK_BYTES_MIN, sizeBytes / 4));
+  // The copy grows in steps, as the database does.
+  checkDisk(options, 1.25 * sizeBytes + spareBytes);
   checkMemory(options, COPY_BYTES + 2 * member.state.store.indexBytes());
   const flags = [
     `--timeline=${timeline}`,
     `--entry=${state.index}`,
     `--revision=${state.revision}`,
   ];
-  const check = (): void => checkDisk(options, 0);
+  const check = (): void => checkDisk(options, spareBytes);
   return JSON.parse(await restoreInChildProcess(request, copyDirectory(config), flags, check));
 }
 
@@ -120,11 +124,10 @@ export async function restoreInChildProcess(
 
 function checkDisk({ disk, dataDirectory }: Member["options"], neededBytes: number): void {
   const freeBytes = disk.freeBytes(dataDirectory);
-  const wanted = neededBytes + SPARE_DISK_BYTES;
-  if (freeBytes >= wanted) return;
+  if (freeBytes >= neededBytes) return;
   throw new Error(
     `not enough disk space for a restore test: ${byteSizeText(freeBytes)} are ` +
-      `free in ${dataDirectory}, and ${byteSizeText(wanted)} are needed`,
+      `free in ${dataDirectory}, and ${byteSizeText(neededBytes)} are needed`,
   );
 }
 

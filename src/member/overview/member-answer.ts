@@ -37,6 +37,17 @@ const FORM = z.object({
     inUseBytes: z.number(),
     quotaBytes: z.number(),
     reclaimableBytes: z._default(z.number(), 0),
+    space: z.optional(
+      z.object({
+        liveBytes: z.number(),
+        historyBytes: z.number(),
+        leaseBytes: z.number(),
+        otherBytes: z.number(),
+        pinnedBytes: z.number(),
+        logBytes: z.number(),
+      }),
+    ),
+    isDiskFull: z._default(z.boolean(), false),
     compactedWhenFullSeconds: z._default(z.number(), 0),
     prefixQuotas: z.array(
       z.object({ prefix: z.string(), limitBytes: z.number(), usedBytes: z.number() }),

@@ -48,6 +48,8 @@ export function ownAnswer(
       inUseBytes: sample.databaseBytesInUse,
       quotaBytes: Number.isFinite(sample.quotaBytes) ? sample.quotaBytes : 0,
       reclaimableBytes: sample.reclaimableBytes,
+      space: sample.space,
+      isDiskFull: sample.isDiskFull,
       compactedWhenFullSeconds: sample.compactedWhenFullSeconds,
       prefixQuotas: [...sample.prefixQuotas],
       revision: sample.currentRevision,

@@ -210,8 +210,8 @@ export const clustering = [
     "compact-when-full",
     "bool",
     "false",
-    "cairn: when a write would exceed the quota, compact the older half of the history " +
-      "instead of rejecting the write. Implies --auto-disarm.",
+    "cairn: compact the older half of the history before it fills the quota, " +
+      "the disk or the memory limit. Implies --auto-disarm.",
   ),
   row(
     "auto-disarm",

@@ -68,6 +68,7 @@ export class BlockDecoder {
     let reference = 0;
     let length = 0;
     let slot = ELSEWHERE;
+    let allKeyBytes = 0;
     for (let id = load.id + 1, last = load.id + entries; id <= last; id++) {
       let shared = bytes[at++]!;
       if (shared >= 128) {
@@ -81,6 +82,7 @@ export class BlockDecoder {
       }
       if (shared > length || shared + suffix === 0 || at + suffix > this.#end) return WRONG;
       length = shared + suffix;
+      allKeyBytes += length;
       const units = (length + 9) >>> 3;
       const isPlain = length <= PLAIN_KEY_BYTES_MAX && unit + units <= CHUNK_UNITS;
       if (isPlain && (slot !== ELSEWHERE || shared === 0)) {
@@ -107,6 +109,7 @@ export class BlockDecoder {
       entryWords[(id & ENTRY_CHUNK_MASK) * ENTRY_WORDS] = reference;
     }
     load.unit = unit;
+    load.sizes.keyBytes += allKeyBytes;
     return at;
   }
 
@@ -124,6 +127,7 @@ export class BlockDecoder {
     const bytes = this.#bytes;
     const revision = this.#revision;
     let words = load.entryChunk(load.id + 1);
+    let allValueBytes = 0;
     let at = start;
     for (let id = load.id + 1, last = load.id + entries; id <= last; id++) {
       if ((id & ENTRY_CHUNK_MASK) === 0) words = load.entryChunk(id);
@@ -173,7 +177,9 @@ export class BlockDecoder {
       words[entry + 6] = 0;
       words[entry + 7] = 0;
       words[entry + 8] = valueBytes;
+      allValueBytes += valueBytes;
     }
+    load.sizes.valueBytes += allValueBytes;
     load.id += entries;
     return at;
   }
@@ -210,7 +216,8 @@ export class BlockDecoder {
     words[entry + 6] = 0;
     words[entry + 7] = Math.floor(version / TWO_32) | (isLeased ? LEASED_BIT : 0);
     words[entry + 8] = valueBytes;
-    if (isDead) this.#load.dead.push(id);
+    this.#load.sizes.valueBytes += valueBytes;
+    if (isDead) this.#load.noteDead(id);
     if ((flags & FLAG_OLDER) !== 0 && !this.#readOlder(id, main)) return WRONG;
     return this.#at;
   }

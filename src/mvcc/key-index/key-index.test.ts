@@ -281,6 +281,7 @@ function loadMore(index: KeyIndex, load: SortedLoad, keys: readonly Uint8Array[]
       const id = ++load.id;
       const words = [load.addKey(key), id + 2, 2, 0, dead[i] ? TOMBSTONE_BIT : 0, 1, 0, 0, 0];
       load.entryChunk(id).set(words, (id & ENTRY_CHUNK_MASK) * ENTRY_WORDS);
+      if (!dead[i]) load.sizes.add(key.length, 0);
     }
     return true;
   });

@@ -21,6 +21,7 @@ import { KeyTree } from "./key-tree.ts";
 import { type LeafVisitor, scanLeaves, scanLivingLeaves } from "./leaf-scan.ts";
 import type { MemorySearch } from "./memory-search.ts";
 import { RecentIds } from "./recent-ids.ts";
+import { RecordSizes } from "./record-sizes.ts";
 import { RestoredKeys } from "./restored-keys.ts";
 import { RevisionHistory } from "./revision-history.ts";
 import { SortedLoad } from "./sorted-load.ts";
@@ -44,6 +45,7 @@ export class KeyIndex {
   #backlog!: HashBacklog;
   /** Adds entries that are read from disk. */
   restored!: RestoredKeys;
+  sizes!: RecordSizes;
   /** Revision that the last successful `locate` found. */
   foundMain = 0;
   /** Sub of that revision, with TOMBSTONE_BIT. */
@@ -70,7 +72,9 @@ export class KeyIndex {
     };
     this.#hash = new KeyHash(equality, this.#hashSeed);
     this.#backlog = new HashBacklog(this.#entries, this.#keys, this.#hash);
+    this.sizes = new RecordSizes();
     this.restored = new RestoredKeys({
+      sizes: this.sizes,
       keys: this.#keys,
       entries: this.#entries,
       history: this.#history,
@@ -158,6 +162,7 @@ export class KeyIndex {
   ): number {
     const entries = this.#entries;
     this.changes++;
+    this.sizes.add(key.length, valueBytes);
     if (id === 0) {
       const added = entries.add(this.#keys.add(key));
       entries.setNewest(added, main, sub, main, 1, leased, valueBytes);
@@ -175,6 +180,7 @@ export class KeyIndex {
       this.toggles.add(main, id, true);
     } else {
       const version = entries.version(id) + 1;
+      this.sizes.supersede(key.length, entries.valueBytes(id));
       entries.setNewest(id, main, sub, entries.create(id), version, leased, valueBytes);
     }
     this.#changed.add(main, id);
@@ -187,6 +193,8 @@ export class KeyIndex {
     const before = entries.subAndTombstone(id);
     assert(before < TOMBSTONE_BIT, "deleting a key that does not live");
     this.changes++;
+    this.sizes.supersede(key.length, entries.valueBytes(id));
+    this.sizes.addTombstone(key.length);
     entries.setHistory(id, this.#history.push(entries.history(id), entries.mod(id), before));
     entries.setNewest(id, main, (sub | TOMBSTONE_BIT) >>> 0, 0, 0, false, 0);
     this.#tree.setLive(key, false);
@@ -197,7 +205,7 @@ export class KeyIndex {
   /** Begins to load entries into a new index. */
   beginLoad(): SortedLoad {
     assert(this.#entries.count() === 0, "only a fresh index is loaded in bulk");
-    return new SortedLoad(this.#keys, this.#entries, this.#history);
+    return new SortedLoad(this.#keys, this.#entries, this.#history, this.sizes);
   }
 
   /** Builds the tree of the loaded keys. The hash follows later, see `find`. */
@@ -431,10 +439,24 @@ export class KeyIndex {
     return trees + data + this.#history.allocatedBytes();
   }
 
+  /** Returns the part of `allocatedBytes` that belongs to older revisions and deleted keys. */
+  historyBytes(): number {
+    const olderBytes = this.#history.allocatedBytes();
+    const deletedFraction = 1 - this.liveCount() / Math.max(1, this.keyCount());
+    return olderBytes + (this.allocatedBytes() - olderBytes) * deletedFraction;
+  }
+
   check(): void {
     this.#tree.check();
     assert(this.#tree.count() === this.#entries.count(), "entries and tree disagree");
     const hashed = this.#hash.count() + this.#backlog.count();
     assert(hashed === this.#entries.count(), "entries and hash disagree");
+    let { keyBytes, valueBytes } = this.sizes;
+    for (let id = 1; id < this.idLimit(); id++) {
+      if (!this.isHeld(id) || !this.isLive(id)) continue;
+      keyBytes -= this.keyLength(id);
+      valueBytes -= this.valueBytes(id);
+    }
+    assert(keyBytes === 0 && valueBytes === 0, "entries and their total sizes disagree");
   }
 }

@@ -7,11 +7,13 @@ import type { HashBacklog } from "./hash-backlog.ts";
 import type { KeyArena } from "./key-arena.ts";
 import { insertInOrder } from "./key-order.ts";
 import type { KeyTree } from "./key-tree.ts";
+import type { RecordSizes } from "./record-sizes.ts";
 import type { RevisionHistory } from "./revision-history.ts";
 
 const NONE: readonly number[] = [];
 
 interface IndexParts {
+  readonly sizes: RecordSizes;
   readonly keys: KeyArena;
   readonly entries: EntryPool;
   readonly history: RevisionHistory;
@@ -47,7 +49,7 @@ export class RestoredKeys {
     between: readonly number[] = NONE,
     guess = 0,
   ): number {
-    const { keys, entries, history, tree, backlog } = this.#parts;
+    const { keys, entries, history, tree, backlog, sizes } = this.#parts;
     const tombstone = subAndTombstone >= TOMBSTONE_BIT;
     const isGuessed = this.#hasKey(guess, key);
     if (!isGuessed) this.#seekAmongAll(key);
@@ -60,6 +62,7 @@ export class RestoredKeys {
       if (tombstone) tree.setLive(key, false);
     } else {
       const before = entries.subAndTombstone(id);
+      if (before < TOMBSTONE_BIT) sizes.add(-key.length, -entries.valueBytes(id));
       if (before >= TOMBSTONE_BIT !== tombstone) {
         if (isGuessed) this.#seekAmongAll(key);
         tree.setLiveHere(!tombstone);
@@ -69,6 +72,7 @@ export class RestoredKeys {
         entries.setHistory(id, history.push(entries.history(id), entries.mod(id), before));
       }
     }
+    if (!tombstone) sizes.add(key.length, valueBytes);
     this.#addBetween(id, between);
     entries.setNewest(id, main, subAndTombstone, create, version, leased, valueBytes);
     return id;

@@ -8,12 +8,15 @@
  */
 import { ENTRY_CHUNK_MASK, ENTRY_WORDS, type EntryPool } from "./entry-pool.ts";
 import { CHUNK_UNITS, CHUNK_UNITS_BITS, type KeyArena } from "./key-arena.ts";
+import type { RecordSizes } from "./record-sizes.ts";
 import type { RevisionHistory } from "./revision-history.ts";
 
 export class SortedLoad {
   readonly #keys: KeyArena;
   readonly #entries: EntryPool;
   readonly #history: RevisionHistory;
+  /** The caller adds the sizes of all keys and values. */
+  readonly sizes: RecordSizes;
   /** Last used id. */
   id = 0;
   /** Chunk of keys that is being filled, as bytes and as words. */
@@ -26,7 +29,8 @@ export class SortedLoad {
   /** Entries of deleted keys, ascending. */
   readonly dead: number[] = [];
 
-  constructor(keys: KeyArena, entries: EntryPool, history: RevisionHistory) {
+  constructor(keys: KeyArena, entries: EntryPool, history: RevisionHistory, sizes: RecordSizes) {
+    this.sizes = sizes;
     this.#keys = keys;
     this.#entries = entries;
     this.#history = history;
@@ -55,6 +59,12 @@ export class SortedLoad {
   slotOf(reference: number): number {
     const isHere = reference >>> CHUNK_UNITS_BITS === this.#keys.openChunkIndex;
     return isHere ? (reference & (CHUNK_UNITS - 1)) * 8 : -1;
+  }
+
+  /** Notes that an entry belongs to a deleted key. */
+  noteDead(id: number): void {
+    this.dead.push(id);
+    this.sizes.keyBytes -= this.#keys.length(this.#entries.keyReference(id));
   }
 
   /** Adds an older revision to an entry, the oldest first. */

@@ -84,6 +84,7 @@ export class RepairSource {
       if (this.#stopped) return;
       this.#close(from);
       const snapshot = database.openSnapshot();
+      snapshot.onRevoked = () => this.#close(from);
       const id = this.#nextId++;
       this.#copies.set(from, { id, snapshot, offset: 0, timer: this.#closeLater(from) });
       const fields = { "remote-peer-id": from, "total-bytes": snapshot.totalBytes };

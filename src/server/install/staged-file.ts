@@ -10,6 +10,8 @@ const SYNC_EVERY_BYTES = 16 << 20;
 /** The shortest range of zeros that is worth splitting a write for. */
 const ZERO_BLOCK = new Uint8Array(32 * 1024);
 
+const RESERVED_BYTES_MIN = 4 << 20;
+
 export interface StagingDisk {
   readonly disk: Disk;
   /** Segment size of the member's log, if it is not the default. */
@@ -17,11 +19,14 @@ export interface StagingDisk {
 }
 
 /**
- * Throws DiskError unless the file at `path` can grow by `sizeBytes` and leave a segment's worth of space, because a
+ * Throws DiskError unless the file at `path` can grow by `sizeBytes` and leave room for the log, because a
  * member exits if it cannot write. Code that produces a file of unknown size calls this repeatedly with 0.
  */
 export function checkSpace(staging: StagingDisk, path: string, sizeBytes: number): void {
-  const { disk, walSegmentBytes: reservedBytes = DEFAULT_SEGMENT_BYTES } = staging;
+  // A small database must still fit on a small disk, where the log's segments are small too.
+  const scaledBytes = sizeBytes > 0 ? Math.max(RESERVED_BYTES_MIN, sizeBytes / 4) : Infinity;
+  const { disk, walSegmentBytes: segmentBytes = DEFAULT_SEGMENT_BYTES } = staging;
+  const reservedBytes = Math.min(segmentBytes, Math.ceil(scaledBytes));
   const freeBytes = disk.freeBytes(parentDirectory(path));
   if (freeBytes >= sizeBytes + reservedBytes) return;
   const subject = sizeBytes > 0 ? `a database of ${byteSizeText(sizeBytes)}` : "the new database";

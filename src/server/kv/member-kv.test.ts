@@ -25,8 +25,6 @@ import { newTestCall, TestStream } from "../testing/test-call.ts";
 import { type KvServiceParts, MemberKv } from "./member-kv.ts";
 import { ResponseReader } from "./response-reader.ts";
 
-const passCall = (_request: object, call: object) => call;
-
 function open() {
   const database = openTestDatabase();
   const { store, stateMachine } = openReplicatedState(database, { leases: { ttlSecondsMin: 2 } });
@@ -51,10 +49,6 @@ function open() {
     counters: stateMachine.counters,
     reads: { isReady: () => false, wait: (done: (typeof waiting)[number]) => waiting.push(done) },
     headers,
-    proposer: { isRepeat: () => false },
-    quota: { refuse: () => null },
-    prefixQuotas: { isOn: () => false },
-    rewrites: { admitPut: passCall, admitTxn: passCall },
     memory: { refuse: () => null },
     access: { isOn: () => false, standing: () => () => null },
     txnOperationsMax: 128,

@@ -4,7 +4,7 @@ import {
   type CompactionResponseInit,
   type DeleteRangeRequest,
   type DeleteRangeResponseInit,
-  EtcdError,
+  type EtcdError,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   errCompacted,
@@ -25,7 +25,7 @@ import {
   type TxnResponseInit,
   type UnaryCall,
 } from "../../api/index.ts";
-import { budget, type Steps } from "../../base/budget.ts";
+import type { Steps } from "../../base/budget.ts";
 import type { Background } from "../../io/index.ts";
 import type { Store } from "../../mvcc/index.ts";
 import type { Need } from "../../state/auth/index.ts";
@@ -52,10 +52,7 @@ import {
 import type { Access } from "../access/access.ts";
 import type { Compactor } from "../maintenance/compactor.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
-import type { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
-import type { QuotaGuard } from "../quotas/quota-guard.ts";
-import type { RewriteGuard } from "../quotas/rewrite-guard.ts";
-import type { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
+import type { WriteAdmission, WriteKind } from "../quotas/write-admission.ts";
 import type { Reads } from "../replication/reads.ts";
 import { GuardedStream } from "../requests/guarded-stream.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -73,10 +70,7 @@ export interface KvServiceParts {
   readonly reads: Reads;
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
-  readonly quota: QuotaGuard;
-  readonly prefixQuotas: PrefixQuotaGuard;
-  readonly reclaimer: SpaceReclaimer;
-  readonly rewrites: RewriteGuard;
+  readonly admission: WriteAdmission;
   readonly memory: MemoryGuard;
   readonly compactor: Compactor;
   readonly reader: ResponseReader;
@@ -92,14 +86,21 @@ export interface KvServiceParts {
   readonly requestBytesMax: number;
 }
 
-const PERMISSIONS_PER_CHECK = 32;
 const NO_RECORDS: Uint8Array[] = [];
 
 export class MemberKv implements KvService {
   readonly #parts: KvServiceParts;
   readonly #deferred: DeferredReads;
-  readonly #retryPut = this.put.bind(this);
-  readonly #retryTxn = this.txn.bind(this);
+  readonly #put: WriteKind<PutRequest> = {
+    method: "Put",
+    costOf: putCost,
+    retry: this.put.bind(this),
+  };
+  readonly #txn: WriteKind<TxnRequest> = {
+    method: "Txn",
+    costOf: txnCost,
+    retry: this.txn.bind(this),
+  };
 
   constructor(parts: KvServiceParts) {
     this.#parts = parts;
@@ -204,30 +205,17 @@ export class MemberKv implements KvService {
   }
 
   put(request: PutRequest, call: UnaryCall<PutResponseInit>): void {
-    const { proposer, prefixQuotas, rewrites } = this.#parts;
-    const isRepeat = proposer.isRepeat(call.context);
-    const noRoom = isRepeat ? null : this.#refusesGrowth(call, putCost(request));
-    const problem = noRoom ?? checkPut(request);
+    const { proposer, admission, reader } = this.#parts;
+    const problem = checkPut(request);
+    if (problem !== null) {
+      call.fail(problem);
+      return;
+    }
     const hasRecords = !(request instanceof ReceivedWrite) && request.prev_kv;
-    const caller = hasRecords ? new WriteWaiter(this.#parts.reader, call) : call;
-    if (isRepeat && problem === null) {
-      proposer.propose(CommandKind.put, forwardPut, request, call, caller);
-      return;
-    }
-    const admitted = problem ?? rewrites.admitPut(request, caller);
-    if (admitted instanceof EtcdError) {
-      this.#parts.reclaimer.holdOrFail(admitted, request, call, this.#retryPut);
-      return;
-    }
-    const waiter = prefixQuotas.isOn() ? prefixQuotas.admitPut(request, admitted) : admitted;
-    if (waiter instanceof EtcdError) admitted.fail(waiter);
-    else proposer.propose(CommandKind.put, forwardPut, request, call, waiter);
-  }
-
-  /** Returns the error for a write that would add `bytes`, or null if there is room. */
-  #refusesGrowth(call: UnaryCall<never>, bytes: number): EtcdError | null {
-    const { quota, memory } = this.#parts;
-    return quota.refuse(bytes) ?? memory.refuse(call, bytes);
+    const caller = hasRecords ? new WriteWaiter(reader, call) : call;
+    const demands = admission.measurePut(request, call.context);
+    const waiter = admission.admit(this.#put, request, call, caller, demands);
+    if (waiter !== null) proposer.propose(CommandKind.put, forwardPut, request, call, waiter);
   }
 
   deleteRange(request: DeleteRangeRequest, call: UnaryCall<DeleteRangeResponseInit>): void {
@@ -245,13 +233,7 @@ export class MemberKv implements KvService {
   }
 
   txn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { background, txnOperationsMax, proposer, reader } = this.#parts;
-    const isRepeat = proposer.isRepeat(call.context);
-    const noRoom = isRepeat ? null : this.#refusesGrowth(call, txnCost(request));
-    if (noRoom !== null) {
-      this.#parts.reclaimer.holdOrFail(noRoom, request, call, this.#retryTxn);
-      return;
-    }
+    const { background, txnOperationsMax } = this.#parts;
     if (!(request instanceof ReceivedWrite) && isLargeTxn(request)) {
       // The edges decode so large a request from memory of its own, so it need not be copied.
       background.run(this.#largeTxnSteps(request, call), () => {});
@@ -260,9 +242,7 @@ export class MemberKv implements KvService {
     const problem = checkTxn(request, txnOperationsMax);
     if (problem !== null) call.fail(problem);
     else if (isReadOnlyTxn(request)) this.#readTxn(request, call);
-    else if (isRepeat) {
-      proposer.propose(CommandKind.txn, forwardTxn, request, call, new WriteWaiter(reader, call));
-    } else this.#proposeTxn(request, call);
+    else this.#proposeTxn(request, call);
   }
 
   *#largeTxnSteps(request: TxnRequest, call: UnaryCall<TxnResponseInit>): Steps<void> {
@@ -274,51 +254,33 @@ export class MemberKv implements KvService {
 
   /** Does what `#proposeTxn` does, but measures and encodes the transaction in steps first. */
   *#proposeLargeTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): Steps<void> {
-    const { proposer, prefixQuotas, rewrites, reader } = this.#parts;
+    const { proposer, admission, reader } = this.#parts;
+    const demands = yield* admission.measureTxnInSteps(request, call.context);
+    const waiter = admission.admit(
+      this.#txn,
+      request,
+      call,
+      new WriteWaiter(reader, call),
+      demands,
+    );
+    if (waiter === null) return;
     const encoded = new ProtoWriter();
     yield* encodeLargeTxn(encoded, request);
     const encode = (writer: ProtoWriter): void => writer.part(encoded.bytes, 0, encoded.position);
-    const rewrittenBytes = yield* rewrites.measure(request);
-    const measured = yield* prefixQuotas.measure(request);
-    const needsRoom = rewrittenBytes > 0 || measured.demands.size > 0;
-    const caller = new WriteWaiter(reader, call);
-    if (needsRoom && (proposer.isRepeat(call.context) || (yield* this.#isDenied(request, call)))) {
-      // It takes no room, because it changes nothing when it is applied.
-      proposer.propose(CommandKind.txn, encode, request, call, caller);
-      return;
-    }
-    const admitted = rewrites.admitMeasured(rewrittenBytes, caller);
-    if (admitted instanceof EtcdError) {
-      this.#parts.reclaimer.holdOrFail(admitted, request, call, this.#retryTxn);
-      return;
-    }
-    const waiter = prefixQuotas.admitMeasured(measured, admitted);
-    if (waiter instanceof EtcdError) admitted.fail(waiter);
-    else proposer.propose(CommandKind.txn, encode, request, call, waiter);
-  }
-
-  *#isDenied(request: TxnRequest, { context }: UnaryCall<TxnResponseInit>): Steps<boolean> {
-    const { access, leases } = this.#parts;
-    if (!access.isOn()) return false;
-    const need = txnNeed(request, leases);
-    for (let at = 0; at < need.length; at += PERMISSIONS_PER_CHECK) {
-      if (access.refuse(context, need.slice(at, at + PERMISSIONS_PER_CHECK)) !== null) return true;
-      budget.spend(PERMISSIONS_PER_CHECK);
-      if (budget.isSpent()) yield;
-    }
-    return false;
+    proposer.propose(CommandKind.txn, encode, request, call, waiter);
   }
 
   #proposeTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {
-    const { proposer, prefixQuotas, rewrites, reader } = this.#parts;
-    const admitted = rewrites.admitTxn(request, new WriteWaiter(reader, call));
-    if (admitted instanceof EtcdError) {
-      this.#parts.reclaimer.holdOrFail(admitted, request, call, this.#retryTxn);
-      return;
-    }
-    const waiter = prefixQuotas.isOn() ? prefixQuotas.admitTxn(request, admitted) : admitted;
-    if (waiter instanceof EtcdError) admitted.fail(waiter);
-    else proposer.propose(CommandKind.txn, forwardTxn, request, call, waiter);
+    const { proposer, admission, reader } = this.#parts;
+    const demands = admission.measureTxn(request, call.context);
+    const waiter = admission.admit(
+      this.#txn,
+      request,
+      call,
+      new WriteWaiter(reader, call),
+      demands,
+    );
+    if (waiter !== null) proposer.propose(CommandKind.txn, forwardTxn, request, call, waiter);
   }
 
   #readTxn(request: TxnRequest, call: UnaryCall<TxnResponseInit>): void {

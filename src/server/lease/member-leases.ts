@@ -30,8 +30,7 @@ import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../state/lease/index.ts";
 import { CommandKind, leaseGrantCost, leaseNeed } from "../../state/machine/index.ts";
 import type { Access } from "../access/access.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
-import type { QuotaGuard } from "../quotas/quota-guard.ts";
-import type { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
+import type { WriteAdmission, WriteKind } from "../quotas/write-admission.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
@@ -56,8 +55,7 @@ export interface LeaseServiceParts {
   readonly proposer: Pick<Proposer, "propose" | "proposeAs">;
   readonly reads: Pick<Reads, "isLeadershipKnown" | "isFenced" | "confirm" | "wait">;
   readonly headers: HeaderFactory;
-  readonly quota: QuotaGuard;
-  readonly reclaimer: SpaceReclaimer;
+  readonly admission: WriteAdmission;
   readonly memory: MemoryGuard;
   readonly leaseIds: LeaseIdSource;
   readonly access: Access;
@@ -77,6 +75,11 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
   readonly #clock: Clock;
   readonly #lists: LeaseLists;
   readonly #times: LeaseTimesTeller;
+  readonly #grant: WriteKind<LeaseGrantRequest> = {
+    method: "LeaseGrant",
+    costOf: leaseGrantCost,
+    retry: this.leaseGrant.bind(this),
+  };
 
   constructor(parts: LeaseServiceParts) {
     this.#parts = parts;
@@ -100,18 +103,15 @@ export class MemberLeases implements LeaseService, RenewalStreamOwner {
   }
 
   leaseGrant(request: LeaseGrantRequest, call: UnaryCall<LeaseGrantResponseInit>): void {
-    const { quota, memory, proposer, lessor, leaseIds } = this.#parts;
-    const refused = quota.refuse(leaseGrantCost()) ?? memory.refuse(call, leaseGrantCost());
-    if (refused !== null) {
-      this.#parts.reclaimer.holdOrFail(refused, request, call, this.leaseGrant.bind(this));
-      return;
-    }
+    const { admission, proposer, lessor, leaseIds } = this.#parts;
     if (request.TTL > LEASE_TTL_SECONDS_MAX) {
       call.fail(errLeaseTTLTooLarge);
       return;
     }
+    const waiter = admission.admit(this.#grant, request, call, call, null);
+    if (waiter === null) return;
     if (request.ID === 0n) request.ID = leaseIds.next((id) => lessor.has(id));
-    proposer.propose(CommandKind.leaseGrant, encodeLeaseGrantRequest, request, call);
+    proposer.propose(CommandKind.leaseGrant, encodeLeaseGrantRequest, request, call, waiter);
   }
 
   leaseRevoke(request: LeaseRevokeRequest, call: UnaryCall<LeaseRevokeResponseInit>): void {

@@ -38,7 +38,6 @@ import { type KeyValueHash, KeyValueHashTask, type Store } from "../../mvcc/inde
 import { type Alarms, hexId, type Membership } from "../../state/cluster/index.ts";
 import { CommandKind, errorOfRevision, type StateMachine } from "../../state/machine/index.ts";
 import { type LongRead, LongReads } from "../background/long-reads.ts";
-import type { QuotaGuard } from "../quotas/quota-guard.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { HeaderFactory } from "../requests/header-factory.ts";
 import type { Proposer } from "../requests/proposer.ts";
@@ -55,7 +54,7 @@ export interface MaintenanceParts extends SnapshotStreamParts, DowngradeParts {
   readonly membership: Membership;
   readonly proposer: Proposer;
   readonly headers: HeaderFactory;
-  readonly quota: QuotaGuard;
+  readonly limits: { readonly quotaBytes: number };
   readonly divergence?: { statusError(): string | null };
   readonly corruption: { readonly rejection: { readonly message: string } | null };
   readonly defragmenter: Defragmenter;
@@ -107,7 +106,7 @@ export class MemberMaintenance implements MaintenanceService {
   }
 
   status(_request: StatusRequest, call: UnaryCall<StatusResponseInit>): void {
-    const { node, store, database, stateMachine, alarms, headers, quota } = this.#parts;
+    const { node, store, database, stateMachine, alarms, headers, limits } = this.#parts;
     const errors = node.leader() === 0n ? ["etcdserver: no leader"] : [];
     for (const alarm of alarms.list()) errors.push(alarmText(alarm.memberId, alarm.type));
     const { rejection } = this.#parts.corruption;
@@ -126,7 +125,7 @@ export class MemberMaintenance implements MaintenanceService {
       dbSizeInUse: database.inUseBytes(),
       isLearner: this.#parts.membership.member(this.#parts.memberId)?.isLearner ?? false,
       storageVersion: this.#parts.membership.storageVersion.get(),
-      dbSizeQuota: Number.isFinite(quota.quotaBytes()) ? quota.quotaBytes() : 0,
+      dbSizeQuota: Number.isFinite(limits.quotaBytes) ? limits.quotaBytes : 0,
       downgradeInfo: downgradeInfo(this.#parts.membership),
       expiries: this.#parts.expiries(),
     });
@@ -145,7 +144,7 @@ export class MemberMaintenance implements MaintenanceService {
     let hashing: BackendHash | null = null;
     this.#startHash(call, instruments.hashSeconds, {
       step: () => {
-        hashing ??= new BackendHash(database.openSnapshot());
+        hashing ??= new BackendHash(database.openSnapshot("scan"));
         if (!hashing.step()) return true;
         call.succeed({ header: headers.header(store.revision()), hash: hashing.hash() });
         return false;

@@ -4,7 +4,9 @@
  */
 
 import {
+  EtcdError,
   errRequestTooManyRequests,
+  GrpcCode,
   type MemberInstruments,
   type SnapshotResponseInit,
   type StreamCall,
@@ -16,6 +18,11 @@ import type { Membership } from "../../state/cluster/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
 
 const BLOB_BYTES = 32 * 1024;
+
+const errStalled = new EtcdError(
+  GrpcCode.Aborted,
+  "etcdserver: the snapshot was ended, because the client stopped reading it while the database file kept growing",
+);
 
 export interface SnapshotStreamParts {
   readonly database: Database;
@@ -81,6 +88,10 @@ class SnapshotStreaming {
     this.#digest = parts.newDigest("sha256");
     this.#startMs = parts.clock.monotonicMs();
     call.onAbort(() => this.#close());
+    this.#snapshot.onRevoked = () => {
+      this.#close();
+      call.fail(errStalled);
+    };
   }
 
   start(): void {

@@ -232,6 +232,13 @@ export class MemoryGuard {
     return this.#pressure >= 1;
   }
 
+  /** Returns how much memory must be freed before the member accepts all writes again. */
+  excessBytes(): number {
+    const marginBytes = this.#marginBytes();
+    const markBytes = this.limitBytes - marginBytes - this.#reservedBytes(marginBytes);
+    return Math.max(0, this.#leftBytes - markBytes);
+  }
+
   /** Returns whether the member rejects all writes that need memory. */
   isFull(): boolean {
     this.note();
@@ -436,15 +443,24 @@ export class MemoryGuard {
   #pressureOf(bytes: number): Pressure {
     const { limitBytes } = this;
     if (limitBytes === Number.POSITIVE_INFINITY) return 0;
-    const marginBytes = Math.min(
+    const marginBytes = this.#marginBytes();
+    const freeBytes = limitBytes - bytes;
+    if (freeBytes < marginBytes * MARKS[2]) return 3;
+    const reservedBytes = this.#reservedBytes(marginBytes);
+    if (freeBytes - reservedBytes < marginBytes * MARKS[1]) return 2;
+    return freeBytes - reservedBytes < marginBytes * MARKS[0] ? 1 : 0;
+  }
+
+  #marginBytes(): number {
+    const { limitBytes } = this;
+    return Math.min(
       Math.max(MARGIN_BYTES_MIN, limitBytes * MARGIN_PART),
       (limitBytes - RUNTIME_BYTES) / 2,
     );
-    const freeBytes = limitBytes - bytes;
-    if (freeBytes < marginBytes * MARKS[2]) return 3;
-    const reservedBytes = Math.max(0, this.#deletionBytes - marginBytes * DELETION_PART);
-    if (freeBytes - reservedBytes < marginBytes * MARKS[1]) return 2;
-    return freeBytes - reservedBytes < marginBytes * MARKS[0] ? 1 : 0;
+  }
+
+  #reservedBytes(marginBytes: number): number {
+    return Math.max(0, this.#deletionBytes - marginBytes * DELETION_PART);
   }
 
   #warn(bytes: number, nowMs: number): void {

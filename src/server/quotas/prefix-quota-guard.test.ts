@@ -1,13 +1,10 @@
 import { expect, test } from "bun:test";
 import {
-  type CallContext,
   decodeKeyValue,
   decodePutRequest,
   decodeTxnRequest,
-  EtcdError,
   encodePutRequest,
   encodeTxnRequest,
-  errPermissionDenied,
   GrpcCode,
   type LeaseGrantResponseInit,
   type PrefixQuotaInit,
@@ -20,18 +17,11 @@ import {
   type TxnResponseInit,
 } from "../../api/index.ts";
 import { EMPTY_BYTES, prefixRangeEnd, utf8, utf8Text } from "../../base/bytes.ts";
-import { openTestDatabase } from "../../database/testing/open-test-database.ts";
-import { Background } from "../../io/index.ts";
 import { SeededRandom } from "../../io/testing/seeded-random.ts";
-import { SimClock } from "../../io/testing/sim-clock.ts";
 import { forEachSeed } from "../../io/testing/test-seed.ts";
-import { PrefixQuotas } from "../../state/cluster/index.ts";
 import { commandText } from "../../state/machine/index.ts";
-import type { Access } from "../access/access.ts";
 import { MemberWorld } from "../testing/member-world.ts";
-import { openTestStore } from "../testing/stand-ins.ts";
 import { newTestCall, type TestCall } from "../testing/test-call.ts";
-import { PrefixQuotaGuard } from "./prefix-quota-guard.ts";
 
 class QuotaWorld extends MemberWorld {
   set(prefix: string, limit_bytes: number, puts_per_second = 0): string {
@@ -221,36 +211,6 @@ test("a rate is refused above so many puts in a second, and says when to come ag
   world.clock.advance(300);
   expect(world.put("/e/1").error).toBeNull();
   world.stop();
-});
-
-test("whoever may not write there uses up neither space nor rate", () => {
-  const database = openTestDatabase();
-  const quotas = new PrefixQuotas(database);
-  quotas.set({ prefix: utf8("/e/"), limit_bytes: 100, puts_per_second: 1 });
-  const clock = new SimClock();
-  const refused = new Set(["mallory"]);
-  const guard = new PrefixQuotaGuard({
-    quotas,
-    store: openTestStore(database),
-    access: {
-      isOn: () => true,
-      refuse: ({ token }: CallContext) => (refused.has(token!) ? errPermissionDenied : null),
-    } as unknown as Access,
-    leases: { areKeysWithin: () => true },
-    background: new Background(clock),
-    clock,
-  });
-  guard.onApplied();
-  const writer = new ProtoWriter();
-  encodePutRequest(writer, { key: utf8("/e/1"), value: utf8(filled(90)) });
-  const request = decodePutRequest(writer.finish());
-  const callOf = (token: string) => newTestCall<PutResponseInit>({ token });
-  for (let i = 0; i < 5; i++) {
-    const call = callOf("mallory");
-    expect(guard.admitPut(request, call)).toBe(call);
-  }
-  expect(guard.admitPut(request, callOf("alice"))).not.toBeInstanceOf(EtcdError);
-  expect(guard.admitPut(request, callOf("alice"))).toBeInstanceOf(EtcdError);
 });
 
 test("the log of slow calls hears what a write under a quota asks for", () => {

@@ -9,22 +9,19 @@
  * make room. The limit of puts per second applies to each member separately.
  */
 import {
-  type CallContext,
   EtcdError,
   errRequestTooManyRequests,
   GrpcCode,
   type PutRequest,
   type TxnRequest,
 } from "../../api/index.ts";
-import { budget, runSteps, type Steps } from "../../base/budget.ts";
+import { budget, type Steps } from "../../base/budget.ts";
 import { latin1Text, utf8Text } from "../../base/bytes.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { Background, Clock } from "../../io/index.ts";
 import type { PrefixTotal, Store } from "../../mvcc/index.ts";
-import type { Need } from "../../state/auth/index.ts";
 import type { PrefixQuota, PrefixQuotas } from "../../state/cluster/index.ts";
-import { type KeyInterval, type LeaseKeys, putNeed, txnNeed } from "../../state/machine/index.ts";
-import type { Access } from "../access/access.ts";
+import type { KeyInterval } from "../../state/machine/index.ts";
 import type { Waiter } from "../requests/proposal-queue.ts";
 import { TakenRoom } from "./taken-room.ts";
 import { TokenBucket } from "./token-bucket.ts";
@@ -33,8 +30,6 @@ import { type Demands, demandsOfPut, demandsOfTxn, type Room } from "./write-dem
 export interface PrefixQuotaParts {
   readonly quotas: PrefixQuotas;
   readonly store: Store;
-  readonly access: Access;
-  readonly leases: LeaseKeys;
   readonly background: Background;
   readonly clock: Clock;
 }
@@ -103,8 +98,6 @@ class ReservedWrite implements Waiter {
   }
 }
 
-type Call = Waiter & { readonly context: CallContext };
-
 export interface TxnDemands {
   readonly demands: Demands;
   readonly makers: readonly KeyInterval[];
@@ -164,23 +157,10 @@ export class PrefixQuotaGuard {
     });
   }
 
-  /**
-   * Returns the waiter for the reply of a put, which replaces `call`, or the error if the put is
-   * refused.
-   */
-  admitPut(request: PutRequest, call: Call): Waiter | EtcdError {
-    const { store, leases } = this.#parts;
-    const demands = demandsOfPut(store, request);
-    if (demands.size === 0 || this.#isDenied(call, () => putNeed(request, leases))) return call;
-    return this.#admit(demands, NONE, call);
-  }
-
-  /** Admits or refuses a transaction as a whole, like `admitPut`. */
-  admitTxn(request: TxnRequest, call: Call): Waiter | EtcdError {
-    const { leases } = this.#parts;
-    const { demands, makers } = runSteps(this.measure(request));
-    if (demands.size === 0 || this.#isDenied(call, () => txnNeed(request, leases))) return call;
-    return this.#admit(demands, makers, call);
+  /** Calculates what a put needs from the quotas. Returns null if none of them applies. */
+  measurePut(request: PutRequest): TxnDemands | null {
+    const demands = demandsOfPut(this.#parts.store, request);
+    return demands.size === 0 ? null : { demands, makers: NONE, generation: this.#generation };
   }
 
   /** Calculates what a transaction needs from the quotas. */
@@ -191,21 +171,15 @@ export class PrefixQuotaGuard {
     return { demands, makers: room.makers, generation };
   }
 
-  /** Admits or refuses a permitted transaction that was measured in earlier turns. */
-  admitMeasured({ demands, makers, generation }: TxnDemands, call: Call): Waiter | EtcdError {
+  /** Returns the waiter that replaces `call`, or the error for the write. The demands may be from earlier turns. */
+  admit({ demands, makers, generation }: TxnDemands, call: Waiter): Waiter | EtcdError {
     const isOutdated =
       generation !== this.#generation || makers.some((maker) => this.#taken.meets(maker));
     if (isOutdated) return errRequestTooManyRequests;
     return demands.size === 0 ? call : this.#admit(demands, makers, call);
   }
 
-  /** A caller without permission uses up no quota; applying the write refuses it. */
-  #isDenied(call: Call, need: () => Need): boolean {
-    const { access } = this.#parts;
-    return access.isOn() && access.refuse(call.context, need()) !== null;
-  }
-
-  #admit(demands: Demands, makers: readonly KeyInterval[], call: Call): Waiter | EtcdError {
+  #admit(demands: Demands, makers: readonly KeyInterval[], call: Waiter): Waiter | EtcdError {
     const nowMs = this.#parts.clock.monotonicMs();
     const revision = this.#parts.store.revision();
     for (const [total, { bytes, puts }] of demands) {

@@ -1,63 +1,15 @@
 import { expect, test } from "bun:test";
-import {
-  AlarmType,
-  decodeDeleteRangeRequest,
-  decodeLeaseGrantRequest,
-  decodePutRequest,
-  decodeTxnRequest,
-  encodeDeleteRangeRequest,
-  encodeLeaseGrantRequest,
-  encodePutRequest,
-  encodeTxnRequest,
-  errNoSpace,
-  errStopped,
-  errTimeout,
-  ProtoWriter,
-} from "../../api/index.ts";
+import { AlarmType, errNoSpace, errStopped, errTimeout } from "../../api/index.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { FIXED_SETTINGS } from "../maintenance/member-settings.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
+import { errorOf, fill, hasAlarm, send, VALUE } from "./testing/writes.ts";
 
 const QUOTA_BYTES = 500_000;
-const VALUE = "v".repeat(20_000);
-const METHODS = {
-  put: ["kv", encodePutRequest, decodePutRequest],
-  txn: ["kv", encodeTxnRequest, decodeTxnRequest],
-  deleteRange: ["kv", encodeDeleteRangeRequest, decodeDeleteRangeRequest],
-  leaseGrant: ["lease", encodeLeaseGrantRequest, decodeLeaseGrantRequest],
-};
 
 const start = (extra = {}) =>
   new MemberWorld({ quotaBytes: QUOTA_BYTES, compactsWhenFull: true, ...extra }).start();
-const hasAlarm = (world) => world.member.state.alarms.isActive(AlarmType.NOSPACE);
-
-/** Sends a request, and then overwrites its bytes, as the next read from a socket would. */
-function send(world, method, request) {
-  const [service, encode, decode] = METHODS[method];
-  const writer = new ProtoWriter(64);
-  encode(writer, request);
-  const bytes = writer.finish();
-  const call = newTestCall();
-  world.member.services[service][method](decode(bytes), call);
-  bytes.fill(0);
-  return call;
-}
-
-function errorOf(world, call) {
-  for (let round = 0; round < 1000 && !call.answered; round++) world.run(20);
-  expect(call.answered).toBe(true);
-  return call.error;
-}
-
-/** Writes until a write fails, and returns its error. */
-function fill(world, keyOf, value = VALUE) {
-  for (let i = 0; i < 200; i++) {
-    const error = errorOf(world, world.put(keyOf(i), value));
-    if (error !== null) return error;
-  }
-  return null;
-}
 
 const PUT = { key: utf8("key"), value: utf8(VALUE) };
 const REWRITE = { key: utf8("key"), ignore_value: true };
@@ -172,18 +124,23 @@ test("a waiting write ends at its timeout, or when the member stops", () => {
   expect(call.error).toBe(errStopped);
 });
 
-test("history also gives way when it fills the memory of an in-memory member", () => {
-  // The simulated process reaches its limit when the database has about 12 MB.
-  const memory = { residentBytes: () => 0, collect() {} };
-  const world = start({
-    quotaBytes: 2 ** 31,
-    isInMemory: true,
-    memoryLimitBytes: 128 << 20,
-    memory,
-  });
-  const { database } = world.member.state.storage;
-  memory.residentBytes = () => (92 << 20) + database.inUseBytes();
-  const value = "v".repeat(1_000_000);
-  for (let i = 0; i < 30; i++) expect(errorOf(world, world.put("key", value))).toBeNull();
-  expect(world.member.parts.reclaimer.compactionCount).toBeGreaterThan(0);
+test("the alarm of a connected peer is left to that peer", () => {
+  const world = start();
+  world.member.options.transport.activeSinceMs = () => 0;
+  world.member.state.alarms.activate(99n, AlarmType.NOSPACE);
+  expect(errorOf(world, world.put("key"))).toBe(errNoSpace);
+  world.run(1000);
+  expect(hasAlarm(world)).toBe(true);
+});
+
+test("a slow watcher does not delay the compaction for a waiting write", () => {
+  const world = start();
+  const { store, hub } = world.member.state;
+  let pin = store.pinHistory();
+  hub.expirePins = () => {
+    pin?.release();
+    pin = null;
+  };
+  expect(fill(world, () => "key")).toBeNull();
+  expect(pin).toBeNull();
 });

@@ -1,22 +1,12 @@
 /**
- * Implements --compact-when-full. A write that lacks room waits here while the older half of the history is compacted,
- * as often as needed. It is rejected only when no history is left. The NOSPACE alarm is then raised, and it is disarmed
- * as soon as there is room again.
+ * Makes room for writes. With --compact-when-full, it compacts the older half of the history, as often as needed, when
+ * a write lacks room or when the history outgrows the disk or the memory limit. A waiting write is rejected only if no
+ * compaction can make room for it. At the quota, the NOSPACE alarm is then raised until there is room again.
  *
- * The member that lacks room proposes the compaction, because database sizes and memory limits differ between members.
- * Each decision is derived from the current state, so a lost proposal or a new leader needs no special handling.
+ * The member that lacks room proposes the compaction, because sizes and limits differ between members. Each decision is
+ * derived from the current state, so a lost proposal or a new leader needs no special handling.
  */
-import {
-  AlarmType,
-  type EtcdError,
-  encodeCompactionRequest,
-  errMemoryFull,
-  errMemoryLimit,
-  errNoSpace,
-  errRequestTooManyRequests,
-  errStopped,
-  type UnaryCall,
-} from "../../api/index.ts";
+import { AlarmType, encodeCompactionRequest, errNoSpace, errStopped } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import type { Database } from "../../database/index.ts";
 import type { Background, Clock, Logger, Timer } from "../../io/index.ts";
@@ -25,19 +15,27 @@ import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import type { Alarms } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
-import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { Proposer } from "../requests/proposer.ts";
-import type { QuotaGuard } from "./quota-guard.ts";
-import { WaitingWrites } from "./waiting-writes.ts";
+import type { HistoryInMemory } from "./history-in-memory.ts";
+import type { HistoryOnDisk } from "./history-on-disk.ts";
+import type { SpaceAccount } from "./space-account.ts";
+import type { SpaceAlarm } from "./space-alarm.ts";
+import type { StalledReaders } from "./stalled-readers.ts";
+import { errDiskFull, type WaitingWrites } from "./waiting-writes.ts";
 
 export interface SpaceReclaimerParts {
   readonly store: Store;
   readonly database: Database;
   readonly committer: DatabaseCommitter;
   readonly compactor: { hurry(): void };
-  readonly quota: QuotaGuard;
-  readonly memory: MemoryGuard;
+  readonly defragmenter: { run(done: () => void): void };
+  readonly account: SpaceAccount;
+  readonly alarm: SpaceAlarm;
+  readonly waiting: WaitingWrites;
+  readonly onDisk: HistoryOnDisk;
+  readonly inMemory: HistoryInMemory;
+  readonly readers: StalledReaders;
   readonly alarms: Alarms;
   readonly proposer: Proposer;
   readonly reads: Reads;
@@ -47,19 +45,17 @@ export interface SpaceReclaimerParts {
   readonly logger: Logger;
   /** Returns true for another member that is connected to this one. */
   readonly isConnectedPeer: (memberId: bigint) => boolean;
-  readonly isInMemory: boolean;
-  readonly timeoutMs: number;
+  readonly isSingleVoter: () => boolean;
 }
+
+type Limit = "quota" | "disk" | "memory";
 
 const CHECK_INTERVAL_MS = 10;
 /** Fraction of the quota that is enough free space to disarm the alarm, however large the rejected write was. */
 const DISARM_FRACTION = 0.1;
-/** History that takes less than this fraction of the memory limit is not the cause of a memory shortage. */
-const HISTORY_MEMORY_FRACTION = 1 / 16;
-/** Time that the memory of compacted history may take to return to the system. */
-const MEMORY_RELEASE_MS = 2500;
 /** Size of a tombstone in the database, without its key. */
 const TOMBSTONE_BYTES = 36;
+const DISK_WARNING_INTERVAL_MS = 10_000;
 
 export class SpaceReclaimer {
   /** Number of compactions that this member has requested since its start. */
@@ -67,21 +63,24 @@ export class SpaceReclaimer {
   /** Unix time of the latest of them, or 0. */
   compactedSeconds = 0;
   readonly #parts: SpaceReclaimerParts;
-  readonly #waiting: WaitingWrites;
   #timer: Timer | null = null;
   #isBusy = false;
   #isStopped = false;
-  /** The next compaction keeps this fraction of the history. */
+  #wasCompacting = false;
+  /** The next compaction for the quota keeps this fraction of the history. */
   #keptFraction = 1 / 2;
   /** Free space at which the alarm is disarmed. */
   #disarmBytes = 0;
   /** Revision at which the store last had no history left. */
   #exhaustedRevision = 0;
-  #memoryReleasedMs = 0;
+  /** Applied index at the start of the latest defragmentation. Until it advances, another one cannot help. */
+  #defragmentedIndex = 0;
+  /** Size of the latest write that was rejected for lack of disk space, or 0. */
+  #diskRejectedBytes = 0;
+  #nextDiskWarningMs = 0;
 
   constructor(parts: SpaceReclaimerParts) {
     this.#parts = parts;
-    this.#waiting = new WaitingWrites(parts);
   }
 
   start(): void {
@@ -89,58 +88,84 @@ export class SpaceReclaimer {
   }
 
   onApplied(): void {
-    if (this.#parts.alarms.isActive(AlarmType.NOSPACE)) this.#schedule();
+    this.#followCompaction();
+    this.#parts.readers.check(false);
+    if (this.#timer !== null || !this.#compacts()) return;
+    if (this.#parts.alarm.isActive() || this.#wasCompacting || this.#exceededLimit() !== null)
+      this.wake();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
-    this.#waiting.settle(() => errStopped);
+    this.#parts.waiting.settle(() => errStopped);
   }
 
-  /**
-   * Takes over a write that a guard has just rejected. If a compaction can make room for it, `retry` is called with a
-   * copy of the request once there is room. Otherwise the call fails.
-   */
-  holdOrFail<Request extends object>(
-    error: EtcdError,
-    request: Request,
-    call: UnaryCall<never>,
-    retry: (request: Request, call: UnaryCall<never>) => void,
-  ): void {
-    const { quota } = this.#parts;
-    if (this.#isStopped || !quota.compactsWhenFull() || !this.#isTemporary(error)) {
-      call.fail(error);
-      return;
-    }
-    this.#waiting.add(request, call, error === errNoSpace ? quota.rejectedBytes : 0, retry);
-    this.#schedule();
+  /** Returns whether a write of this size should wait, because room may be made for it. */
+  canRelieve(limit: Limit, bytes: number): boolean {
+    const { account, inMemory } = this.#parts;
+    if (this.#isStopped) return false;
+    // Free pages can be returned to the disk even without --compact-when-full.
+    if (limit === "disk") return true;
+    if (!this.#compacts()) return false;
+    return limit === "quota" ? bytes < account.limits.quotaBytes : inMemory.isReliefExpected();
   }
 
-  #isTemporary(error: EtcdError): boolean {
-    const { quota } = this.#parts;
-    if (error === errNoSpace) return quota.rejectedBytes < quota.quotaBytes();
-    if (error === errMemoryLimit || error === errMemoryFull) return this.#awaitsMemory();
-    // `RewriteGuard` has promised the remaining space to writes that are not applied yet.
-    return error === errRequestTooManyRequests;
+  /** Returns whether the member rejects writes, because its disk is almost full. */
+  isDiskFull(): boolean {
+    const { account, database } = this.#parts;
+    if (this.#diskRejectedBytes === 0) return false;
+    account.measureDisk();
+    const shortfallBytes = this.#diskShortfallBytes(this.#diskRejectedBytes);
+    if (shortfallBytes === 0) this.#diskRejectedBytes = 0;
+    return (
+      shortfallBytes > account.reclaimableBytes() + database.sizeBytes() - database.inUseBytes()
+    );
   }
 
-  #schedule(): void {
-    if (this.#timer !== null || this.#isStopped || !this.#parts.quota.compactsWhenFull()) return;
+  /** Schedules a check. Called when a write begins to wait. */
+  wake(): void {
+    if (this.#timer !== null || this.#isStopped) return;
     this.#timer = this.#parts.clock.setTimer(CHECK_INTERVAL_MS, () => {
       this.#timer = null;
       this.#check();
     });
   }
 
-  #check(): void {
-    const { store, quota, alarms, compactor, hub, reads, committer } = this.#parts;
-    if (!quota.compactsWhenFull()) {
-      this.#waiting.settle(() => errNoSpace);
-      return;
+  #compacts(): boolean {
+    return this.#parts.account.limits.compactsWhenFull;
+  }
+
+  #followCompaction(): void {
+    const { store, inMemory, onDisk } = this.#parts;
+    const isCompacting = store.isCompacting();
+    if (isCompacting) inMemory.noteRunning();
+    else if (this.#wasCompacting) {
+      inMemory.noteFinished();
+      onDisk.accept();
     }
-    this.#releaseWrites();
-    if (this.#waiting.count > 0 || alarms.isActive(AlarmType.NOSPACE)) this.#schedule();
+    this.#wasCompacting = isCompacting;
+  }
+
+  /** Returns the limit that the history has outgrown, whether or not a write is waiting. */
+  #exceededLimit(): Limit | null {
+    const { store, alarms, inMemory, onDisk } = this.#parts;
+    if (!this.#compacts() || alarms.isActive(AlarmType.CORRUPT)) return null;
+    const limit = inMemory.isExceeded() ? "memory" : onDisk.isExceeded() ? "disk" : null;
+    return store.revision() > store.compactRevision() ? limit : null;
+  }
+
+  #check(): void {
+    const { store, account, alarm, waiting, readers, compactor, hub, reads, committer } =
+      this.#parts;
+    this.#followCompaction();
+    if (waiting.count > 0) {
+      account.measureDisk();
+      readers.check(this.#diskShortfallBytes(waiting.largestCostBytes()) > 0);
+      this.#releaseWrites();
+    }
+    if (waiting.count > 0 || (this.#compacts() && (alarm.isActive() || this.#wasCompacting)))
+      this.wake();
     if (this.#isBusy || !this.#hasWork()) return;
     if (store.isCompacting()) {
       compactor.hurry();
@@ -160,14 +185,17 @@ export class SpaceReclaimer {
   };
 
   #releaseWrites(): void {
-    const { quota, alarms } = this.#parts;
-    const hasAlarm = alarms.isActive(AlarmType.NOSPACE);
+    const { account, alarm, waiting, inMemory, isSingleVoter } = this.#parts;
+    const compacts = this.#compacts();
+    const hasAlarm = compacts && alarm.isActive();
     const isForeignAlarm = hasAlarm && this.#ownAlarm() === undefined;
-    const isBlocked = hasAlarm || this.#awaitsMemory();
+    const isBlocked = hasAlarm || (compacts && inMemory.isReliefExpected());
     let releasedBytes = 0;
-    this.#waiting.settle((costBytes) => {
+    waiting.settle((costBytes) => {
       if (isForeignAlarm) return errNoSpace;
-      if (isBlocked || !quota.hasRoom(releasedBytes + costBytes)) return "wait";
+      if (isBlocked || (compacts && !account.fitsQuota(releasedBytes + costBytes))) return "wait";
+      // The account already counts the writes that were released before this one.
+      if (isSingleVoter() && !account.fitsDisk(costBytes)) return "wait";
       releasedBytes += costBytes;
       this.#keptFraction = 1 / 2;
       return "retry";
@@ -175,99 +203,146 @@ export class SpaceReclaimer {
   }
 
   #hasWork(): boolean {
-    const { store, quota } = this.#parts;
-    if (this.#waiting.count > 0) return true;
+    const { store, account, waiting } = this.#parts;
+    if (waiting.count > 0 || this.#exceededLimit() !== null) return true;
     if (this.#ownAlarm() === undefined) return false;
-    return store.revision() > this.#exhaustedRevision || quota.hasRoom(this.#disarmBytes);
+    return store.revision() > this.#exhaustedRevision || account.fitsQuota(this.#disarmBytes);
   }
 
   /** Returns the owner of an alarm that this member must disarm: its own, or that of a member that is down or gone. */
   #ownAlarm(): bigint | undefined {
     const { alarms, isConnectedPeer } = this.#parts;
     // A migration from etcd raises both alarms to stop all writes.
-    if (alarms.isActive(AlarmType.CORRUPT)) return undefined;
+    if (!this.#compacts() || alarms.isActive(AlarmType.CORRUPT)) return undefined;
     return alarms.list(AlarmType.NOSPACE).find(({ memberId }) => !isConnectedPeer(memberId))
       ?.memberId;
   }
 
+  #diskShortfallBytes(costBytes: number): number {
+    const { account, isSingleVoter } = this.#parts;
+    return isSingleVoter() ? account.diskShortfallBytes(costBytes) : 0;
+  }
+
   #decide(): void {
-    const { store, quota, clock, background } = this.#parts;
-    if (this.#isStopped || !quota.compactsWhenFull() || store.isCompacting()) {
+    const { store, account, alarm, waiting } = this.#parts;
+    this.#followCompaction();
+    if (this.#isStopped || store.isCompacting()) {
       this.#finish();
       return;
     }
-    const alarm = this.#ownAlarm();
-    const lacksSpace = !quota.hasRoom(
-      alarm === undefined ? this.#waiting.largestCostBytes() : this.#disarmBytes,
-    );
-    const lacksMemory = this.#historyFillsMemory() && clock.monotonicMs() >= this.#memoryReleasedMs;
-    const revision = store.revision();
-    if (alarm !== undefined && !lacksSpace) {
+    account.measureDisk();
+    const owner = this.#ownAlarm();
+    const costBytes = waiting.largestCostBytes();
+    const needsQuota = this.#compacts() && (owner !== undefined || waiting.count > 0);
+    const limit = this.#exceededLimit();
+    if (needsQuota && !account.fitsQuota(owner === undefined ? costBytes : this.#disarmBytes)) {
+      if (store.revision() > store.compactRevision()) this.#compact("quota");
+      else this.#onFullWithoutHistory(owner !== undefined);
+    } else if (owner !== undefined) {
       this.#keptFraction = 1 / 2;
-      quota.disarmAlarm(alarm, this.#finish);
-    } else if (!lacksSpace && !lacksMemory) this.#finish();
-    else if (revision > store.compactRevision()) this.#compact(lacksSpace ? "quota" : "memory");
-    else if (revision > this.#exhaustedRevision) {
+      alarm.disarm(owner, this.#finish);
+    } else if (waiting.count > 0 && this.#diskShortfallBytes(costBytes) > 0) this.#shrinkFile();
+    else if (limit !== null) this.#compact(limit);
+    else this.#finish();
+  }
+
+  /** Takes the last steps for a store that is at its quota and has no history left. */
+  #onFullWithoutHistory(hasAlarm: boolean): void {
+    const { store, account, background } = this.#parts;
+    const revision = store.revision();
+    if (revision > this.#exhaustedRevision) {
       background.run(tombstoneBytes(store, revision), (bytes) => {
-        quota.exemptTombstones(revision, bytes);
+        account.exemptTombstones(revision, bytes);
         this.#exhaustedRevision = revision;
         this.#finish();
       });
-    } else this.#rejectWrites(alarm !== undefined);
+    } else this.#rejectWrites(hasAlarm);
   }
 
-  #compact(limit: "quota" | "memory"): void {
-    const { store, database, quota, proposer, clock, logger } = this.#parts;
-    const revisions = store.revision() - Math.max(0, store.compactRevision());
-    const keptRevisions = Math.floor(revisions * this.#keptFraction);
-    const request = { revision: store.revision() - keptRevisions };
+  /** Returns space to the disk for the waiting writes, and rejects those for which there cannot be enough. */
+  #shrinkFile(): void {
+    const { store, database, account, waiting, defragmenter } = this.#parts;
+    const isPinned = database.openReadTransactions() > 0;
+    const spareBytes = this.#spareBytes();
+    const hasHistory = store.revision() > store.compactRevision();
+    const availableBytes = spareBytes + (hasHistory ? account.reclaimableBytes() : 0);
+    waiting.settle((bytes) => {
+      if (account.diskShortfallBytes(bytes) <= availableBytes) return "wait";
+      this.#noteDiskRejection(bytes);
+      return errDiskFull;
+    });
+    const shortfallBytes = account.diskShortfallBytes(waiting.largestCostBytes());
+    // No page can leave the file before its readers have finished or were ended.
+    if (waiting.count === 0 || shortfallBytes === 0 || isPinned) this.#finish();
+    else if (shortfallBytes > spareBytes) this.#compact("disk");
+    else {
+      this.#defragmentedIndex = database.appliedIndex();
+      defragmenter.run(this.#finish);
+    }
+  }
+
+  /** Returns the space that a defragmentation may return to the disk: the free pages and the log. */
+  #spareBytes(): number {
+    const { database, account } = this.#parts;
+    const isPinned = database.openReadTransactions() > 0;
+    if (!isPinned && database.appliedIndex() === this.#defragmentedIndex) return 0;
+    return database.sizeBytes() - database.inUseBytes() + account.use().logBytes;
+  }
+
+  #noteDiskRejection(bytes: number): void {
+    const { account, clock, logger } = this.#parts;
+    this.#diskRejectedBytes = bytes;
+    if (clock.monotonicMs() < this.#nextDiskWarningMs) return;
+    this.#nextDiskWarningMs = clock.monotonicMs() + DISK_WARNING_INTERVAL_MS;
+    logger.warn(
+      "the disk is almost full; rejecting writes until keys are deleted or disk space is freed",
+      {
+        "free-bytes": account.freeDiskBytes(),
+        "in-use-bytes": account.usedBytes(),
+      },
+    );
+  }
+
+  #compact(limit: Limit): void {
+    const { store, database, account, onDisk, proposer, clock, logger } = this.#parts;
+    const latest = store.revision();
+    const revisions = latest - Math.max(0, store.compactRevision());
+    const fraction = limit === "quota" ? this.#keptFraction : 1 / 2;
+    const byCount = latest - Math.floor(revisions * fraction);
+    // Whether a compaction has helped can be judged only if it has also removed half of the bytes.
+    const revision =
+      limit === "quota" ? byCount : Math.max(byCount, account.history.middleRevision());
     const succeed = (): void => {
       logger.warn("compacted the oldest history to make room for writes (--compact-when-full)", {
         limit,
-        "compact-revision": request.revision,
-        "kept-revisions": keptRevisions,
+        "compact-revision": revision,
+        "kept-revisions": latest - revision,
         "in-use-bytes": database.inUseBytes(),
-        "quota-bytes": quota.quotaBytes(),
+        "quota-bytes": account.limits.quotaBytes,
       });
       this.compactionCount++;
       this.compactedSeconds = Math.floor(clock.wallMs() / 1000);
       // Every compaction reads all live data, so the steps grow while they make no room.
-      this.#keptFraction /= 2;
-      if (limit === "memory") this.#memoryReleasedMs = clock.monotonicMs() + MEMORY_RELEASE_MS;
+      if (limit === "quota") this.#keptFraction /= 2;
+      if (limit === "disk") onDisk.noteCompaction();
       this.#finish();
     };
-    proposer.proposeAs(MEMBER_ITSELF, CommandKind.compaction, encodeCompactionRequest, request, {
-      succeed,
-      fail: this.#finish,
-    });
+    const waiter = { succeed, fail: this.#finish };
+    const { compaction } = CommandKind;
+    proposer.proposeAs(MEMBER_ITSELF, compaction, encodeCompactionRequest, { revision }, waiter);
   }
 
   /** Rejects the writes that do not fit although only live data is left. */
   #rejectWrites(hasAlarm: boolean): void {
-    const { quota } = this.#parts;
+    const { account, alarm, waiting } = this.#parts;
     if (!hasAlarm) {
-      const enoughBytes = quota.quotaBytes() * DISARM_FRACTION;
-      this.#disarmBytes = Math.min(this.#waiting.largestCostBytes(), enoughBytes);
-      if (!quota.hasRoom(this.#disarmBytes)) quota.raiseAlarm();
+      const enoughBytes = account.limits.quotaBytes * DISARM_FRACTION;
+      this.#disarmBytes = Math.min(waiting.largestCostBytes(), enoughBytes);
+      if (!account.fitsQuota(this.#disarmBytes)) alarm.raise();
     }
-    this.#waiting.settle((bytes) => (hasAlarm || !quota.hasRoom(bytes) ? errNoSpace : "wait"));
+    waiting.settle((bytes) => (hasAlarm || !account.fitsQuota(bytes) ? errNoSpace : "wait"));
     this.#keptFraction = 1 / 2;
     this.#finish();
-  }
-
-  /** Returns whether memory is short and a compaction is about to free some. */
-  #awaitsMemory(): boolean {
-    const { memory, clock } = this.#parts;
-    const isReleasing = clock.monotonicMs() < this.#memoryReleasedMs;
-    return isReleasing ? memory.isShort() : this.#historyFillsMemory();
-  }
-
-  #historyFillsMemory(): boolean {
-    const { store, database, memory, isInMemory } = this.#parts;
-    if (!memory.isShort()) return false;
-    const storeBytes = store.indexBytes() + (isInMemory ? database.inUseBytes() : 0);
-    const historyFraction = 1 - store.keyCount() / store.indexSize().revisions;
-    return storeBytes * historyFraction > memory.limitBytes * HISTORY_MEMORY_FRACTION;
   }
 }
 

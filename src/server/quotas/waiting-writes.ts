@@ -1,7 +1,8 @@
 /** Queue of the writes that wait for room. It is bounded by the request timeout and by the memory share of requests. */
 import {
-  type EtcdError,
+  EtcdError,
   errContextCanceled,
+  errNoSpace,
   errRequestTooManyRequests,
   errTimeout,
   ReceivedWrite,
@@ -27,6 +28,12 @@ interface WaitingWrite {
   readonly deadlineMs: number;
   readonly retry: () => void;
 }
+
+/** Its text begins with that of `errNoSpace`, for clients that search for it. */
+export const errDiskFull = new EtcdError(
+  errNoSpace.code,
+  `${errNoSpace.message}: the member's disk is almost full; delete keys and compact, or free disk space`,
+);
 
 /** Memory of a waiting call without its request. */
 const CALL_BYTES = 4096;
@@ -57,7 +64,7 @@ export class WaitingWrites {
     request: Request,
     call: UnaryCall<never>,
     costBytes: number,
-    retry: (request: Request, call: UnaryCall<never>) => void,
+    retry: (request: Request) => void,
   ): void {
     const { clock, memory, timeoutMs } = this.#parts;
     if (this.#memoryBytes >= memory.shares.requestBytes) {
@@ -71,7 +78,7 @@ export class WaitingWrites {
     call.keepRequest?.(kept);
     const memoryBytes = CALL_BYTES + messageBytes(kept);
     this.#memoryBytes += memoryBytes;
-    this.#writes.push({ call, costBytes, memoryBytes, deadlineMs, retry: () => retry(kept, call) });
+    this.#writes.push({ call, costBytes, memoryBytes, deadlineMs, retry: () => retry(kept) });
   }
 
   /** Fails the writes that were canceled or have timed out, and lets `decide` judge the others, oldest first. */

@@ -10,10 +10,10 @@ test("a slow sample does not push out those of the last hour", () => {
     clock,
     background: { add: (task: BackgroundTask) => tasks.push(task) } as never,
     store: {
-      beginSpaceSample: () => ({ step: () => true, result: () => [], liveShare: () => 1 }),
+      beginSpaceSample: () => ({ step: () => true, result: () => [] }),
       whenSettled: (callback: () => void) => callback(),
     } as never,
-    inUseBytes: () => 1000,
+    keyBytes: () => 1000,
   });
   const finish = () => {
     while (tasks.length > 0) tasks.shift()!();

@@ -10,8 +10,8 @@ export interface SpaceUsageParts {
   readonly store: Store;
   readonly background: Background;
   readonly clock: Clock;
-  /** Bytes of the database without its free pages. */
-  readonly inUseBytes: () => number;
+  /** Returns the space that the keys take, including their history. */
+  readonly keyBytes: () => number;
 }
 
 const KEPT_MS = 10_000;
@@ -27,8 +27,6 @@ interface Sizes {
 }
 
 export class SpaceUsage {
-  /** Estimated size of the database without its history, as of the latest sample. */
-  liveBytes = 0;
   readonly #parts: SpaceUsageParts;
   #prefixes: readonly PrefixSpace[] = [];
   #takenMs = Number.NEGATIVE_INFINITY;
@@ -57,7 +55,7 @@ export class SpaceUsage {
   }
 
   bytesOf({ share }: PrefixSpace): number {
-    return Math.round(share * this.#parts.inUseBytes());
+    return Math.round(share * this.#parts.keyBytes());
   }
 
   /** Time over which `growthOf` looks; 0 while nothing is known. */
@@ -85,7 +83,6 @@ export class SpaceUsage {
     const step = (): boolean => {
       if (!sample.step()) return true;
       this.#prefixes = sample.result();
-      this.liveBytes = Math.round(sample.liveShare() * this.#parts.inUseBytes());
       this.#takenMs = clock.monotonicMs();
       return false;
     };

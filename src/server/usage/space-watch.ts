@@ -9,12 +9,14 @@ import type { Database } from "../../database/index.ts";
 import { type Clock, every, type Logger, type Timer } from "../../io/index.ts";
 import type { PrefixSpace, Store } from "../../mvcc/index.ts";
 import type { Alarms } from "../../state/cluster/index.ts";
-import type { QuotaGuard } from "../quotas/quota-guard.ts";
+import type { SpaceAccount } from "../quotas/space-account.ts";
+import type { SpaceAlarm } from "../quotas/space-alarm.ts";
 import type { SpaceUsage } from "./space-usage.ts";
 
 export interface SpaceWatchParts {
   readonly database: Database;
-  readonly quota: QuotaGuard;
+  readonly account: SpaceAccount;
+  readonly alarm: SpaceAlarm;
   readonly alarms: Alarms;
   readonly store: Store;
   readonly hasRetention: () => boolean;
@@ -62,20 +64,14 @@ export class SpaceWatch {
     this.#timer?.cancel();
   }
 
-  /** Estimates the space that --compact-when-full can free. It is no reason for a warning. */
-  reclaimableBytes(): number {
-    const { database, quota, space } = this.#parts;
-    return quota.compactsWhenFull() ? Math.max(0, database.inUseBytes() - space.liveBytes) : 0;
-  }
-
   #look(): void {
     this.#parts.space.follow();
-    const { database, quota, alarms, memberId, disarms } = this.#parts;
-    const usedPart = database.inUseBytes() / quota.quotaBytes();
+    const { database, account, alarms, memberId, disarms } = this.#parts;
+    const { quotaBytes } = account.limits;
+    const usedPart = database.inUseBytes() / quotaBytes;
     this.#checkCompaction(usedPart);
-    // Near the quota, the estimate of the live data must be recent.
-    if (quota.compactsWhenFull() && usedPart >= WARNING_PART) this.#parts.space.read(() => {});
-    const part = usedPart - this.reclaimableBytes() / quota.quotaBytes();
+    // History that gives way to writes is no reason for a warning.
+    const part = usedPart - account.reclaimableBytes() / quotaBytes;
     if (part >= this.#nextWarning) {
       this.#nextWarning = part + STEP_PART;
       this.#warn();
@@ -87,29 +83,34 @@ export class SpaceWatch {
   }
 
   #checkCompaction(usedPart: number): void {
-    const { store, database, quota, hasRetention, clock, logger } = this.#parts;
+    const { store, database, account, hasRetention, clock, logger } = this.#parts;
     const nowMs = clock.monotonicMs();
     if (store.compactRevision() > this.#lastCompaction.revision) {
       this.#lastCompaction = { revision: store.compactRevision(), seenMs: nowMs };
       this.#hasWarnedOfHistory = false;
     }
     if (usedPart < UNCOMPACTED_PART || this.#hasWarnedOfHistory) return;
-    if (quota.compactsWhenFull() || hasRetention()) return;
+    if (account.limits.compactsWhenFull || hasRetention()) return;
     if (nowMs - this.#lastCompaction.seenMs < COMPACTION_AGE_MS_MAX) return;
     this.#hasWarnedOfHistory = true;
     logger.warn(
       "the database has reached half of its space quota and nothing compacts its history, so " +
         "writes will fail when it is full; run: cairn ctl config set compact-when-full true",
-      { "in-use-bytes": database.inUseBytes(), "quota-bytes": quota.quotaBytes() },
+      { "in-use-bytes": database.inUseBytes(), "quota-bytes": account.limits.quotaBytes },
     );
   }
 
   #warn(): void {
-    const { database, quota, space, logger } = this.#parts;
+    const { database, account, space, logger } = this.#parts;
+    const { liveBytes, historyBytes, leaseBytes, otherBytes } = account.use();
     space.read((prefixes) =>
       logger.warn(`the database is approaching its space quota; ${REMEDY}`, {
         "in-use-bytes": database.inUseBytes(),
-        "quota-bytes": quota.quotaBytes(),
+        "quota-bytes": account.limits.quotaBytes,
+        "live-bytes": liveBytes,
+        "history-bytes": historyBytes,
+        "lease-bytes": leaseBytes,
+        "other-bytes": otherBytes,
         "largest-prefixes": prefixes.slice(0, NAMED_MAX).map(prefixText),
       }),
     );
@@ -118,7 +119,7 @@ export class SpaceWatch {
   #disarm(): void {
     this.#disarming = true;
     // If the proposal is lost, it is repeated at the next look.
-    this.#parts.quota.disarmAlarm(this.#parts.memberId, () => {
+    this.#parts.alarm.disarm(this.#parts.memberId, () => {
       this.#disarming = false;
     });
   }

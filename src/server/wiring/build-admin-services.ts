@@ -6,9 +6,8 @@ import { MemberHealth } from "../maintenance/member-health.ts";
 import { MemberMaintenance } from "../maintenance/member-maintenance.ts";
 import { FIXED_SETTINGS, MemberSettings } from "../maintenance/member-settings.ts";
 import { type HandOverParts, transferTo } from "../replication/hand-over.ts";
-import { isBlank, ServingState } from "../requests/serving-state.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 import type { CoreParts } from "./build-core.ts";
-import type { SpaceParts } from "./build-space.ts";
 import type { UpkeepParts } from "./build-upkeep.ts";
 import type { MemberOptions } from "./member-options.ts";
 import type { PartList } from "./part-list.ts";
@@ -17,7 +16,7 @@ export function buildAdminServices(
   options: MemberOptions,
   core: CoreParts,
   upkeep: UpkeepParts,
-  { quota }: SpaceParts,
+  serving: ServingState,
   handOver: HandOverParts,
   parts: PartList,
 ) {
@@ -56,7 +55,7 @@ export function buildAdminServices(
     membership,
     proposer,
     headers,
-    quota,
+    limits,
     memberId,
     expiries: options.expiries ?? (() => []),
     database,
@@ -86,13 +85,6 @@ export function buildAdminServices(
     headers,
     store,
   });
-  const awaitsRestore = (): boolean => options.awaitsRestore === true && isBlank(store, membership);
-  const serving = new ServingState({
-    fence: core.fence,
-    corruption: core.corruption,
-    divergence: core.divergence,
-    awaitsRestore,
-  });
   const health = new MemberHealth({
     serving,
     corruption: core.corruption,
@@ -108,5 +100,5 @@ export function buildAdminServices(
     },
   });
 
-  return { settings, maintenance, memberAuth, awaitsRestore, serving, health };
+  return { settings, maintenance, memberAuth, health };
 }

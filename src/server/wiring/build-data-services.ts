@@ -7,7 +7,6 @@ import { MemberKv } from "../kv/member-kv.ts";
 import { RESPONSE_BYTES_MAX, ResponseReader } from "../kv/response-reader.ts";
 import { LeaseIdSource } from "../lease/lease-id-source.ts";
 import { MemberLeases } from "../lease/member-leases.ts";
-import { RewriteGuard } from "../quotas/rewrite-guard.ts";
 import { MemberWatches } from "../watch/member-watches.ts";
 import { WATCHERS_PER_STREAM_MAX } from "../watch/watch-limits.ts";
 import { WatchTimes } from "../watch/watch-times.ts";
@@ -29,7 +28,7 @@ export function buildDataServices(
   const { store, times, hub, lessor, auth, stateMachine, instruments } = core.state;
   const { database, memberId } = core.state.storage;
   const { compactor, leaseExpiry } = upkeep;
-  const { quota, reclaimer, prefixQuotas } = space;
+  const { admission } = space;
   const timeoutMs = requestTimeoutMs(options);
 
   const errorOf = (error: unknown) => core.corruption.errorOf(error);
@@ -53,10 +52,7 @@ export function buildDataServices(
     reads,
     proposer,
     headers,
-    quota,
-    reclaimer,
-    prefixQuotas,
-    rewrites: new RewriteGuard({ store, quota, memory, access, leases: lessor }),
+    admission,
     memory,
     compactor,
     counters: stateMachine.counters,
@@ -100,8 +96,7 @@ export function buildDataServices(
     proposer,
     reads,
     headers,
-    quota,
-    reclaimer,
+    admission,
     memory,
     transport,
     electionTimeoutMs,

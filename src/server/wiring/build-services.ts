@@ -4,6 +4,7 @@ import type { SettingsService } from "../../api/index.ts";
 import { wrapServices } from "../methods/wrap-services.ts";
 import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
+import { isBlank, ServingState } from "../requests/serving-state.ts";
 import { CallUsage } from "../usage/call-usage.ts";
 import { LoadHistory } from "../usage/load-history.ts";
 import { MemberUsage } from "../usage/member-usage.ts";
@@ -28,17 +29,24 @@ export function buildServices(
 ) {
   const { clock } = options;
   const { access } = core;
-  const { lessor, instruments } = core.state;
-  const spaceParts = buildSpace(options, core, upkeep, parts);
-  const { reclaimer, prefixQuotas, memberQuotas, space, spaceWatch } = spaceParts;
+  const { store, membership, lessor, instruments } = core.state;
+  const awaitsRestore = (): boolean => options.awaitsRestore === true && isBlank(store, membership);
+  const serving = new ServingState({
+    fence: core.fence,
+    corruption: core.corruption,
+    divergence: core.divergence,
+    awaitsRestore,
+  });
+  const spaceParts = buildSpace(options, core, upkeep, serving, parts);
+  const { account, reclaimer, prefixQuotas, memberQuotas, space } = spaceParts;
   const { kv, watch, lease, history } = buildDataServices(options, core, upkeep, spaceParts, parts);
   const { membershipProposer, cluster, handOver, manager, isLearner } = buildMembership(
     options,
     core,
     parts,
   );
-  const admin = buildAdminServices(options, core, upkeep, spaceParts, handOver, parts);
-  const { settings, maintenance, memberAuth, awaitsRestore, serving, health } = admin;
+  const admin = buildAdminServices(options, core, upkeep, serving, handOver, parts);
+  const { settings, maintenance, memberAuth, health } = admin;
   const { gate, auditLog, audit } = buildGate(options, core, serving, isLearner, parts);
 
   const recipeParts = {
@@ -83,7 +91,7 @@ export function buildServices(
   return {
     settings,
     reclaimer,
-    spaceWatch,
+    account,
     prefixQuotas,
     membershipProposer,
     handOver,

@@ -1,9 +1,17 @@
-/** Builds the components that account for the member's space, enforce its quotas and reclaim history. */
+/** Builds the components that account for the member's space, admit writes and reclaim history. */
 
+import { FreeSpace } from "../quotas/free-space.ts";
+import { HistoryInMemory } from "../quotas/history-in-memory.ts";
+import { HistoryOnDisk } from "../quotas/history-on-disk.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
 import { PrefixQuotaGuard } from "../quotas/prefix-quota-guard.ts";
-import { QuotaGuard } from "../quotas/quota-guard.ts";
+import { SpaceAccount } from "../quotas/space-account.ts";
+import { SpaceAlarm } from "../quotas/space-alarm.ts";
 import { SpaceReclaimer } from "../quotas/space-reclaimer.ts";
+import { StalledReaders } from "../quotas/stalled-readers.ts";
+import { WaitingWrites } from "../quotas/waiting-writes.ts";
+import { WriteAdmission } from "../quotas/write-admission.ts";
+import type { ServingState } from "../requests/serving-state.ts";
 import { SpaceUsage } from "../usage/space-usage.ts";
 import { SpaceWatch } from "../usage/space-watch.ts";
 import type { CoreParts } from "./build-core.ts";
@@ -17,37 +25,50 @@ export function buildSpace(
   options: MemberOptions,
   core: CoreParts,
   upkeep: UpkeepParts,
+  serving: ServingState,
   parts: PartList,
 ) {
-  const { clock, logger, followsEtcd = false } = options;
-  const { limits, activeSinceMs, headers, memory, background, committer } = core;
+  const { clock, logger, disk, followsEtcd = false, isInMemory = false } = options;
+  const { node, limits, activeSinceMs, headers, memory, background, committer } = core;
   const { access, reads, proposer } = core;
-  const { store, hub, lessor, membership, alarms } = core.state;
-  const { database, memberId } = core.state.storage;
-  const { compactor, autoCompactor } = upkeep;
-  const timeoutMs = requestTimeoutMs(options);
+  const { store, hub, lessor: leases, membership, alarms } = core.state;
+  const { database, wal, memberId, snapshotDirectory: databaseDirectory } = core.state.storage;
+  const { compactor, defragmenter, autoCompactor } = upkeep;
+  const isSingleVoter = (): boolean => node.raft.configuration.voters.length === 1;
 
-  const quota = new QuotaGuard({
+  const logDirectory = options.walDirectory;
+  const account = new SpaceAccount({
     store,
     database,
-    alarms,
-    proposer,
-    logger,
-    memberId,
-    get quotaBytes() {
-      return limits.quotaBytes;
+    leases,
+    wal,
+    free: new FreeSpace({ disk, clock, wal, databaseDirectory, logDirectory }),
+    limits: {
+      get quotaBytes() {
+        return limits.quotaBytes;
+      },
+      get compactsWhenFull() {
+        return limits.compactsWhenFull && !followsEtcd;
+      },
     },
-    get compactsWhenFull() {
-      return limits.compactsWhenFull && !followsEtcd;
-    },
+    isInMemory,
   });
+  parts.add(account);
+  const alarm = new SpaceAlarm({ database, limits, alarms, proposer, logger, memberId });
+  const waiting = new WaitingWrites({ clock, memory, timeoutMs: requestTimeoutMs(options) });
+  const lacksMemory = (): boolean => isInMemory && memory.isShort();
   const reclaimer = new SpaceReclaimer({
     store,
     database,
     committer,
     compactor,
-    quota,
-    memory,
+    defragmenter,
+    account,
+    alarm,
+    waiting,
+    onDisk: new HistoryOnDisk({ account, database }),
+    inMemory: new HistoryInMemory({ account, memory, clock }),
+    readers: new StalledReaders({ account, database, lacksMemory, clock, logger }),
     alarms,
     proposer,
     reads,
@@ -56,29 +77,40 @@ export function buildSpace(
     clock,
     logger,
     isConnectedPeer: (id) => id !== memberId && !Number.isNaN(activeSinceMs(id)),
-    isInMemory: options.isInMemory === true,
-    timeoutMs,
+    isSingleVoter,
   });
   parts.add(reclaimer);
-  const prefixQuotas = new PrefixQuotaGuard({
-    quotas: membership.prefixQuotas,
-    store,
-    access,
-    leases: lessor,
-    background,
-    clock,
-  });
+  const quotas = membership.prefixQuotas;
+  const prefixQuotas = new PrefixQuotaGuard({ quotas, store, background, clock });
   parts.add(prefixQuotas);
   const memberQuotas = new MemberPrefixQuotas({ guard: prefixQuotas, reads, proposer, headers });
+  const admission = new WriteAdmission({
+    store,
+    leases,
+    account,
+    alarm,
+    reclaimer,
+    waiting,
+    prefixQuotas,
+    memory,
+    access,
+    proposer,
+    serving,
+    isSingleVoter,
+  });
   const space = new SpaceUsage({
     store,
     background,
     clock,
-    inUseBytes: () => database.inUseBytes(),
+    keyBytes: () => {
+      const { liveBytes, historyBytes } = account.use();
+      return liveBytes + historyBytes;
+    },
   });
   const spaceWatch = new SpaceWatch({
     database,
-    quota,
+    account,
+    alarm,
     alarms,
     store,
     hasRetention: () => autoCompactor.isEnabled(),
@@ -92,5 +124,5 @@ export function buildSpace(
   });
   parts.add(spaceWatch);
 
-  return { quota, reclaimer, prefixQuotas, memberQuotas, space, spaceWatch };
+  return { account, admission, reclaimer, prefixQuotas, memberQuotas, space };
 }

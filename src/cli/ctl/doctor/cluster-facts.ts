@@ -221,6 +221,20 @@ async function statusOf({
   return { status, isCutOff };
 }
 
+function breakdownOf(metrics: MetricsPage): MemberReport["space"] {
+  const kinds = metrics.byLabel("cairn_space_bytes");
+  if (kinds.size === 0) return undefined;
+  const bytesOf = (kind: string): number => kinds.get(kind) ?? 0;
+  return {
+    liveBytes: bytesOf("live"),
+    historyBytes: bytesOf("history"),
+    leaseBytes: bytesOf("lease"),
+    otherBytes: bytesOf("other"),
+    pinnedBytes: bytesOf("pinned"),
+    logBytes: bytesOf("log"),
+  };
+}
+
 /** Members of etcd tell less than those of cairn. What a member does not tell is taken for good. */
 export function reportOf(
   status: StatusResponse,
@@ -238,6 +252,8 @@ export function reportOf(
     inUseBytes: status.dbSizeInUse,
     quotaBytes: status.dbSizeQuota || number("etcd_server_quota_backend_bytes"),
     reclaimableBytes: number("cairn_compact_when_full_reclaimable_bytes"),
+    space: breakdownOf(metrics),
+    isDiskFull: number("cairn_disk_full") === 1,
     compactedWhenFullSeconds: number("cairn_compact_when_full_last_timestamp_seconds"),
     prefixQuotas: [...limits].map(([prefix, limitBytes]) => ({
       prefix,

@@ -1,0 +1,61 @@
+import { expect, test } from "bun:test";
+import { encodePutRequest, errMemoryFull } from "../../api/index.ts";
+import { utf8 } from "../../base/bytes.ts";
+import { MEMBER_ITSELF } from "../../state/auth/index.ts";
+import { CommandKind } from "../../state/machine/index.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+import { newTestCall } from "../testing/test-call.ts";
+import { errorOf } from "./testing/writes.ts";
+
+const MIB = 1 << 20;
+const VALUE = "v".repeat(1_000_000);
+
+/** Starts a member in memory that rejects writes from 104 MiB on, when its database has about 12 MiB. */
+function start() {
+  const memory = { otherBytes: 92 * MIB, residentBytes: () => 0, collect() {} };
+  const options = { compactsWhenFull: true, isInMemory: true, memoryLimitBytes: 128 * MIB, memory };
+  const world = new MemberWorld(options).start();
+  const { database } = world.member.state.storage;
+  memory.residentBytes = () => memory.otherBytes + database.inUseBytes();
+  return { world, memory, database, reclaimer: world.member.parts.reclaimer };
+}
+
+test("the history of one large value gives way among many small keys", () => {
+  const { world, reclaimer } = start();
+  for (let i = 0; i < 2000; i++) world.put(`small/${i}`);
+  for (let i = 0; i < 30; i++) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+  expect(reclaimer.compactionCount).toBeGreaterThan(0);
+});
+
+test("history also gives way to writes that other members have admitted", () => {
+  const { world, database } = start();
+  const request = { key: utf8("key"), value: utf8(VALUE) };
+  for (let i = 0; i < 30; i++) {
+    const call = newTestCall();
+    const { proposer } = world.member.parts;
+    proposer.proposeAs(MEMBER_ITSELF, CommandKind.put, encodePutRequest, request, call);
+    errorOf(world, call);
+    world.run(200);
+    expect(database.inUseBytes()).toBeLessThan(16 * MIB);
+  }
+});
+
+test("a short history is kept if something else holds the memory", () => {
+  const { world, memory, reclaimer } = start();
+  for (let i = 0; i < 5; i++) errorOf(world, world.put("key", VALUE));
+  memory.otherBytes = 115 * MIB;
+  world.run(3000);
+  expect([errorOf(world, world.put("key")), reclaimer.compactionCount]).toEqual([errMemoryFull, 0]);
+});
+
+test("compactions stop after one that did not help", () => {
+  const { world, memory, reclaimer } = start();
+  memory.otherBytes = 0;
+  for (let i = 0; i < 22; i++) errorOf(world, world.put("key", VALUE));
+  memory.residentBytes = () => 115 * MIB;
+  for (let i = 0; i < 3; i++) {
+    world.run(3000);
+    expect(errorOf(world, world.put("key"))).toBe(errMemoryFull);
+  }
+  expect(reclaimer.compactionCount).toBe(1);
+});

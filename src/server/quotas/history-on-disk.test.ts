@@ -1,0 +1,107 @@
+import { expect, test } from "bun:test";
+import { utf8 } from "../../base/bytes.ts";
+import { MemberWorld } from "../testing/member-world.ts";
+import { HistoryOnDisk } from "./history-on-disk.ts";
+import { errorOf, fill, send } from "./testing/writes.ts";
+import { errDiskFull } from "./waiting-writes.ts";
+
+const DISK_BYTES = 16 << 20;
+const VALUE = "v".repeat(200_000);
+const SMALL_LOG = { isCatchupAutomatic: true, walSegmentBytes: 64_000_000 };
+
+function start(extra = {}) {
+  const world = new MemberWorld({ compactsWhenFull: true, ...SMALL_LOG, ...extra });
+  world.disk.capacityBytes = DISK_BYTES;
+  return world.start();
+}
+
+function overwrite(world, count) {
+  for (let i = 0; i < count; i++) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+}
+
+const fileBytes = (world) => world.member.state.storage.database.fileBytes();
+const compactions = (world) => world.member.parts.reclaimer.compactionCount;
+
+test("history takes about a third of the disk, and is kept until then", () => {
+  const world = start();
+  overwrite(world, 15);
+  expect(compactions(world)).toBe(0);
+  overwrite(world, 100);
+  expect(fileBytes(world)).toBeLessThan(0.4 * DISK_BYTES);
+  const { store } = world.member.state;
+  expect(store.revision() - store.compactRevision()).toBeGreaterThan(8);
+});
+
+test("live data may go beyond that third, and its history still gives way", () => {
+  const world = start();
+  for (let i = 0; i < 30; i++) expect(errorOf(world, world.put(`live${i}`, VALUE))).toBeNull();
+  expect(compactions(world)).toBe(0);
+  overwrite(world, 60);
+  expect(world.failures).toEqual([]);
+});
+
+test("nothing is compacted while the file has free pages", () => {
+  const world = start();
+  overwrite(world, 15);
+  errorOf(world, world.put("pins the end of the file", VALUE));
+  errorOf(world, send(world, "compact", { revision: 14, physical: true }));
+  world.disk.capacityBytes = world.disk.usedBytes() + (7 << 20);
+  overwrite(world, 8);
+  expect(compactions(world)).toBe(0);
+});
+
+test.each([true, false])(
+  "a single voter rejects writes before its disk is full, and recovers (compacts: %p)",
+  (compactsWhenFull) => {
+    const world = start({ compactsWhenFull });
+    let error = null;
+    for (let round = 0; error === null; round++) {
+      const calls = Array.from({ length: 16 }, (_, i) => world.put(`key/${round}/${i}`, VALUE));
+      for (const call of calls) error = errorOf(world, call) ?? error;
+    }
+    expect(error).toBe(errDiskFull);
+    expect(world.member.parts.reclaimer.isDiskFull()).toBe(true);
+    expect(fileBytes(world)).toBeGreaterThan(DISK_BYTES / 2);
+    world.stop();
+    world.start();
+    expect(world.get("key/0/0")).toBe(VALUE);
+    errorOf(world, send(world, "deleteRange", { key: utf8("key/0/"), range_end: utf8("key/00") }));
+    if (!compactsWhenFull) {
+      errorOf(world, send(world, "compact", { revision: world.member.state.store.revision() }));
+    }
+    overwrite(world, 3);
+    expect([world.member.parts.reclaimer.isDiskFull(), world.failures]).toEqual([false, []]);
+  },
+);
+
+test("a single voter keeps its history if compacting all of it could not make room", () => {
+  const world = start();
+  overwrite(world, 4);
+  world.disk.capacityBytes = world.disk.usedBytes() + (1 << 20);
+  world.run(1000);
+  expect(fill(world, () => "key")).toBe(errDiskFull);
+  expect(world.member.state.store.compactRevision()).toBe(-1);
+  world.disk.capacityBytes = DISK_BYTES;
+  world.run(1000);
+  overwrite(world, 1);
+});
+
+test("compactions stop while another program keeps the disk full", () => {
+  const disk = { freeBytes: 0 };
+  const onDisk = new HistoryOnDisk({
+    account: {
+      freeDiskBytes: () => disk.freeBytes,
+      diskReserveBytes: () => 10,
+      usedBytes: () => 100,
+      use: () => ({ historyBytes: 90 }),
+    },
+    database: { fileBytes: () => 100, openReadTransactions: () => 0 },
+  });
+  expect(onDisk.isExceeded()).toBe(true);
+  onDisk.noteCompaction();
+  expect(onDisk.isExceeded()).toBe(false);
+  disk.freeBytes = 100;
+  expect(onDisk.isExceeded()).toBe(true);
+  onDisk.noteCompaction();
+  expect(onDisk.isExceeded()).toBe(true);
+});
