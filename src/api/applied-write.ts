@@ -44,8 +44,14 @@ export class AppliedWriteError extends EtcdError {
   readonly succeeded: boolean | undefined;
   /** Why the response could not be delivered. */
   readonly reason: string;
+  readonly #outline: WriteOutline;
 
-  constructor(revision: number, succeeded: boolean | undefined, reason: string) {
+  constructor(
+    revision: number,
+    succeeded: boolean | undefined,
+    reason: string,
+    outline: WriteOutline = {},
+  ) {
     // Programs match the beginning of this text. The branch is repeated for those that see only text.
     const branch = ` (the transaction ran its ${succeeded ? "success" : "failure"} branch)`;
     super(
@@ -56,6 +62,12 @@ export class AppliedWriteError extends EtcdError {
     this.revision = revision;
     this.succeeded = succeeded;
     this.reason = reason;
+    this.#outline = outline;
+  }
+
+  /** The response without its records. Only the member that has served the write knows it. */
+  get outline(): WriteOutline {
+    return this.#outline;
   }
 }
 
@@ -98,7 +110,7 @@ export function failedResponseError(outline: WriteOutline, cause: EtcdError): Et
     ? "the member is overloaded"
     : cause.message.replace(/^etcdserver: /, "");
   const succeeded = isTxn ? outline.succeeded === true : undefined;
-  return new AppliedWriteError(outline.header?.revision ?? 0, succeeded, reason);
+  return new AppliedWriteError(outline.header?.revision ?? 0, succeeded, reason, outline);
 }
 
 function hasWritten({ responses = [] }: TxnResponseInit): boolean {

@@ -39,6 +39,8 @@ export interface CallContext {
   readonly isCleanup?: boolean;
   /** Set if the member makes this call as one step of a client's request. */
   readonly login?: Login | undefined;
+  /** Method and route of a request to the HTTP API that may change something, such as "PUT /kv". */
+  readonly httpWrite?: string | undefined;
 }
 
 /**

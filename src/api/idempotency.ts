@@ -21,6 +21,17 @@ export const errTooManyIdempotencyKeys = new EtcdError(
   "etcdserver: this user has sent too many writes with idempotency keys; retry in a minute",
 );
 
+/** A repeat gets the same response as the first attempt, so only this tells the two apart. */
+const repeatedResponses = new WeakSet<object>();
+
+export function markRepeatedResponse(outline: object): void {
+  repeatedResponses.add(outline);
+}
+
+export function isRepeatedResponse(outline: object): boolean {
+  return repeatedResponses.has(outline);
+}
+
 export function isValidIdempotencyKey(key: string): boolean {
   return /^[ -~]{1,255}$/.test(key);
 }

@@ -177,9 +177,11 @@ class Rest {
       operation.body !== undefined ||
       (method !== "GET" && Number(request.headers.get("content-length")) > 0);
     const attemptsFor = operation.makesAttempts ? `${method} ${info.target}` : undefined;
+    const route = operation.path.replace("/{name}", "");
+    const httpWrite = method === "GET" ? undefined : `${method} ${route}`;
     try {
       const act = async (sender: CallContext): Promise<Response> => {
-        const context = { ...sender, idempotencyKey, attemptsFor };
+        const context = { ...sender, idempotencyKey, attemptsFor, httpWrite };
         const body = hasBody ? await this.#bodyOf(request, context, held, run) : EMPTY_BYTES;
         if (hasBody && operation.body === undefined) checkUnusedBody(operation, body);
         const client = pacedClient(this.#options, context);

@@ -351,3 +351,27 @@ test("a write that may still be applied has an unknown outcome, unlike a rejecte
     ["OK", undefined],
   ]);
 });
+
+test("a transaction lists 16 TTLs, and its other refreshes continue in further lines", () => {
+  const { world, lines } = audited();
+  const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
+  const send = (more) => {
+    const success = keys.map((key) => ({ request_put: { key: utf8(key), ...more } }));
+    const request = decodeTxnRequest(encoded(encodeTxnRequest, { success }));
+    world.member.api.kv.txn(request, newTestCall());
+    world.run();
+    return lines.splice(0);
+  };
+  const [written, ...rest] = send({ ttl_ms: 60_000 });
+  expect([written.puts, written.ttls.length, rest]).toEqual([40, 16, []]);
+  const refreshed = send({ ttl_ms: 5000, is_refresh: true, ignore_value: true });
+  expect(refreshed).toMatchObject([
+    { changed: true, puts: 0 },
+    { continued: true },
+    { continued: true },
+  ]);
+  expect(refreshed[0].new_revision).toBeUndefined();
+  expect(refreshed.flatMap(({ ttls }) => ttls)).toMatchObject(
+    keys.map((key) => ({ key, ttl_ms: 5000 })),
+  );
+});

@@ -109,14 +109,17 @@ export class AuditWriter {
   }
 }
 
+/** Returns whether a request that has failed with this error may still be applied. */
+export function isOutcomeUnknown(error: EtcdError): boolean {
+  return INTERRUPTION_CODES.includes(error.code) && !REJECTIONS.includes(error);
+}
+
 /** A write whose response failed has a revision and a result of its own, because it changed the store. */
 function errorFields(error: EtcdError): string {
   const text = `"error":${quoted(error.message)}`;
-  if (!(error instanceof AppliedWriteError)) {
-    const isUnknown = INTERRUPTION_CODES.includes(error.code) && !REJECTIONS.includes(error);
-    const outcome = isUnknown ? `,"outcome":"unknown"` : "";
-    return `,"result":"${GRPC_CODE_NAMES[error.code]}",${text}${outcome}`;
+  if (error instanceof AppliedWriteError) {
+    return `,"revision":${error.revision},"result":"Applied",${text}`;
   }
-  const branch = error.succeeded === undefined ? "" : `,"succeeded":${error.succeeded}`;
-  return `,"revision":${error.revision}${branch},"result":"Applied",${text}`;
+  const outcome = isOutcomeUnknown(error) ? `,"outcome":"unknown"` : "";
+  return `,"result":"${GRPC_CODE_NAMES[error.code]}",${text}${outcome}`;
 }

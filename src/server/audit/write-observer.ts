@@ -9,6 +9,7 @@ import {
   type ResponseHeaderInit,
   type UnaryCall,
 } from "../../api/index.ts";
+import { EFFECTS, effectFields } from "./audit-effects.ts";
 import type { AuditWriter } from "./audit-writer.ts";
 
 export interface ObservedMethod {
@@ -31,21 +32,20 @@ export class WriteObserver implements AnswerObserver {
   }
 
   succeeded(call: UnaryCall<never>, requestBytes: number, response: object): void {
-    const { header } = outlineOf(response) as { readonly header?: ResponseHeaderInit };
-    this.#add(call, requestBytes, header?.revision ?? 0, null);
+    this.#add(call, requestBytes, outlineOf(response), null);
   }
 
   failed(call: UnaryCall<never>, requestBytes: number, error: EtcdError): void {
-    this.#add(call, requestBytes, 0, error);
+    this.#add(call, requestBytes, {}, error);
   }
 
   #add(
     { keptRequest, arrivedMs }: UnaryCall<never>,
     requestBytes: number,
-    revision: number,
+    outline: { readonly header?: ResponseHeaderInit },
     error: EtcdError | null,
   ): void {
-    const { receive, subjectOf } = this.#method;
+    const { name, receive, subjectOf } = this.#method;
     // A call keeps its request until it has a command. The command then ends with the request's
     // bytes.
     const request =
@@ -53,6 +53,9 @@ export class WriteObserver implements AnswerObserver {
         ? receive(keptRequest, keptRequest.length - requestBytes, keptRequest.length)
         : keptRequest!;
     const subject = subjectOf(request);
-    if (subject !== null) this.#writer.add(this.#beginning + subject, arrivedMs!, revision, error);
+    if (subject === null) return;
+    const effect = effectFields(EFFECTS[name]!(request as never), outline, error);
+    const revision = outline.header?.revision ?? 0;
+    this.#writer.add(this.#beginning + subject + effect, arrivedMs!, revision, error);
   }
 }

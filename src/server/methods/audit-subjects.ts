@@ -4,7 +4,10 @@
  * prefix.
  */
 import {
+  ALARM_NAMES,
+  type AlarmRequest,
   AlarmRequestAlarmAction,
+  type Permission,
   type PrefixQuotaSetRequest,
   type PutRequest,
   ReceivedGuardedPut,
@@ -19,7 +22,8 @@ interface KeyRange {
 }
 
 /** Most keys of a transaction that a line names. */
-const KEYS_MAX = 16;
+export const KEYS_MAX = 16;
+const PERMISSION_NAMES: readonly string[] = ["read", "write", "readwrite"];
 /** Text that needs no escaping in JSON. */
 const PLAIN_TEXT = /^[ !#-[\]-~]*$/;
 
@@ -41,9 +45,11 @@ export class AuditSubjects {
     return `,"key":${keyText(key)}${end}`;
   }
 
-  permission(role: string, range: KeyRange | undefined): string | null {
+  permission(role: string, range: (KeyRange & Partial<Permission>) | undefined): string | null {
     const keys = range === undefined ? "" : this.range(range);
-    return keys === null ? null : fieldsText({ role }) + keys;
+    if (keys === null) return null;
+    const permission = PERMISSION_NAMES[range?.permType ?? -1];
+    return fieldsText(permission === undefined ? { role } : { role, permission }) + keys;
   }
 
   /** Lists the keys that may be written, and both ends of ranges that may be deleted. */
@@ -90,8 +96,13 @@ export class AuditSubjects {
 }
 
 /** Returns null for a request that only reads the alarms. */
-export function alarmOf({ action }: { readonly action: number }): string | null {
-  return action === AlarmRequestAlarmAction.GET ? null : "";
+export function alarmOf({ action, alarm, memberID }: AlarmRequest): string | null {
+  if (action === AlarmRequestAlarmAction.GET) return null;
+  const fields = {
+    action: action === AlarmRequestAlarmAction.ACTIVATE ? "activate" : "deactivate",
+    alarm: ALARM_NAMES.get(alarm) ?? String(alarm),
+  };
+  return fieldsText(fields) + memberOf({ ID: memberID });
 }
 
 export function memberOf({ ID }: { readonly ID: bigint }): string {
@@ -174,6 +185,6 @@ class Writes {
   }
 }
 
-function keyText(key: Uint8Array): string {
+export function keyText(key: Uint8Array): string {
   return quoted(utf8Text(key));
 }

@@ -73,7 +73,7 @@ export const METHOD_RULES: {
   Put: { need: WITHIN, audit: (request, about) => about.put(request) },
   DeleteRange: { need: WITHIN, audit: (request, about) => about.range(request) },
   Txn: { need: WITHIN, audit: (request, about) => about.txn(request) },
-  Compact: { need: "root", audit: noSubject },
+  Compact: { need: "root", audit: ({ revision }) => `,"compact_revision":${revision}` },
 
   Watch: { need: WITHIN, learner: whileFollowing },
 
@@ -149,7 +149,8 @@ export const METHOD_RULES: {
   Resign: { need: WITHIN },
 };
 
-/** Names of the methods that can be audited. */
-export const AUDITED_METHODS = (Object.keys(METHOD_RULES) as MethodName[]).filter(
-  (name) => "audit" in METHOD_RULES[name],
-);
+/** Names that --audit-log-methods accepts. The lines of restores are written even if they are not selected. */
+export const AUDITED_METHODS: readonly string[] = [
+  ...(Object.keys(METHOD_RULES) as MethodName[]).filter((name) => "audit" in METHOD_RULES[name]),
+  ...["RestoreBegin", "RestoreCommit", "RestoreAbandon", "Restore"],
+];

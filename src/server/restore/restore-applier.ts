@@ -48,7 +48,7 @@ export class RestoreApplier {
   /** True while no entry may be applied. */
   isWaiting = false;
   /** Called after each restore, before any other entry is applied. */
-  onRestored: () => void = () => {};
+  onRestored: (request: RestoreRequest, restored: LastRestore) => void = () => {};
   readonly #parts: RestoreApplierParts;
   #isStopped = false;
 
@@ -80,7 +80,7 @@ export class RestoreApplier {
       return false;
     }
     log.setBaseIndex(entry.index);
-    this.onRestored();
+    this.onRestored(request, restored);
     // Raft can offer the restored state as a snapshot after the next commit.
     clock.soon(() => {
       if (!this.#isStopped) commit();

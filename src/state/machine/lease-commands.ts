@@ -87,9 +87,11 @@ export class LeaseCommands {
       return errLeaseNotFound;
     }
     const writer = beginSteppedWrite(this.#parts, this.#counters);
+    const deletesBefore = this.#counters.deletes;
     yield* writer.revokeLease(ID);
     this.#counters.leasesRevoked++;
-    return writer.end({});
+    // The response has no such field, but the audit log reports it.
+    return writer.end({ deleted: this.#counters.deletes - deletesBefore });
   }
 
   checkpoint({ kind, request }: Command): object {

@@ -6,6 +6,7 @@ import {
   errCorrupt,
   errIdempotencyKeyReused,
   failedResponseError,
+  markRepeatedResponse,
 } from "../../api/index.ts";
 import { budget, type Steps } from "../../base/budget.ts";
 import type { Store } from "../../mvcc/index.ts";
@@ -33,6 +34,7 @@ export function* repeatWrite(
   if (!isSameRequest) return errIdempotencyKeyReused;
   const reply = yield* rebuildReply(command, outcome);
   if (reply instanceof EtcdError) return reply;
+  markRepeatedResponse(reply.outline);
   for (const { request } of auth.isEnabled() ? reply.reads : []) {
     const denied = auth.refuse(command, rangeNeed(request));
     if (denied !== null) return failedResponseError(reply.outline, denied);

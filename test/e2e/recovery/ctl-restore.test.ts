@@ -223,7 +223,11 @@ concurrentLongTest(
     await start(1);
     const sourceRoot = await enableAuth("source");
     const source = await snapshot(sourceRoot);
-    const cluster = await start(3, [`--audit-log=${pathOf("audit")}`]);
+    const cluster = await start(3, [
+      `--audit-log=${pathOf("audit")}`,
+      "--audit-log-methods=Put",
+      "--audit-log-users=nobody",
+    ]);
     expect(await rejection("restore", source, "--yes")).toContain("--with-users=false");
     await restore(source, "--with-users=false");
     expect(await value()).toBe("old");
@@ -261,6 +265,16 @@ concurrentLongTest(
     );
     expect(lines).toContainEqual(
       expect.stringMatching(/RestoreCommit.*"root".*"with-users":"true"/),
+    );
+    const outcomes = lines
+      .map((line) => JSON.parse(line))
+      .filter(({ method }) => method === "Restore");
+    const { restore: id, new_revision } = outcomes.find(
+      (line) => line.user === "root" && line.source === "upload" && line.source_revision > 1,
+    );
+    expect(new_revision).toBeGreaterThan(1e9);
+    expect(outcomes.filter((line) => line.restore === id)).toMatchObject(
+      cluster.members.map(() => ({ new_revision })),
     );
   },
 );
