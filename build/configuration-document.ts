@@ -57,7 +57,7 @@ client-transport-security:
 corrupt-check-time: 3600000000000
 \`\`\`
 
-Run \`cairn config check etcd.yaml\` to see how a member would start with the file, and to find keys that would be ignored.
+Run \`cairn config check etcd.yaml\` as the member's user to see whether and how it would start, and to find keys that would be ignored.
 
 The file follows etcd's format:
 

@@ -1,20 +1,19 @@
 /** Checks settings in the way a start reads them and reports problems in the words of the start. */
 
-import { hasLog, initialPeerProblem } from "../../member/cluster/index.ts";
-import { memoryLimitOf, tlsFilesOf } from "../../member/index.ts";
+import { hasLog } from "../../member/cluster/index.ts";
+import { startProblems } from "../../member/index.ts";
 import {
   type Config,
   ConfigProblem,
   checkBinds,
+  defaultHost,
   FLAGS,
   type GivenFlags,
-  isSecureUrl,
   MISREAD_UNIT,
   makeConfig,
   type Notice,
   shownValue,
 } from "../../member/settings/index.ts";
-import { readTlsMaterial, TlsConfigError } from "../../tls/index.ts";
 import { nearestName } from "../args/nearest-name.ts";
 import { REPEATED_KEY, UNKNOWN_KEY } from "../member/config-file.ts";
 import { parseArguments } from "../member/parse-arguments.ts";
@@ -37,16 +36,10 @@ export async function checkSettings(
   if (line instanceof ConfigProblem) return refused(line, []);
   const given = await settingsOf(line, environment);
   if (given instanceof ConfigProblem) return refused(given, line.given.notices);
-  const made = makeConfig(given);
+  const made = makeConfig(given, defaultHost);
   if (made instanceof ConfigProblem) return refused(made, given.notices);
   const { config } = made;
-  const problems = [...mistakesIn(given.notices), ...certificateProblems(config)];
-  const memoryLimit = memoryLimitOf(config);
-  if (memoryLimit instanceof ConfigProblem) problems.push(memoryLimit.message);
-  if (config["discovery-srv"] === "" && config["discovery-token"] === "") {
-    const peers = await initialPeerProblem(config);
-    if (peers !== null) problems.push(peers.message);
-  }
+  const problems = [...mistakesIn(given.notices), ...(await startProblems(config))];
   const hints = given.notices.filter(({ level }) => level === "warn").filter(isHint);
   const report = [
     startText(config),
@@ -99,24 +92,6 @@ function mistakesIn(notices: readonly Notice[]): string[] {
 function didYouMean(key: string): string {
   const near = nearestName(key, FLAGS.keys());
   return near === null ? "" : `did you mean ${near}?`;
-}
-
-function certificateProblems(config: Config): string[] {
-  const sides = {
-    client: [...config["listen-client-urls"], ...config["listen-metrics-urls"]],
-    peer: config["listen-peer-urls"],
-  };
-  return (["client", "peer"] as const).flatMap((side) => {
-    const files = tlsFilesOf(config, side);
-    if (files === undefined || !sides[side].some(isSecureUrl)) return [];
-    try {
-      readTlsMaterial(files);
-      return [];
-    } catch (error) {
-      if (!(error instanceof TlsConfigError)) throw error;
-      return [error.message];
-    }
-  });
 }
 
 function settingLines({ values }: GivenFlags): string[] {

@@ -94,7 +94,7 @@ function credentialsOf(config: Config): { user?: string; password?: string; toke
   return { user, password: config["discovery-password"] || rest.join(":") };
 }
 
-function discoveryTls(config: Config): TlsOptions | undefined {
+export function discoveryTls(config: Config): TlsOptions | undefined {
   const files = readDiscoveryFiles({
     certFile: config["discovery-cert"],
     keyFile: config["discovery-key"],

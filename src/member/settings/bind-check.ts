@@ -15,6 +15,37 @@ export async function checkBinds(
   /** Number of client ports that a supervisor has opened and handed over. */
   handedSockets = 0,
 ): Promise<ConfigProblem | null> {
+  const opened: Server[] = [];
+  try {
+    for (const { host, port } of tcpAddresses(config, handedSockets)) {
+      const bound = await tryBind(host, port, config["socket-reuse-port"]);
+      if (typeof bound === "string") return new ConfigProblem("start", bound);
+      opened.push(bound);
+    }
+    return null;
+  } finally {
+    await Promise.all(opened.map((server) => new Promise((closed) => server.close(closed))));
+  }
+}
+
+/** Returns the error that `checkBinds` has on every machine, because two listeners need the same port. */
+export function overlapProblem(config: Config): ConfigProblem | null {
+  if (config["socket-reuse-port"]) return null;
+  const addresses = tcpAddresses(config, 0).filter(({ port }) => port !== 0);
+  const isAny = (host: string): boolean => (listenHost(host) ?? "::") === "::";
+  const second = addresses.find(({ host, port }, position) =>
+    addresses
+      .slice(0, position)
+      .some(
+        (first) => first.port === port && (first.host === host || [first.host, host].some(isAny)),
+      ),
+  );
+  if (second === undefined) return null;
+  const error = { code: "EADDRINUSE" } as NodeJS.ErrnoException;
+  return new ConfigProblem("start", bindErrorText(second.host, second.port, error));
+}
+
+function tcpAddresses(config: Config, handedSockets: number): { host: string; port: number }[] {
   const urls = [
     ...config["listen-peer-urls"],
     ...sharedPorts(config["listen-client-urls"])
@@ -23,20 +54,11 @@ export async function checkBinds(
     ...sharedPorts(config["listen-client-http-urls"]).map(({ url }) => url),
     ...config["listen-metrics-urls"],
   ];
-  const opened: Server[] = [];
-  try {
-    for (const text of urls) {
-      const url = parseFlagUrl(text);
-      if ("failure" in url || url.scheme.startsWith("unix")) continue;
-      const host = url.host === "localhost" ? "127.0.0.1" : url.host;
-      const bound = await tryBind(host, Number(url.port), config["socket-reuse-port"]);
-      if (typeof bound === "string") return new ConfigProblem("start", bound);
-      opened.push(bound);
-    }
-    return null;
-  } finally {
-    await Promise.all(opened.map((server) => new Promise((closed) => server.close(closed))));
-  }
+  return urls.flatMap((text) => {
+    const url = parseFlagUrl(text);
+    if ("failure" in url || url.scheme.startsWith("unix")) return [];
+    return { host: url.host === "localhost" ? "127.0.0.1" : url.host, port: Number(url.port) };
+  });
 }
 
 const REASONS: Readonly<Record<string, string>> = {

@@ -3,5 +3,5 @@
  * programs need.
  */
 export { JOURNAL_SOCKET } from "./journal.ts";
-export { createLogger, type LogOptions, type RootLogger } from "./pino-logger.ts";
+export { createLogger, isLogFile, type LogOptions, type RootLogger } from "./pino-logger.ts";
 export { type LogRotation, RotatingFile } from "./rotating-file.ts";

@@ -139,6 +139,10 @@ function openOutput(output: string | WriteLine, { format, rotation }: LogOptions
 
 type WriteLine = (line: string, level: string, caller: string) => void;
 
+export function isLogFile(output: string): boolean {
+  return output !== JOURNAL && !Object.hasOwn(STANDARD_OUTPUTS, output);
+}
+
 function writerOf(output: string, rotation: LogRotation | undefined): WriteLine {
   if (output === JOURNAL) return writeToJournal;
   const standard = STANDARD_OUTPUTS[output];

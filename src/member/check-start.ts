@@ -1,0 +1,144 @@
+/**
+ * Runs the steps of a start that need neither the network nor the data directory, for `cairn config check`. They are
+ * the start's own functions, except that files are not created, but only checked for whether they could be.
+ */
+import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { dirname, resolve, sep } from "node:path";
+import { fileErrorText } from "../base/file-error-text.ts";
+import { BunClock } from "../io/bun/index.ts";
+import { createLogger, isLogFile, type RootLogger } from "../io/bun/log/index.ts";
+import { type MemberOptions, StartProblem } from "../server/index.ts";
+import { TlsConfigError } from "../tls/index.ts";
+import { openArchiveAt } from "./archive/open-archive.ts";
+import { hasLog, initialPeerProblem } from "./cluster/initial-cluster.ts";
+import { discoveryTls } from "./cluster/prepare-cluster.ts";
+import { prepareTls } from "./network/prepare-tls.ts";
+import { memberOptions } from "./options-of-config.ts";
+import { joinSecrets } from "./self-managed/join-secrets.ts";
+import { overlapProblem } from "./settings/bind-check.ts";
+import { ConfigProblem } from "./settings/config-problem.ts";
+import type { Config } from "./settings/flag-table.ts";
+import { addressOf } from "./settings/urls.ts";
+
+type Check = (config: Config, log: RootLogger) => Promise<string | undefined> | string | undefined;
+
+const CHECKS: readonly Check[] = [
+  logOutputProblem,
+  clusterProblem,
+  (config) => overlapProblem(config)?.message,
+  socketProblem,
+  certificateProblem,
+  (config) => void joinSecrets(config),
+  optionsProblem,
+  auditLogProblem,
+  archiveKeyProblem,
+];
+
+/** Returns the reasons why a member would not start, in the words of its start. */
+export async function startProblems(config: Config): Promise<string[]> {
+  const problems: string[] = [];
+  for (const check of CHECKS) {
+    // Some steps only log the cause of their error.
+    const causes: string[] = [];
+    const outputs = [(line: string): void => void causes.push(causeIn(line))];
+    try {
+      const problem = await check(
+        config,
+        createLogger({ level: "error", format: "json", outputs }),
+      );
+      if (problem !== undefined) problems.push([problem, ...causes].join(": "));
+    } catch (error) {
+      if (!(error instanceof StartProblem || error instanceof TlsConfigError)) throw error;
+      problems.push(error.message);
+    }
+  }
+  return problems;
+}
+
+function causeIn(line: string): string {
+  const { error, msg } = JSON.parse(line) as { error?: string; msg: string };
+  return error ?? msg;
+}
+
+async function clusterProblem(config: Config): Promise<string | undefined> {
+  if (config["discovery-token"] !== "") {
+    if (!hasLog(config["wal-dir"])) discoveryTls(config);
+    return undefined;
+  }
+  return config["discovery-srv"] === "" ? (await initialPeerProblem(config))?.message : undefined;
+}
+
+function certificateProblem(config: Config, log: RootLogger): string | undefined {
+  const given = { ...config, "auto-tls": false, "peer-auto-tls": false };
+  const prepared = prepareTls(given, new BunClock(), log);
+  return "failure" in prepared ? prepared.failure : undefined;
+}
+
+function optionsProblem(config: Config, log: RootLogger): string | undefined {
+  // No member is built from these options, so they need no transport and no callbacks.
+  const options = memberOptions(
+    { ...config, "audit-log": "" },
+    log,
+    undefined,
+    {} as MemberOptions,
+  );
+  return options instanceof ConfigProblem ? options.message : undefined;
+}
+
+/** A key command is not run, because it usually contacts a service. */
+async function archiveKeyProblem(config: Config, log: RootLogger): Promise<string | undefined> {
+  if (config["archive-key-file"] === "") return undefined;
+  const opened = await openArchiveAt(config, new BunClock(), log);
+  return typeof opened === "string" ? opened : undefined;
+}
+
+function logOutputProblem(config: Config): string | undefined {
+  for (const path of config["log-outputs"].filter(isLogFile)) {
+    const problem = writeProblem(path, () => config["enable-log-rotation"]);
+    if (problem !== undefined) return `open sink "${path}": ${problem}`;
+  }
+  return undefined;
+}
+
+function auditLogProblem(config: Config): string | undefined {
+  const path = config["audit-log"];
+  const problem = path && writeProblem(path, (directory) => holdsData(config, directory));
+  return problem ? `--audit-log: ${problem}` : undefined;
+}
+
+function socketProblem(config: Config): string | undefined {
+  const urls = [
+    ...config["listen-peer-urls"],
+    ...config["listen-client-urls"],
+    ...config["listen-client-http-urls"],
+    ...config["listen-metrics-urls"],
+  ];
+  for (const url of urls.filter((each) => each.startsWith("unix"))) {
+    const problem = writeProblem(addressOf(url), (directory) => holdsData(config, directory));
+    if (problem !== undefined) return `cannot listen on ${url}: ${problem}`;
+  }
+  return undefined;
+}
+
+/** Returns whether the start creates this directory along with the data directory. */
+function holdsData(config: Config, directory: string): boolean {
+  const data = `${resolve(config["data-dir"])}${sep}`;
+  return !config["in-memory"] && data.startsWith(`${directory}${sep}`);
+}
+
+/** Returns why a file cannot be created or written. `isCreated` says whether the start creates a missing directory. */
+function writeProblem(path: string, isCreated: (directory: string) => boolean): string | undefined {
+  try {
+    const file = statSync(path, { throwIfNoEntry: false });
+    if (file?.isDirectory()) return fileErrorText("open", path, { code: "EISDIR" });
+    let target = file === undefined ? dirname(resolve(path)) : path;
+    while (!existsSync(target) && isCreated(target)) target = dirname(target);
+    if (target !== path && !statSync(target).isDirectory()) {
+      return fileErrorText("open", path, { code: "ENOTDIR" });
+    }
+    accessSync(target, constants.W_OK);
+    return undefined;
+  } catch (error) {
+    return fileErrorText("open", path, error);
+  }
+}
