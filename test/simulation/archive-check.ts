@@ -137,7 +137,8 @@ export class ArchiveCheck {
   #restore(moment: Moment, timeline: string): ReplicatedState {
     const disk = new FaultDisk();
     const options = { disk, path: "db", moment, timeline, onProgress: () => {} };
-    settled(restoreDatabase(this.#archive.files, options));
+    const { divergence } = settled(restoreDatabase(this.#archive.files, options));
+    if (divergence !== null) this.#report("archive-divergence", JSON.stringify(divergence));
     const { leaseTtlSecondsMin: ttlSecondsMin } = this.#leader.openFeed().replay;
     return openReplicatedState(openTestDatabase(disk), { leases: { ttlSecondsMin } });
   }

@@ -94,7 +94,7 @@ export class AuthOperator {
       const grant: Change = (auth, call) => auth.roleGrantPermission({ name: role, perm }, call);
       return [`allow ${role}`, grant];
     }
-    if (at < 99) {
+    if (at < 98) {
       const revoke: Change = (auth, call) =>
         auth.roleRevokePermission({ role, key, range_end }, call);
       return [`forbid ${role}`, revoke];

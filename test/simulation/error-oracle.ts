@@ -1,10 +1,14 @@
 /** Checks that a member has a reason for each error that it returns to a client. */
+
 import {
-  AlarmType,
   type EtcdError,
   errAuthOldRevision,
   errDeadlineExceeded,
   errInvalidAuthToken,
+  errKeyNotFound,
+  errLeaseProvided,
+  errMemoryFull,
+  errMemoryLimit,
   errNoLeader,
   errNoSpace,
   errNotSupportedForLearner,
@@ -12,7 +16,10 @@ import {
   errTimeout,
   errUserEmpty,
 } from "../../src/api/index.ts";
-import type { KvRequest } from "./checkers/kv-operations.ts";
+import type { Member } from "../../src/server/index.ts";
+import { errDiskFull } from "../../src/server/quotas/waiting-writes.ts";
+import { CommandKind } from "../../src/state/machine/index.ts";
+import { type KvRequest, putsIn } from "./checkers/kv-operations.ts";
 import type { Violation } from "./checkers/violations.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimUser } from "./sim-user.ts";
@@ -31,25 +38,6 @@ interface Caller {
 export function authState({ member }: SimMember): string {
   const { auth } = member!.state;
   return `${auth.revision()} ${auth.isEnabled()}`;
-}
-
-/** More than the largest simulated request adds to a database. */
-const REQUEST_BYTES_MAX = 16_000;
-
-function isFull({ member }: SimMember): boolean {
-  const inUseBytes = member!.state.storage.database.inUseBytes();
-  return inUseBytes + REQUEST_BYTES_MAX >= member!.options.quotaBytes;
-}
-
-/** Called when a member raises NOSPACE. The alarm outlasts a compaction, and applies to all members. */
-export function noteDatabaseSize(simulated: SimMember): void {
-  if (isFull(simulated)) simulated.oracles.hasBeenFull = true;
-}
-
-/** Returns whether a member may reject a write for lack of space. */
-export function isOutOfSpace(simulated: SimMember): boolean {
-  const hasAlarm = simulated.member!.state.alarms.isActive(AlarmType.NOSPACE);
-  return isFull(simulated) || (hasAlarm && simulated.oracles.hasBeenFull);
 }
 
 /** Called in the member's process when it returns the error. */
@@ -73,11 +61,21 @@ function isJustified(
   const member = simulated.member!;
   switch (error) {
     case errNoSpace:
-      return isOutOfSpace(simulated);
+      return simulated.oracles.space.isOutOfSpace(simulated);
+    case errDiskFull:
+      return simulated.disk.hasBeenFilled;
+    case errMemoryLimit:
+    case errMemoryFull:
+      return simulated.memory.wasShort();
+    case errKeyNotFound:
+      return request.kind === "put" && request.isRefresh === true;
+    case errLeaseProvided:
+      return putsIn(request).some(({ ttlMs }) => ttlMs) && mayHaveOlderMember(member);
     case errNotSupportedForLearner:
       return !member.node.raft.configuration.voters.includes(member.memberId);
     case errNoLeader:
-      return member.node.leader() === 0n;
+      // A deadline needs the clock of another voter.
+      return member.node.leader() === 0n || (hasDeadline(request) && lacksClock(member));
     case errUserEmpty:
     case errInvalidAuthToken:
     case errAuthOldRevision:
@@ -91,4 +89,17 @@ function isJustified(
   // Any fault can make a member unavailable. service-check.ts demands success once the faults have ended.
   const isTransient = error.code === errTimeout.code || error.code === errDeadlineExceeded.code;
   return kind === "ok" || (kind === "unknown" && isTransient);
+}
+
+function hasDeadline(request: KvRequest): boolean {
+  return request.hasDeadline === true || putsIn(request).some(({ ttlMs }) => ttlMs !== undefined);
+}
+
+function lacksClock({ parts }: Member): boolean {
+  return Number.isNaN(parts.clusterClock.latestMs());
+}
+
+/** Until a command is in use, a member that has not responded may be of an older release. */
+function mayHaveOlderMember({ parts }: Member): boolean {
+  return !parts.knownCommands.isKnownToAll(CommandKind.expiringWrite);
 }

@@ -2,6 +2,7 @@
  * Guards of cairn itself, each taken away by a few exact edits: places that no incident of etcd covers, where the
  * simulator was or could be the only one to notice.
  */
+import { featureMutants } from "./feature-mutants.ts";
 import type { Incident } from "./incidents.ts";
 import { regressions } from "./regressions.ts";
 import { REJECT_PUTS, rejections } from "./rejections.ts";
@@ -435,7 +436,7 @@ export const guards: readonly Incident[] = [
     number: 135,
     name: "a key is used although a member runs 0.3.0",
     test: OLD_MEMBERS,
-    rule: "0.3.0 cannot apply",
+    rule: "cannot apply",
     edits: [
       {
         file: "server/requests/proposer.ts",
@@ -459,4 +460,5 @@ export const guards: readonly Incident[] = [
   },
   ...rejections,
   ...regressions,
+  ...featureMutants,
 ];

@@ -3,6 +3,7 @@
  * answered, the lease lives for its whole time to live, whatever happens to leaders and clocks. A member that
  * revokes one earlier, without a client's wish, breaks the promise.
  */
+
 import type {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponseInit,
@@ -13,6 +14,7 @@ import { CLIENT_CONTEXT } from "./client-call.ts";
 import type { Recorder } from "./recorder.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimWorld } from "./sim-world.ts";
+import type { TtlPromises } from "./ttl-promises.ts";
 
 interface KnownLease {
   ttlSeconds: number;
@@ -33,6 +35,10 @@ export class LeaseOracle {
   readonly #ttlSecondsMax: number;
   readonly #leases = new Map<bigint, KnownLease>();
   readonly onGone: (lease: bigint) => void;
+  /** Judges the leases that have a deadline. */
+  ttls: TtlPromises | null = null;
+  /** Each member raises a TTL to its own minimum, as in etcd, so only the smallest one is promised. */
+  readonly #ttlSecondsMin: number;
   renewals = 0;
   expiries = 0;
 
@@ -42,6 +48,7 @@ export class LeaseOracle {
     options: {
       clockDriftMax: number;
       ttlSecondsMax: number;
+      ttlSecondsMin?: number;
       onGone: (lease: bigint) => void;
     },
   ) {
@@ -49,6 +56,7 @@ export class LeaseOracle {
     this.#recorder = recorder;
     this.#clockDriftMax = options.clockDriftMax;
     this.#ttlSecondsMax = options.ttlSecondsMax;
+    this.#ttlSecondsMin = options.ttlSecondsMin ?? Number.POSITIVE_INFINITY;
     this.onGone = options.onGone;
   }
 
@@ -60,17 +68,25 @@ export class LeaseOracle {
     }
     if (request.kind !== "lease-grant") return 0;
     const ttlSeconds = 1 + this.#world.random("leases").below(this.#ttlSecondsMax);
-    const aliveUntilMs = Number.NEGATIVE_INFINITY;
-    this.#leases.set(request.lease, {
-      ttlSeconds,
-      aliveUntilMs,
-      isRevokeAsked: false,
-      isGone: false,
-    });
-    // It may expire at any time from now on: a revocation that nobody asks for.
-    const expiry = { kind: "lease-revoke", lease: request.lease } as const;
-    this.#recorder.record(this.#recorder.newClient(), expiry, calledMs, { kind: "unknown" });
+    this.#add(request.lease, ttlSeconds, calledMs);
     return ttlSeconds;
+  }
+
+  /** Lets clients use the lease that a put with a TTL has created. Returns false if they know it already. */
+  adopt(lease: bigint, calledMs: number): boolean {
+    if (this.#leases.has(lease)) return false;
+    const grant = { kind: "lease-grant", lease } as const;
+    this.#recorder.record(this.#recorder.newClient(), grant, 0, { kind: "unknown" });
+    this.#add(lease, 0, calledMs);
+    return true;
+  }
+
+  #add(id: bigint, ttlSeconds: number, calledMs: number): void {
+    const aliveUntilMs = Number.NEGATIVE_INFINITY;
+    this.#leases.set(id, { ttlSeconds, aliveUntilMs, isRevokeAsked: false, isGone: false });
+    // It may expire at any time from now on: a revocation that nobody asks for.
+    const expiry = { kind: "lease-revoke", lease: id } as const;
+    this.#recorder.record(this.#recorder.newClient(), expiry, calledMs, { kind: "unknown" });
   }
 
   answered(request: KvRequest, answer: KvResponse, calledMs: number): void {
@@ -90,7 +106,9 @@ export class LeaseOracle {
       const lease = this.#leases.get(id)!;
       if (ttlSeconds > 0) {
         this.renewals++;
-        this.#extend(lease, calledMs, ttlSeconds);
+        if (this.ttls?.knows(id)) this.ttls.renewed(id, calledMs);
+        const promised = Math.min(ttlSeconds, Math.max(lease.ttlSeconds, this.#ttlSecondsMin));
+        this.#extend(lease, calledMs, promised);
       } else if (ttlSeconds === 0) {
         this.#checkExpired(`${member.name} reports the expiry of`, id, lease);
         this.onGone(id);
@@ -125,7 +143,7 @@ export class LeaseOracle {
   }
 
   #checkExpired(action: string, id: bigint, lease: KnownLease): void {
-    if (lease.isRevokeAsked) return;
+    if (lease.isRevokeAsked || this.ttls?.knows(id)) return;
     const earlyMs = lease.aliveUntilMs - SLACK_MS - this.#world.nowMs;
     if (earlyMs <= 0) return;
     const message = `${action} lease ${id} ${earlyMs.toFixed(0)} ms before its time`;

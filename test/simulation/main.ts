@@ -38,6 +38,7 @@ const totals = {
   unknown: 0,
   watchResponses: 0,
   snapshots: 0,
+  compactions: 0,
   violations: 0,
   faults: new Map<string, number>(),
 };
@@ -50,19 +51,22 @@ function add(result: RunResult): void {
   totals.unknown += result.requests.unknown;
   totals.watchResponses += result.watchResponses;
   totals.snapshots += result.snapshots;
+  totals.compactions += result.compactions;
   for (const [kind, count] of [...result.faults, ...result.ends]) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + count);
   }
 }
 
-function report(startMs: number): void {
-  const seconds = (performance.now() - startMs) / 1000;
+function report(): void {
+  const { user, system } = process.cpuUsage();
+  const seconds = (user + system) / 1e6;
   const faults = [...totals.faults].map(([kind, count]) => `${kind} ${count}`).join(", ");
   console.log(
     `${totals.seeds} seeds, ${(totals.virtualMs / 3_600_000).toFixed(2)} virtual hours, ` +
       `${totals.requests} requests answered (${totals.unknown} unknown), ` +
       `${totals.watchResponses} watch responses, ${totals.snapshots} snapshots, ` +
-      `${totals.violations} violations; ${(totals.seeds / seconds).toFixed(1)} seeds/s; ${faults}`,
+      `${totals.compactions} compactions of a full store, ${totals.violations} violations; ` +
+      `${(totals.seeds / seconds).toFixed(1)} seeds per CPU second; ${faults}`,
   );
 }
 
@@ -77,12 +81,13 @@ function complain(result: RunResult, lines: number): void {
 function main(): void {
   const first = Number(values.seed);
   const count = Number(values.seeds);
-  const startMs = performance.now();
-  let reportedMs = startMs;
+  let reportedMs = performance.now();
   const trace: string[] = [];
   const traceSink = values.trace === undefined ? undefined : (line: string) => trace.push(line);
   const focus = values.focus === undefined ? {} : { focus: values.focus };
-  const settings = values.wholeLogs ? { settings: { catchupEntries: 1_000_000 } } : {};
+  const settings = values.wholeLogs
+    ? { settings: { catchupEntries: 1_000_000, isCatchupAutomatic: false } }
+    : {};
   for (let seed = first; seed < first + count; seed++) {
     const seedMs = performance.now();
     const result = runSeed({
@@ -114,10 +119,10 @@ function main(): void {
     }
     if (performance.now() - reportedMs > REPORT_MS) {
       reportedMs = performance.now();
-      report(startMs);
+      report();
     }
   }
-  report(startMs);
+  report();
   if (values.trace !== undefined) writeFileSync(values.trace, trace.join("\n"));
 }
 

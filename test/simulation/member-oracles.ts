@@ -2,24 +2,35 @@
  * Looks at a member from the inside while it runs: what it applies, what it tells its watchers, which leases it
  * takes away, in which term it leads. Compared between all members and all lives at once.
  */
+
 import type { Message } from "../../src/raft/index.ts";
 import type { Member } from "../../src/server/index.ts";
-import { CommandKind, decodeCommand } from "../../src/state/machine/index.ts";
+import { CommandKind, decodeCommand, type ReplicatedState } from "../../src/state/machine/index.ts";
 import type { AuthOracle } from "./auth-oracle.ts";
 import { LeadersByTerm } from "./checkers/one-leader-per-term.ts";
 import { SameState } from "./checkers/same-state.ts";
 import type { Violation } from "./checkers/violations.ts";
+import { DeadlineOracle } from "./deadline-oracle.ts";
+import { ImpliedRequests } from "./implied-requests.ts";
 import type { LeaseOracle } from "./lease-oracle.ts";
 import type { Recorder } from "./recorder.ts";
 import type { SimWorld } from "./sim-world.ts";
+import { SpaceOracle } from "./space-oracle.ts";
 import { isAtRest, rowsFingerprint, stateFingerprint, TextHash } from "./state-fingerprint.ts";
+import { TtlPromises } from "./ttl-promises.ts";
+import { replacingRevisions, VersionDeadlines } from "./version-deadlines.ts";
 
 /** The whole state is compared at every index that this divides. */
 const FINGERPRINT_INTERVAL = 16;
 
 export class MemberOracles {
-  /** Whether a member has raised NOSPACE with a database at its quota. */
-  hasBeenFull = false;
+  readonly space: SpaceOracle;
+  readonly ttls: TtlPromises;
+  readonly implied: ImpliedRequests;
+  readonly versions = new VersionDeadlines();
+  readonly #deadlines: DeadlineOracle;
+  /** Indexes of the commands that were applied anywhere. */
+  readonly #commands = new Set<number>();
   readonly #world: SimWorld;
   readonly #recorder: Recorder;
   readonly #leases: LeaseOracle;
@@ -33,6 +44,8 @@ export class MemberOracles {
   readonly #compactions = new SameState("compaction");
   /** Log index of each write, by the request that proposed it. */
   readonly #writes = new Map<string, number>();
+  /** The state in which the rows of each member were last compared. */
+  readonly #looked = new WeakMap<Member, string>();
   appliedCount = 0;
 
   constructor(
@@ -45,6 +58,11 @@ export class MemberOracles {
     this.#world = world;
     this.#recorder = recorder;
     this.#leases = leases;
+    this.space = new SpaceOracle((violation) => recorder.report(violation));
+    this.ttls = new TtlPromises(world, recorder);
+    this.implied = new ImpliedRequests(recorder);
+    this.#deadlines = new DeadlineOracle((violation) => recorder.report(violation));
+    leases.ttls = this.ttls;
   }
 
   /** Only a leader sends these. */
@@ -57,6 +75,13 @@ export class MemberOracles {
 
   watch(name: string, member: Member): void {
     const { hub, stateMachine, lessor, store } = member.state;
+    this.#deadlines.watch(name, member.state, (transition) => {
+      if (this.#commands.has(transition.index)) return;
+      this.#commands.add(transition.index);
+      this.ttls.applied(transition);
+      this.versions.applied(transition, member.state, this.#world.nowMs);
+      this.implied.applied(transition, this.#world.nowMs);
+    });
     const auth = this.#auth;
     let changed: Uint8Array[] = [];
     // The recorder needs the events of every revision, even if nobody watches.
@@ -88,6 +113,13 @@ export class MemberOracles {
     };
   }
 
+  /** Follows a replay of the archive, which may have entries that no member has lived to apply. */
+  watchReplay(state: ReplicatedState): void {
+    this.#deadlines.watch("the archive", state, (transition) => {
+      if (!this.#commands.has(transition.index)) this.implied.applied(transition, null);
+    });
+  }
+
   /** Compares the state after an entry that was restored from an archive; null where nobody looked. */
   restored(index: number, state: string): Violation | null {
     const isSeen = index % FINGERPRINT_INTERVAL === 0;
@@ -97,9 +129,18 @@ export class MemberOracles {
   /** Looks at the rows of a database that is at rest. */
   look(name: string, member: Member): void {
     if (!isAtRest(member)) return;
-    const { store } = member.state;
+    const { store, stateMachine, storage } = member.state;
     const at = `${store.revision()}/${store.compactRevision()}`;
-    this.#recorder.report(this.#rows.observe(at, name, rowsFingerprint(member)));
+    // Hashing the rows takes long, and an idle member commits nothing.
+    const version = `${at} ${stateMachine.appliedIndex()} ${storage.database.inUseBytes()}`;
+    if (this.#looked.get(member) === version) return;
+    this.#looked.set(member, version);
+    const revisions = replacingRevisions(member.state);
+    const rows = `${rowsFingerprint(member)}, deadlines until ${revisions}`;
+    this.#recorder.report(this.#rows.observe(at, name, rows));
+    if (revisions.every((revision) => revision > store.compactRevision())) return;
+    const message = `${name} stores a deadline of a version that revision ${revisions[0]} has replaced, at ${at}`;
+    this.#recorder.report({ rule: "deadline-kept", message });
   }
 
   #checkAppliedOnce(name: string, index: number, data: Uint8Array, hash: string): void {

@@ -1,12 +1,19 @@
 /** A cluster without clients or faults, for stories that are told step by step. */
+import type { MemberOptions } from "../../src/server/index.ts";
 import { LeaseOracle } from "./lease-oracle.ts";
 import { MemberOracles } from "./member-oracles.ts";
+import { CLOCK_DRIFT_MAX, RandomSettings } from "./random-settings.ts";
 import { Recorder } from "./recorder.ts";
 import { SimCluster } from "./sim-cluster.ts";
-import type { MemberSettings } from "./sim-member.ts";
 import { SimNetwork } from "./sim-network.ts";
-import { profileOf } from "./sim-profile.ts";
 import { SimWorld } from "./sim-world.ts";
+
+const LIMITS = {
+  electionTimeoutsMs: [1000],
+  heartbeatIntervalsMs: [100],
+  mayLoseHistory: false,
+  hasSmallQuotas: false,
+};
 
 export class QuietCluster {
   readonly world: SimWorld;
@@ -14,18 +21,19 @@ export class QuietCluster {
   readonly recorder = new Recorder();
   readonly cluster: SimCluster;
 
-  constructor(size: number, wanted: Partial<MemberSettings> = {}, seed = 1) {
+  constructor(size: number, overrides: Partial<MemberOptions> = {}, seed = 1) {
     const world = new SimWorld(seed);
     const { recorder } = this;
-    const settings = { ...profileOf(seed, "calm").settings, ...wanted };
-    const { clockDriftMax } = settings;
-    const onGone = () => {};
-    const leases = new LeaseOracle(world, recorder, { clockDriftMax, ttlSecondsMax: 5, onGone });
+    const settings = new RandomSettings(world.random("settings"), LIMITS);
+    const options = { clockDriftMax: CLOCK_DRIFT_MAX, ttlSecondsMax: 5, onGone() {} };
+    const leases = new LeaseOracle(world, recorder, options);
     const oracles = new MemberOracles(world, recorder, leases);
+    // Stories set clocks without telling the oracle.
+    oracles.ttls.wrongClocks.add("any");
     this.world = world;
     this.network = new SimNetwork(world);
     const { network } = this;
-    this.cluster = new SimCluster({ world, network, settings, oracles, recorder }, size);
+    this.cluster = new SimCluster({ world, network, settings, overrides, oracles, recorder }, size);
   }
 
   /** Lets time go on until the condition holds; throws when it does not within `ms`, or something broke. */

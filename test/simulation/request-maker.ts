@@ -1,4 +1,5 @@
 /** Makes the requests of the clients of one run, from what they learned so far. */
+
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import type {
   Compare,
@@ -7,6 +8,7 @@ import type {
   RangeRequest,
   TxnOperation,
 } from "./checkers/kv-operations.ts";
+import type { RandomRequests } from "./random-requests.ts";
 
 /** How often each kind is asked, relative to the others. */
 export interface RequestMix {
@@ -26,15 +28,19 @@ export interface RequestMix {
   readonly leasedPut: number;
   readonly revoke: number;
   readonly renew: number;
+  readonly ttlPut: number;
+  readonly ttlTxn: number;
+  readonly refresh: number;
+  readonly deadlineGrant: number;
 }
 
-const LARGE_VALUE_BYTES = 3000;
 const WIDE_KEYS = 30;
 
 export class RequestMaker {
   readonly #mix: RequestMix;
   readonly #keys: number;
   readonly #total: number;
+  readonly #requests: RandomRequests;
   #values = 0;
   #nextLease = 1n;
   /** Of keys, as last seen by anybody. */
@@ -44,7 +50,8 @@ export class RequestMaker {
   revision = 1;
   compactRevision = 0;
 
-  constructor(mix: RequestMix, keys: number) {
+  constructor(mix: RequestMix, keys: number, requests: RandomRequests) {
+    this.#requests = requests;
     this.#mix = mix;
     this.#keys = keys;
     this.#total = Object.values(mix).reduce((sum, each) => sum + each, 0);
@@ -70,13 +77,13 @@ export class RequestMaker {
   #make(kind: keyof RequestMix, random: SeededRandom): KvRequest {
     switch (kind) {
       case "get":
-        return range(this.#key(random));
+        return range(this.#key(random), { withExpiry: random.chance(0.5) });
       case "range":
         return range("k", { rangeEnd: "l", limit: random.below(4), countOnly: random.chance(0.1) });
       case "staleRange":
         return range("k", { rangeEnd: "l", serializable: true });
       case "pastRange":
-        return range("k", { rangeEnd: "l", revision: this.#past(random) });
+        return range("k", { rangeEnd: "l", revision: this.#past(random), withExpiry: true });
       case "delete":
         return { kind: "delete-range", key: this.#key(random), rangeEnd: "" };
       case "deleteRange": {
@@ -88,13 +95,27 @@ export class RequestMaker {
       case "multiTxn":
         return this.#multiTxn(random);
       case "wideTxn":
-        return this.#wideTxn(random);
+        return this.#wideTxn();
       case "pastTxn":
         return this.#pastTxn(random);
       case "compact":
         return { kind: "compact", revision: this.#compactAt(random) };
       case "grant":
         return { kind: "lease-grant", lease: this.#nextLease++ };
+      case "deadlineGrant":
+        return { kind: "lease-grant", lease: this.#nextLease++, hasDeadline: true };
+      case "ttlPut":
+        return { ...this.#put(random), ...this.#requests.expiry() };
+      case "ttlTxn": {
+        const txn = random.chance(0.5) ? this.#compareAndSwap(random) : this.#multiTxn(random);
+        const withTtl = (each) =>
+          each.kind === "put" ? { ...each, ...this.#requests.expiry() } : each;
+        return { ...txn, success: txn.success.map(withTtl) };
+      }
+      case "refresh": {
+        const fields = { key: this.#key(random), value: "", isRefresh: true, isPlain: true };
+        return { kind: "put", ...fields, ...this.#requests.expiry() };
+      }
       case "revoke": {
         const lease = this.#lease(random);
         return lease === 0n ? this.#put(random) : { kind: "lease-revoke", lease };
@@ -122,6 +143,11 @@ export class RequestMaker {
     for (const each of answer.keyValues ?? []) this.#modRevisions.set(each.key, each.modRevision);
   }
 
+  /** Lets clients use the lease of a key with a TTL like any other. */
+  adopt(lease: bigint): void {
+    this.#leases.push(lease);
+  }
+
   /** The lease is known to be gone. */
   forget(lease: bigint): void {
     this.#leases = this.#leases.filter((each) => each !== lease);
@@ -131,17 +157,18 @@ export class RequestMaker {
     const key = this.#key(random);
     const operand = this.#modRevisions.get(key) ?? 0;
     const compare: Compare = { key, rangeEnd: "", target: "mod", result: "equal", operand };
-    const put = { kind: "put", key, value: this.#value(random), lease: 0n } as const;
-    return { kind: "txn", compares: [compare], success: [put], failure: [range(key)] };
+    const put = { kind: "put", key, value: this.#value(), lease: 0n } as const;
+    const success = [{ ...put, isPlain: random.chance(0.5) }];
+    return { kind: "txn", compares: [compare], success, failure: [range(key)] };
   }
 
   #multiTxn(random: SeededRandom): KvRequest {
     const first = random.below(this.#keys);
     const [a, b, c] = [keyAt(first), keyAt(first + 1), keyAt(first + 2)];
     const success: TxnOperation[] = [
-      { kind: "put", key: a!, value: this.#value(random), lease: 0n },
+      { kind: "put", key: a!, value: this.#value(), lease: 0n },
       range(b!),
-      { kind: "put", key: c!, value: this.#value(random), lease: 0n },
+      { kind: "put", key: c!, value: this.#value(), lease: 0n },
     ];
     if (random.chance(0.4)) success.push({ kind: "delete-range", key: b!, rangeEnd: "" });
     const failure: TxnOperation[] = [{ kind: "delete-range", key: a!, rangeEnd: "" }];
@@ -151,10 +178,10 @@ export class RequestMaker {
   }
 
   /** Many rows at one revision: compactions of them take several steps. */
-  #wideTxn(random: SeededRandom): KvRequest {
+  #wideTxn(): KvRequest {
     const success: TxnOperation[] = [];
     for (let i = 0; i < WIDE_KEYS; i++) {
-      success.push({ kind: "put", key: `kw${i}`, value: this.#value(random), lease: 0n });
+      success.push({ kind: "put", key: `kw${i}`, value: this.#value(i === 0), lease: 0n });
     }
     return { kind: "txn", compares: [], success, failure: [] };
   }
@@ -164,7 +191,7 @@ export class RequestMaker {
     const put = {
       kind: "put",
       key: this.#key(random),
-      value: this.#value(random),
+      value: this.#value(),
       lease: 0n,
     } as const;
     const past = range(this.#key(random), { revision: this.#past(random) });
@@ -172,7 +199,8 @@ export class RequestMaker {
   }
 
   #put(random: SeededRandom, lease = 0n): KvRequest {
-    return { kind: "put", key: this.#key(random), value: this.#value(random), lease };
+    const isPlain = random.chance(0.3);
+    return { kind: "put", key: this.#key(random), value: this.#value(), lease, isPlain };
   }
 
   /** Often exactly where a key was deleted: such a row stays, alone. */
@@ -196,9 +224,8 @@ export class RequestMaker {
   }
 
   /** Written once in the whole run. */
-  #value(random: SeededRandom): string {
-    const name = `v${this.#values++}`;
-    return random.chance(0.02) ? name.padEnd(LARGE_VALUE_BYTES, ".") : name;
+  #value(mayBeLarge = true): string {
+    return `v${this.#values++}`.padEnd(mayBeLarge ? this.#requests.valueBytes() : 0, ".");
   }
 }
 

@@ -2,10 +2,15 @@
  * Demands success from a healthy cluster. The other checkers accept a timeout or a missing response, so they would pass
  * a member that does nothing. Here every voter must serve each kind of request at the first attempt.
  */
-import { type EtcdError, errNoSpace, type Services } from "../../src/api/index.ts";
+import {
+  type EtcdError,
+  errCompacted,
+  errNoSpace,
+  errTimeout,
+  type Services,
+} from "../../src/api/index.ts";
 import type { KvRequest } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
-import { isOutOfSpace } from "./error-oracle.ts";
 import { keepAlive } from "./lease-oracle.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
 import type { Recorder } from "./recorder.ts";
@@ -14,7 +19,7 @@ import type { SimMember } from "./sim-member.ts";
 import { createRequest } from "./sim-watcher.ts";
 import type { SimWorld } from "./sim-world.ts";
 import { SimStream } from "./watch-stream.ts";
-import { callMember, responseOf } from "./wire.ts";
+import { callMember, outcomeOfError, responseOf } from "./wire.ts";
 
 const RESPONSE_MS_MAX = 20_000;
 /** A membership change may be rejected until the members have been connected for a while, or a learner has caught up. */
@@ -40,21 +45,23 @@ export class ServiceCheck {
   }
 
   checkRequests(): void {
-    const voters = this.#voters();
+    const voters = this.voters();
     for (const [at, member] of voters.entries()) {
       this.#checkKeys(member, FIRST_LEASE + BigInt(at));
       this.#checkMaintenance(member);
     }
     const leader = this.#parts.cluster.leader();
     if (leader === null || this.#isBroken()) return;
-    this.#request(leader, { kind: "compact", revision: leader.member!.state.store.revision() });
+    const { store } = leader.member!.state;
+    const error = this.attempt(leader, { kind: "compact", revision: store.revision() });
+    if (error !== errCompacted) this.#judge(leader, "a compaction", error);
   }
 
   /** Transfers the leadership, and then adds, promotes and removes a member. */
   checkMembership(changes: MembershipChanges): void {
     const { cluster } = this.#parts;
     if (!this.#await("the last membership change", () => !changes.isBusy, 200_000)) return;
-    const voters = this.#voters();
+    const voters = this.voters();
     const leader = cluster.leader()!;
     // A cluster with a learner or a stopped member may reject a change.
     if (voters.length < leader.member!.state.membership.count()) return;
@@ -69,9 +76,13 @@ export class ServiceCheck {
     if (this.#isBroken()) return;
     changes.begin(machine);
     this.#await(`the start of ${machine.name}`, () => machine.isReady);
-    this.#change(via, "a promotion", (services, call) =>
-      services.cluster.memberPromote({ ID: machine.memberId }, call),
-    );
+    if (machine.member?.options.autoPromote) {
+      this.#await("an automatic promotion", () => this.voters().includes(machine));
+    } else {
+      this.#change(via, "a promotion", (services, call) =>
+        services.cluster.memberPromote({ ID: machine.memberId }, call),
+      );
+    }
     this.#change(via, "a removal", (services, call) =>
       services.cluster.memberRemove({ ID: machine.memberId }, call),
     );
@@ -79,7 +90,7 @@ export class ServiceCheck {
     machine.kill();
   }
 
-  #voters(): SimMember[] {
+  voters(): SimMember[] {
     const { cluster } = this.#parts;
     const { voters } = cluster.leader()!.member!.node.raft.configuration;
     return cluster.serving().filter((each) => !each.isRetired && voters.includes(each.memberId));
@@ -146,18 +157,25 @@ export class ServiceCheck {
     return { hasEvent: () => hasEvent, close: () => stream.close() };
   }
 
-  /** Sends a request and adds it to the history. Returns whether it succeeded. */
-  #request(member: SimMember, request: KvRequest): boolean {
+  /** Sends a request and adds it to the history. Returns its error, or null. */
+  attempt(member: SimMember, request: KvRequest, limitMs = RESPONSE_MS_MAX): EtcdError | null {
     const { world, recorder } = this.#parts;
     const calledMs = world.nowMs;
-    const response = this.#demand(member, `a ${request.kind}`, (services, call) =>
-      callMember(services, request, LEASE_SECONDS, call),
-    );
-    if (response === null) return false;
-    const output = responseOf(request, response);
-    const outcome = { kind: "ok", output, returnTime: world.nowMs } as const;
+    const send = (services, call) => callMember(services, request, LEASE_SECONDS, call);
+    const { response, error } = this.#call(member, `a ${request.kind}`, send, limitMs);
+    if (this.#isBroken()) return errTimeout;
+    const returnTime = world.nowMs;
+    const outcome =
+      error === null
+        ? { kind: "ok", output: responseOf(request, response!), returnTime }
+        : outcomeOfError(error, returnTime);
     recorder.record(recorder.newClient(), request, calledMs, outcome);
-    return true;
+    return error;
+  }
+
+  /** Returns whether the request has succeeded. */
+  #request(member: SimMember, request: KvRequest): boolean {
+    return this.#judge(member, `a ${request.kind}`, this.attempt(member, request));
   }
 
   #change(member: SimMember, what: string, send: Send): void {
@@ -169,22 +187,26 @@ export class ServiceCheck {
     this.#demand(member, what, send);
   }
 
-  /** Returns the response, or null after an error. Only a full database justifies an error. */
-  #demand(member: SimMember, what: string, send: Send): object | null {
-    const { response, error } = this.#call(member, what, send);
-    if (error === null) return response;
-    if (error === errNoSpace && isOutOfSpace(member)) return null;
-    const message = `${member.name} rejects ${what} although the cluster is healthy: ${error.message}`;
-    this.#parts.recorder.report({ rule: "no-service", message });
-    return null;
+  #demand(member: SimMember, what: string, send: Send): void {
+    this.#judge(member, what, this.#call(member, what, send).error);
   }
 
-  #call(member: SimMember, what: string, send: Send) {
+  /** Returns whether there is no error. Only a full database justifies one. */
+  #judge(member: SimMember, what: string, error: EtcdError | null): boolean {
+    if (error === null || this.#isBroken()) return error === null;
+    if (error === errNoSpace && member.oracles.space.isOutOfSpace(member)) return false;
+    const message = `${member.name} rejects ${what} although the cluster is healthy: ${error.message}`;
+    this.#parts.recorder.report({ rule: "no-service", message });
+    return false;
+  }
+
+  #call(member: SimMember, what: string, send: Send, limitMs = RESPONSE_MS_MAX) {
     const result = { response: null as object | null, error: null as EtcdError | null };
     if (this.#isBroken()) return result;
     const call = new ClientCall((response, error) => Object.assign(result, { response, error }));
     member.process.input(1, () => send(member.services!, call as never));
-    this.#await(`${what} on ${member.name}`, () => (result.response ?? result.error) !== null);
+    const isDone = () => (result.response ?? result.error) !== null;
+    this.#await(`${what} on ${member.name}`, isDone, limitMs);
     return result;
   }
 

@@ -2,6 +2,7 @@
  * Clients: each asks one thing after the other of members of its choice and tells the recorder what it
  * learned. After an unknown outcome the client goes on as a new one. Only writes with an idempotency key are sent more than once.
  */
+
 import {
   AppliedWriteError,
   type CallContext,
@@ -10,6 +11,7 @@ import {
   errUserEmpty,
 } from "../../src/api/index.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
+import type { Outcome } from "./checkers/history.ts";
 import type { KvRequest, KvResponse } from "./checkers/kv-operations.ts";
 import { saysChanged } from "./checkers/kv-operations.ts";
 import { CLIENT_CONTEXT, ClientCall } from "./client-call.ts";
@@ -38,6 +40,8 @@ export interface ClientOptions {
 const WAY_MS_MAX = 2;
 /** Longest delays of the copies of a write with an idempotency key. */
 const COPY_DELAYS_MS = [5, 3000];
+/** Share of the leases of keys with a TTL that clients then renew, revoke and attach other keys to. */
+const ADOPTED_SHARE = 0.15;
 const KEYED_KINDS = ["put", "delete-range", "txn"];
 
 export class SimClient {
@@ -119,6 +123,12 @@ export class SimClient {
     const compare = isKeyed ? this.#sendCopies(request, context) : null;
     const caller = { user, fromIndex: 0, authState: "" };
     const calledMs = this.#world.nowMs;
+    const { ttls } = member.oracles;
+    const hasTtl = request.kind === "put" && request.ttlMs !== undefined;
+    // The history gets a refresh from implied-requests.ts, if it has created a revision.
+    const record = (outcome: Outcome<KvResponse>): void => {
+      if (!request.isRefresh) this.#recorder.record(client, request, calledMs, outcome);
+    };
     let isOver = false;
     const give = (answer: KvResponse | null) => {
       isOver = true;
@@ -126,9 +136,13 @@ export class SimClient {
       this.start();
     };
     const call = new ClientCall((response, error) => {
+      if (hasTtl) ttls.answeredPut(request.lease, response, isKeyed ? null : error);
       if (response !== null) {
         user?.told(member, context, responseOf(request, response), caller.fromIndex);
         compare?.(response);
+        if (request.withExpiry) {
+          this.#recorder.report(member.oracles.versions.checkRange(response.kvs ?? [], calledMs));
+        }
       } else if (!(isKeyed && error instanceof AppliedWriteError)) {
         this.#recorder.report(checkError(member, request, error!, caller));
       }
@@ -142,7 +156,7 @@ export class SimClient {
           const outcome = isOpen ? ({ kind: "unknown" } as const) : told;
           if (error === errInvalidAuthToken || error === errUserEmpty) user?.logOut();
           this.#note(request, error.message);
-          this.#recorder.record(client, request, calledMs, outcome);
+          record(outcome);
           if (outcome.kind === "unknown") this.#client = this.#recorder.newClient();
           if (outcome.kind !== "ok" || request.kind !== "range") this.#member = null;
           give(null);
@@ -151,12 +165,15 @@ export class SimClient {
         const output = responseOf(request, response!);
         this.#note(request, `ok ${"revision" in output ? output.revision : ""}`);
         if (saysChanged(output)) this.#recorder.acknowledgedWrites++;
-        this.#recorder.record(client, request, calledMs, { kind: "ok", output, returnTime: nowMs });
+        record({ kind: "ok", output, returnTime: nowMs });
+        if (!request.isRefresh && !isKeyed) ttls.answered(request, output, calledMs);
+        if (hasTtl && this.#random.chance(ADOPTED_SHARE)) this.#adopt(response.lease, calledMs);
         this.#leases.answered(request, output, calledMs);
         give(output);
       });
     }, context);
     const ttlSeconds = this.#leases.asked(request, calledMs);
+    ttls.asked(request, ttlSeconds);
     const { process } = member;
     process.input(this.#random.next() * WAY_MS_MAX, () => {
       const { services } = member;
@@ -170,11 +187,15 @@ export class SimClient {
       if (isOver) return;
       this.#note(request, "no answer in time");
       process.input(0, () => call.abort());
-      this.#recorder.record(client, request, calledMs, { kind: "unknown" });
+      record({ kind: "unknown" });
       this.#client = this.#recorder.newClient();
       this.#member = null;
       give(null);
     });
+  }
+
+  #adopt(lease: bigint, calledMs: number): void {
+    if (this.#leases.adopt(lease, calledMs)) this.#maker.adopt(lease);
   }
 
   #isWrite(request: KvRequest): boolean {

@@ -1,4 +1,5 @@
 /** All members of a run, and what happens when one of them ends by itself. */
+
 import { drainMicrotasks } from "bun:jsc";
 import { AssertionError } from "../../src/base/assert.ts";
 import { TreeDamage } from "../../src/bbolt/index.ts";
@@ -6,11 +7,13 @@ import { DatabaseDamage } from "../../src/database/index.ts";
 import { DiskError } from "../../src/io/index.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { LostLog } from "../../src/raft/index.ts";
+import type { MemberOptions } from "../../src/server/index.ts";
 import { WalDamage } from "../../src/wal/index.ts";
 import type { MemberOracles } from "./member-oracles.ts";
+import type { RandomSettings } from "./random-settings.ts";
 import type { Recorder } from "./recorder.ts";
 import type { SimArchive } from "./sim-archive.ts";
-import { type Beginning, type MemberSettings, SimMember } from "./sim-member.ts";
+import { type Beginning, SimMember } from "./sim-member.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { ProcessEnd } from "./sim-process.ts";
 import type { SimWorld } from "./sim-world.ts";
@@ -20,7 +23,8 @@ import { writeStubbornly } from "./stubborn-writer.ts";
 export interface ClusterParts {
   readonly world: SimWorld;
   readonly network: SimNetwork;
-  readonly settings: MemberSettings;
+  readonly settings: RandomSettings;
+  readonly overrides?: Partial<MemberOptions>;
   readonly oracles: MemberOracles;
   readonly recorder: Recorder;
   readonly archive?: SimArchive | null;
@@ -166,10 +170,13 @@ export class SimCluster {
       this.restartLater(member);
       return;
     }
-    if (isDiskFailure(end)) {
+    if (
+      isDiskFailure(end) &&
+      (member.disk.hasBeenFilled || !textOf(end).includes("no space left"))
+    ) {
       // The machine is rebooted: pages that could not be written are gone.
       member.losePower(this.#random.below(2 ** 31));
-      member.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      member.disk.capacityBytes = member.disk.sizeBytes;
       this.restartLater(member);
       return;
     }

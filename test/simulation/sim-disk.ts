@@ -6,6 +6,9 @@ import type { SimProcess } from "./sim-process.ts";
 export class SimDisk extends FaultDisk {
   /** Syncs take up to so long. */
   syncMsMax = 4;
+  /** Capacity while no other program fills the disk. */
+  sizeBytes = Number.POSITIVE_INFINITY;
+  hasBeenFilled = false;
   /** Failed syncs leave pages in memory that look clean and are not on the disk. */
   #mayHaveFalsePages = false;
   readonly #process: SimProcess;
@@ -19,6 +22,11 @@ export class SimDisk extends FaultDisk {
     this.syncMode = "step";
     this.#process = process;
     this.#random = process.world.random(`disk ${process.name}`);
+  }
+
+  /** Returns whether a member may have seen too little free space. */
+  isLimited(): boolean {
+    return this.hasBeenFilled || this.sizeBytes !== Number.POSITIVE_INFINITY;
   }
 
   stall(durationMs: number): void {

@@ -1,8 +1,11 @@
 /** The hand that breaks things: each fault of the plan comes at random times, and most of them end again. */
+
 import type { DiskOperation } from "../../src/io/testing/fault-disk.ts";
 import type { SeededRandom } from "../../src/io/testing/seeded-random.ts";
 import { ClientCall } from "./client-call.ts";
+import { changeConfiguration } from "./configuration-changes.ts";
 import { MembershipChanges } from "./membership-changes.ts";
+import { CLOCK_DRIFT_MAX } from "./random-settings.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 import type { SimMember } from "./sim-member.ts";
 import type { SimNetwork } from "./sim-network.ts";
@@ -154,13 +157,23 @@ export class SimFaults {
       case "diskFull":
         return this.#diskFull(member);
       case "drift": {
-        const { clockDriftMax } = this.#profile.settings;
         // Any two clocks stay within the bound.
-        member.process.drift(1 + clockDriftMax * 0.95 * this.#random.next());
+        member.process.drift(1 + CLOCK_DRIFT_MAX * 0.95 * this.#random.next());
         return true;
       }
       case "wallJump":
         member.process.jumpWall((this.#random.next() - 0.5) * 10 ** this.#random.below(9));
+        member.oracles.ttls.wrongClocks.add(member.name);
+        return true;
+      case "fillMemory": {
+        const limitBytes = member.member?.options.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
+        if (limitBytes === Number.POSITIVE_INFINITY) return false;
+        this.#world.note(`fill the memory of ${member.name}`);
+        member.memory.fill(limitBytes * (1 - 0.3 * this.#random.next()), this.#random.below(3000));
+        return true;
+      }
+      case "configure":
+        changeConfiguration(member, this.#profile.settings, this.#random);
         return true;
       case "cleanRestart":
         member.stop(() => this.#cluster.restartLater(member));
@@ -301,9 +314,10 @@ export class SimFaults {
   #diskFull(member: SimMember): boolean {
     const { disk } = member;
     this.#world.note(`full ${member.name}`);
+    disk.hasBeenFilled = true;
     disk.capacityBytes = disk.usedBytes() + this.#random.below(64 * 1024);
     this.#world.after(2000 + this.#random.below(5000), () => {
-      disk.capacityBytes = Number.POSITIVE_INFINITY;
+      disk.capacityBytes = disk.sizeBytes;
     });
     return true;
   }

@@ -4,45 +4,27 @@
  */
 
 import { budget } from "../../src/base/budget.ts";
-import { newBunDigest } from "../../src/io/bun/index.ts";
 import { silentLogger } from "../../src/io/index.ts";
+import type { Config } from "../../src/member/settings/index.ts";
 import type { MemberOptions, RemoteCluster } from "../../src/server/index.ts";
 import { Member, StartProblem } from "../../src/server/index.ts";
-import { NO_MEMORY, TEST_AUTH } from "../../src/server/testing/stand-ins.ts";
-import { noteDatabaseSize } from "./error-oracle.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
 import type { MemberOracles } from "./member-oracles.ts";
+import { DEFAULT_FLAGS, optionsOfFlags, type RandomSettings } from "./random-settings.ts";
 import type { SimArchive } from "./sim-archive.ts";
 import { SimDisk } from "./sim-disk.ts";
+import { SimMemory } from "./sim-memory.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import { type ProcessEnd, ProcessExit, SimProcess } from "./sim-process.ts";
 import { SimTransport } from "./sim-transport.ts";
 import type { SimWorld } from "./sim-world.ts";
 
-/** What all members of a run have in common; drawn from the seed. */
-type CorruptionChecks = MemberOptions["corruptionChecks"];
-
-export interface MemberSettings {
-  readonly electionTimeoutMs: number;
-  readonly heartbeatIntervalMs: number;
-  readonly readMode: "safe" | "lease";
-  readonly clockDriftMax: number;
-  readonly preVote: boolean;
-  readonly batchIntervalMs: number;
-  readonly batchWritesMax: number;
-  readonly entriesPerSnapshot: number;
-  readonly catchupEntries: number;
-  readonly walSegmentBytes: number;
-  readonly progressIntervalMs: number;
-  readonly quotaBytes: number;
-  readonly strictReconfigCheck: boolean;
-  readonly corruptionChecks: CorruptionChecks;
-}
-
 export interface SimMemberParts {
   readonly world: SimWorld;
   readonly network: SimNetwork;
-  readonly settings: MemberSettings;
+  readonly settings: RandomSettings;
+  /** Replaces options of all members. */
+  readonly overrides?: Partial<MemberOptions>;
   readonly oracles: MemberOracles;
   /** Null for members that archive nothing. */
   readonly archive: SimArchive | null;
@@ -64,38 +46,22 @@ const REMOVED_GRACE_ELECTIONS = 4;
 const LONG_ENTRIES_SHARE = 0.6;
 const LONG_ENTRY_UNITS = 5000;
 
-/** Options that are the same for every simulated member. */
-export const FIXED_OPTIONS = {
-  newDigest: newBunDigest,
-  pageCacheBytes: 1 << 20,
-  electionTickAdvance: true,
-  learnersMax: 1,
-  snapshotFilesMax: 2,
-  walSegmentsMax: 1,
-  requestBytesMax: 1 << 20,
-  txnOperationsMax: 128,
-  retention: { mode: "off" },
-  compactionPace: { batchRows: 20, restMs: 5 },
-  leaseCheckpoints: true,
-  auth: { ...TEST_AUTH, trustsCertificateNames: true },
-  audit: null,
-  features: [],
-  slowApplyMs: 100,
-  slowCallMs: 300,
-  memoryLimitBytes: Number.POSITIVE_INFINITY,
-  memory: NO_MEMORY,
-} as const;
+const LOGGER = { ...silentLogger, named: () => LOGGER, setLevel() {} };
 
 export class SimMember {
   readonly name: string;
   readonly process: SimProcess;
+  readonly memory: SimMemory;
   disk: SimDisk;
+  /** Replaces drawn flags. */
+  flags: Partial<Config> = {};
   member: Member | null = null;
   /** 0n before the first start. */
   memberId = 0n;
   /** All ids that ran here. */
   readonly pastIds = new Set<bigint>();
   isReady = false;
+  hasBeenReady = false;
   /** Calls that end when the listeners close. */
   readonly openCalls = new Set<{ abort(): void }>();
   /** Its power goes a few operations after it next sweeps a compaction, or takes a snapshot. */
@@ -125,6 +91,7 @@ export class SimMember {
     this.#parts = parts;
     this.process = new SimProcess(parts.world, name);
     this.process.onEnd = (end) => this.#ended(end);
+    this.memory = new SimMemory(parts.world);
     this.disk = this.#newDisk();
   }
 
@@ -228,6 +195,8 @@ export class SimMember {
 
   #newDisk(): SimDisk {
     const disk = new SimDisk(this.process);
+    disk.sizeBytes = this.#parts.settings.diskBytes();
+    disk.capacityBytes = disk.sizeBytes;
     disk.makeDirectory("/data");
     disk.syncDirectory("/");
     return disk;
@@ -252,19 +221,17 @@ export class SimMember {
 
   #options(transport: SimTransport): MemberOptions {
     const { process } = this;
+    const { flags, walSegmentBytes } = this.#parts.settings.next(this.name);
+    this.#parts.world.note(`flags ${this.name} ${JSON.stringify(flags)}`);
     return {
-      ...FIXED_OPTIONS,
-      ...this.#parts.settings,
+      ...optionsOfFlags({ ...DEFAULT_FLAGS, ...flags, ...this.flags }, LOGGER),
+      walSegmentBytes,
+      memory: this.memory,
+      ...this.#parts.overrides,
       ...this.#identity(),
       disk: this.disk,
       clock: process,
       random: process.random(),
-      logger: {
-        ...silentLogger,
-        warn: (message) => {
-          if (message.includes("raising NOSPACE")) noteDatabaseSize(this);
-        },
-      },
       transport,
       onDiskFailure: (error) => {
         throw new ProcessExit(`disk ${error.code}: ${error.message}`);
@@ -274,7 +241,7 @@ export class SimMember {
   }
 
   #open(options: MemberOptions, transport: SimTransport): void {
-    const { archive, settings, oracles, world } = this.#parts;
+    const { archive, oracles, world } = this.#parts;
     const { process } = this;
     let member: Member;
     try {
@@ -287,8 +254,9 @@ export class SimMember {
     this.memberId = member.memberId;
     this.pastIds.add(member.memberId);
     transport.memberId = member.memberId;
-    transport.leaseSettings = settings;
+    transport.leaseSettings = options;
     oracles.watch(this.name, member);
+    oracles.space.watch(this, member);
     forbidDivergence(member);
     const { store, stateMachine } = member.state;
     const apply = stateMachine.apply.bind(stateMachine);
@@ -312,6 +280,7 @@ export class SimMember {
     if (archive !== null) this.#endArchive = archive.attach(process, member);
     const ready = () => {
       this.isReady = true;
+      this.hasBeenReady = true;
       world.note(`ready ${this.name}`);
     };
     this.beforeStart(member, transport);
@@ -324,7 +293,7 @@ export class SimMember {
   #endRemoved(): void {
     this.isRemoved = true;
     this.isRetired = true;
-    const { electionTimeoutMs } = this.#parts.settings;
+    const { electionTimeoutMs } = this.member!.options;
     this.process.setTimer(REMOVED_GRACE_ELECTIONS * electionTimeoutMs, () => {
       throw new ProcessExit("removed");
     });

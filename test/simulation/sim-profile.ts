@@ -2,10 +2,11 @@
  * What kind of run a seed is: each one switches on some faults and some requests only, so that rare
  * combinations come up (swarm testing); and now and then one aims at a schedule that chance would hardly find.
  */
+
 import { SeededRandom } from "../../src/io/testing/seeded-random.ts";
+import { ELECTION_TIMEOUT_MS_MAX, type SettingsLimits } from "./random-settings.ts";
 import type { RequestMix } from "./request-maker.ts";
 import type { ArchiveSettings } from "./sim-archive.ts";
-import type { MemberSettings } from "./sim-member.ts";
 import type { LinkQuality } from "./sim-network.ts";
 
 /** How often each fault comes on average, in milliseconds; absent: never. */
@@ -39,6 +40,8 @@ export const FAULT_KINDS = [
   "replace",
   "rot",
   "defragment",
+  "fillMemory",
+  "configure",
 ] as const;
 
 /**
@@ -57,7 +60,11 @@ export interface Profile {
   readonly name: string;
   readonly size: number;
   readonly durationMs: number;
-  readonly settings: MemberSettings;
+  readonly settings: SettingsLimits;
+  /** Whether some processes treat forwarded proposals as release 0.3.0 does. */
+  readonly hasOldProposals: boolean;
+  /** Newest command of the release with which the members begin, or null for this one. */
+  readonly oldCommand: number | null;
   readonly quality: LinkQuality;
   readonly mix: RequestMix;
   readonly keys: number;
@@ -87,6 +94,8 @@ const FOCUSES = [
   "maintenance",
   "calm",
   "single",
+  "deadlines",
+  "full",
 ] as const;
 
 /** Runs of many minutes: leases that outlive leaders, and checkpoints of them. Long, so there are few. */
@@ -104,6 +113,11 @@ const ARCHIVE_SHARE = 0.07;
 /** Runs with the faults of fast failover, in addition to the others. They are drawn apart too. */
 const FAILOVER = "failover";
 const FAILOVER_SHARE = 0.3;
+
+const OLD_PROPOSALS_SHARE = 0.2;
+const OLD_COMMANDS_SHARE = 0.12;
+/** Newest commands of 0.4.0 and 0.5.0. */
+const OLD_COMMANDS = [31, 35];
 
 type Focus = (typeof FOCUSES)[number] | typeof LONG | typeof USERS;
 
@@ -158,6 +172,8 @@ function plainProfile(seed: number, wanted?: string): Profile {
   const focus = (wanted ?? (hasUsers ? USERS : drawn)) as Focus;
   const size = focus === "single" ? 1 : pick(random, [3, 3, 3, 3, 3, 5, 5, 1, 2, 4]);
   const faults = faultsOf(random, focus, size);
+  const hasOldProposals = random.chance(OLD_PROPOSALS_SHARE);
+  const oldCommand = random.chance(OLD_COMMANDS_SHARE) ? pick(random, OLD_COMMANDS) : null;
   return {
     name: focus,
     size,
@@ -165,7 +181,9 @@ function plainProfile(seed: number, wanted?: string): Profile {
       focus === LONG
         ? 700_000 + random.below(400_000)
         : 8_000 + random.below(random.chance(0.2) ? 50_000 : 17_000),
-    settings: settingsOf(random, focus),
+    settings: settingsOf(random, focus, hasOldProposals || oldCommand !== null),
+    hasOldProposals,
+    oldCommand,
     quality: qualityOf(random),
     mix: mixOf(random, focus),
     keys: 4 + random.below(12),
@@ -180,31 +198,19 @@ function plainProfile(seed: number, wanted?: string): Profile {
   };
 }
 
-function settingsOf(random: SeededRandom, focus: Focus): MemberSettings {
-  const [heartbeatIntervalMs, electionTimeoutMs] = pick(random, [
-    [100, 1000],
-    [100, 1000],
-    [50, 500],
-    [100, 600],
-  ] as const);
-  const isLagging = focus === "lagging" || focus === "compaction" || focus === USERS;
+function settingsOf(random: SeededRandom, focus: Focus, hasOldMembers: boolean): SettingsLimits {
+  const hasLongTimeouts = focus === "deadlines" || random.chance(0.35);
   return {
-    electionTimeoutMs,
-    heartbeatIntervalMs,
-    readMode: random.chance(0.2) || focus === "leaseReads" ? "lease" : "safe",
-    clockDriftMax: 0.1,
-    preVote: !random.chance(0.1),
-    batchIntervalMs: pick(random, [10, 40, 100]),
-    batchWritesMax: pick(random, [5, 15, 1000]),
-    entriesPerSnapshot: isLagging ? 10 + random.below(30) : pick(random, [15, 50, 200, 5000]),
-    catchupEntries: isLagging ? random.below(10) : pick(random, [3, 20, 5000]),
-    walSegmentBytes: pick(random, [16, 32, 64]) * 1024,
-    progressIntervalMs: pick(random, [100, 400, 2000]),
-    quotaBytes: random.chance(0.05) ? 120_000 + random.below(200_000) : Number.POSITIVE_INFINITY,
-    strictReconfigCheck: random.chance(0.5),
-    corruptionChecks: random.chance(0.3)
-      ? { initial: true, periodMs: 1700, compactionPeriodMs: 900 }
-      : { initial: false, periodMs: 0, compactionPeriodMs: 0 },
+    electionTimeoutsMs: hasLongTimeouts
+      ? [600, 1000, 1500, ELECTION_TIMEOUT_MS_MAX]
+      : [500, 600, 1000],
+    heartbeatIntervalsMs: hasLongTimeouts ? [100] : [50, 100, 100],
+    hasEqualTimeouts: hasOldMembers,
+    hasLeaseReads: random.chance(0.15) || focus === "leaseReads",
+    hasShortLogs: focus === "lagging" || focus === "compaction" || focus === USERS,
+    mayLoseHistory: true,
+    hasSmallQuotas: random.chance(0.3) || focus === "full",
+    mayFillUp: random.chance(0.6),
   };
 }
 
@@ -221,25 +227,31 @@ function qualityOf(random: SeededRandom): LinkQuality {
 function mixOf(random: SeededRandom, focus: Focus): RequestMix {
   const some = (weight: number, chance = 0.6) =>
     random.chance(chance) ? weight * random.next() : 0;
-  const withLeases = focus === "leases" || focus === LONG || random.chance(0.35);
+  const withLeases = ["leases", "deadlines", LONG].includes(focus) || random.chance(0.35);
   const lease = (weight: number) => (withLeases ? weight : 0);
+  const withTtls = focus === "deadlines" || random.chance(0.45);
+  const ttl = (weight: number) => (withTtls ? weight * (0.2 + random.next()) : 0);
   return {
     put: 4 + 4 * random.next(),
     get: focus === "leaseReads" ? 8 : 1 + 4 * random.next(),
     range: some(3),
     staleRange: some(2),
-    pastRange: some(1.5),
+    pastRange: some(1.5, withTtls ? 0.9 : 0.6),
     delete: focus === "compaction" ? 3 : some(2),
     deleteRange: some(0.7),
     compareAndSwap: some(4),
     multiTxn: some(2),
     wideTxn: focus === "compaction" ? 0.7 : some(0.3, 0.2),
     pastTxn: some(1.5),
-    compact: focus === "compaction" || focus === "maintenance" ? 1 : some(0.4),
+    compact: ["compaction", "maintenance"].includes(focus) ? 1 : some(focus === "full" ? 0 : 0.4),
     grant: lease(0.6),
     leasedPut: lease(2),
     revoke: lease(0.15),
     renew: lease(focus === "leases" ? 3 : 1.2),
+    ttlPut: ttl(3),
+    ttlTxn: ttl(1),
+    refresh: ttl(1.5),
+    deadlineGrant: ttl(withLeases ? 0.8 : 0.3),
   };
 }
 
@@ -263,6 +275,8 @@ const FOCUS_FAULTS: Readonly<Record<Focus, FaultPlan>> = {
   [USERS]: { isolateFollower: 4000, kill: 5000, power: 9000, transfer: 7000 },
   [LONG]: { transfer: 120_000, pauseLeader: 150_000, kill: 200_000, power: 300_000 },
   maintenance: { defragment: 1200, kill: 3000, crashAt: 2500, isolateFollower: 9000 },
+  deadlines: { kill: 4000, cleanRestart: 5000, isolateLeader: 9000, transfer: 6000 },
+  full: { kill: 8000, isolateFollower: 9000, transfer: 6000, fillMemory: 15_000, configure: 4000 },
   calm: { transfer: 15_000 },
   single: { kill: 4000, power: 3000, crashAt: 2500, pause: 6000 },
 };
@@ -295,6 +309,8 @@ const SWARM_INTERVALS: Readonly<Record<(typeof FAULT_KINDS)[number], number>> = 
   replace: 15_000,
   rot: 40_000,
   defragment: 9000,
+  fillMemory: 5000,
+  configure: 1000,
 };
 
 function faultsOf(random: SeededRandom, focus: Focus, size: number): FaultPlan {

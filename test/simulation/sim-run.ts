@@ -2,8 +2,11 @@
  * One run: a cluster, clients and watchers, faults for a while; then everything is healed, the members must agree
  * in bounded time, and all that was seen is judged. A run is a function of its seed.
  */
+
 import { errNoSpace } from "../../src/api/index.ts";
 import { enableVerify } from "../../src/base/assert.ts";
+import type { MemberOptions } from "../../src/server/index.ts";
+import { leaseTtlSecondsMin } from "../../src/server/wiring/member-options.ts";
 import { ArchiveCheck } from "./archive-check.ts";
 import { AuthOperator, USER_NAMES } from "./auth-operator.ts";
 import { AuthOracle } from "./auth-oracle.ts";
@@ -12,9 +15,11 @@ import { SameState } from "./checkers/same-state.ts";
 import type { Violation } from "./checkers/violations.ts";
 import { checkWatch } from "./checkers/watch-checks.ts";
 import { ClientCall } from "./client-call.ts";
-import { isOutOfSpace } from "./error-oracle.ts";
 import { LeaseOracle } from "./lease-oracle.ts";
 import { MemberOracles } from "./member-oracles.ts";
+import { beginWithOldRelease } from "./old-release.ts";
+import { RandomRequests, TTL_MS_MAX } from "./random-requests.ts";
+import { CLOCK_DRIFT_MAX, RandomSettings } from "./random-settings.ts";
 import { Recorder } from "./recorder.ts";
 import { replayArchive } from "./replay-archive.ts";
 import { RequestMaker } from "./request-maker.ts";
@@ -24,7 +29,6 @@ import { SimArchive } from "./sim-archive.ts";
 import { SimClient } from "./sim-clients.ts";
 import { SimCluster } from "./sim-cluster.ts";
 import { SimFaults } from "./sim-faults.ts";
-import type { MemberSettings } from "./sim-member.ts";
 import { GOOD_LINK, SimNetwork } from "./sim-network.ts";
 import { SimOperator } from "./sim-operator.ts";
 import { type FaultKind, type Profile, profileOf, USERS } from "./sim-profile.ts";
@@ -32,6 +36,7 @@ import { GOOD_STORE } from "./sim-store.ts";
 import { SimUser } from "./sim-user.ts";
 import { SimWatcher } from "./sim-watcher.ts";
 import { SimWorld } from "./sim-world.ts";
+import { SpaceCheck } from "./space-check.ts";
 import { rowsFingerprint, stateFingerprint } from "./state-fingerprint.ts";
 import { callMember, responseOf } from "./wire.ts";
 
@@ -41,7 +46,7 @@ export interface RunOptions {
   readonly focus?: string;
   readonly traceSink?: (line: string) => void;
   readonly durationMs?: number;
-  readonly settings?: Partial<MemberSettings>;
+  readonly settings?: Partial<MemberOptions>;
   readonly limits?: Partial<RunLimits>;
 }
 
@@ -58,6 +63,8 @@ export interface RunResult {
   readonly requests: { readonly ok: number; readonly failed: number; readonly unknown: number };
   readonly watchResponses: number;
   readonly snapshots: number;
+  /** Number of compactions that members have proposed to make room. */
+  readonly compactions: number;
   /** How many keys users saw and wrote while authentication was on, root aside. */
   readonly judgedKeys: { readonly read: number; readonly write: number };
   /** How many logins were given a token, and how many had a password that was not right. */
@@ -66,10 +73,6 @@ export interface RunResult {
 
 /** Everything must be in agreement so soon after the last fault. */
 const AGREEMENT_MS_MAX = 90_000;
-/** Share of the runs in which some processes treat forwarded proposals as release 0.3.0 does. */
-const MIXED_RELEASES_SHARE = 0.25;
-/** Share of the runs in which the first client repeats its writes with idempotency keys. */
-const IDEMPOTENCY_SHARE = 0.3;
 const LOOK_MS = 170;
 const WATCHED_MS_MAX = 20_000;
 /** The longest time to live, once again for a new leader, and the leader's scans. */
@@ -92,6 +95,7 @@ class SimRun {
   readonly #cluster: SimCluster;
   readonly #faults: SimFaults;
   readonly #operator: SimOperator;
+  readonly #requests: RandomRequests;
   readonly #maker: RequestMaker;
   readonly #leases: LeaseOracle;
   readonly #oracles: MemberOracles;
@@ -105,14 +109,10 @@ class SimRun {
   /** Time at which the members agreed again after the last fault. */
   #recoveredMs = 0;
 
-  constructor({ seed, focus, traceSink, durationMs, settings: wanted, limits }: RunOptions) {
+  constructor({ seed, focus, traceSink, durationMs, settings: overrides, limits }: RunOptions) {
     enableVerify(true);
     const drawn = profileOf(seed, focus);
-    const profile: Profile = {
-      ...drawn,
-      durationMs: durationMs ?? drawn.durationMs,
-      settings: { ...drawn.settings, ...wanted },
-    };
+    const profile: Profile = { ...drawn, durationMs: durationMs ?? drawn.durationMs };
     this.#profile = profile;
     this.#world = new SimWorld(seed, traceSink ?? null, { ...RUN_LIMITS, ...limits });
     const world = this.#world;
@@ -121,27 +121,38 @@ class SimRun {
     this.#network = new SimNetwork(world);
     this.#network.quality = profile.quality;
     const releases = world.random("releases");
-    if (releases.chance(MIXED_RELEASES_SHARE)) {
-      this.#network.runsOldRelease = () => releases.chance(0.5);
-    }
-    this.#maker = new RequestMaker(profile.mix, profile.keys);
+    if (profile.hasOldProposals) this.#network.runsOldRelease = () => releases.chance(0.5);
+    const settings = new RandomSettings(world.random("settings"), profile.settings);
+    const { electionTimeoutsMs } = settings.plan;
+    world.note(`settings ${JSON.stringify(settings.plan)}`);
+    this.#requests = new RandomRequests(world.random("requests"), (rule, message) =>
+      recorder.report({ rule, message }),
+    );
+    this.#maker = new RequestMaker(profile.mix, profile.keys, this.#requests);
+    // Where no clock drifts, a second is a second.
+    const clockDriftMax = profile.faults.drift === undefined ? 0 : CLOCK_DRIFT_MAX;
     this.#leases = new LeaseOracle(world, recorder, {
-      // Where no clock drifts, a second is a second.
-      clockDriftMax: profile.faults.drift === undefined ? 0 : profile.settings.clockDriftMax,
+      clockDriftMax,
+      ttlSecondsMin: leaseTtlSecondsMin({ electionTimeoutMs: Math.min(...electionTimeoutsMs) }),
       ttlSecondsMax: profile.leaseSecondsMax,
       onGone: (lease) => this.#maker.forget(lease),
     });
     const authOracle = profile.name === USERS ? new AuthOracle(recorder) : null;
     const oracles = new MemberOracles(world, recorder, this.#leases, authOracle);
     this.#oracles = oracles;
-    const { settings } = profile;
+    const { size, faults } = profile;
+    oracles.ttls.mayHaveSoleVoter = size === 1 || "membership" in faults || "replace" in faults;
+    oracles.ttls.clockDrift = clockDriftMax;
+    oracles.ttls.clockErrorMs =
+      size === 1 && !("membership" in faults) ? 0 : Math.max(...electionTimeoutsMs);
     const network = this.#network;
     const archive = profile.archive === null ? null : new SimArchive(world, profile.archive);
     this.#archive = archive;
-    const parts = { world, network, settings, oracles, recorder, archive };
+    const parts = { world, network, settings, overrides, oracles, recorder, archive };
     this.#cluster = new SimCluster(parts, profile.size);
     const cluster = this.#cluster;
     for (const { disk } of cluster.members) disk.syncMsMax = profile.syncMsMax;
+    if (profile.oldCommand !== null) beginWithOldRelease(cluster, profile.oldCommand, releases);
     this.#faults = new SimFaults({ world, cluster, network, profile });
     this.#operator = new SimOperator({ world, cluster, recorder });
     this.#auth =
@@ -188,10 +199,7 @@ class SimRun {
         // The first one may do everything.
         user: i === 0 ? null : this.#user(i),
         // Enabling authentication changes a client's user, and keys belong to a user.
-        sendsKeys:
-          i === 0 &&
-          this.#auth === null &&
-          world.random("idempotency keys").chance(IDEMPOTENCY_SHARE),
+        sendsKeys: i % 2 === 0 && this.#auth === null && this.#requests.hasIdempotencyKeys,
       };
       const client = new SimClient({ world, cluster, recorder, leases, maker }, options, `c${i}`);
       this.#clients.push(client);
@@ -246,7 +254,7 @@ class SimRun {
     for (const client of this.#clients) client.stop();
     this.#auth?.operator.stop();
     for (const member of this.#cluster.members) {
-      member.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      member.disk.capacityBytes = member.disk.sizeBytes;
       member.disk.crashAfter = Number.POSITIVE_INFINITY;
       member.disk.stall(0);
       if (member.process.isPaused) member.resume();
@@ -323,7 +331,7 @@ class SimRun {
     const leader = this.#cluster.leader()!;
     let isFull = false;
     const call = new ClientCall((response, error) => {
-      isFull = error === errNoSpace && isOutOfSpace(leader);
+      isFull = error === errNoSpace && this.#oracles.space.isOutOfSpace(leader);
       if (isFull) return;
       if (error !== null) {
         recorder.report({ rule: "liveness", message: `the last write: ${error.message}` });
@@ -351,7 +359,7 @@ class SimRun {
   /** Nobody renews any more: all leases end. */
   #awaitExpiries(): void {
     const world = this.#world;
-    const expiryMs = EXPIRY_MS_MAX + 2000 * this.#profile.leaseSecondsMax;
+    const expiryMs = EXPIRY_MS_MAX + 2 * Math.max(1000 * this.#profile.leaseSecondsMax, TTL_MS_MAX);
     const leases = () => this.#cluster.leader()?.member?.state.lessor.count() ?? 1;
     world.runUntil(world.nowMs + expiryMs, () => this.#isBroken() || leases() === 0);
     if (this.#isBroken() || leases() === 0) return;
@@ -362,6 +370,7 @@ class SimRun {
   #checkService(): void {
     const parts = { world: this.#world, cluster: this.#cluster, recorder: this.#recorder };
     const check = new ServiceCheck(parts);
+    new SpaceCheck(parts, check).run();
     check.checkRequests();
     if (this.#profile.faults.membership !== undefined)
       check.checkMembership(this.#faults.membership);
@@ -369,7 +378,8 @@ class SimRun {
 
   #judge(): void {
     const recorder = this.#recorder;
-    if (this.#profile.archive?.isSynced) replayArchive(this.#archive!.files, recorder);
+    if (this.#profile.archive?.isSynced)
+      replayArchive(this.#archive!.files, recorder, this.#oracles);
     const history = recorder.history();
     const compacted = Math.max(
       ...this.#cluster.members.map(({ member }) => member?.state.store.compactRevision() ?? -1),
@@ -377,7 +387,9 @@ class SimRun {
     for (const watch of recorder.watches) {
       for (const violation of checkWatch(watch, history, compacted)) recorder.report(violation);
     }
-    const found = checkStore(recorder.entries, history, { stepsMax: STEPS_MAX });
+    const found = checkStore(this.#oracles.implied.entries(history), history, {
+      stepsMax: STEPS_MAX,
+    });
     for (const violation of found) recorder.report(violation);
   }
 
@@ -414,6 +426,7 @@ class SimRun {
       requests: recorder.outcomes,
       watchResponses,
       snapshots: this.#network.counts.snapshots,
+      compactions: this.#oracles.space.compactionCount,
       judgedKeys: this.#auth?.oracle.judged ?? { read: 0, write: 0 },
       judgedLogins: this.#auth?.oracle.judgedLogins ?? { accepted: 0, refused: 0 },
     };

@@ -54,6 +54,7 @@ export class SimWatcher {
   readonly #range: { readonly key: string; readonly rangeEnd: string };
   #watch: OpenWatch | null = null;
   #stream: SimStream | null = null;
+  #member: SimMember | null = null;
   #nextRevision = 0;
   #streams = 0;
   #isStopped = false;
@@ -121,6 +122,7 @@ export class SimWatcher {
     const request = { ...this.#range, startRevision, previous: this.#options.previous, filters };
     this.#watch = { request, createdRevision: -1, responses: [] };
     this.#streams++;
+    this.#member = member;
     const stream = new SimStream(this.#world, member, this.#random, () => this.stallMsMax, {
       context,
       sent: (response) => user?.told(member, context, response.events.map(eventOf)),
@@ -172,12 +174,12 @@ export class SimWatcher {
     else if (this.#options.progress && this.#random.chance(0.1)) this.#stream?.askProgress();
   }
 
-  /** Only a compaction of revisions that the watcher still needs, or a change for its user, may end a watch. */
+  /** Only a compaction of revisions that the watcher still needs, a change for its user or a lack of memory may end a watch. */
   #checkCancellation({ compact_revision, cancel_reason }: WireResponse): void {
     const { request, createdRevision } = this.#watch!;
     const isJustified =
       compact_revision === 0
-        ? this.#options.user !== null
+        ? this.#options.user !== null || this.#member!.memory.wasShort()
         : compact_revision > (request.startRevision || createdRevision + 1) &&
           compact_revision <= this.#recorder.compactedRevision;
     if (isJustified) return;

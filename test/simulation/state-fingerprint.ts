@@ -1,6 +1,10 @@
 /** The replicated state of a member as one short text: equal states have equal ones. */
+
 import { assert } from "../../src/base/assert.ts";
+import { latin1Text } from "../../src/base/bytes.ts";
 import type { Member } from "../../src/server/index.ts";
+import { leaseTtlSecondsMin } from "../../src/server/wiring/member-options.ts";
+import { ELECTION_TIMEOUT_MS_MAX } from "./random-settings.ts";
 
 export class TextHash {
   #low = 0x811c9dc5;
@@ -29,14 +33,19 @@ export class TextHash {
   }
 }
 
-type ComparedState = Pick<Member["state"], "store" | "lessor" | "membership" | "alarms" | "auth">;
+type ComparedState = Pick<
+  Member["state"],
+  "database" | "store" | "lessor" | "membership" | "alarms" | "auth"
+>;
 
+/** Each member raises the TTL of an ordinary lease to its own minimum, as in etcd. */
+const LOCAL_TTL_SECONDS_MAX = leaseTtlSecondsMin({ electionTimeoutMs: ELECTION_TIMEOUT_MS_MAX });
 const FROM = new Uint8Array(1);
 const OPEN_END = new Uint8Array(1);
 
-/** Keys, leases and what hangs on them, members, alarms, users, roles, revisions. Not the time that leases have left. */
+/** Covers keys, leases, members, settings, idempotency records, alarms, users, roles and revisions, but no timers. */
 export function stateFingerprint({ state }: { readonly state: ComparedState }): string {
-  const { store, lessor, membership, alarms, auth } = state;
+  const { database, store, lessor, membership, alarms, auth } = state;
   const hash = new TextHash();
   for (const record of store.range(FROM, OPEN_END, {
     revision: 0,
@@ -49,12 +58,19 @@ export function stateFingerprint({ state }: { readonly state: ComparedState }): 
   // What quotas of prefixes count: the index knows it, whatever way it was loaded.
   hash.add(String(store.survey().bytesOfRange(FROM, OPEN_END, Number.POSITIVE_INFINITY).bytes));
   const leases = [...lessor.leases()].sort((a, b) => (a.id < b.id ? -1 : 1));
-  for (const { id, ttlSeconds } of leases) {
-    hash.add(`${id} ${ttlSeconds}`);
+  for (const { id, ttlSeconds, ttlMs, deadlineMs, remainingTtlSeconds } of leases) {
+    const seconds = deadlineMs > 0 ? ttlSeconds : Math.max(ttlSeconds, LOCAL_TTL_SECONDS_MAX);
+    hash.add(`${id} ${seconds} ${ttlMs} ${deadlineMs} ${remainingTtlSeconds}`);
     for (const key of [...lessor.keysOf(id)]) hash.bytes(key);
   }
   for (const each of membership.members()) hash.add(JSON.stringify(each, withBigints));
   for (const quota of membership.prefixQuotas.list()) hash.add(JSON.stringify(quota));
+  hash.add(JSON.stringify([...membership.settings.values()].sort()));
+  database.forEach("meta", (key, value) => {
+    if (!latin1Text(key).startsWith("cairnIdempotency")) return;
+    hash.bytes(key);
+    hash.bytes(value);
+  });
   for (const { memberId, type } of alarms.list()) hash.add(`${memberId} ${type}`);
   if (auth.revision() > 1) {
     hash.add(`${auth.revision()} ${auth.isEnabled()}`);

@@ -20,7 +20,7 @@ import type {
 } from "../../src/member/platform.ts";
 import type { Ending, MemberHost, RunningMember } from "../../src/member/running-member.ts";
 import type { PeerFinder, SurveyRequest } from "../../src/member/self-managed/survey.ts";
-import { type Config, makeConfig, noGivenFlags } from "../../src/member/settings/index.ts";
+import type { Config } from "../../src/member/settings/index.ts";
 import { Supervisor } from "../../src/member/supervisor.ts";
 import type { Message } from "../../src/raft/index.ts";
 import type { PeerState } from "../../src/self-managed/index.ts";
@@ -29,37 +29,32 @@ import type { Bucket } from "./archive/bucket.ts";
 import { copyDirectory, WAL_SEGMENT_BYTES, withSmallFiles } from "./archive/disks.ts";
 import type { Stage } from "./archive/stage.ts";
 import { forbidDivergence } from "./forbid-divergence.ts";
+import { DEFAULT_FLAGS, optionsOfFlags } from "./random-settings.ts";
 import { SimDisk } from "./sim-disk.ts";
-import { FIXED_OPTIONS, type MemberSettings } from "./sim-member.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import { SimProcess } from "./sim-process.ts";
 import { SimTransport } from "./sim-transport.ts";
 
 export const DATA_DIRECTORY = "/data";
 
-const SETTINGS: MemberSettings = {
-  electionTimeoutMs: 1500,
-  heartbeatIntervalMs: 300,
-  readMode: "safe",
-  clockDriftMax: 0.1,
-  preVote: true,
-  batchIntervalMs: 1000,
-  batchWritesMax: 1000,
-  entriesPerSnapshot: 50,
-  catchupEntries: 20,
-  walSegmentBytes: WAL_SEGMENT_BYTES,
-  progressIntervalMs: 600_000,
-  quotaBytes: Number.POSITIVE_INFINITY,
-  strictReconfigCheck: true,
-  corruptionChecks: { initial: false, periodMs: 0, compactionPeriodMs: 0 },
-};
-
 const PATHS = memberPaths(DATA_DIRECTORY, "");
+/** Scripted scenarios run with these flags. Random runs replace many of them. */
 const DEFAULT_CONFIG: Config = {
-  ...makeConfig(noGivenFlags()).config,
+  ...DEFAULT_FLAGS,
   "data-dir": DATA_DIRECTORY,
   "wal-dir": PATHS.walDirectory,
-  "election-timeout": SETTINGS.electionTimeoutMs,
+  "election-timeout": 1500,
+  "heartbeat-interval": 300,
+  "backend-batch-interval": 1000,
+  "snapshot-count": 50,
+  "snapshot-catchup-entries": 20,
+  isCatchupAutomatic: false,
+  "max-snapshots": 2,
+  "page-cache-bytes": 1 << 20,
+  "compaction-batch-limit": 20,
+  "compaction-sleep-interval": 5,
+  "downgrade-check-time": 0,
+  "scrub-interval": 0,
   "initial-cluster-token": "token",
   "archive-retention": 0,
   "shutdown-grace-period": 9000,
@@ -242,7 +237,14 @@ export abstract class SupervisedMember {
 
   #supervise(): void {
     const { flags, bucket } = this.surroundings();
-    const config = { ...DEFAULT_CONFIG, archive: bucket?.files.store.url ?? "", ...flags };
+    const drawn = this.stage.settings?.next(this.name).flags;
+    if (drawn !== undefined) this.note(`has the flags ${JSON.stringify(drawn)}`);
+    const config = {
+      ...DEFAULT_CONFIG,
+      ...drawn,
+      archive: bucket?.files.store.url ?? "",
+      ...flags,
+    };
     const host: MemberHost = {
       log: this.#createLogger(),
       opened: (running) => this.latest.#onOpened(running),
@@ -271,6 +273,7 @@ export abstract class SupervisedMember {
     this.#running = running;
     this.member = running.member;
     forbidDivergence(this.member);
+    this.stage.deadlines.watch(this.name, this.member.state);
     this.opened(this.member);
   }
 
@@ -311,8 +314,9 @@ export abstract class SupervisedMember {
     } = this.surroundings();
     const transport = new ClusterTransport(process, network, { sent() {} });
     this.#transport = transport;
+    const flagOptions = optionsOfFlags(config, host.log);
     const identify = (memberId: bigint, clusterId: bigint): void => {
-      Object.assign(transport, { memberId, clusterId, leaseSettings: SETTINGS });
+      Object.assign(transport, { memberId, clusterId, leaseSettings: flagOptions });
     };
     const listenToPeers = (respond: ListenerHooks["respondToSurvey"]): SimListener[] => {
       this.#peerPort = { listener: new SimListener(), respond };
@@ -325,9 +329,10 @@ export abstract class SupervisedMember {
     return {
       config,
       options: {
-        ...FIXED_OPTIONS,
-        ...SETTINGS,
-        ...optionsOf(config),
+        ...flagOptions,
+        initialPeerUrls: [`http://${config.name}.test:2380`],
+        clientUrls: [`http://${config.name}.test:2379`],
+        walSegmentBytes: WAL_SEGMENT_BYTES,
         remoteCluster: config["self-managed"] ? undefined : remoteCluster(),
         disk: this.disk,
         clock: process,
@@ -378,25 +383,8 @@ export abstract class SupervisedMember {
         if (message === "found corruption in the database file") this.latest.foundCorruption();
       },
       named: () => logger,
+      setLevel() {},
     };
     return logger;
   }
-}
-
-function optionsOf(config: Config): Partial<MemberOptions> {
-  const { name } = config;
-  return {
-    name,
-    dataDirectory: config["data-dir"],
-    walDirectory: config["wal-dir"],
-    initialPeerUrls: [`http://${name}.test:2380`],
-    clientUrls: [`http://${name}.test:2379`],
-    initialCluster: config["initial-cluster"],
-    initialClusterState: config["initial-cluster-state"],
-    clusterToken: config["initial-cluster-token"],
-    forceNewCluster: config["force-new-cluster"],
-    isInMemory: config["in-memory"],
-    isSelfManaged: config["self-managed"],
-    ignoredClusters: config["ignore-cluster"],
-  };
 }

@@ -6,12 +6,14 @@ import {
   type DeleteRangeResponseInit,
   decodeKeyValue,
   type EtcdError,
+  encoded,
   errAuthOldRevision,
   errCompacted,
   errFutureRev,
   errInvalidAuthToken,
   errLeaseExist,
   errLeaseNotFound,
+  errLeaseProvided,
   errNoLeader,
   errNoSpace,
   errNotSupportedForLearner,
@@ -19,10 +21,13 @@ import {
   errRequestTooManyRequests,
   errUserEmpty,
   type KeyValueInit,
+  METHODS,
   type PutResponseInit,
   type RangeResponseInit,
   type ResponseHeaderInit,
   type ResponseOpInit,
+  receivePut,
+  receiveTxn,
   type Services,
   type TxnResponseInit,
   type UnaryCall,
@@ -56,6 +61,23 @@ const TARGETS = {
   value: CompareCompareTarget.VALUE,
 } as const;
 
+const ROWS = new Map(METHODS.map((row) => [row.name, row]));
+const RECEIVERS = { Put: receivePut, Txn: receiveTxn };
+
+/** Calls a method as the gRPC server does: the request is a view of a buffer that is reused as soon as the call returns. */
+export function sendRequest(
+  services: Services,
+  method: string,
+  fields: object,
+  call: UnaryCall<never>,
+): void {
+  const row = ROWS.get(method)!;
+  const buffer = encoded(row.encodeRequest, fields);
+  const decode = RECEIVERS[method] ?? row.decodeRequest;
+  row.bind(services)(decode(buffer, 0, buffer.length), call);
+  buffer.fill(0xdb);
+}
+
 /** Hands a request to a member. `ttlSeconds` is for leases. */
 export function callMember(
   services: Services,
@@ -63,29 +85,28 @@ export function callMember(
   ttlSeconds: number,
   call: UnaryCall<never>,
 ): void {
-  const { kv, lease } = services;
+  sendRequest(services, ...wireRequest(request, ttlSeconds), call);
+}
+
+function wireRequest(request: KvRequest, ttlSeconds: number): [method: string, fields: object] {
   switch (request.kind) {
     case "range":
-      kv.range(rangeOf(request), call);
-      return;
+      return ["Range", rangeOf(request)];
     case "put":
-      kv.put(putOf(request), call);
-      return;
+      return ["Put", putOf(request)];
     case "delete-range":
-      kv.deleteRange(deleteOf(request), call);
-      return;
+      return ["DeleteRange", deleteOf(request)];
     case "txn":
-      kv.txn(txnOf(request), call);
-      return;
+      return ["Txn", txnOf(request)];
     case "compact":
-      kv.compact({ revision: request.revision, physical: request.revision % 3 === 0 }, call);
-      return;
+      return ["Compact", { revision: request.revision, physical: request.revision % 3 === 0 }];
     case "lease-grant":
-      lease.leaseGrant({ ID: request.lease, TTL: ttlSeconds }, call);
-      return;
+      return [
+        "LeaseGrant",
+        { ID: request.lease, TTL: ttlSeconds, has_deadline: request.hasDeadline },
+      ];
     case "lease-revoke":
-      lease.leaseRevoke({ ID: request.lease }, call);
-      return;
+      return ["LeaseRevoke", { ID: request.lease }];
   }
 }
 
@@ -104,17 +125,21 @@ function rangeOf(request: TxnOperation & { kind: "range" }) {
     max_mod_revision: 0,
     min_create_revision: 0,
     max_create_revision: 0,
+    with_expiry: request.withExpiry,
   };
 }
 
-function putOf({ key, value, lease }: TxnOperation & { kind: "put" }) {
+/** A plain put does not ask for the previous value, so that a member need not decode it. */
+function putOf({ key, value, lease, ttlMs, isRefresh, isPlain }: TxnOperation & { kind: "put" }) {
   return {
     key: latin1Bytes(key),
     value: latin1Bytes(value),
     lease,
-    prev_kv: true,
-    ignore_value: false,
-    ignore_lease: false,
+    prev_kv: !isPlain,
+    ignore_value: isRefresh,
+    ignore_lease: ttlMs !== undefined,
+    ttl_ms: ttlMs,
+    is_refresh: isRefresh,
   };
 }
 
@@ -168,11 +193,11 @@ export function responseOf(request: KvRequest, answer: object): KvResponse {
     case "range":
       return rangeResponse(answer, revision);
     case "put":
-      return putResponse(answer, revision);
+      return putResponse(request, answer, revision);
     case "delete-range":
       return deleteResponse(answer, revision);
     case "txn":
-      return txnResponse(answer, revision);
+      return txnResponse(request, answer, revision);
     default:
       return { kind, revision };
   }
@@ -183,7 +208,8 @@ function rangeResponse(answer: RangeResponseInit, revision: number): KvResponse 
   return { kind: "range", revision, keyValues: kvs.map(keyValueOf), count: Number(count), more };
 }
 
-function putResponse(answer: PutResponseInit, revision: number): KvResponse {
+function putResponse(request: TxnOperation, answer: PutResponseInit, revision: number): KvResponse {
+  if (request?.isPlain) return { kind: "put", revision };
   const { prev_kv } = answer;
   const previous = prev_kv === undefined || prev_kv === null ? null : keyValueOf(prev_kv);
   return { kind: "put", revision, previous };
@@ -195,16 +221,17 @@ function deleteResponse(answer: DeleteRangeResponseInit, revision: number): KvRe
   return { kind: "delete-range", revision, deleted: Number(deleted), previous };
 }
 
-function txnResponse(answer: TxnResponseInit, revision: number): KvResponse {
-  const responses = (answer.responses ?? []).map(operationResponse);
+function txnResponse(request: TxnRequest, answer: TxnResponseInit, revision: number): KvResponse {
+  const branch = answer.succeeded ? request.success : request.failure;
+  const responses = (answer.responses ?? []).map((each, at) => operationResponse(branch[at], each));
   return { kind: "txn", revision, succeeded: answer.succeeded === true, responses };
 }
 
-function operationResponse(answer: ResponseOpInit): KvResponse {
+function operationResponse(request: TxnOperation, answer: ResponseOpInit): KvResponse {
   if (answer.response_range) return rangeResponse(answer.response_range, 0);
-  if (answer.response_put) return putResponse(answer.response_put, 0);
+  if (answer.response_put) return putResponse(request, answer.response_put, 0);
   if (answer.response_delete_range) return deleteResponse(answer.response_delete_range, 0);
-  return txnResponse(answer.response_txn ?? {}, 0);
+  return txnResponse(request, answer.response_txn ?? {}, 0);
 }
 
 export function keyValueOf(found: KeyValueInit | Uint8Array): KeyValue {
@@ -230,6 +257,7 @@ const STATE_ERRORS = new Map<EtcdError, KvError>([
 const REFUSALS = new Set<EtcdError>([
   errNoLeader,
   errNoSpace,
+  errLeaseProvided,
   errRequestTooManyRequests,
   errNotSupportedForLearner,
   errUserEmpty,

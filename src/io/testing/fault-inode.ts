@@ -28,11 +28,10 @@ export class Content {
     return this.#bytes.subarray(0, this.sizeBytes);
   }
 
-  copy(): Content {
-    const out = new Content();
-    out.#bytes = this.bytes().slice();
-    out.sizeBytes = this.sizeBytes;
-    return out;
+  /** Takes over other content. Reusing the memory is many times faster than a new copy. */
+  assign(other: Content): void {
+    this.resize(other.sizeBytes);
+    this.#bytes.set(other.bytes());
   }
 }
 
@@ -81,7 +80,7 @@ export class FileInode {
       else this.#tear(change.position, change.bytes, random);
     }
     this.settle(this.changeCount);
-    this.view = this.durable.copy();
+    this.view.assign(this.durable);
     this.lockedBy = null;
   }
 

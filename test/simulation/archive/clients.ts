@@ -2,6 +2,7 @@
  * Every instance has clients of its own for as long as it listens, so a replaced instance keeps
  * getting requests. They write, read the latest acknowledged write, and share a few leases.
  */
+import { utf8 } from "../../../src/base/bytes.ts";
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import type { KvRequest } from "../checkers/kv-operations.ts";
 import { ClientCall } from "../client-call.ts";
@@ -143,9 +144,11 @@ export class Clients {
 
   async #call(instance: Instance, request: KvRequest, ttlSeconds = 0) {
     this.hasSentChange ||= request.kind !== "range" && instance.isServing;
-    const response = await this.#exchange<object | null>(instance, (respond) =>
-      callMember(instance.member!.api, request, ttlSeconds, new ClientCall(respond) as never),
-    );
+    const response = await this.#exchange<object | null>(instance, (respond) => {
+      const [{ api }, call] = [instance.member!, new ClientCall(respond)];
+      if (request.kind === "put") this.#stage.requests.put(api, { key: utf8(request.key) }, call);
+      else callMember(api, request, ttlSeconds, call as never);
+    });
     return response === null ? null : responseOf(request, response);
   }
 

@@ -58,10 +58,11 @@ export async function restore(
   const disk = withSmallFiles(new FaultDisk());
   try {
     const options = { disk, path: PATH, moment, timeline: timelines, pageCacheBytes: 1 << 20 };
-    const { timeline, mark, caveat } = await restoreDatabase(files, {
+    const { timeline, mark, caveat, divergence } = await restoreDatabase(files, {
       ...options,
       onProgress() {},
     });
+    if (divergence !== null) throw new Error(divergence);
     const keys = new Set<string>();
     const database = openTestDatabase(disk);
     database.forEach("key", (_, value) => keys.add(latin1Text(decodeKeyValue(value).key)));

@@ -8,6 +8,8 @@ export function runArchiveSeed(options: StageRunOptions): StageRun {
   return runOnStage(options, (stage) => {
     const profile = profileOf(stage.world.random("profile"), options.focus as Mode | undefined);
     stage.world.note(`profile ${JSON.stringify(profile)}`);
+    // Every write has a key of its own, so no compaction could make room.
+    stage.randomize({ hasSmallQuotas: false });
     return new Operator(stage, new Bucket(stage, profile.latencyMs), profile);
   });
 }

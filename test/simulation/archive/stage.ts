@@ -1,6 +1,10 @@
 /** What all parts of a run share: the world, the violations, and the times at which faults were active. */
+
 import type { SeededRandom } from "../../../src/io/testing/seeded-random.ts";
 import { Violations } from "../checkers/violations.ts";
+import { DeadlineOracle } from "../deadline-oracle.ts";
+import { RandomRequests } from "../random-requests.ts";
+import { RandomSettings, type SettingsLimits } from "../random-settings.ts";
 import type { SimWorld } from "../sim-world.ts";
 
 /** True wall-clock time at the start of the world. The store's clock always shows the true time. */
@@ -19,10 +23,38 @@ export class Stage {
   readonly violations = new Violations();
   /** Number of injected faults and of completed checks, by name. */
   readonly counts = new Map<string, number>();
+  readonly deadlines = new DeadlineOracle(
+    (found) => found && this.report(found.rule, found.message),
+  );
+  /** Null in a scripted scenario, whose members have fixed flags. */
+  settings: RandomSettings | null = null;
+  requests: RandomRequests;
   readonly #troubles: Period[] = [];
 
   constructor(world: SimWorld) {
     this.world = world;
+    this.requests = this.#newRequests(true);
+  }
+
+  /** Gives the members random flags, and the clients random kinds of writes. */
+  randomize(limits: Partial<SettingsLimits> = {}): void {
+    const random = this.world.random("settings");
+    this.settings = new RandomSettings(random, {
+      electionTimeoutsMs: [1500, 1500, 2100, 2700],
+      heartbeatIntervalsMs: [300],
+      hasLeaseReads: random.chance(0.1),
+      hasShortLogs: random.chance(0.3),
+      hasSmallQuotas: random.chance(0.4),
+      mayLoseHistory: false,
+      ...limits,
+    });
+    this.world.note(`settings ${JSON.stringify(this.settings.plan)}`);
+    this.requests = this.#newRequests(false);
+  }
+
+  #newRequests(isPlain: boolean): RandomRequests {
+    const report = (rule: string, message: string) => this.report(rule, message);
+    return new RandomRequests(this.world.random("requests"), report, isPlain);
   }
 
   get nowMs(): number {

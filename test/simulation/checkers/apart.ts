@@ -42,12 +42,15 @@ function leaseOperations(input: KvRequest, output: KvResponse | null): LeaseOper
     }
     case "put": {
       const { lease } = input;
-      if (!known || lease === 0n) return [];
+      // A put with a TTL creates its lease.
+      if (!known || lease === 0n || input.ttlMs !== undefined) return [];
       return [{ lease, expects: error !== "lease-not-found", leaves: null }];
     }
     default: {
       const used = new Set<bigint>();
-      if (output !== null) for (const put of performed(input, output, "put")) used.add(put.lease);
+      for (const put of output === null ? [] : performed(input, output, "put")) {
+        if (put.ttlMs === undefined) used.add(put.lease);
+      }
       used.delete(0n);
       return [...used].map((lease) => ({ lease, expects: true, leaves: null }));
     }

@@ -34,7 +34,9 @@ export interface PutRequest {
   readonly kind: "put";
   readonly key: string;
   readonly value: string;
+  /** With a TTL, a client only suggests the ID. The checkers need the one that the key got. */
   readonly lease: bigint;
+  readonly ttlMs?: number;
 }
 
 export interface DeleteRequest {
@@ -127,6 +129,12 @@ export function sameList<Item>(
 
 export function sameEvent(a: KvEvent, b: KvEvent): boolean {
   return a.kind === b.kind && sameKeyValue(a.keyValue, b.keyValue);
+}
+
+/** Returns the puts of all branches of a request. */
+export function putsIn(request: KvRequest): PutRequest[] {
+  if (request.kind === "put") return [request];
+  return request.kind === "txn" ? [...request.success, ...request.failure].flatMap(putsIn) : [];
 }
 
 /** Whether the request can change keys, leases or the compacted revision in any state. */

@@ -3,13 +3,16 @@
 // (deletions alone, values written twice) stays unknown. This keeps the search small.
 
 import type { KvEntry } from "./kv-model.ts";
-import type { KvRequest, TxnOperation } from "./kv-operations.ts";
+import { type KvRequest, putsIn, type TxnOperation } from "./kv-operations.ts";
 import type { RevisionHistory } from "./revision-history.ts";
 
 export function resolveUnknown(entries: readonly KvEntry[], history: RevisionHistory): KvEntry[] {
   const timesWritten = new Map<string, number>();
   for (const { input } of entries) {
-    for (const put of putsOf(input)) timesWritten.set(put, (timesWritten.get(put) ?? 0) + 1);
+    for (const { key, value } of putsIn(input)) {
+      const put = nameOfPut(key, value);
+      timesWritten.set(put, (timesWritten.get(put) ?? 0) + 1);
+    }
   }
   const revisions = revisionsOfPuts(history);
   return entries.map((entry) => {
@@ -53,12 +56,6 @@ function writesOf(operations: readonly TxnOperation[]): (string | null)[] {
     else if (operation.kind !== "range") writes.push(null);
   }
   return writes;
-}
-
-function putsOf(request: KvRequest): string[] {
-  if (request.kind === "put") return [nameOfPut(request.key, request.value)];
-  if (request.kind !== "txn") return [];
-  return [...request.success, ...request.failure].flatMap(putsOf);
 }
 
 function nameOfPut(key: string, value: string): string {

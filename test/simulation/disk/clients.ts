@@ -1,10 +1,8 @@
 /** Sends requests through the call gate, and has the model judge every response. */
 import {
   decodeKeyValue,
-  decodePutRequest,
   decodeRangeRequest,
   encoded,
-  encodePutRequest,
   encodeRangeRequest,
   type Services,
 } from "../../../src/api/index.ts";
@@ -43,12 +41,11 @@ export class Clients {
     const key = `k${this.#random.below(KEY_COUNT)}`;
     const write = model.newWrite(key, Math.floor(scaled(this.#random, 50, VALUE_BYTES_MAX)));
     const fields = { key: utf8(key), value: write.value, prev_kv: this.#random.chance(0.3) };
-    const request = decodePutRequest(encoded(encodePutRequest, fields));
     const seen = model.revision;
     return this.#call(
       instance,
       "put",
-      (api, call) => api.kv.put(request, call),
+      (api, call) => this.#stage.requests.put(api, fields, call),
       ({ header, prev_kv }) => {
         // The member may be in the middle of applying this entry.
         write.index = instance.member!.node.commit();

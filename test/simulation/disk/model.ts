@@ -19,7 +19,7 @@ const NUMBER_DIGITS = 6;
 export class Model {
   /** Highest revision that a client has seen. */
   revision = 0;
-  /** Highest revision for which a compaction was requested. */
+  /** Highest revision for which a client or a member has requested a compaction. */
   compactRevision = 0;
   readonly #writes: Write[] = [];
   readonly #byRevision = new Map<number, Write>();

@@ -86,6 +86,13 @@ export class Operator {
       this.#disks.get(instance.machine)!.attach(instance);
       this.#copies.watchMember(instance);
     };
+    site.onOpen = ({ state: { store } }) => {
+      const schedule = store.scheduleCompaction.bind(store);
+      store.scheduleCompaction = (revision) => {
+        this.#model.compactRevision = Math.max(this.#model.compactRevision, revision);
+        return schedule(revision);
+      };
+    };
     site.onCorruption = (machine) => this.#noteDetection(machine);
     site.mayExit = (machine, error) => {
       machine.downUntilMs = stage.nowMs + RESTART_MS;

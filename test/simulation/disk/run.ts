@@ -27,9 +27,11 @@ export function runDiskSeed(options: StageRunOptions, scenario?: Scenario): Stag
         pageCacheBytes: random.pick([16 << 10, 1 << 20]),
         entriesPerSnapshot: 8,
         catchupEntries: 2,
+        isCatchupAutomatic: false,
       },
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
+    if (scenario === undefined) stage.randomize();
     return new Operator(stage, profile, scenario?.script);
   });
 }

@@ -1,10 +1,8 @@
 /** The model of the data: which keys every member must have, given what clients have seen and the archive has stored. */
 import {
   decodeKeyValue,
-  decodePutRequest,
   decodeRangeRequest,
   encoded,
-  encodePutRequest,
   encodeRangeRequest,
 } from "../../../src/api/index.ts";
 import { latin1Text, utf8 } from "../../../src/base/bytes.ts";
@@ -102,8 +100,7 @@ export class History extends Ledger {
     const key = `key-${++this.#writeCount};`;
     this.#unseen.add(key);
     const floor = this.#revisionMax;
-    const request = decodePutRequest(encoded(encodePutRequest, { key: utf8(key) }));
-    const response = await this.call(instance, ({ kv }, call) => kv.put(request, call));
+    const response = await this.put(instance, key);
     if (response === null) return null;
     const { revision } = response.header;
     const { clusterId } = instance.member!;

@@ -22,9 +22,9 @@ export class ImageCopies {
       return image;
     };
     const propose = proposer.proposeAs.bind(proposer);
-    proposer.proposeAs = (user, kind, encode, request, call) => {
+    proposer.proposeAs = (user, kind, encode, request, ...rest) => {
       if (kind === CommandKind.restore) this.#check(request, node.raft.configuration.voters);
-      propose(user, kind, encode, request, call);
+      propose(user, kind, encode, request, ...rest);
     };
   }
 

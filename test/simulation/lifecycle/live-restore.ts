@@ -29,8 +29,7 @@ function keysIn(bytes: Uint8Array): Set<string> {
   const database = openTestDatabase(disk);
   database.forEach("key", (_, value) => keys.add(latin1Text(decodeKeyValue(value).key)));
   database.close();
-  keys.delete("");
-  return keys;
+  return new Set([...keys].filter((key) => key.startsWith("key-")));
 }
 
 /**

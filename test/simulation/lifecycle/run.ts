@@ -19,6 +19,7 @@ export function runLifecycleSeed(options: StageRunOptions, script?: readonly Rou
       scrubIntervalMs: 5000,
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
+    if (script === undefined) stage.randomize();
     return new Operator(stage, profile, script);
   });
 }

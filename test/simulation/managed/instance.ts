@@ -74,6 +74,7 @@ export class Instance extends SupervisedMember {
 
   protected opened(member: Member): void {
     this.site.ledger.watch(this, member);
+    this.site.onOpen(member);
   }
 
   protected override foundCorruption(): void {

@@ -2,10 +2,8 @@
 
 import {
   decodeKeyValue,
-  decodePutRequest,
   decodeRangeRequest,
   encoded,
-  encodePutRequest,
   encodeRangeRequest,
 } from "../../../src/api/index.ts";
 import { utf8, utf8Text } from "../../../src/base/bytes.ts";
@@ -64,8 +62,7 @@ export class Ledger {
     const { clusterId, parts } = instance.member!;
     // The simulation calls the services without the call gate, which would return this error.
     if (parts.fence.writeRejection !== null) return false;
-    const request = decodePutRequest(encoded(encodePutRequest, { key: utf8(key) }));
-    const response = await this.call(instance, ({ kv }, call) => kv.put(request, call));
+    const response = await this.put(instance, key);
     if (response === null) return false;
     const { revision } = response.header;
     this.#stage.world.note(`${instance.machine.name} put ${key} at revision ${revision}`);
@@ -102,6 +99,15 @@ export class Ledger {
     }
     this.#stage.count("checked: writes");
     return true;
+  }
+
+  /** Returns the response, or null. */
+  protected put(instance: Instance, key: string) {
+    const { requests } = this.#stage;
+    return this.call(instance, (services, call) => {
+      requests.churn(services);
+      requests.put(services, { key: utf8(key) }, call);
+    });
   }
 
   /** Returns null if the call fails, or if the member does not respond while it serves. */

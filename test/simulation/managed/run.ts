@@ -16,6 +16,7 @@ export function runManagedSeed(options: StageRunOptions, action?: string): Stage
       hasArchive: (options.focus ?? kind) === "archive",
     };
     stage.world.note(`profile ${JSON.stringify(profile)}`);
+    if (action === undefined) stage.randomize();
     return new Operator(stage, profile, action);
   });
 }

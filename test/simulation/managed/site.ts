@@ -8,7 +8,7 @@ import {
 } from "../../../src/member/self-managed/survey.ts";
 import type { Config } from "../../../src/member/settings/index.ts";
 import type { PeerState } from "../../../src/self-managed/index.ts";
-import type { MemberOptions, RemoteCluster } from "../../../src/server/index.ts";
+import type { Member, MemberOptions, RemoteCluster } from "../../../src/server/index.ts";
 import type { Bucket } from "../archive/bucket.ts";
 import type { Stage } from "../archive/stage.ts";
 import { SimNetwork } from "../sim-network.ts";
@@ -68,6 +68,8 @@ export class Site {
   ignoredClusters: readonly string[] = [];
   /** Called with each instance before it starts. */
   onStart: (instance: Instance, isNewProcess: boolean) => void = () => {};
+  /** Called with each member before it starts. */
+  onOpen: (member: Member) => void = () => {};
   /** Called when a member has found corruption in its database. */
   onCorruption: (machine: Machine) => void = () => {};
   /** Returns whether a member may report this error and exit. */

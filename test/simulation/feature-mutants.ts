@@ -1,0 +1,98 @@
+/** Faults in deadlines, idempotency keys and --compact-when-full. Random runs must find all but the last. */
+import type { Incident } from "./incidents.ts";
+
+type Row = [name: string, focus: string, rule: string, file: string, from: string, to: string];
+
+const RECLAIMER = "server/quotas/space-reclaimer.ts";
+const LESSOR = "state/lease/lessor.ts";
+
+const ROWS: readonly Row[] = [
+  [
+    "each member raises the TTL of a deadline to its own minimum",
+    "deadlines",
+    "same-state",
+    "server/lease/deadlines.ts",
+    "if (kind !== deadlineWrite) propose(kind, grant);",
+    "if (kind) propose(deadlineGrant, encoded(encodeLeaseGrantRequest, { ...request, start_ms }));",
+  ],
+  [
+    "a start forgets the exact TTL of a lease",
+    "deadlines",
+    "same-state",
+    "state/lease/lease-loader.ts",
+    "DeadlineMs, TtlMs, Rule));",
+    "DeadlineMs, 0, Rule));",
+  ],
+  [
+    "a lease outlives its deleted key",
+    "deadlines",
+    "deadline",
+    LESSOR,
+    "this.#endIfUnused(this.#keys.attach(key, 0n), false);",
+    "this.#keys.attach(key, 0n);",
+  ],
+  [
+    "a deadline counts from a second before the write",
+    "deadlines",
+    "ttl-early",
+    "server/lease/deadlines.ts",
+    "use(Math.max(1, startMs));",
+    "use(startMs - 1000);",
+  ],
+  [
+    "a deleted version forgets its deadline",
+    "deadlines",
+    "version-deadline",
+    "state/machine/kv-writer.ts",
+    "      this.#recordExpiry(leased);\n",
+    "",
+  ],
+  [
+    "a compaction keeps the deadlines of removed versions",
+    "deadlines",
+    "deadline-kept",
+    "mvcc/version-deadlines.ts",
+    'for (const key of keys) database.delete("meta", key);',
+    "keys.length = 0;",
+  ],
+  [
+    "a waiting write keeps a view of the socket's buffer",
+    "full",
+    "",
+    "server/quotas/waiting-writes.ts",
+    "ownsMemory(request) ? request : keptMessage(request)",
+    "request",
+  ],
+  [
+    "a member takes the alarm of any other for its own",
+    "full",
+    "foreign-alarm",
+    RECLAIMER,
+    "!isConnectedPeer(memberId))",
+    "true)",
+  ],
+  [
+    "a full store raises the alarm although it has history",
+    "full",
+    "needless-alarm",
+    RECLAIMER,
+    'if (store.revision() > store.compactRevision()) this.#compact("quota");',
+    'if (store.revision() > store.compactRevision() + 10) this.#compact("quota");',
+  ],
+];
+
+export const featureMutants: readonly Incident[] = [
+  ...ROWS.map(([name, focus, rule, file, from, to], at) => ({
+    number: 401 + at,
+    name,
+    focus,
+    rule: rule || undefined,
+    edits: [{ file, from, to }],
+  })),
+  {
+    number: 401 + ROWS.length,
+    name: "a slow watcher delays the compaction of a full store",
+    test: { file: "test/simulation/full-store.test.ts", name: "a watcher that does not read" },
+    edits: [{ file: RECLAIMER, from: "if (store.isCompactionPinned()) hub.expirePins();", to: "" }],
+  },
+];
