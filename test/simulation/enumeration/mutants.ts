@@ -170,7 +170,7 @@ const MUTANTS = [
       "running.some(({ hasLeader }) => hasLeader)",
       "false",
     ],
-    ["a member recovers although a peer has a later log", "compareLogs(latest, own) > 0", "false"],
+    ["a member recovers although a peer has a later log", "compareLogs(peer, own) > 0", "false"],
     ["two survivors without a leader both leave", '"removed" && hasLeader', '"removed"'],
   ),
   guards("self-managed/superseded.ts", VOLUMES, [
