@@ -4357,6 +4357,7 @@ export interface Lease {
   DeadlineMs: number;
   TtlMs?: number | undefined;
   Rule?: number | undefined;
+  DetachedAt?: number | undefined;
 }
 export interface LeaseInit {
   ID?: bigint | undefined;
@@ -4366,6 +4367,7 @@ export interface LeaseInit {
   DeadlineMs?: number | undefined;
   TtlMs?: number | undefined;
   Rule?: number | undefined;
+  DetachedAt?: number | undefined;
 }
 function readLease(end: number): Lease {
   const message: Lease = {
@@ -4385,6 +4387,7 @@ function readLease(end: number): Lease {
       case 8008: message.DeadlineMs = reader.int64(end); break;
       case 8016: message.TtlMs = reader.int64(end); break;
       case 8024: message.Rule = reader.int64(end); break;
+      case 8032: message.DetachedAt = reader.int64(end); break;
       default: reader.skip(tag, end);
     }
   }
@@ -4402,6 +4405,7 @@ export function encodeLease(writer: ProtoWriter, message: LeaseInit): void {
   if (message.DeadlineMs !== undefined && message.DeadlineMs !== 0) { writer.varint32(8008); writer.int64(message.DeadlineMs); }
   if (message.TtlMs !== undefined) { writer.varint32(8016); writer.int64(message.TtlMs); }
   if (message.Rule !== undefined) { writer.varint32(8024); writer.int64(message.Rule); }
+  if (message.DetachedAt !== undefined) { writer.varint32(8032); writer.int64(message.DetachedAt); }
 }
 
 export interface LeaseInternalRequest {

@@ -574,6 +574,7 @@ export const MESSAGE_FIELDS: Record<string, readonly FieldRow[]> = {
     { name: "DeadlineMs", number: 1001, type: "int64", repeated: false },
     { name: "TtlMs", number: 1002, type: "int64", repeated: false, optional: true },
     { name: "Rule", number: 1003, type: "int64", repeated: false, optional: true },
+    { name: "DetachedAt", number: 1004, type: "int64", repeated: false, optional: true },
   ],
   LeaseInternalRequest: [
     { name: "LeaseTimeToLiveRequest", number: 1, type: "message:LeaseTimeToLiveRequest", repeated: false },

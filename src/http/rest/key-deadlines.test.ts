@@ -177,8 +177,14 @@ class Run {
       ]);
       expect(Object.fromEntries(found)).toEqual(Object.fromEntries(keys));
     }
-    // Every key with a deadline has a lease of its own, and there are no others.
-    expect(lessor.count()).toBe([...this.keys.values()].filter(({ ttlMs }) => ttlMs).length);
+    // Every key with a deadline has a lease of its own. Any other lease is that of a retained version.
+    const unused = [...lessor.leases()].filter(({ id }) => [...lessor.keysOf(id)].length === 0);
+    const expiring = [...this.keys.values()].filter(({ ttlMs }) => ttlMs);
+    expect(lessor.count() - unused.length).toBe(expiring.length);
+    for (const { id, detachedAt } of unused) {
+      const leases = (await this.list("", detachedAt - 1)).map(({ lease }) => lease);
+      expect(leases).toContain(id.toString(16));
+    }
     storage.database.forEach("meta", (key) => {
       if (!utf8Text(key.subarray(0, 8)).startsWith("cairnExp")) return;
       expect(Buffer.from(key).readUIntBE(8, 6)).toBeGreaterThan(this.compacted);

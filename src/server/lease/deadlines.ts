@@ -14,6 +14,7 @@ import {
   type ProtoWriter,
 } from "../../api/index.ts";
 import type { Clock, Timer } from "../../io/index.ts";
+import type { Store } from "../../mvcc/index.ts";
 import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import { LEASE_TTL_SECONDS_MAX, type Lessor } from "../../state/lease/index.ts";
 import {
@@ -41,7 +42,8 @@ const CLOCK_RETRY_MS = 200;
 const REVISION_BYTES_MAX = 512 << 10;
 
 export interface DeadlinesParts {
-  readonly lessor: Pick<Lessor, "nextDeadlineMs" | "ttlSecondsMin">;
+  readonly lessor: Pick<Lessor, "nextDeadlineMs" | "firstDetachedAt" | "ttlSecondsMin">;
+  readonly store: Pick<Store, "compactRevision">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly node: NodeView & { appliedIndex(): number };
@@ -63,6 +65,7 @@ export class Deadlines {
   #term = 0;
   #expiredMs = 0;
   #isExpiring = false;
+  #isRemoving = false;
   #isStopped = false;
 
   constructor(parts: DeadlinesParts) {
@@ -78,6 +81,18 @@ export class Deadlines {
 
   onApplied(): void {
     if (this.#timer === null && !this.#isStopped && this.#hasDeadlines()) this.#check();
+    const { lessor, store } = this.#parts;
+    if (lessor.firstDetachedAt <= store.compactRevision()) this.#removeDetached();
+  }
+
+  /** Ends leases through the log once the versions that had them are compacted. The next entry causes a retry. */
+  #removeDetached(): void {
+    if (this.#isRemoving || this.#isStopped || !this.#parts.node.isLeader()) return;
+    this.#isRemoving = true;
+    const finish = (): void => {
+      this.#isRemoving = false;
+    };
+    this.removeUnused([], { succeed: finish, fail: finish });
   }
 
   stop(): void {

@@ -76,6 +76,7 @@ export function buildProposals(
     corruption,
   });
   const deadlines: Deadlines = new Deadlines({
+    store: state.store,
     lessor,
     clock,
     clusterClock,

@@ -13,6 +13,7 @@ import { LeaseTable } from "./lease-table.ts";
 export class LeaseLoader {
   readonly leases = new LeaseTable();
   readonly deadlines = new ExpiryQueue();
+  readonly detached = new ExpiryQueue();
   readonly keys: AttachedKeys;
   readonly #cursor: Cursor;
   readonly #ttlSecondsMin: number;
@@ -30,13 +31,13 @@ export class LeaseLoader {
       const found = this.#isStarted ? this.#cursor.next() : this.#cursor.first();
       this.#isStarted = true;
       if (!found) return true;
-      const { ID, TTL, CheckpointedTTL, RemainingTTL, DeadlineMs, TtlMs, Rule } = decodeLease(
-        this.#cursor.value(),
-      );
+      const row = decodeLease(this.#cursor.value());
+      const { ID, TTL, DeadlineMs, TtlMs, Rule, DetachedAt } = row;
       const ttlSeconds = TtlMs ? TTL : Math.max(TTL, this.#ttlSecondsMin);
-      const remainingSeconds = CheckpointedTTL || RemainingTTL;
-      this.leases.set(newLease(ID, ttlSeconds, remainingSeconds, DeadlineMs, TtlMs, Rule));
+      const remaining = row.CheckpointedTTL || row.RemainingTTL;
+      this.leases.set(newLease(ID, ttlSeconds, remaining, DeadlineMs, TtlMs, Rule, DetachedAt));
       if (DeadlineMs > 0) this.deadlines.add(DeadlineMs, ID);
+      if (DetachedAt) this.detached.add(DetachedAt, ID);
     } while (!budget.isSpent());
     return false;
   }

@@ -12,8 +12,9 @@ const REVOKE_INDEX_AT = 40;
 const PROMOTION_AT = 48;
 const DEADLINE_AT = 52;
 const TTL_MS_AT = 60;
-const RULE_AT = 68;
-const RECORD_BYTES = 69;
+const DETACHED_AT = 68;
+const RULE_AT = 76;
+const RECORD_BYTES = 77;
 
 const record = new Uint8Array(RECORD_BYTES);
 const view = new DataView(record.buffer);
@@ -55,6 +56,7 @@ export class LeaseTable {
     view.setUint32(PROMOTION_AT, lease.promotion);
     view.setFloat64(DEADLINE_AT, lease.deadlineMs);
     view.setFloat64(TTL_MS_AT, lease.ttlMs);
+    view.setFloat64(DETACHED_AT, lease.detachedAt);
     view.setUint8(RULE_AT, lease.rule);
     if (exists) records.bytes.set(record, records.start);
     else records.add(record, RECORD_BYTES);
@@ -74,6 +76,7 @@ export class LeaseTable {
       remainingTtlSeconds: view.getFloat64(REMAINING_AT),
       deadlineMs: view.getFloat64(DEADLINE_AT),
       rule: view.getUint8(RULE_AT),
+      detachedAt: view.getFloat64(DETACHED_AT),
       expiryMs: view.getFloat64(EXPIRY_AT),
       queuedMs: view.getFloat64(QUEUED_AT),
       revokeIndex: view.getFloat64(REVOKE_INDEX_AT),

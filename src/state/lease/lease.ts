@@ -4,8 +4,13 @@ export const LeaseRule = {
   plain: 0,
   /** The deadline is recorded with the replaced version. The lease remains, because older versions depend on it. */
   recorded: 1,
-  /** The deadline is recorded with the replaced version, and the lease ends with its last key. */
-  endsWithKeys: 2,
+  /**
+   * The deadline is recorded, and the lease ends when its last key is deleted. After an overwrite, a client may attach
+   * the key again, so the lease remains until the history that names it has been compacted.
+   */
+  ofPut: 2,
+  /** The deadline is recorded, and the lease ends when its last key is deleted or overwritten. */
+  ofGrant: 3,
 } as const;
 
 /** A copy of the state of a lease. Times are milliseconds on the leader's lease clock. */
@@ -21,6 +26,8 @@ export interface Lease {
   deadlineMs: number;
   /** One of `LeaseRule`. */
   rule: number;
+  /** Revision of the latest put that took the last key from a lease with the rule `ofPut`, or 0. */
+  detachedAt: number;
   /** Time when it expires; Infinity on members that do not lead. */
   expiryMs: number;
   /** Time of its entry in the expiry queue, or Infinity if it has none. */
@@ -38,6 +45,7 @@ export function newLease(
   deadlineMs: number,
   ttlMs: number = 0,
   rule: number = LeaseRule.plain,
+  detachedAt: number = 0,
 ): Lease {
   return {
     id,
@@ -46,6 +54,7 @@ export function newLease(
     remainingTtlSeconds,
     deadlineMs,
     rule,
+    detachedAt,
     expiryMs: Infinity,
     queuedMs: Infinity,
     revokeIndex: 0,

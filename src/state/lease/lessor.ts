@@ -56,9 +56,13 @@ export class Lessor {
   onRevoke: (id: bigint) => void = () => {};
   /** Earliest deadline in the state that readers see, or Infinity. It changes only at the end of an entry. */
   nextDeadlineMs = Infinity;
+  /** Earliest `detachedAt` of any lease, or Infinity. */
+  firstDetachedAt = Infinity;
   readonly #database: Database;
   #leases = new LeaseTable();
   #deadlines = new ExpiryQueue();
+  /** The leases that have a `detachedAt`, in its order. */
+  #detached = new ExpiryQueue();
   #haveDeadlinesChanged = false;
   /** Leases that do not end with their last key until the end of the entry. */
   readonly #retained = new Set<bigint>();
@@ -90,10 +94,12 @@ export class Lessor {
   }
 
   /** Continues with loaded leases. No lease expires until this member leads again. */
-  replaceBy({ leases, deadlines, keys }: LeaseLoader): void {
+  replaceBy({ leases, deadlines, detached, keys }: LeaseLoader): void {
     this.#leases = leases;
     this.#deadlines = deadlines;
     this.nextDeadlineMs = deadlines.firstMs();
+    this.#detached = detached;
+    this.firstDetachedAt = detached.firstMs();
     this.#retained.clear();
     this.#emptied.clear();
     this.#keys = keys;
@@ -104,6 +110,7 @@ export class Lessor {
   discard(): void {
     this.#leases = new LeaseTable();
     this.#deadlines = new ExpiryQueue();
+    this.#detached = new ExpiryQueue();
     this.#keys = new AttachedKeys(this.#hashSeed);
     this.#primary = null;
   }
@@ -155,8 +162,12 @@ export class Lessor {
   grantExactly(id: bigint, ttlSeconds: number, startMs: number): Readonly<Lease> | GrantProblem {
     if (ttlSeconds > LEASE_TTL_SECONDS_MAX) return "ttl-too-large";
     if (this.#leases.has(id)) return "exists";
-    this.setTtl(id, Math.max(1, ttlSeconds) * 1000, startMs, true);
-    return this.#leases.get(id)!;
+    const seconds = Math.max(1, ttlSeconds);
+    const lease = newLease(id, seconds, 0, 0, seconds * 1000, LeaseRule.ofGrant);
+    this.#setDeadline(lease, startMs + lease.ttlMs);
+    this.#start(lease);
+    this.#granted(seconds);
+    return lease;
   }
 
   /** Returns the lease of a key if it has a deadline and no other key depends on it, and otherwise 0n. */
@@ -165,6 +176,13 @@ export class Lessor {
     const id = keys.leaseOf(key);
     if (this.deadlineOf(id) === 0 || this.#retained.has(id)) return 0n;
     return keys.keyAfter(id, keys.keyAfter(id, null)) === null ? id : 0n;
+  }
+
+  /** Returns whether a lease has lost its key to an overwrite, and no other key depends on it. */
+  isDetached(id: bigint): boolean {
+    return (
+      Boolean(this.#leases.get(id)?.detachedAt) && this.#isEmpty(id) && !this.#retained.has(id)
+    );
   }
 
   /** Returns the suggested ID if it is free, and otherwise one that is derived from it and from `seed`. */
@@ -183,7 +201,8 @@ export class Lessor {
   setTtl(id: bigint, ttlMs: number, startMs: number, isRecorded: boolean = false): void {
     const existing = this.#withTimes(this.#leases.get(id));
     const lease = existing ?? newLease(id, 0, 0, 0);
-    if (isRecorded) lease.rule ||= existing ? LeaseRule.recorded : LeaseRule.endsWithKeys;
+    const isOfEarlierRelease = existing !== undefined && existing.rule <= LeaseRule.recorded;
+    if (isRecorded) lease.rule = isOfEarlierRelease ? LeaseRule.recorded : LeaseRule.ofPut;
     lease.ttlMs = ttlMs;
     lease.ttlSeconds = Math.ceil(ttlMs / 1000);
     lease.revokeIndex = 0;
@@ -219,6 +238,7 @@ export class Lessor {
     assert(lease !== undefined, `revoking an unknown lease ${id}`);
     this.#primary?.queue.delete(lease.queuedMs, id);
     if (lease.deadlineMs > 0) this.#setDeadline(lease, 0);
+    if (lease.detachedAt > 0) this.#setDetachedAt(lease, 0);
     this.#leases.delete(id);
     this.#database.delete("lease", leaseKey(id));
     this.onRevoke(id);
@@ -250,27 +270,52 @@ export class Lessor {
     return this.#keys.areWithin(id, cover);
   }
 
-  /** Attaches a written key to a lease, which must exist, and detaches it from any other; 0n only detaches it. */
-  attach(key: Uint8Array, id: bigint): void {
-    this.#endIfUnused(this.#keys.attach(key, id), true);
+  /** Attaches a key that is put in `revision` to a lease, which must exist. 0n only detaches it from its lease. */
+  attach(key: Uint8Array, id: bigint, revision: number = 0): void {
+    const lease = this.#abandoned(this.#keys.attach(key, id));
+    if (lease?.rule === LeaseRule.ofPut) this.#markDetached(lease, revision);
+    // A lease without `ttlMs` is one that an earlier release granted.
+    else if (lease?.rule === LeaseRule.ofGrant || lease?.ttlMs === 0) this.#end(lease);
   }
 
   /** Detaches a deleted key from its lease. */
   detach(key: Uint8Array): void {
-    this.#endIfUnused(this.#keys.attach(key, 0n), false);
+    const lease = this.#abandoned(this.#keys.attach(key, 0n));
+    if (lease !== undefined && lease.rule >= LeaseRule.ofPut) this.#end(lease);
   }
 
-  /**
-   * Ends a lease that has lost its last key, if its rule says so. Of the leases of earlier releases, only those that a
-   * grant with a deadline created end this way, and only when the key is overwritten.
-   */
-  #endIfUnused(id: bigint, isOverwritten: boolean): void {
+  /** Ends the lease that was detached first, unless it has a key again. Returns false if it is after `revision`. */
+  endFirstDetached(revision: number): boolean {
+    const id = this.#detached.takeDue(revision);
+    if (id === null) return false;
+    if (this.#isEmpty(id)) this.beginRevoke(id);
+    else this.#markDetached(this.#leases.get(id)!, 0);
+    return true;
+  }
+
+  /** Returns the lease from which a key was just detached, if it has a deadline and that key was its last. */
+  #abandoned(id: bigint): Lease | undefined {
     const lease = id === 0n || this.#deadlines.count === 0 ? undefined : this.#leases.get(id);
-    if (lease === undefined || lease.deadlineMs === 0) return;
-    const endsWithKeys = lease.rule === LeaseRule.endsWithKeys;
-    if (!(endsWithKeys || (isOverwritten && lease.ttlMs === 0)) || !this.#isEmpty(id)) return;
+    return lease !== undefined && lease.deadlineMs > 0 && this.#isEmpty(id) ? lease : undefined;
+  }
+
+  #end({ id, rule }: Lease): void {
     if (!this.#retained.has(id)) this.beginRevoke(id);
-    else if (endsWithKeys) this.#emptied.add(id);
+    else if (rule !== LeaseRule.plain) this.#emptied.add(id);
+  }
+
+  #markDetached(lease: Lease, revision: number): void {
+    this.#setDetachedAt(lease, revision);
+    this.#leases.set(lease);
+    this.#persist(lease);
+  }
+
+  /** Changes the copy and the queue of detached leases. */
+  #setDetachedAt(lease: Lease, revision: number): void {
+    if (lease.detachedAt > 0) this.#detached.delete(lease.detachedAt, lease.id);
+    if (revision > 0) this.#detached.add(revision, lease.id);
+    lease.detachedAt = revision;
+    this.firstDetachedAt = this.#detached.firstMs();
   }
 
   #isEmpty(id: bigint): boolean {
@@ -474,6 +519,7 @@ export class Lessor {
       DeadlineMs: lease.deadlineMs,
       TtlMs: lease.ttlMs || undefined,
       Rule: lease.rule || undefined,
+      DetachedAt: lease.detachedAt || undefined,
     });
     this.#database.put("lease", leaseKey(lease.id), writer.finish());
   }

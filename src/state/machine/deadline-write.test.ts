@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import {
   decodeKeyValue,
+  encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encoded,
   encodeLeaseCheckpointRequest,
@@ -105,6 +106,24 @@ test("a lease ends with a key that the same transaction attaches and deletes", (
   const success = [{ request_put: { key, lease: 5n } }, { request_txn }];
   apply(CommandKind.txn, encoded(encodeTxnRequest, { success }));
   expect([ids(), expiryAt(2)]).toEqual([[], [1100, 100]]);
+});
+
+test("after an overwrite without a TTL, a lease ends in an entry that follows the compaction", () => {
+  const first = open();
+  const plainPut = (init) => first.apply(CommandKind.put, encoded(encodePutRequest, init));
+  for (const lease of [1n, 2n, 3n]) {
+    first.put(deadlineWrite, 1000, { key: utf8(`${lease}`), lease, ttl_ms: 100 });
+    plainPut({ key: utf8(`${lease}`) });
+  }
+  plainPut({ key: utf8("1"), lease: 1n });
+  first.apply(CommandKind.compaction, encoded(encodeCompactionRequest, { revision: 6 }));
+  first.database.commitNow();
+  const { wrapped, put, ids, lessor } = open(2, first.database);
+  expect(ids()).toEqual([1n, 2n, 3n]);
+  wrapped(deadlineWrite, 1000, deadlineWrite, new Uint8Array(0));
+  expect([ids(), lessor.firstDetachedAt]).toEqual([[1n, 3n], 7]);
+  put(deadlineWrite, 1000, { key: utf8("3"), lease: 3n, deadline: { expires_ms: 1100 } });
+  expect(lessor.leaseOf(utf8("3"))).toBe(3n);
 });
 
 test("only leases with a deadline, without keys and older than a minute are removed", () => {

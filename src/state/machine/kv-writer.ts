@@ -105,7 +105,7 @@ export class KvWriter {
       const own = this.#lessor.ownLeaseOf(key);
       const isRefresh = own !== 0n && request.is_refresh && request.ignore_value;
       if (!isRefresh) this.#recordExpiry(key);
-      lease = own || this.#lessor.freeId(lease, this.#ttls.startMs + this.#lessor.count());
+      lease = own || this.#newLeaseId(request);
       this.#setTtl(lease, request);
       response.lease = lease;
       if (own === 0n) this.#counters.leasesGranted++;
@@ -116,7 +116,7 @@ export class KvWriter {
       }
     } else this.#recordExpiry(key);
     this.#transaction.put(key, value, lease);
-    this.#lessor.attach(key, lease);
+    this.#lessor.attach(key, lease, this.#transaction.nextRevision);
     this.#counters.notePut(key.length + value.length);
     return response;
   }
@@ -155,6 +155,12 @@ export class KvWriter {
     // Reads after the last change see a whole revision, in which keys are counted faster.
     for (const read of this.#reads) if (read.subLimit === changeCount) read.subLimit = ALL_CHANGES;
     return new PendingResponse(response, this.#reads);
+  }
+
+  /** A key that goes back to an earlier version also gets the lease of that version, if that has remained. */
+  #newLeaseId({ lease, deadline }: PutRequest): bigint {
+    if (deadline !== undefined && this.#lessor.isDetached(lease)) return lease;
+    return this.#lessor.freeId(lease, this.#ttls.startMs + this.#lessor.count());
   }
 
   #setTtl(lease: bigint, { ttl_ms, deadline }: PutRequest): void {

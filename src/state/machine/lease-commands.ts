@@ -26,6 +26,8 @@ import { leaseNeed, refuse } from "./needs.ts";
 const EVENT_OVERHEAD_BYTES = 80;
 /** Time for which a client may still attach the first key to a lease. It decides how a log applies. */
 const UNUSED_LEASE_AGE_MS_MIN = 60_000;
+/** Maximum number of detached leases that one entry ends. It decides how a log applies. */
+const DETACHED_PER_ENTRY_MAX = 512;
 
 interface Parts {
   readonly database: Database;
@@ -61,9 +63,15 @@ export class LeaseCommands {
     return { header: { revision: store.revision() }, ID: lease.id, TTL: lease.ttlSeconds };
   }
 
-  /** Removes those of the named leases that have a deadline but no keys, unless they were granted recently. */
+  /**
+   * Removes some of the leases that only compacted versions had. Also removes those of the named leases that have a
+   * deadline but no keys, unless they were granted recently.
+   */
   removeUnused({ request, startMs }: Command): object {
     const { store, lessor } = this.#parts;
+    for (let count = 0; count < DETACHED_PER_ENTRY_MAX; count++) {
+      if (!lessor.endFirstDetached(store.compactRevision())) break;
+    }
     for (const { ID } of decodeLeaseCheckpointRequest(request).checkpoints) {
       const lease = lessor.get(ID);
       if (lease === undefined) continue;
