@@ -66,7 +66,7 @@ export function exportMember(parts: ExportParts): void {
     const database = openDatabase(parts);
     try {
       writeFiles(parts, output, database);
-      prepareForEtcd(database);
+      prepareForEtcd(database, parts.clock.wallMs());
     } finally {
       database.close();
     }
@@ -109,11 +109,11 @@ function openDatabase({ disk, target }: ExportParts): Database {
   });
 }
 
-function prepareForEtcd(database: Database): void {
+function prepareForEtcd(database: Database, nowMs: number): void {
   new Membership(database).setClusterVersion(VERSION);
   // Delete the stored member configuration and storage version, which are out of date.
   for (const key of [META_CONF_STATE, META_STORAGE_VERSION]) database.delete("meta", key);
-  removeCheckpoints(database);
+  removeCheckpoints(database, nowMs);
   while (!removeVersionDeadlines(database, Number.POSITIVE_INFINITY));
   removeEarlierBareRevisions(database);
   new IdempotencyRecords(database).deleteAll();

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { decodeLease, encodeLease, ProtoWriter } from "../../../api/index.ts";
+import { decodeLease, encoded, encodeLease, ProtoWriter } from "../../../api/index.ts";
 import { openTestDatabase } from "../../../database/testing/open-test-database.ts";
 import { removeCheckpoints } from "./lease-checkpoints.ts";
 
@@ -24,4 +24,23 @@ test("a lease with a deadline goes to etcd as an ordinary lease", () => {
   removeCheckpoints(database);
   const lease = decodeLease(database.get("lease", Uint8Array.of(1)));
   expect(lease).toMatchObject({ ID: 5n, TTL: 600, DeadlineMs: 0 });
+});
+
+test("a lease whose deadline has passed does not get its TTL again", () => {
+  const database = openTestDatabase();
+  for (const [ID, DeadlineMs] of [
+    [1n, 5000],
+    [2n, 5001],
+    [3n, 0],
+  ]) {
+    database.put(
+      "lease",
+      Uint8Array.of(Number(ID)),
+      encoded(encodeLease, { ID, TTL: 60, DeadlineMs }),
+    );
+  }
+  removeCheckpoints(database, 5000);
+  const seconds = [];
+  database.forEach("lease", (_key, row) => seconds.push(decodeLease(row).TTL));
+  expect(seconds).toEqual([1, 60, 60]);
 });
