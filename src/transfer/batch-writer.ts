@@ -1,7 +1,7 @@
 /** Writes keys in guarded transactions that fit the limits of the cluster. */
 import { AppliedRevision } from "./applied-revision.ts";
 import { quote } from "./bytes.ts";
-import { expiryChecker } from "./expiry.ts";
+import { expiryChecker, hasPassed } from "./expiry.ts";
 import { ATTEMPTS_MAX, Limits, peek, readKeys, withRetries } from "./reads.ts";
 import {
   type Guard,
@@ -219,12 +219,24 @@ export class BatchWriter<Item extends Write> {
   async #withoutEndedLeases(batch: readonly Item[], error: unknown): Promise<Item[]> {
     const stateOf = expiryChecker(this.#store);
     const left: Item[] = [];
+    let hasEnded = false;
     for (const write of batch) {
-      if ((await stateOf(putOf(write, this.#writesDeadlines))) !== "expired") left.push(write);
+      const isExpired = (await stateOf(putOf(write, this.#writesDeadlines))) === "expired";
+      hasEnded ||= isExpired;
+      if (!isExpired || (await this.#grantsAgain(write))) left.push(write);
       else this.#report(write, "gone");
     }
-    if (left.length === batch.length) throw error;
+    if (!hasEnded) throw error;
     return left;
+  }
+
+  /** Grants the lease of a version for the time that it has left, in a cluster that cannot write its deadline. */
+  async #grantsAgain({ lease, expiry, source }: Write): Promise<boolean> {
+    const store = this.#store;
+    if (!expiry || source || !store.grantLease || hasPassed(store, expiry)) return false;
+    const ttlSeconds = Math.ceil((expiry.deadlineMs - store.wallMs()) / 1000);
+    await withRetries(store, () => store.grantLease!(lease!, ttlSeconds));
+    return true;
   }
 }
 

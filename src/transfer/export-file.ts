@@ -1,7 +1,7 @@
 /** The export format: a header line, the lines of `?list=ndjson`, and a last line with their number. */
 import type { JsonBytes } from "../api/answers/index.ts";
 import { asciiJson, compare, fromJson, join, quote, startsWith, toJson } from "./bytes.ts";
-import { expiryOfJson, expiryToJson } from "./expiry.ts";
+import { expiryToJson } from "./expiry.ts";
 import { scan, withRetries } from "./reads.ts";
 import { type Expiry, type KeyRecord, type Selection, type Store, TransferError } from "./store.ts";
 
@@ -22,6 +22,7 @@ const RECORD_FIELDS = [
   "ttlMs",
 ];
 const TIMESTAMP = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;
+const DEADLINE_MS_MAX = Date.UTC(2500, 0);
 const EVERYTHING: Selection = { key: new Uint8Array(0), isPrefix: true };
 
 function lineOf(json: object): string {
@@ -158,6 +159,13 @@ function hasManyItems(line: string): boolean {
   return count > LINE_ITEMS_MAX;
 }
 
+/** Returns NaN for a text that is no timestamp, and for a day that does not exist, which `Date.parse` accepts. */
+function timeOf(text: string): number {
+  const day = text.slice(0, 10);
+  const isValid = TIMESTAMP.test(text) && new Date(day).toJSON()?.startsWith(day);
+  return isValid ? Date.parse(text) : Number.NaN;
+}
+
 type Fields = Readonly<Record<string, unknown>>;
 
 class ExportParser {
@@ -248,18 +256,21 @@ class ExportParser {
 
   #expiry({ lease, expiresAt, ttlMs }: Fields): Expiry | undefined {
     if (expiresAt === undefined && ttlMs === undefined) return undefined;
-    if (
-      typeof expiresAt !== "string" ||
-      !TIMESTAMP.test(expiresAt) ||
-      !(Date.parse(expiresAt) > 0)
-    ) {
-      this.#fail("expiresAt must be a time such as 2026-12-24T10:05:00.000Z");
+    const deadlineMs = typeof expiresAt === "string" ? timeOf(expiresAt) : Number.NaN;
+    if (!(deadlineMs > 0 && deadlineMs < DEADLINE_MS_MAX)) {
+      this.#fail(
+        "expiresAt must be a time between 1970 and 2500, such as 2026-12-24T10:05:00.000Z",
+      );
     }
-    if (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && (ttlMs as number) > 0)) {
-      this.#fail("ttlMs must be a positive whole number");
+    if (
+      ttlMs !== undefined &&
+      !(Number.isSafeInteger(ttlMs) && (ttlMs as number) > 0 && (ttlMs as number) < DEADLINE_MS_MAX)
+    ) {
+      this.#fail("ttlMs must be a TTL in whole milliseconds");
     }
     if (lease === undefined) this.#fail("a key with expiresAt must also have a lease");
-    return expiryOfJson({ expiresAt, ttlMs: ttlMs as number | undefined });
+    // A member raises the TTL to the time that remains.
+    return { deadlineMs, ttlMs: (ttlMs as number | undefined) ?? 0 };
   }
 
   #bytes(fields: Fields, name: string): Uint8Array {

@@ -91,6 +91,8 @@ export interface Store {
   /** Returns the revision of the transaction, or null if a guard failed. */
   commit(transaction: Transaction): Promise<number | null>;
   leaseState(lease: string): Promise<LeaseState>;
+  /** Grants a lease, unless it exists. It is only needed for a cluster that cannot write a deadline. */
+  grantLease?(lease: string, ttlSeconds: number): Promise<void>;
   /** Returns whether a key of the selection has an `expiry` at the revision. */
   hasDeadlines(selection: Selection, revision: number): Promise<boolean>;
   /** Returns the time by which deadlines are judged, in milliseconds since 1970. */

@@ -275,6 +275,18 @@ test("invalid files are rejected with their line", async () => {
   const line = '{"key":"a","value":""}\n';
   for (const [content, message] of [
     [line, "line 1: the export header is missing"],
+    [
+      `${header}{"key":"a","value":"","lease":"1","expiresAt":"2027-02-30T00:00:00Z"}`,
+      "expiresAt must be",
+    ],
+    [
+      `${header}{"key":"a","value":"","lease":"1","expiresAt":"9999-01-01T00:00:00Z"}`,
+      "expiresAt must be",
+    ],
+    [
+      `${header}{"key":"a","value":"","expiresAt":"2027-01-01T00:00:00Z"}`,
+      "must also have a lease",
+    ],
     [header.replace("1", "3"), "requires a newer version"],
     [`${header}{"key":"a"}`, "line 2: value must be"],
     [`${header}{"key":"a","value":"\\ud800"}`, "value must be"],

@@ -2,6 +2,7 @@
 import { AppliedWriteError, EtcdError } from "../../api/index.ts";
 import {
   deadlineProbeOf,
+  grantLease,
   hasDeadline,
   leaseIdOf,
   leaseStateOf,
@@ -63,6 +64,8 @@ export function memberStore(call: Call): Store {
     async leaseState(lease) {
       return leaseStateOf(await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, { signal }));
     },
+    grantLease: (lease, ttlSeconds) =>
+      grantLease(lease, ttlSeconds, (request) => client.lease.leaseGrant(request, { signal })),
     async hasDeadlines({ key, isPrefix }, revision) {
       const range = rangeOfPage({ key, isPrefix, after: undefined });
       return (await encoded.range(deadlineProbeOf(range, revision))).kvs.some(hasDeadline);

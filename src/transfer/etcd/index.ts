@@ -2,7 +2,9 @@
 import {
   CompareCompareResult,
   CompareCompareTarget,
+  errLeaseExist,
   type KeyValue,
+  type LeaseGrantRequestInit,
   type LeaseTimeToLiveResponse,
   type PutRequestInit,
   type RangeRequestInit,
@@ -54,6 +56,19 @@ export function deadlineProbeOf(range: KeyRange, revision: number): RangeRequest
 
 export function hasDeadline({ ttl_ms }: KeyValue): boolean {
   return ttl_ms !== undefined;
+}
+
+/** Grants a lease that expires in real time where the cluster supports that. An existing lease is left as it is. */
+export async function grantLease(
+  lease: string,
+  ttlSeconds: number,
+  send: (request: LeaseGrantRequestInit) => Promise<unknown>,
+): Promise<void> {
+  try {
+    await send({ ID: leaseIdOf(lease), TTL: ttlSeconds, has_deadline: true });
+  } catch (error) {
+    if ((error as Error).message !== errLeaseExist.message) throw error;
+  }
 }
 
 export function leaseStateOf({ TTL, has_deadline }: LeaseTimeToLiveResponse): LeaseState {

@@ -107,6 +107,11 @@ concurrentLongTest("undelete, import and restore return keys to their deadlines"
   await other.ctl("import", file, "--to=imported/", "--yes");
   expect(await other.expiries("imported/")).toEqual(good);
 
+  const older = await start({ isReleased: true });
+  await older.ctl("import", file, "--yes");
+  const { expiresAt } = await older.json("GET", "/kv/app/token");
+  expect(Date.parse(expiresAt) - Date.parse(good[3][2])).toBeWithin(0, 60_000);
+
   // A cluster that has never had a TTL must not be rolled back once it has the leases of the snapshot.
   const restored = await start();
   await restored.ctl("restore", `--snapshot=${snapshot}`, "--yes");

@@ -3,6 +3,7 @@ import { EtcdError, errNoSpace, GrpcCode, type RangeResponse } from "../../../ap
 import { compareBytes, equalBytes, type KeyRange } from "../../../base/bytes.ts";
 import {
   deadlineProbeOf,
+  grantLease,
   hasDeadline,
   leaseIdOf,
   leaseStateOf,
@@ -101,6 +102,11 @@ export class GrpcStore implements Store {
   async leaseState(lease: string): Promise<LeaseState> {
     const { client, bounded } = this.#session;
     return leaseStateOf(await client.lease.leaseTimeToLive({ ID: leaseIdOf(lease) }, bounded));
+  }
+
+  grantLease(lease: string, ttlSeconds: number): Promise<void> {
+    const { client, bounded } = this.#session;
+    return grantLease(lease, ttlSeconds, (request) => client.lease.leaseGrant(request, bounded));
   }
 
   async hasDeadlines({ key, isPrefix }: Selection, revision: number): Promise<boolean> {
