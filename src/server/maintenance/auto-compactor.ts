@@ -42,6 +42,8 @@ export class AutoCompactor {
   #retention: Retention;
   #samples: number[] = [];
   #isStarted = false;
+  /** Set from a start until the first check. */
+  #isUnchecked = false;
   #timer: Timer | null = null;
   #firstCheck: Timer | null = null;
   #compactedRevision = 0;
@@ -59,6 +61,14 @@ export class AutoCompactor {
     if (this.#retention.mode === "periodic") this.#samples.push(this.#parts.store.revision());
     this.#timer = every(this.#parts.clock, this.#stepMs(), () => this.#tick());
     this.#scheduleCheck(0);
+    this.#isUnchecked = true;
+  }
+
+  /** Checks as soon as this member leads, because a script may close its store before the first timer fires. */
+  onApplied(): void {
+    if (!this.#isUnchecked || !this.#parts.node.isLeader()) return;
+    this.#isUnchecked = false;
+    this.#compactOverdue();
   }
 
   isEnabled(): boolean {
@@ -90,12 +100,14 @@ export class AutoCompactor {
   stop(): void {
     this.#timer?.cancel();
     this.#firstCheck?.cancel();
+    this.#isUnchecked = false;
   }
 
   #scheduleCheck(checks: number): void {
     const delayMs = backoffDelayMs(checks, FIRST_CHECK_MS, this.#stepMs());
     if (delayMs >= this.#stepMs()) return;
     this.#firstCheck = this.#parts.clock.setTimer(delayMs, () => {
+      this.#isUnchecked = false;
       // The check is repeated even if it succeeds, because the log may not be fully applied yet.
       this.#scheduleCheck(checks + 1);
       this.#compactOverdue();

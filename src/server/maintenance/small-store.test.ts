@@ -1,7 +1,8 @@
-// The size of the write-ahead log of a whole member.
+// The size of the write-ahead log and of the history of a whole member.
 import { expect, test } from "bun:test";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
+import { Member } from "../wiring/member.ts";
 
 const WAL = "/data/member/wal";
 const SMALLEST_BYTES = 250_000;
@@ -93,4 +94,18 @@ test("a member with a learner keeps as much log as its database has", () => {
   OCCASIONS["a defragmentation"](world);
   expect(logBytes(world)).toBeLessThan(keptBytes);
   expect(state.storage.wal.statistics().segmentCount).toBeLessThanOrEqual(2);
+});
+
+test("a member that is stopped right after each write still applies its retention", () => {
+  const world = new MemberWorld({ retention: { mode: "periodic", periodMs: 60_000 } });
+  for (let minute = 0; minute < 10; minute++) {
+    world.member = new Member(world.options());
+    world.member.start(() => {});
+    world.run(0);
+    world.put("key");
+    world.run(0);
+    world.stop();
+    world.clock.advance(60_000);
+  }
+  expect(world.member.state.store.compactRevision()).toBeGreaterThan(5);
 });
