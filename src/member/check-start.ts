@@ -2,10 +2,10 @@
  * Runs the steps of a start that need neither the network nor the data directory, for `cairn config check`. They are
  * the start's own functions, except that files are not created, but only checked for whether they could be.
  */
-import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, opendirSync, statSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { fileErrorText } from "../base/file-error-text.ts";
-import { BunClock } from "../io/bun/index.ts";
+import { BunClock, directoryOfUrl } from "../io/bun/index.ts";
 import { createLogger, isLogFile, type RootLogger } from "../io/bun/log/index.ts";
 import { type MemberOptions, StartProblem } from "../server/index.ts";
 import { TlsConfigError } from "../tls/index.ts";
@@ -32,6 +32,7 @@ const CHECKS: readonly Check[] = [
   optionsProblem,
   auditLogProblem,
   archiveKeyProblem,
+  archiveDirectoryProblem,
 ];
 
 /** Returns the reasons why a member would not start, in the words of its start. */
@@ -92,6 +93,19 @@ async function archiveKeyProblem(config: Config, log: RootLogger): Promise<strin
   return typeof opened === "string" ? opened : undefined;
 }
 
+/** A member without a log reads its archive before it starts. */
+function archiveDirectoryProblem(config: Config): string | undefined {
+  const directory = directoryOfUrl(config.archive);
+  if (directory === null || hasLog(config["wal-dir"])) return undefined;
+  try {
+    opendirSync(directory).closeSync();
+    return undefined;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    return `--archive: ${fileErrorText("open", directory, error)}`;
+  }
+}
+
 function logOutputProblem(config: Config): string | undefined {
   for (const path of config["log-outputs"].filter(isLogFile)) {
     const problem = writeProblem(path, () => config["enable-log-rotation"]);
@@ -114,7 +128,12 @@ function socketProblem(config: Config): string | undefined {
     ...config["listen-metrics-urls"],
   ];
   for (const url of urls.filter((each) => each.startsWith("unix"))) {
-    const problem = writeProblem(addressOf(url), (directory) => holdsData(config, directory));
+    const path = addressOf(url);
+    // A start only replaces a stale socket.
+    const problem =
+      existsSync(path) && !statSync(path).isSocket()
+        ? fileErrorText("open", path, { code: "EEXIST" })
+        : writeProblem(path, (directory) => holdsData(config, directory));
     if (problem !== undefined) return `cannot listen on ${url}: ${problem}`;
   }
   return undefined;

@@ -27,6 +27,8 @@ const CASES = [
     "at least 16 characters",
   ],
   ["--archive=file://ROOT/archive --archive-key-file=ROOT/missing", "--archive-key-file"],
+  ["--archive=file://ROOT/text/archive", "not a directory"],
+  ["--listen-metrics-urls=unix://ROOT/text", "ROOT/text"],
   ["--listen-metrics-urls=http://127.0.0.1:CLIENT", "address already in use"],
   ["--listen-metrics-urls=unix://ROOT/missing/socket", "ROOT/missing/socket"],
   [
