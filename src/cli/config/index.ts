@@ -18,8 +18,9 @@ Exit status: 1 if the member would fail to start or would ignore some of the set
 `;
 
 export async function runConfig([word, ...args]: readonly string[]): Promise<number> {
-  if (word !== "check") {
-    const isHelp = ["-h", "--help", "help"].includes(word ?? "");
+  const isHelp =
+    word === "help" || [word, ...args].some((each) => each === "-h" || each === "--help");
+  if (isHelp || word !== "check") {
     process[isHelp ? "stdout" : "stderr"].write(CONFIG_HELP);
     return isHelp ? 0 : 1;
   }

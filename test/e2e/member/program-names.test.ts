@@ -56,6 +56,11 @@ test("the server's help fits on a terminal, names only real flags, and has all f
   expect(etcd.stderr).toStartWith("Usage:\n\n  etcd [flags]\n    Start an etcd server.\n");
 });
 
+test("config check --help prints the help instead of a check", async () => {
+  const { code, stdout } = await run("cairn config check --help");
+  expect([code, stdout.split("\n")[0]]).toEqual([0, "Usage:"]);
+});
+
 test("etcd's names keep their usage texts", async () => {
   expect((await run("etcd --nosuch")).stderr).toContain("\nUsage:\n\n  etcd [flags]\n");
   expect((await run("etcdctl --help")).stdout).not.toContain("Examples:");
