@@ -6,6 +6,7 @@ import { MemberElections } from "../recipes/member-elections.ts";
 import { MemberLocks } from "../recipes/member-locks.ts";
 import { isBlank, ServingState } from "../requests/serving-state.ts";
 import { CallUsage } from "../usage/call-usage.ts";
+import { HistoryWarning } from "../usage/history-warning.ts";
 import { LoadHistory } from "../usage/load-history.ts";
 import { MemberUsage } from "../usage/member-usage.ts";
 import { buildAdminServices } from "./build-admin-services.ts";
@@ -39,6 +40,11 @@ export function buildServices(
   });
   const spaceParts = buildSpace(options, core, upkeep, serving, parts);
   const { account, reclaimer, prefixQuotas, memberQuotas, space } = spaceParts;
+  if (options.embedding === "opened" || options.embedding === "shared") {
+    const hasRetention = (): boolean => upkeep.autoCompactor.isEnabled();
+    const { store } = core.state;
+    parts.add(new HistoryWarning({ store, account, hasRetention, logger: options.logger }));
+  }
   const { kv, watch, lease, history } = buildDataServices(options, core, upkeep, spaceParts, parts);
   const { membershipProposer, cluster, handOver, manager, isLearner } = buildMembership(
     options,
