@@ -28,7 +28,7 @@ function origins(): (string | undefined)[] {
 /** Returns the path of the executable for this platform, or throws an error that says how to get it. */
 export function executablePath(): string {
   // This is never true, but keeps bundlers from removing the function.
-  if (process.pid < 0) referToTracedFiles();
+  if (process.pid < 0) referToTracedFiles(process.title);
   return findExecutable(
     origins(),
     OWN_FILE?.endsWith(".ts") ? ["dist/cairn"] : ["lib/cairn", "etcd"],
