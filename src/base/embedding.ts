@@ -6,6 +6,11 @@
  */
 export type Embedding = "started" | "opened" | "shared";
 
+/** Returns whether the member belongs to `open`, whose user does not know that there is one. */
+export function isOpened(embedding: Embedding | undefined): boolean {
+  return embedding === "opened" || embedding === "shared";
+}
+
 /** Environment variable that passes the `Embedding` to a member's process. */
 export const EMBEDDING_VARIABLE = "CAIRN_EMBEDDING";
 

@@ -66,6 +66,8 @@ export interface MemberHost {
   readonly sockets?: readonly number[];
   /** Set if the member belongs to a program, and so has no operator. */
   readonly embedding?: Embedding | undefined;
+  /** Whether the program has outlived an earlier member. */
+  readonly isRestart?: boolean;
   /** Is told of the lock of the data directory and of the writes to it. Absent for a member in memory. */
   readonly directory?: (WriteObserver & MemberOptions["lockObserver"]) | undefined;
   /** Program and first arguments that run `cairn`, for work beside the member. Absent if there is none. */
@@ -163,6 +165,8 @@ export class RunningMember {
   archive: RunningArchive | null = null;
   /** Whether the member has become ready and opened its client ports. */
   isServingClients = false;
+  /** Called when the member's files have been closed. */
+  onStopped: () => void = () => {};
   #removal: Timer | undefined;
   #isRemoved = false;
   /** Whether anything but a restart in this process has stopped the member. */
@@ -280,6 +284,7 @@ export class RunningMember {
     this.#parts = null;
     this.#listeners = { peer: [], metrics: [], client: [] };
     this.archive = null;
+    this.onStopped = () => {};
   }
 
   #stopOnce(graceMs: number): Promise<void> {
@@ -316,6 +321,7 @@ export class RunningMember {
     const isFinal = this.isStopRequested && !this.#isRemoved;
     const loss = await (isFinal ? this.archive?.stop(idleMs, untilMs) : this.archive?.abandon());
     await new Promise<void>((done) => member.stop(done));
+    this.onStopped();
     await Promise.all([...peer.map((listener) => listener.stop(0)), tracing?.stop()]);
     log.info("closed etcd server", fields);
     if (typeof loss === "string") this.#host.fail(new UnarchivedWrites(loss));

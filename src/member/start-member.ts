@@ -1,5 +1,6 @@
 /** The steps of one start, which `supervisor.ts` runs in order: the plan, storage, log, services and listeners. */
 import { byteSizeText } from "../base/byte-size.ts";
+import { isOpened } from "../base/embedding.ts";
 import { memberPaths } from "../base/member-paths.ts";
 import type { RootLogger } from "../io/bun/log/index.ts";
 import {
@@ -14,6 +15,7 @@ import { unmarkArchived } from "./archive/backlog-file.ts";
 import { stopWhenIdle } from "./archive/idle-exit.ts";
 import { liftFence } from "./archive/lift-fence.ts";
 import { warnIfArchiveIsOmitted } from "./archive/outdated-archive.ts";
+import { continueLeases } from "./data/continue-leases.ts";
 import { PlannedStart } from "./data/follow-plan.ts";
 import { clearMarker, readMarkers } from "./data/markers.ts";
 import type { MemberLocks } from "./data/member-locks.ts";
@@ -113,9 +115,10 @@ export async function serve(start: Start, running: RunningMember): Promise<boole
 
 /** Returns false if another instance replaces the member first. It must still respond to probes then. */
 function becomeReady(
-  { peers, managed, options, wasFollower }: Start,
-  { member, archive }: RunningMember,
+  { host, peers, managed, options, wasFollower }: Start,
+  running: RunningMember,
 ): Promise<boolean> {
+  const { member, archive } = running;
   const start = async (): Promise<boolean> => {
     await new Promise<void>((ready, refuse) => member.start(ready, refuse));
     await peers.ready?.(member.edge);
@@ -124,6 +127,7 @@ function becomeReady(
       clearMarker(options.dataDirectory, "followsEtcd", options.disk);
     }
     await archive?.begin();
+    if (isOpened(host.embedding)) await continueLeases(running, host.isRestart === true);
     await managed?.admit();
     return true;
   };

@@ -3,7 +3,7 @@
  * on signals, and tells systemd when it is ready.
  */
 import { availableParallelism } from "node:os";
-import { EMBEDDING_VARIABLE, type Embedding } from "../../base/embedding.ts";
+import { EMBEDDING_VARIABLE, type Embedding, RESTART_VARIABLE } from "../../base/embedding.ts";
 import { NewerFormat } from "../../base/newer-format.ts";
 import { BunClock, discardCompiledCode, type WriteObserver } from "../../io/bun/index.ts";
 import type { RootLogger } from "../../io/bun/log/index.ts";
@@ -75,6 +75,7 @@ export async function runMember(
     fail: dieOfFaults(log, (error) => running?.contain(error) === true),
     sockets: handedSockets(process.env, process.pid),
     embedding: process.env[EMBEDDING_VARIABLE] as Embedding | undefined,
+    isRestart: process.env[RESTART_VARIABLE] !== undefined,
     directory: config["in-memory"] ? undefined : directoryObserver(owner, sharing?.files),
     program: ownProgram(),
     stopped: () => process.exit(EXIT_OK),

@@ -1,5 +1,7 @@
 /** Starts the archive of a running member, as --archive asks for it. */
+
 import type { ArchiveFiles } from "../../archive/index.ts";
+import { isOpened } from "../../base/embedding.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { type ArchivedStart, Takeover } from "../data/take-over.ts";
 import type { Environment } from "../platform.ts";
@@ -92,7 +94,11 @@ export class MemberArchive {
       archive,
       feed,
       source: feed,
-      start,
+      // A new leader extends all leases by an election timeout, which would add up over the runs of a script.
+      start:
+        isOpened(member.options.embedding) && start.idleMs
+          ? { ...start, idleMs: start.idleMs + config["election-timeout"] }
+          : start,
       disk,
       dataDirectory,
       isInMemory: config["in-memory"],
@@ -130,7 +136,10 @@ export class MemberArchive {
       isCaughtUp: () => archiver.isCaughtUp(),
       stop: async (idleMs, untilMs) => {
         place.stop();
-        const isIdle = mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS);
+        // The only client of an opened store is its program, which has ended or closed it.
+        const isIdle =
+          isOpened(member.options.embedding) ||
+          (mayScaleToZero && idleMs >= Math.min(IDLE_MS, idleExitMs || IDLE_MS));
         if (sleeper !== null)
           return sleeper.stop((isLast) => stop(isIdle, untilMs, isLast), untilMs);
         const loss = await stop(isIdle, untilMs);

@@ -172,6 +172,16 @@ export class LeaseExpiry {
     if (checkpoints) yield* this.#checkpointSteps(term);
   }
 
+  /** Proposes to revoke leases that have expired by now, without waiting for the next scan. Reports whether it has. */
+  revokeExpired(done: (hasRevoked: boolean) => void): void {
+    const { lessor, background } = this.#parts;
+    const before = this.expiredCount;
+    background.run(lessor.schedule(), () => {
+      this.#grace.reset();
+      background.run(this.#scanSteps(this.#term), () => done(this.expiredCount > before));
+    });
+  }
+
   #mayContinue(term: number): boolean {
     return !this.#stopped && this.leadingTerm() === term;
   }

@@ -2,6 +2,7 @@
  * Opens the database file and locks it against other processes. A snapshot that was being received
  * when the last process ended is installed or removed first.
  */
+import { isOpened } from "../../base/embedding.ts";
 import type { MemberPaths } from "../../base/member-paths.ts";
 import { TreeFile } from "../../bbolt/index.ts";
 import { Database, DatabaseDamage } from "../../database/index.ts";
@@ -101,11 +102,10 @@ export function waitForDatabase(options: LockOptions, paths: MemberPaths): void 
 
 function lock(options: LockOptions, file: DiskFile, path: string): void {
   const { logger, clock, embedding, lockObserver } = options;
-  const isOpened = embedding === "opened" || embedding === "shared";
   let warnedMs = clock.monotonicMs();
   for (let attempts = 0; !file.tryLock(); attempts++) {
     lockObserver?.onWaiting();
-    if (isOpened && attempts * LOCK_RETRY_MS >= OPEN_WAIT_MS) {
+    if (isOpened(embedding) && attempts * LOCK_RETRY_MS >= OPEN_WAIT_MS) {
       throw new StartProblem(
         `another process has locked ${path}. Programs can share a directory only if they all use ` +
           "open(), run as the same user and see the same /tmp, and not on Windows. A container or " +
@@ -113,7 +113,7 @@ function lock(options: LockOptions, file: DiskFile, path: string): void {
           "inside of it, or set PrivateTmp=no",
       );
     }
-    if (attempts === 0 && !isOpened) {
+    if (attempts === 0 && !isOpened(embedding)) {
       logger.info("waiting for another process to release the db file", { path });
     }
     // Warns while it waits for the other process, as etcd does.

@@ -54,6 +54,8 @@ export class Lessor {
   readonly ttlSecondsMin: number;
   /** Called when the revocation of a lease begins. */
   onRevoke: (id: bigint) => void = () => {};
+  /** Called on the leader when a lease without a deadline gets its full time, by a grant or a renewal. */
+  onStart: (id: bigint, ttlSeconds: number) => void = () => {};
   /** Earliest deadline in the state that readers see, or Infinity. It changes only at the end of an entry. */
   nextDeadlineMs = Infinity;
   /** Earliest `detachedAt` of any lease, or Infinity. */
@@ -398,6 +400,13 @@ export class Lessor {
     return lease;
   }
 
+  /** Sets when a lease expires on this leader, for one that knows when the lease was last renewed. */
+  setExpiry(id: bigint, expiryMs: number): void {
+    const lease = this.#withTimes(this.#leases.get(id))!;
+    lease.expiryMs = expiryMs;
+    this.#enqueue(lease, expiryMs, this.#primary!);
+  }
+
   /** Returns the seconds that are left, with a fraction, or the full time if this member does not lead. */
   remainingSeconds(lease: Readonly<Lease>): number {
     if (this.#primary === null) return lease.ttlSeconds;
@@ -488,6 +497,7 @@ export class Lessor {
 
   #restart(lease: Lease, primary: Primary): void {
     lease.promotion = primary.promotion;
+    if (lease.deadlineMs === 0) this.onStart(lease.id, lease.ttlSeconds);
     lease.expiryMs = primary.clock.monotonicMs() + lease.ttlSeconds * 1000;
     if (lease.queuedMs > lease.expiryMs) this.#enqueue(lease, lease.expiryMs, primary);
     else this.#leases.set(lease);

@@ -1,0 +1,60 @@
+/**
+ * Lets the leases of a store that programs `open` run on between its members, and ends those that have expired before
+ * the first call is served. A bucket has no file for this, but its stop record tells for how long it was closed.
+ */
+import { pause } from "../../io/index.ts";
+import type { Member } from "../../server/index.ts";
+import type { RunningMember } from "../running-member.ts";
+import { LeaseExpiries } from "./lease-expiries.ts";
+
+/** Minimum time that a program has to renew its leases after it has restarted the member. */
+const GRACE_MS = 3000;
+/** Maximum time by which the revocations delay the start. */
+const REVOKE_MS_MAX = 10_000;
+const POLL_MS = 1;
+
+/** The member must be the leader, and must not serve clients yet. */
+export async function continueLeases(running: RunningMember, isRestart: boolean): Promise<void> {
+  const { member } = running;
+  const { state, node, parts, options } = member;
+  if (parts.leaseExpiry.leadingTerm() === 0) return;
+  if (!options.isInMemory) {
+    const expiries = restoreExpiries(member, isRestart);
+    running.onStopped = () => expiries.close();
+  }
+  const { clock } = options;
+  const endMs = clock.monotonicMs() + REVOKE_MS_MAX;
+  const mayWait = (): boolean => !running.isStopping && clock.monotonicMs() < endMs;
+  while (state.lessor.count() > state.lessor.deadlineCount() && mayWait()) {
+    if (!(await new Promise((done) => parts.leaseExpiry.revokeExpired(done)))) return;
+    const index = node.lastIndex();
+    while (state.stateMachine.appliedIndex() < index && mayWait()) await pause(clock, POLL_MS);
+  }
+}
+
+function restoreExpiries({ state, node, options }: Member, isRestart: boolean): LeaseExpiries {
+  const { lessor } = state;
+  const { clock, disk, dataDirectory } = options;
+  const expiries = new LeaseExpiries({
+    disk,
+    path: `${dataDirectory}/member/lease-expiries`,
+    term: node.term(),
+    hasLease: (id) => lessor.has(id),
+  });
+  lessor.onStart = (id, ttlSeconds) => expiries.record(id, clock.wallMs() + ttlSeconds * 1000);
+  if (lessor.count() === lessor.deadlineCount()) return expiries;
+  const recorded = expiries.read();
+  const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
+  for (const { id, ttlSeconds, expiryMs, deadlineMs } of lessor.leases()) {
+    if (deadlineMs > 0) continue;
+    const expiresMs = recorded.get(id);
+    // The limit applies if the clock has been set back.
+    const leftMs = Math.min(
+      expiresMs === undefined ? expiryMs - nowMs : expiresMs - wallMs,
+      ttlSeconds * 1000,
+    );
+    expiries.record(id, wallMs + leftMs);
+    lessor.setExpiry(id, nowMs + Math.max(leftMs, isRestart ? GRACE_MS : -1));
+  }
+  return expiries;
+}

@@ -1,0 +1,101 @@
+/**
+ * Keeps the expiry times of leases in a file, for a member that may live for only a second at a time. Renewals do not
+ * pass through the log, so each start would otherwise give every lease its full TTL again.
+ *
+ * Invariants: a time is written before the grant or renewal is acknowledged. It counts only in the term after the one
+ * that has written it, because any other member in between may have renewed the lease without this file. The file is not
+ * synced: a power failure can lose the last renewals, but it also ends the programs that held those leases.
+ */
+import { type Disk, DiskError, type DiskFile } from "../../io/index.ts";
+
+/** A slot has the ID of the lease, the term, and the expiry time in milliseconds since 1970. */
+const SLOT_BYTES = 24;
+/** Number of slots that are tried for a new lease, which keeps the file below about twice the size that is needed. */
+const PROBES = 2;
+
+export interface ExpiriesParts {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly term: number;
+  readonly hasLease: (id: bigint) => boolean;
+}
+
+export class LeaseExpiries {
+  readonly #parts: ExpiriesParts;
+  readonly #slots = new Map<bigint, number>();
+  /** The lease in each slot, which may have ended. */
+  readonly #ids: bigint[] = [];
+  readonly #slot = new Uint8Array(SLOT_BYTES);
+  readonly #view = new DataView(this.#slot.buffer);
+  #nextProbe = 0;
+  #file: DiskFile | null = null;
+  #isClosed = false;
+
+  constructor(parts: ExpiriesParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the times that the previous member has left. It must be called before `record`. */
+  read(): Map<bigint, number> {
+    const { disk, path, term } = this.#parts;
+    const times = new Map<bigint, number>();
+    if (!disk.exists(path)) return times;
+    const file = disk.open(path, { readOnly: true });
+    try {
+      const bytes = new Uint8Array(file.sizeBytes());
+      const length = file.readAt(bytes, 0, bytes.length, 0);
+      const view = new DataView(bytes.buffer);
+      for (let at = 0; at + SLOT_BYTES <= length; at += SLOT_BYTES) {
+        if (view.getFloat64(at + 8, true) !== term - 1) continue;
+        const id = view.getBigInt64(at, true);
+        // An ID that was granted again can have two slots.
+        times.set(id, Math.max(times.get(id) ?? 0, view.getFloat64(at + 16, true)));
+      }
+    } finally {
+      file.close();
+    }
+    return times;
+  }
+
+  record(id: bigint, expiresWallMs: number): void {
+    if (this.#isClosed) return;
+    const { disk, path, term } = this.#parts;
+    this.#view.setBigInt64(0, id, true);
+    this.#view.setFloat64(8, term, true);
+    this.#view.setFloat64(16, expiresWallMs, true);
+    try {
+      this.#file ??= disk.open(path, { create: true });
+      this.#file.writeAt(this.#slot, 0, SLOT_BYTES, this.#slotOf(id) * SLOT_BYTES);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // An outdated time would end a lease early. Without the file, leases get their full TTL at the next start.
+      this.close();
+      if (disk.exists(path)) disk.remove(path);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#file?.close();
+    this.#file = null;
+  }
+
+  #slotOf(id: bigint): number {
+    const known = this.#slots.get(id);
+    if (known !== undefined) return known;
+    const slot = this.#freeSlot();
+    this.#slots.set(id, slot);
+    this.#ids[slot] = id;
+    return slot;
+  }
+
+  #freeSlot(): number {
+    const ids = this.#ids;
+    for (let probes = 0; probes < Math.min(PROBES, ids.length); probes++) {
+      this.#nextProbe = (this.#nextProbe + 1) % ids.length;
+      const id = ids[this.#nextProbe]!;
+      if (!this.#parts.hasLease(id) && this.#slots.delete(id)) return this.#nextProbe;
+    }
+    return ids.length;
+  }
+}
