@@ -119,7 +119,8 @@ async function runAsText(
   }
   if (expired > 0) {
     stdout.write(
-      `skipped ${keys(expired)} whose lease no longer exists or whose deadline has passed (--with-expired restores them)\n`,
+      `skipped ${keys(expired)} whose lease no longer exists or whose deadline has passed ` +
+        "(--with-expired restores them)\n",
     );
   }
   if (isEmpty) return;

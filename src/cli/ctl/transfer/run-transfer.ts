@@ -113,7 +113,8 @@ export async function runTransfer(
     changed > 0 &&
       `concurrent writes affected ${keyCountText(changed)}; run the command again to include those keys`,
     gone > 0 &&
-      `skipped ${keyCountText(gone)} because the key was deleted or its lease does not exist, or its deadline has passed`,
+      `skipped ${keyCountText(gone)} because the key was deleted or its lease does not exist, ` +
+        "or its deadline has passed",
   ].filter(Boolean);
   if (reasons.length > 0) throw new ExitError(SKIPPED_STATUS, reasons.join("; "));
 }
