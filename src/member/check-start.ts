@@ -8,6 +8,7 @@ import { fileErrorText } from "../base/file-error-text.ts";
 import { BunClock, directoryOfUrl } from "../io/bun/index.ts";
 import { createLogger, isLogFile, type RootLogger } from "../io/bun/log/index.ts";
 import { type MemberOptions, StartProblem } from "../server/index.ts";
+import { parseInitialCluster } from "../state/cluster/index.ts";
 import { TlsConfigError } from "../tls/index.ts";
 import { openArchiveAt } from "./archive/open-archive.ts";
 import { hasLog, initialPeerProblem } from "./cluster/initial-cluster.ts";
@@ -66,7 +67,16 @@ async function clusterProblem(config: Config): Promise<string | undefined> {
     if (!hasLog(config["wal-dir"])) discoveryTls(config);
     return undefined;
   }
-  return config["discovery-srv"] === "" ? (await initialPeerProblem(config))?.message : undefined;
+  if (config["discovery-srv"] !== "") return undefined;
+  return (await initialPeerProblem(config))?.message ?? joinProblem(config);
+}
+
+/** A member without data can only join a cluster if it knows another member. */
+function joinProblem(config: Config): string | undefined {
+  if (config["initial-cluster-state"] !== "existing" || hasLog(config["wal-dir"])) return undefined;
+  if (config["self-managed"] || config.archive !== "") return undefined;
+  if (parseInitialCluster(config["initial-cluster"]).size > 1) return undefined;
+  return "cannot fetch cluster info from peer urls: --initial-cluster names no other member";
 }
 
 function certificateProblem(config: Config, log: RootLogger): string | undefined {

@@ -21,6 +21,7 @@ const CASES = [
   ["--log-outputs=ROOT/missing/log", "no such file or directory"],
   ["--log-outputs=DATA/logs/log --enable-log-rotation", null],
   ["--auth-token=jwt,sign-method=HS256,priv-key=ROOT/missing", "auth: invalid auth options"],
+  ["--initial-cluster-state=existing", "cannot fetch cluster info from peer urls"],
   ["--auth-token=other", "auth: invalid auth options"],
   [
     "--self-managed --initial-cluster-token=own --join-secret-file=ROOT/text",
