@@ -92,7 +92,14 @@ const reader = new GuardedPut();
 
 /** Request in the bytes that an edge received. */
 export class ReceivedGuardedPut extends ReceivedWrite<TxnRequest> implements TxnRequest {
+  /** Lease of the put. */
+  readonly lease: bigint;
   #decoded: TxnRequest | null = null;
+
+  constructor(bytes: Uint8Array, start: number, end: number, put: PlainPut) {
+    super(bytes, start, end, put);
+    this.lease = put.lease;
+  }
 
   override decoded(): TxnRequest {
     this.#decoded ??= decodeTxnRequest(this.bytes, this.start, this.end);

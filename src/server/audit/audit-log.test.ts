@@ -156,8 +156,9 @@ test("a put and an update are named alike, whether they are decoded or observed 
         if (putRequest === received[0]) for (const bytes of [putBytes, txnBytes]) bytes.fill(0);
         world.run();
       }
-      const subjects = lines.map(({ method, key, lease, keys, operations, result }) => {
-        return { method, key, lease, keys, operations, result };
+      const subjects = lines.map(({ method, key, lease, leases, keys, operations, result }) => {
+        expect(leases?.[0] ?? lease).toBe(put.lease === 0n ? undefined : "7");
+        return { method, key, lease, leases, keys, operations, result };
       });
       expect(subjects.slice(0, 2)).toEqual(subjects.slice(2));
       const isNamed = utf8Text(put.key).startsWith(prefix);
@@ -228,7 +229,7 @@ test("whoever ends their own token or all authentication is named", () => {
 
 test("calls that end in another order, long keys and many lines at once leave their own lines", () => {
   const { world, lines } = audited();
-  const keys = Array.from({ length: 1500 }, (_, i) => `${i}/"é`.repeat(i % 100 === 0 ? 2000 : 1));
+  const keys = Array.from({ length: 1500 }, (_, i) => `${i}/"é`.repeat(i % 100 === 0 ? 100 : 1));
   const { kv } = world.member.api;
   const more = { ignore_value: false, ignore_lease: false, prev_kv: false, lease: 0n };
   const answers = keys.map((key) => {
@@ -261,12 +262,28 @@ test("lines wait for others for a moment, and not at all when the process ends",
   expect(lines).toHaveLength(3);
 });
 
-test("a line as long as its request waits for no others", () => {
+test("a line stays short, however long the strings of its request are", () => {
+  const { world, lines } = audited();
+  const { auth, kv } = world.member.api;
+  for (const text of ["a", "\x01", "😀"].map((each) => each.repeat(10_000))) {
+    auth.authenticate({ name: text, password: "x" }, newTestCall());
+    auth.userGrantRole({ user: text, role: text }, newTestCall());
+    kv.deleteRange({ key: utf8(text), range_end: utf8(text), prev_kv: false }, newTestCall());
+  }
+  world.run();
+  expect(lines).toHaveLength(9);
+  for (const line of lines) {
+    expect(JSON.stringify(line).length).toBeLessThan(2400);
+    expect(line.user_name ?? line.key).toEndWith("…");
+  }
+});
+
+test("lines are written at once when they fill a batch", () => {
   const { world, lines } = audited({ methods: ["Authenticate"] });
-  const { auth } = world.member.api;
-  auth.authenticate({ name: "ann".repeat(50_000), password: "x" }, newTestCall());
+  const login = { name: "a".repeat(1000), password: "x" };
+  for (let i = 0; i < 150; i++) world.member.api.auth.authenticate(login, newTestCall());
   world.clock.advance(0);
-  expect(lines).toHaveLength(1);
+  expect(lines.length).toBeGreaterThan(100);
 });
 
 test("a line has the time of its answer, and how long that took", () => {
@@ -315,7 +332,7 @@ test(`each line has the key of its own call, whenever that ends (CAIRN_SEED=${te
     log.audit(row, handler),
   );
   for (let i = 0; i < 20_000; i++) {
-    const key = `${i}`.repeat(random.chance(0.001) ? 5000 : 1 + random.below(8));
+    const key = `${i}`.repeat(random.chance(0.001) ? 200 : 1 + random.below(8));
     const bytes = encoded(encodePutRequest, { key: utf8(key), value: utf8("v") });
     const call = random.chance(0.9) ? newObservableCall<PutResponseInit>() : newTestCall();
     kv.put(receivePut(bytes, 0, bytes.length), call as UnaryCall<PutResponseInit>);

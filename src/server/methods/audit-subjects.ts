@@ -15,6 +15,7 @@ import {
   type TxnRequest,
 } from "../../api/index.ts";
 import { compareBytes, EMPTY_BYTES, isOpenEnd, utf8, utf8Text } from "../../base/bytes.ts";
+import { isExpiringPut } from "../../state/machine/index.ts";
 
 interface KeyRange {
   readonly key: Uint8Array;
@@ -23,6 +24,8 @@ interface KeyRange {
 
 /** Most keys of a transaction that a line names. */
 export const KEYS_MAX = 16;
+/** Maximum length of a string in a line. Otherwise, even anonymous requests could quickly rotate the whole log away. */
+const TEXT_LENGTH_MAX = 1024;
 const PERMISSION_NAMES: readonly string[] = ["read", "write", "readwrite"];
 /** Text that needs no escaping in JSON. */
 const PLAIN_TEXT = /^[ !#-[\]-~]*$/;
@@ -60,15 +63,16 @@ export class AuditSubjects {
     const writes = new Writes();
     writes.add(success);
     writes.add(failure);
-    const { keys, count, ranges } = writes;
+    const { keys, count, ranges, leases } = writes;
     const rangesText = ranges.length === 0 ? "" : `,"ranges":[${ranges.join()}]`;
-    return `,"keys":[${keys.join()}],"operations":${count}${rangesText}`;
+    return `,"keys":[${keys.join()}],"operations":${count}${rangesText}${leasesText([...leases])}`;
   }
 
   /** Returns the fields of `txn` without decoding the request. */
-  #update({ bytes, keyStart, keyEnd }: ReceivedGuardedPut): string | null {
+  #update({ bytes, keyStart, keyEnd, lease }: ReceivedGuardedPut): string | null {
     if (!beginsWith(bytes, keyStart, keyEnd, this.#prefix)) return null;
-    return `,"keys":[${keyText(bytes.subarray(keyStart, keyEnd))}],"operations":1`;
+    const leases = lease === 0n ? "" : leasesText([lease]);
+    return `,"keys":[${keyText(bytes.subarray(keyStart, keyEnd))}],"operations":1${leases}`;
   }
 
   #isAnyTouched(operations: readonly RequestOp[]): boolean {
@@ -141,16 +145,33 @@ export function userOf({ name }: { readonly name: string }): string {
 }
 
 export function leaseText(id: bigint): string {
-  return id === 0n ? "" : `,"lease":"${BigInt.asUintN(64, id).toString(16)}"`;
+  return id === 0n ? "" : `,"lease":${leaseIdText(id)}`;
+}
+
+function leasesText(ids: readonly bigint[]): string {
+  return ids.length === 0 ? "" : `,"leases":[${ids.map(leaseIdText).join()}]`;
+}
+
+function leaseIdText(id: bigint): string {
+  return `"${BigInt.asUintN(64, id).toString(16)}"`;
 }
 
 export function fieldsText(fields: Readonly<Record<string, string>>): string {
-  return `,${JSON.stringify(fields).slice(1, -1)}`;
+  return Object.entries(fields)
+    .map(([name, text]) => `,"${name}":${quoted(text)}`)
+    .join("");
 }
 
-/** Returns the text as a JSON string. */
+/** Returns the text as a JSON string. If that is too long, its end is replaced by an ellipsis. */
 export function quoted(text: string): string {
-  return PLAIN_TEXT.test(text) ? `"${text}"` : JSON.stringify(text);
+  if (text.length <= TEXT_LENGTH_MAX && PLAIN_TEXT.test(text)) return `"${text}"`;
+  for (let length = TEXT_LENGTH_MAX; ; length >>= 1) {
+    const json = JSON.stringify(
+      text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text,
+    );
+    // Escapes make a text up to six times as long.
+    if (json.length <= TEXT_LENGTH_MAX + '"…"'.length) return json;
+  }
 }
 
 /** Returns whether the key in bytes[start, end) begins with the prefix. */
@@ -165,6 +186,8 @@ class Writes {
   readonly keys: string[] = [];
   /** Both ends of each range. */
   readonly ranges: string[] = [];
+  /** Existing leases to which keys may be attached. */
+  readonly leases = new Set<bigint>();
   count = 0;
 
   add(operations: readonly RequestOp[]): void {
@@ -177,6 +200,9 @@ class Writes {
       if (write === undefined) continue;
       this.count++;
       if (this.keys.length < KEYS_MAX) this.keys.push(keyText(write.key));
+      if (request_put?.lease && !isExpiringPut(request_put) && this.leases.size < KEYS_MAX) {
+        this.leases.add(request_put.lease);
+      }
       const end = request_delete_range?.range_end ?? EMPTY_BYTES;
       if (end.length > 0 && this.ranges.length < KEYS_MAX) {
         this.ranges.push(`[${keyText(write.key)},${keyText(end)}]`);

@@ -69,6 +69,7 @@ export {
   checkRange,
   checkTxn,
   checkTxnInSteps,
+  isExpiringPut,
   isReadOnlyTxn,
   isSerializableTxn,
   leaseGrantCost,
