@@ -3,8 +3,8 @@
  * pass through the log, so each start would otherwise give every lease its full TTL again.
  *
  * Invariants: a time is written before the grant or renewal is acknowledged. It counts only in the term after the one
- * that has written it, because any other member in between may have renewed the lease without this file. The file is not
- * synced: a power failure can lose the last renewals, but it also ends the programs that held those leases.
+ * that has written it, because any other member in between may have renewed the lease without this file. The file is
+ * not synced: a power failure can lose the last renewals, but it also ends the programs that held those leases.
  */
 import { type Disk, DiskError, type DiskFile } from "../../io/index.ts";
 
