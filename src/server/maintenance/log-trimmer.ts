@@ -37,6 +37,8 @@ export interface LogTrimmerParts {
   /** Returns the applied state, which the database's next commit will include. */
   readonly applied: () => RaftSnapshot;
   readonly appliedIndex: () => number;
+  /** Returns the free space on the log's disk. */
+  readonly freeBytes?: () => number;
   /** Returns whether the cluster has other members, including learners. */
   readonly hasPeers: () => boolean;
   readonly logReaders: readonly LogReader[];
@@ -68,6 +70,8 @@ const INTERVAL_MS_MIN = 1000;
 const ENTRIES_AT_STOP = 500;
 /** Size of the segments that are worth a snapshot even if their entries are few. */
 const SNAPSHOT_BYTES_MIN = 1_000_000;
+/** Entries for peers take at most this fraction of the space that the log can use. */
+const KEPT_DISK_FRACTION = 1 / 3;
 /** Time over which the load is measured. */
 const LOAD_INTERVAL_MS = 60_000;
 /** The log shrinks if that frees the space which the load would take in this number of intervals. */
@@ -269,7 +273,10 @@ export class LogTrimmer {
     const { wal, database, limits, logReaders } = this.#parts;
     let forPeers = this.#keepsForPeers() ? index - limits.catchupEntries : index + 1;
     if (limits.isCatchupAutomatic === true) {
-      forPeers = Math.max(forPeers, wal.startOfLast(database.sizeBytes()));
+      // A follower that needs a snapshot is better than a full disk.
+      const roomBytes = (this.#parts.freeBytes?.() ?? Infinity) + wal.sizeBytes;
+      const keptBytes = Math.min(database.sizeBytes(), roomBytes * KEPT_DISK_FRACTION);
+      forPeers = Math.max(forPeers, wal.startOfLast(keptBytes));
     }
     return Math.max(0, Math.min(index + 1, forPeers, neededAfter(logReaders) + 1));
   }

@@ -75,6 +75,20 @@ test("a reader of the log keeps its entries", () => {
   expect(logBytes(world)).toBeGreaterThan(2_000_000);
 });
 
+test("the entries for a learner give way to a small disk", () => {
+  const world = afterBurst();
+  OCCASIONS["a defragmentation"](world);
+  world.disk.capacityBytes = 30_000_000;
+  const peer = { peerURLs: ["http://learner:2380"], isLearner: true };
+  world.member.services.cluster.memberAdd(peer, newTestCall());
+  for (let count = 0; count < 65; count++) {
+    world.put("key", "x".repeat(100_000));
+    world.run(100);
+  }
+  expect(world.member.state.store.revision()).toBe(126);
+  expect(logBytes(world)).toBeLessThan(8_500_000);
+});
+
 test("a member with a learner keeps as much log as its database has", () => {
   const world = afterBurst();
   const { services, state } = world.member;

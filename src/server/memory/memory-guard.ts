@@ -47,6 +47,8 @@ const MARGIN_PART = 1 / 5;
  * mark.
  */
 const MARKS = [1, 3 / 4, 1 / 4] as const;
+/** Free memory from which history gives way, so that no request has to be rejected first. */
+const NEAR_MARK = 3 / 2;
 /**
  * Time between two looks at the process's memory. Growth by LOOK_GROWTH_PART of the limit also
  * triggers one.
@@ -234,9 +236,23 @@ export class MemoryGuard {
 
   /** Returns how much memory must be freed before the member accepts all writes again. */
   excessBytes(): number {
-    const marginBytes = this.#marginBytes();
-    const markBytes = this.limitBytes - marginBytes - this.#reservedBytes(marginBytes);
-    return Math.max(0, this.#leftBytes - markBytes);
+    return Math.max(0, this.#leftBytes - this.#markBytes(MARKS[0]));
+  }
+
+  /** Returns whether the process, including its garbage, is near the first mark or above it. */
+  mayBeNearLimit(): boolean {
+    return this.isShort() || this.#seenBytes >= this.#markBytes(NEAR_MARK);
+  }
+
+  /** Like `mayBeNearLimit`, but without the garbage, which it collects if that is needed to find out. */
+  isNearLimit(): boolean {
+    if (!this.mayBeNearLimit()) return false;
+    if (this.#pressure > 0 || this.#leftBytes >= this.#markBytes(NEAR_MARK)) return true;
+    const sinceMs = this.#parts.clock.monotonicMs() - this.#collectedMs;
+    const hasGrown = this.#seenBytes - this.#leftBytes >= this.limitBytes * LOOK_GROWTH_PART;
+    if (!hasGrown || sinceMs < this.#collectionMs * COLLECTION_PAUSES[1]) return false;
+    this.#seenBytes = this.#collect();
+    return this.#seenBytes >= this.#markBytes(NEAR_MARK);
   }
 
   /** Returns whether the member rejects all writes that need memory. */
@@ -449,6 +465,12 @@ export class MemoryGuard {
     const reservedBytes = this.#reservedBytes(marginBytes);
     if (freeBytes - reservedBytes < marginBytes * MARKS[1]) return 2;
     return freeBytes - reservedBytes < marginBytes * MARKS[0] ? 1 : 0;
+  }
+
+  #markBytes(marginPart: number): number {
+    if (this.limitBytes === Number.POSITIVE_INFINITY) return this.limitBytes;
+    const marginBytes = this.#marginBytes();
+    return this.limitBytes - marginBytes * marginPart - this.#reservedBytes(marginBytes);
   }
 
   #marginBytes(): number {

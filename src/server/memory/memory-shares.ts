@@ -36,6 +36,9 @@ const WIDEST = {
 
 /** Divisor of the limit for each share. */
 const PART = 8;
+/** Even under pressure, a few large writes can wait for a compaction. */
+const REQUEST_BYTES_MIN = 8 * MIB;
+const REQUEST_PART_MAX = 32;
 const LOG_BYTES_MAX = 512 * MIB;
 const PAGE_CACHE_PART = 16;
 const WATCH_QUEUE_PART = 1024;
@@ -74,7 +77,10 @@ export function divideMemory(limitBytes: number, divisor = 1): MemoryShares {
     Math.min(WIDEST[name], Math.floor(limitBytes / part)) / divisor;
   return {
     answerBytes: share("answerBytes", PART),
-    requestBytes: share("requestBytes", PART),
+    requestBytes: Math.max(
+      share("requestBytes", PART),
+      Math.min(REQUEST_BYTES_MIN, limitBytes / REQUEST_PART_MAX),
+    ),
     watchQueueBytes: share("watchQueueBytes", WATCH_QUEUE_PART),
     // Smaller batches would save little memory and cost many syncs.
     batchBytes: Math.max(MIB, share("batchBytes", BATCH_PART)),

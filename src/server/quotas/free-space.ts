@@ -29,6 +29,10 @@ export class FreeSpace {
     this.#parts = parts;
   }
 
+  leastBytes(): number {
+    return Math.min(this.databaseBytes, this.separateLogBytes);
+  }
+
   isOutdated(): boolean {
     const { clock, wal } = this.#parts;
     return wal.writtenBytes > this.#nextWrittenBytes || clock.monotonicMs() >= this.#nextMs;
@@ -42,8 +46,7 @@ export class FreeSpace {
     const logBytes = freeIn(logDirectory);
     const isSeparate = Math.abs(logBytes - this.databaseBytes) > SAME_DISK_BYTES;
     this.separateLogBytes = isSeparate ? logBytes : Number.POSITIVE_INFINITY;
-    const leastBytes = Math.min(this.databaseBytes, this.separateLogBytes);
     this.#nextMs = clock.monotonicMs() + AGE_MS_MAX;
-    this.#nextWrittenBytes = wal.writtenBytes + leastBytes * WRITTEN_FRACTION;
+    this.#nextWrittenBytes = wal.writtenBytes + this.leastBytes() * WRITTEN_FRACTION;
   }
 }

@@ -27,6 +27,14 @@ test("the history of one large value gives way among many small keys", () => {
   expect(reclaimer.compactionCount).toBeGreaterThan(0);
 });
 
+test("history gives way before the member has to hold back a write", () => {
+  const { world, memory } = start();
+  memory.otherBytes = 85 * MIB;
+  for (let i = 0; i < 25; i++) expect(errorOf(world, world.put("key", VALUE))).toBeNull();
+  expect(world.member.parts.memory.refusedCount).toBe(0);
+  expect(world.member.state.store.compactRevision()).toBeGreaterThan(0);
+});
+
 test("history also gives way to writes that other members have admitted", () => {
   const { world, database } = start();
   const request = { key: utf8("key"), value: utf8(VALUE) };

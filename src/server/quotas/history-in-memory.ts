@@ -1,27 +1,30 @@
-/** Decides when history must give way to the memory limit: if memory is short, and history is what holds it. */
+/** Decides when history must give way to the memory limit: if the limit is near, and history is what holds it. */
 import type { Clock } from "../../io/index.ts";
 import type { MemoryGuard } from "../memory/memory-guard.ts";
 import type { SpaceAccount } from "./space-account.ts";
 
 export interface HistoryInMemoryParts {
   readonly account: Pick<SpaceAccount, "historyMemoryBytes">;
-  readonly memory: Pick<MemoryGuard, "isShort" | "excessBytes" | "limitBytes">;
+  readonly memory: MemoryGuard;
   readonly clock: Clock;
 }
 
 /** History below this fraction of the limit is never compacted, because the guard would not notice the difference. */
 const NEGLIGIBLE_FRACTION = 1 / 64;
-/** From this fraction on, history is compacted even if it is smaller than the shortage. */
+/** From this fraction on, history is compacted even if memory is not short yet, or is short by more than that. */
 const NOTABLE_FRACTION = 1 / 16;
 /** From this fraction on, history is compacted even if the previous compaction did not help. */
 const DOMINANT_FRACTION = 1 / 4;
 /** Time that the memory of compacted history may take to return to the system. */
 const RELEASE_MS = 2500;
 
-/** A compaction that began while memory was short. */
+/** A compaction that began while history held scarce memory. */
 interface Attempt {
   readonly historyBytes: number;
-  readonly excessBytes: number;
+  /** 0 if the limit was only near. */
+  excessBytes: number;
+  /** Size at which history that has grown again is compacted, whatever the effect was. */
+  readonly regrownBytes: number;
   /** Time at which its effect can be judged. Infinity while it runs. */
   judgedMs: number;
 }
@@ -35,16 +38,23 @@ export class HistoryInMemory {
   }
 
   isExceeded(): boolean {
-    const { account, memory, clock } = this.#parts;
+    const { memory, clock } = this.#parts;
     const attempt = this.#attempt;
-    if (!memory.isShort()) {
-      if (attempt !== null && Number.isFinite(attempt.judgedMs)) this.#attempt = null;
+    const isFinished = attempt !== null && Number.isFinite(attempt.judgedMs);
+    if (!memory.mayBeNearLimit()) {
+      if (isFinished) this.#attempt = null;
       return false;
     }
-    const bytes = account.historyMemoryBytes();
-    if (!this.#holdsMemory(bytes)) return false;
-    if (attempt === null || bytes >= attempt.historyBytes) return true;
+    const bytes = this.#heldBytes();
+    if (bytes === 0) return false;
+    if (attempt === null || bytes >= attempt.regrownBytes) return true;
+    if (!memory.isShort()) {
+      // The compaction has ended the shortage, so the next one is judged on its own.
+      if (isFinished) attempt.excessBytes = 0;
+      return false;
+    }
     if (clock.monotonicMs() < attempt.judgedMs) return false;
+    if (attempt.excessBytes === 0) return true;
     const freedBytes = attempt.historyBytes - bytes;
     const hasHelped = attempt.excessBytes - memory.excessBytes() >= freedBytes / 4;
     return hasHelped || bytes >= memory.limitBytes * DOMINANT_FRACTION;
@@ -53,21 +63,22 @@ export class HistoryInMemory {
   /** Returns whether memory is short, and a compaction is about to free some. */
   isReliefExpected(): boolean {
     const { memory, clock } = this.#parts;
-    if (this.isExceeded()) return true;
-    return (
-      this.#attempt !== null && clock.monotonicMs() < this.#attempt.judgedMs && memory.isShort()
-    );
+    if (!memory.isShort()) return false;
+    return this.isExceeded() || clock.monotonicMs() < (this.#attempt?.judgedMs ?? 0);
   }
 
   /** Notes that a compaction is running, whichever member has requested it. */
   noteRunning(): void {
     if (this.#attempt?.judgedMs === Number.POSITIVE_INFINITY) return;
-    const { account, memory } = this.#parts;
-    if (!memory.isShort()) return;
-    const historyBytes = account.historyMemoryBytes();
-    if (!this.#holdsMemory(historyBytes)) return;
-    const excessBytes = memory.excessBytes();
-    this.#attempt = { historyBytes, excessBytes, judgedMs: Number.POSITIVE_INFINITY };
+    const { memory } = this.#parts;
+    const historyBytes = memory.mayBeNearLimit() ? this.#heldBytes() : 0;
+    if (historyBytes === 0) return;
+    this.#attempt = {
+      historyBytes,
+      excessBytes: memory.excessBytes(),
+      regrownBytes: Math.min(historyBytes, this.#attempt?.regrownBytes ?? historyBytes),
+      judgedMs: Number.POSITIVE_INFINITY,
+    };
   }
 
   noteFinished(): void {
@@ -75,9 +86,12 @@ export class HistoryInMemory {
     this.#attempt.judgedMs = this.#parts.clock.monotonicMs() + RELEASE_MS;
   }
 
-  #holdsMemory(historyBytes: number): boolean {
-    const { memory } = this.#parts;
-    const neededBytes = Math.min(memory.excessBytes(), memory.limitBytes * NOTABLE_FRACTION);
-    return historyBytes >= Math.max(neededBytes, memory.limitBytes * NEGLIGIBLE_FRACTION);
+  /** Returns the memory of the history if the limit is near and the history matters, and otherwise 0. */
+  #heldBytes(): number {
+    const { account, memory } = this.#parts;
+    const bytes = account.historyMemoryBytes();
+    if (bytes >= memory.limitBytes * NOTABLE_FRACTION) return memory.isNearLimit() ? bytes : 0;
+    const neededBytes = Math.max(memory.excessBytes(), memory.limitBytes * NEGLIGIBLE_FRACTION);
+    return memory.isShort() && bytes >= neededBytes ? bytes : 0;
   }
 }

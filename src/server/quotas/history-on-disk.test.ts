@@ -32,6 +32,15 @@ test("history takes about a third of the disk, and is kept until then", () => {
   expect(store.revision() - store.compactRevision()).toBeGreaterThan(8);
 });
 
+test("bursts do not make the file take more and more of the disk", () => {
+  const world = start();
+  for (let round = 0; round < 20; round++) {
+    const calls = Array.from({ length: 10 }, () => world.put("key", VALUE));
+    for (const call of calls) expect(errorOf(world, call)).toBeNull();
+  }
+  expect(fileBytes(world)).toBeLessThan(0.5 * DISK_BYTES);
+});
+
 test("live data may go beyond that third, and its history still gives way", () => {
   const world = start();
   for (let i = 0; i < 30; i++) expect(errorOf(world, world.put(`live${i}`, VALUE))).toBeNull();
@@ -91,7 +100,7 @@ test("compactions stop while another program keeps the disk full", () => {
   const onDisk = new HistoryOnDisk({
     account: {
       freeDiskBytes: () => disk.freeBytes,
-      diskReserveBytes: () => 10,
+      isDiskExhausted: () => disk.freeBytes < 10,
       usedBytes: () => 100,
       use: () => ({ historyBytes: 90 }),
     },

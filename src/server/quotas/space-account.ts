@@ -129,7 +129,7 @@ export class SpaceAccount {
   }
 
   /** Returns the disk space that the member needs in order to start and to compact. */
-  diskReserveBytes(): number {
+  #diskReserveBytes(): number {
     const { database, wal } = this.#parts;
     const segmentBytes = (this.freeDiskBytes() + wal.sizeBytes) * SEGMENT_DISK_SHARE;
     return RESERVE_BYTES + database.growthStepBytes() + Math.min(wal.segmentBytesMax, segmentBytes);
@@ -164,13 +164,23 @@ export class SpaceAccount {
     const tombstoneBytes = store.recordSizes().keyBytes + store.keyCount() * ROW_OVERHEAD_BYTES;
     const futureBytes = (database.volatileBytes() + tombstoneBytes) * PAGE_RATIO_MAX;
     this.#diskRoomBytes =
-      free.databaseBytes + allocatedBytes - futureBytes - this.diskReserveBytes();
+      free.databaseBytes + allocatedBytes - futureBytes - this.#diskReserveBytes();
     this.#unmeasuredBytes = this.#pendingBytes;
   }
 
   /** Returns whether pending writes must be reserved, because together they could fill the disk. */
   isDiskTight(): boolean {
     return Math.min(this.#diskRoomBytes, this.#parts.free.separateLogBytes) < AMPLE_DISK_BYTES;
+  }
+
+  /** Returns the size of the reserved writes that have not been applied yet. */
+  pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  /** Returns whether less than the reserve is free. */
+  isDiskExhausted(): boolean {
+    return this.freeDiskBytes() < this.#diskReserveBytes();
   }
 
   /** Counts an admitted write until `release`, so that its space is not granted twice. */

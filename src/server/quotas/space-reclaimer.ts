@@ -30,6 +30,7 @@ export interface SpaceReclaimerParts {
   readonly committer: DatabaseCommitter;
   readonly compactor: { hurry(): void };
   readonly defragmenter: { run(done: () => void): void };
+  readonly logTrimmer: { isPending(): boolean };
   readonly account: SpaceAccount;
   readonly alarm: SpaceAlarm;
   readonly waiting: WaitingWrites;
@@ -55,6 +56,8 @@ const CHECK_INTERVAL_MS = 10;
 const DISARM_FRACTION = 0.1;
 /** Size of a tombstone in the database, without its key. */
 const TOMBSTONE_BYTES = 36;
+/** Longest delay of a write that will proceed whether or not there is room on the disk. */
+const DISK_DELAY_MS_MAX = 3000;
 const DISK_WARNING_INTERVAL_MS = 10_000;
 
 export class SpaceReclaimer {
@@ -90,7 +93,9 @@ export class SpaceReclaimer {
   onApplied(): void {
     this.#followCompaction();
     this.#parts.readers.check(false);
-    if (this.#timer !== null || !this.#compacts()) return;
+    if (!this.#compacts()) return;
+    this.#parts.onDisk.returnExcess();
+    if (this.#timer !== null) return;
     if (this.#parts.alarm.isActive() || this.#wasCompacting || this.#exceededLimit() !== null)
       this.wake();
   }
@@ -109,6 +114,25 @@ export class SpaceReclaimer {
     if (limit === "disk") return true;
     if (!this.#compacts()) return false;
     return limit === "quota" ? bytes < account.limits.quotaBytes : inMemory.isReliefExpected();
+  }
+
+  /**
+   * Returns whether the disk keeps a write from proceeding now. Only a single voter insists on room, because a cluster
+   * continues without a member whose disk is full. Otherwise a burst is only slowed down while room is being made.
+   */
+  awaitsDisk(call: object, bytes: number): boolean {
+    const { account, waiting, onDisk, isSingleVoter } = this.#parts;
+    const fits = account.fitsDisk(bytes);
+    if (!fits && isSingleVoter()) return true;
+    if (!this.#compacts()) return false;
+    const shouldDelay = onDisk.shouldDelay(bytes) || (!fits && this.#expectsDiskRoom());
+    return shouldDelay && waiting.waitedMs(call) < DISK_DELAY_MS_MAX;
+  }
+
+  #expectsDiskRoom(): boolean {
+    const { store, account, logTrimmer } = this.#parts;
+    if (store.isCompacting() || logTrimmer.isPending()) return true;
+    return account.pendingBytes() > 0 && !account.isDiskExhausted();
   }
 
   /** Returns whether the member rejects writes, because its disk is almost full. */
@@ -185,17 +209,17 @@ export class SpaceReclaimer {
   };
 
   #releaseWrites(): void {
-    const { account, alarm, waiting, inMemory, isSingleVoter } = this.#parts;
+    const { account, alarm, waiting, inMemory } = this.#parts;
     const compacts = this.#compacts();
     const hasAlarm = compacts && alarm.isActive();
     const isForeignAlarm = hasAlarm && this.#ownAlarm() === undefined;
     const isBlocked = hasAlarm || (compacts && inMemory.isReliefExpected());
     let releasedBytes = 0;
-    waiting.settle((costBytes) => {
+    waiting.settle((costBytes, call) => {
       if (isForeignAlarm) return errNoSpace;
       if (isBlocked || (compacts && !account.fitsQuota(releasedBytes + costBytes))) return "wait";
       // The account already counts the writes that were released before this one.
-      if (isSingleVoter() && !account.fitsDisk(costBytes)) return "wait";
+      if (this.awaitsDisk(call, costBytes)) return "wait";
       releasedBytes += costBytes;
       this.#keptFraction = 1 / 2;
       return "retry";

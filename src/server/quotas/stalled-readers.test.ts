@@ -59,11 +59,12 @@ test("a slow transfer and a hash are not ended, and neither is a stalled transfe
   expect([slow.appliedIndex, database.openReadTransactions()]).toEqual([hash.appliedIndex, 2]);
 });
 
-test("a stalled transfer is ended before it fills the disk", () => {
+test("a stalled transfer is ended before it fills the disk, and the file shrinks again", () => {
   const { world, database } = start({ quotaBytes: 2 ** 31, isCatchupAutomatic: true });
   world.disk.capacityBytes = 12 << 20;
   database.openSnapshot();
   const value = "v".repeat(200_000);
   for (let i = 0; i < 70; i++) expect(errorOf(world, world.put("key", value))).toBeNull();
+  expect(database.sizeBytes()).toBeLessThan(4.5 * 2 ** 20);
   expect(database.openReadTransactions()).toBe(0);
 });

@@ -59,6 +59,13 @@ export class WaitingWrites {
     return this.#writes.reduce((largest, { costBytes }) => Math.max(largest, costBytes), 0);
   }
 
+  /** Returns the time since the arrival of a call that has been added, and otherwise 0. */
+  waitedMs(call: object): number {
+    const { clock, timeoutMs } = this.#parts;
+    const deadlineMs = this.#deadlinesMs.get(call);
+    return deadlineMs === undefined ? 0 : clock.monotonicMs() + timeoutMs - deadlineMs;
+  }
+
   /** Adds a write, or fails it if the queue is full. */
   add<Request extends object>(
     request: Request,
@@ -82,7 +89,7 @@ export class WaitingWrites {
   }
 
   /** Fails the writes that were canceled or have timed out, and lets `decide` judge the others, oldest first. */
-  settle(decide: (costBytes: number) => EtcdError | "retry" | "wait"): void {
+  settle(decide: (costBytes: number, call: object) => EtcdError | "retry" | "wait"): void {
     const nowMs = this.#parts.clock.monotonicMs();
     const writes = this.#writes;
     this.#writes = [];
@@ -91,7 +98,7 @@ export class WaitingWrites {
       const expired = nowMs >= write.deadlineMs ? errTimeout : null;
       const outcome = write.call.aborted
         ? errContextCanceled
-        : (expired ?? decide(write.costBytes));
+        : (expired ?? decide(write.costBytes, write.call));
       if (outcome === "wait" || (outcome === "retry" && retries++ >= RETRIES_MAX)) {
         this.#writes.push(write);
         continue;

@@ -31,14 +31,13 @@ export interface WriteAdmissionParts extends RewrittenState {
   readonly leases: RewrittenState["leases"] & LeaseKeys;
   readonly account: SpaceAccount;
   readonly alarm: SpaceAlarm;
-  readonly reclaimer: Pick<SpaceReclaimer, "canRelieve" | "wake">;
+  readonly reclaimer: Pick<SpaceReclaimer, "awaitsDisk" | "canRelieve" | "wake">;
   readonly waiting: WaitingWrites;
   readonly prefixQuotas: PrefixQuotaGuard;
   readonly memory: Pick<MemoryGuard, "refuse" | "refuseStored">;
   readonly access: Pick<Access, "isOn" | "refuse">;
   readonly proposer: Pick<Proposer, "isRepeat">;
   readonly serving: Pick<ServingState, "check">;
-  readonly isSingleVoter: () => boolean;
 }
 
 export interface WriteKind<Request> {
@@ -84,7 +83,7 @@ export class WriteAdmission {
     waiter: Waiter,
     demands: KeyDemands | null,
   ): Waiter | null {
-    const { account, proposer, prefixQuotas, isSingleVoter } = this.#parts;
+    const { account, proposer, prefixQuotas } = this.#parts;
     // A repeat of an applied write changes nothing.
     if (kind.method !== "LeaseGrant" && proposer.isRepeat(call.context)) return waiter;
     const rewrittenBytes = demands?.rewrittenBytes ?? 0;
@@ -100,7 +99,7 @@ export class WriteAdmission {
       call.fail(admitted);
       return null;
     }
-    const mustReserve = rewrittenBytes > 0 || (account.isDiskTight() && isSingleVoter());
+    const mustReserve = rewrittenBytes > 0 || account.isDiskTight();
     return mustReserve ? new ReservedSpace(admitted, account, bytes, rewrittenBytes) : admitted;
   }
 
@@ -144,11 +143,10 @@ export class WriteAdmission {
   }
 
   #shortageOf(call: UnaryCall<never>, bytes: number, rewrittenBytes: number): Shortage | null {
-    const { account, alarm, memory, isSingleVoter } = this.#parts;
+    const { account, alarm, memory, reclaimer } = this.#parts;
     const awaitsDisarm = account.limits.compactsWhenFull && alarm.isActive();
     if (awaitsDisarm || !account.fitsQuota(bytes)) return QUOTA_EXCEEDED;
-    // In a cluster, the other members continue without one whose disk is full.
-    if (isSingleVoter() && !account.fitsDisk(bytes)) return DISK_FULL;
+    if (reclaimer.awaitsDisk(call, bytes)) return DISK_FULL;
     const pendingBytes = account.pendingRewriteBytes;
     const error =
       memory.refuse(call, bytes - rewrittenBytes) ??

@@ -8,6 +8,7 @@ import { WriteAheadLog } from "../../wal/index.ts";
 import { MemberWorld } from "../testing/member-world.ts";
 import { newTestCall } from "../testing/test-call.ts";
 import { Member } from "../wiring/member.ts";
+import { LogBacklog } from "./log-backlog.ts";
 import { logLimits } from "./log-limits.ts";
 
 const memoryLimitBytes = 96 << 20;
@@ -29,6 +30,25 @@ test("entries that write nothing do not pile up in memory", () => {
     expect(world.member.node.storage.bytes).toBeLessThan(backlogBytes);
   }
   world.stop();
+});
+
+test.each([
+  [false, 4e6, true],
+  [false, 4e9, false],
+  [true, 4e6, false],
+])("with isLeader %p and %d free bytes, a small backlog is full: %p", (isLeader, free, isFull) => {
+  const node = {
+    isLeader: () => isLeader,
+    backlogBytes: () => 1e6,
+    appliedIndex: () => 1,
+    raft: { setFull() {} },
+    storage: { bytesAfter: () => 0 },
+  };
+  let commits = 0;
+  const limits = { memoryLimitBytes: () => Infinity, freeDiskBytes: () => free };
+  const backlog = new LogBacklog({ ...limits, node, commit: () => commits++ });
+  backlog.update();
+  expect([backlog.isFull, backlog.isMemoryFull, commits]).toEqual([isFull, false, +isFull]);
 });
 
 test("a start with a long unapplied log holds only a part of it in memory", () => {

@@ -142,7 +142,7 @@ export class RaftLoop {
     const { node, backlog } = this.#options;
     const unappliedBytes = node.storage.bytesAfter(node.appliedIndex());
     const bytes = Math.max(unappliedBytes, node.raft.uncommittedBytes) + this.#gathered.bytes;
-    return backlog.isFull || bytes > backlog.limits.pendingBytes;
+    return backlog.isMemoryFull || bytes > backlog.limits.pendingBytes;
   }
 
   /** Resumes applying after `applyLimit` has grown. */

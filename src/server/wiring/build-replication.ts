@@ -30,7 +30,7 @@ export function buildReplication(
 ) {
   const { clock, logger, transport, electionTimeoutMs } = options;
   const { node, limits, memory, background, committer, corruption, fence, applying } = built;
-  const { queue, orphans, reads, snapshotSender, restoreApplier } = built;
+  const { freeSpace, queue, orphans, reads, snapshotSender, restoreApplier } = built;
   const { stateMachine, instruments } = built.state;
   const { database, wal, memberId } = built.state.storage;
   const timeoutMs = requestTimeoutMs(options);
@@ -76,6 +76,7 @@ export function buildReplication(
     backlog: new LogBacklog({
       node,
       memoryLimitBytes: () => memory.limitBytes,
+      freeDiskBytes: () => freeSpace.leastBytes(),
       commit: (done) => committer.commit(done),
     }),
     forwarded: new ForwardedCommands({ queue, origin: originOf(memberId), database }),

@@ -1,6 +1,5 @@
 /** Builds the components that account for the member's space, admit writes and reclaim history. */
 
-import { FreeSpace } from "../quotas/free-space.ts";
 import { HistoryInMemory } from "../quotas/history-in-memory.ts";
 import { HistoryOnDisk } from "../quotas/history-on-disk.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
@@ -28,21 +27,20 @@ export function buildSpace(
   serving: ServingState,
   parts: PartList,
 ) {
-  const { clock, logger, disk, followsEtcd = false, isInMemory = false } = options;
+  const { clock, logger, followsEtcd = false, isInMemory = false } = options;
   const { node, limits, activeSinceMs, headers, memory, background, committer } = core;
   const { access, reads, proposer } = core;
   const { store, hub, lessor: leases, membership, alarms } = core.state;
-  const { database, wal, memberId, snapshotDirectory: databaseDirectory } = core.state.storage;
-  const { compactor, defragmenter, autoCompactor } = upkeep;
+  const { database, wal, memberId } = core.state.storage;
+  const { compactor, defragmenter, logTrimmer, autoCompactor } = upkeep;
   const isSingleVoter = (): boolean => node.raft.configuration.voters.length === 1;
 
-  const logDirectory = options.walDirectory;
   const account = new SpaceAccount({
     store,
     database,
     leases,
     wal,
-    free: new FreeSpace({ disk, clock, wal, databaseDirectory, logDirectory }),
+    free: core.freeSpace,
     limits: {
       get quotaBytes() {
         return limits.quotaBytes;
@@ -63,10 +61,11 @@ export function buildSpace(
     committer,
     compactor,
     defragmenter,
+    logTrimmer,
     account,
     alarm,
     waiting,
-    onDisk: new HistoryOnDisk({ account, database }),
+    onDisk: new HistoryOnDisk({ account, database, defragmenter }),
     inMemory: new HistoryInMemory({ account, memory, clock }),
     readers: new StalledReaders({ account, database, lacksMemory, clock, logger }),
     alarms,
@@ -96,7 +95,6 @@ export function buildSpace(
     access,
     proposer,
     serving,
-    isSingleVoter,
   });
   const space = new SpaceUsage({
     store,

@@ -5,6 +5,7 @@ import { repairPeers } from "../corruption/repair-peers.ts";
 import type { ChangingLimits } from "../maintenance/member-settings.ts";
 import { deletionBytes } from "../memory/deletion-bytes.ts";
 import { MemoryGuard } from "../memory/memory-guard.ts";
+import { FreeSpace } from "../quotas/free-space.ts";
 import { Fence } from "../replication/fence.ts";
 import { HeaderFactory } from "../requests/header-factory.ts";
 import type { LaterParts, MemberEvents } from "./core-links.ts";
@@ -66,6 +67,13 @@ export function buildStorage(
     store.limitRecordCache(recordCacheBytes);
     database.scalePageCache(pageCachePart);
   });
+  const freeSpace = new FreeSpace({
+    disk: options.disk,
+    clock,
+    wal: state.storage.wal,
+    databaseDirectory: state.storage.snapshotDirectory,
+    logDirectory: options.walDirectory,
+  });
   const background = new Background(clock, (units) => memory.noteSlice(units));
   parts.add(background);
   if (options.isInMemory !== true) node.storage.loading = { background, onLoaded: wake };
@@ -103,6 +111,7 @@ export function buildStorage(
     wake,
     headers,
     memory,
+    freeSpace,
     background,
     fence,
     applying,

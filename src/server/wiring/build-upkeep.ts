@@ -42,6 +42,7 @@ export function buildUpkeep(options: MemberOptions, core: CoreParts, parts: Part
     clock,
     logger,
     appliedIndex,
+    freeBytes: () => core.freeSpace.leastBytes(),
     hasPeers: () => membership.count() > 1,
     get logReaders() {
       return [...core.logReaders, node.storage];
