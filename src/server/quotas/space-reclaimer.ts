@@ -15,6 +15,7 @@ import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import type { Alarms } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
+import type { UnusedLeases } from "../lease/unused-leases.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { HistoryInMemory } from "./history-in-memory.ts";
@@ -37,6 +38,7 @@ export interface SpaceReclaimerParts {
   readonly onDisk: HistoryOnDisk;
   readonly inMemory: HistoryInMemory;
   readonly readers: StalledReaders;
+  readonly unusedLeases: UnusedLeases;
   readonly alarms: Alarms;
   readonly proposer: Proposer;
   readonly reads: Reads;
@@ -93,7 +95,10 @@ export class SpaceReclaimer {
   onApplied(): void {
     this.#followCompaction();
     this.#parts.readers.check(false);
-    if (!this.#compacts()) return;
+    if (!this.#compacts()) {
+      if (this.#parts.alarm.isActive()) this.#removesLeases(() => {});
+      return;
+    }
     this.#parts.onDisk.returnExcess();
     if (this.#timer !== null) return;
     if (this.#parts.alarm.isActive() || this.#wasCompacting || this.#exceededLimit() !== null)
@@ -280,7 +285,15 @@ export class SpaceReclaimer {
         this.#exhaustedRevision = revision;
         this.#finish();
       });
-    } else this.#rejectWrites(hasAlarm);
+    } else if (!this.#removesLeases(this.#finish)) this.#rejectWrites(hasAlarm);
+  }
+
+  /** Begins to remove the unused leases of a full store, if it has no history that could name them. */
+  #removesLeases(done: () => void): boolean {
+    const { store, alarms, unusedLeases } = this.#parts;
+    if (store.revision() > store.compactRevision() || alarms.isActive(AlarmType.CORRUPT))
+      return false;
+    return unusedLeases.tryRemoving(done);
   }
 
   /** Returns space to the disk for the waiting writes, and rejects those for which there cannot be enough. */
@@ -289,6 +302,8 @@ export class SpaceReclaimer {
     const isPinned = database.openReadTransactions() > 0;
     const spareBytes = this.#spareBytes();
     const hasHistory = store.revision() > store.compactRevision();
+    const isFull = account.diskShortfallBytes(waiting.largestCostBytes()) > spareBytes;
+    if (isFull && this.#removesLeases(this.#finish)) return;
     const availableBytes = spareBytes + (hasHistory ? account.reclaimableBytes() : 0);
     waiting.settle((bytes) => {
       if (account.diskShortfallBytes(bytes) <= availableBytes) return "wait";

@@ -1,5 +1,6 @@
 /** Builds the components that account for the member's space, admit writes and reclaim history. */
 
+import { UnusedLeases } from "../lease/unused-leases.ts";
 import { HistoryInMemory } from "../quotas/history-in-memory.ts";
 import { HistoryOnDisk } from "../quotas/history-on-disk.ts";
 import { MemberPrefixQuotas } from "../quotas/member-prefix-quotas.ts";
@@ -29,7 +30,7 @@ export function buildSpace(
 ) {
   const { clock, logger, followsEtcd = false, isInMemory = false } = options;
   const { node, limits, activeSinceMs, headers, memory, background, committer } = core;
-  const { access, reads, proposer } = core;
+  const { access, reads, proposer, deadlines } = core;
   const { store, hub, lessor: leases, membership, alarms } = core.state;
   const { database, wal, memberId } = core.state.storage;
   const { compactor, defragmenter, logTrimmer, autoCompactor } = upkeep;
@@ -68,6 +69,7 @@ export function buildSpace(
     onDisk: new HistoryOnDisk({ account, database, defragmenter }),
     inMemory: new HistoryInMemory({ account, memory, clock }),
     readers: new StalledReaders({ account, database, lacksMemory, clock, logger }),
+    unusedLeases: new UnusedLeases({ lessor: leases, store, deadlines, background, clock }),
     alarms,
     proposer,
     reads,
