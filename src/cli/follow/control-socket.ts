@@ -99,7 +99,9 @@ export async function askFollower(
   say: Say,
 ): Promise<string | null> {
   const path = controlPath(dataDirectory);
-  const nobody = `no \`cairn follow\` process is running with --data-dir=${dataDirectory}`;
+  const nobody =
+    `no \`cairn follow\` process is running with --data-dir=${dataDirectory}. ` +
+    "Start it again with the same flags, or remove its learner with: cairn ctl member remove ID";
   if (!existsSync(path)) return nobody;
   let response: Response;
   try {

@@ -37,6 +37,7 @@ const S3_VARIABLES = Object.entries({
   AWS_ENDPOINT_URL_S3: `http://${first.address}:9000`,
   AWS_EC2_METADATA_DISABLED: "true",
 });
+const SET_CONFIG = 'set_config "imageRepository: localhost';
 const CERTIFICATE_SUMS = "sha256sum $pki/{server,peer,healthcheck-client}.crt";
 const DATA_SUMS = "find /var/lib/etcd -type f | sort | xargs sha256sum";
 
@@ -141,27 +142,43 @@ function createCluster(): void {
   expectCluster();
 }
 
+/** Runs "Upgrade cairn" on the third node. */
+function switchRelease(image: string, release: string): void {
+  first.do(`tag=${image}\n${page(SET_CONFIG)}`);
+  const commands = page("wait_for_members\nrestart_with", { "with $tag": `with ${image}` });
+  assert.match(third.do(`tag=v3.7.1-cairn.${release}\n${commands}`), /this node runs/);
+  assert.equal(programOf(third), release);
+}
+
+/** The manual of 0.4.0 suggested the tag v3.7.1, which kubeadm takes for a later one than all of today's. */
 function rollBackAndUpgrade(): void {
   const load = page("tar -xzOf", { [manifest.version]: PREVIOUS }).replace(/.*\n/, "");
   writePreviousImage(PREVIOUS, third.path(`opt/${/cairn-v\S+/.exec(load)![0]}`));
-  third.do(`${load}\n${page("old=")}`);
-  assert.equal(programOf(third), PREVIOUS);
-  eventually(third, `kubectl -n kube-system get pod etcd-n3 -o yaml | grep cairn.${PREVIOUS}`);
-  first.do(page('set_config "imageRepository: localhost'));
-  third.do(page("kubeadm upgrade node phase control-plane"));
+  third.do(`${load}\n${load.replaceAll(`-cairn.${PREVIOUS}`, "")}`);
+  switchRelease("v3.7.1", PREVIOUS);
+  eventually(third, "kubectl -n kube-system get pod etcd-n3 -o yaml | grep 'etcd:v3.7.1$'");
+  switchRelease(`v3.7.1-cairn.${manifest.version}`, manifest.version);
   expectCluster();
 }
 
-function enableArchive(): void {
+/** The bucket is in /shared, so that it outlives the first node. */
+function startObjectStore(): void {
   cpSync(realpathSync(minio), first.path("opt/minio"));
   const settings = "ROOT_USER=KEY_ID,ROOT_PASSWORD=SECRET_KEY,BROWSER=off,UPDATE=off";
-  first.do(`mkdir -p /srv/s3/my-bucket
-    systemd-run --unit minio -E HOME=/opt --setenv=MINIO_{${settings}} /opt/minio server /srv/s3`);
-  first.do(page("(umask 077"));
+  first.do(`mkdir -p /shared/s3/my-bucket
+    systemd-run --unit minio -E HOME=/opt --setenv=MINIO_{${settings}} /opt/minio server /shared/s3`);
+  eventually(first, "curl -sf $AWS_ENDPOINT_URL_S3/minio/health/cluster");
+}
+
+function enableArchive(): void {
+  startObjectStore();
+  first.do(page("(umask 077; set -o noclobber"));
+  assert.notEqual(first.try(page("(umask 077; set -o noclobber")).code, 0);
+  first.do(page("(umask 077; printf"));
   for (const node of [second, third]) copyArchiveFiles(node);
   const more = S3_VARIABLES.map(([name, value]) => `{name: ${name}, value: '${value}'},`);
   first.do(page('set_config "extraEnvs', { "[": `[${more.join(" ")}` }));
-  for (const node of nodes) node.do(page("kubeadm upgrade node phase control-plane"));
+  for (const node of nodes) node.do(page("wait_for_members\nkubeadm upgrade node phase"));
   eventually(first, page("export ETCD_ARCHIVE_KEY_FILE"));
   expectCluster();
 }
@@ -183,8 +200,10 @@ function restore(): void {
   const { revision } = JSON.parse(first.do("cairn ctl get any -w json")).header;
   first.do("kubectl delete configmap kept; kubectl scale deployment web --replicas 3");
   expectServiceFollowsPods(3);
+  first.do("set_config \"extraArgs: [{name: max-learners, value: '2'}]\"");
   const commands = page("kubectl get events", { "10m": `${revision} --yes` });
   first.do(`${page("export ETCD_ARCHIVE_KEY_FILE")}\n${commands}`);
+  first.do("get_config | grep max-learners; set_config 'extraArgs: null'");
   onAllNodes(page("for pod in"));
   first.do("kubectl delete pod -l app=web --now");
   expectServiceFollowsPods(1);
@@ -194,14 +213,44 @@ function restore(): void {
 function recoverQuorum(): void {
   for (const node of [second, third]) node.losePower();
   for (const node of [second, third]) provision(node, OLD_KUBERNETES);
+  first.do("restart_with $tag");
+  eventually(first, "cairn util recover-quorum --data-dir /var/lib/etcd --dry-run");
   first.do(page("cairn util recover-quorum"));
   first.do(page("for pod in"));
+  addNodes();
+  first.do(page("export ETCD_ARCHIVE_KEY_FILE"));
+}
+
+function addNodes(): void {
   for (const node of [second, third]) {
     copyArchiveFiles(node);
     node.do(joinCommand());
   }
   expectCluster();
-  first.do(page("export ETCD_ARCHIVE_KEY_FILE"));
+}
+
+function rebuild(): void {
+  const testRestore = page("export ETCD_ARCHIVE_KEY_FILE");
+  first.do(`${page("get_config > /etc/kubernetes")}\ncp control-plane.tar /shared`);
+  const version = first.do("kubectl create configmap last -o jsonpath={.metadata.resourceVersion}");
+  const restored = `$(${testRestore} | grep -oP 'revision \\K\\d+' | tail -n 1)`;
+  eventually(first, `test ${restored} -ge ${version}`);
+  const token = first.do("kubectl create token default --duration 2h").trim();
+  for (const node of nodes) node.losePower();
+  for (const node of nodes) provision(node, OLD_KUBERNETES);
+  startObjectStore();
+  first.do("cp /shared/control-plane.tar .");
+  const init = {
+    "kubeadm init": `cat components.yaml >>/etc/kubernetes/cluster.yaml; kubeadm init ${IGNORED}`,
+  };
+  first.do(page("tar -xPf", init));
+  first.do(`kubectl get configmap kept last; get_config | grep -F "imageTag: $tag"`);
+  // A workload's token from before the loss is still valid.
+  first.do(
+    `curl -sf --cacert $pki/../ca.crt -H 'Authorization: Bearer ${token}' https://n1:6443/api`,
+  );
+  addNodes();
+  first.do(testRestore.replace("etcd-prod", "etcd-prod-2"));
 }
 
 /** The nodes have only the etcd of this test, and not the version that kubeadm would choose. */
@@ -237,6 +286,15 @@ function migrate(): void {
   expectCluster();
 }
 
+/** The next step shows that kubeadm still renews the certificates. */
+function restoreSnapshot(): void {
+  first.do("kubectl create configmap later");
+  first.do(page("kubectl get events", { "--at 10m": "--snapshot before.db --yes" }));
+  onAllNodes(page("for pod in"));
+  assert.match(first.try("kubectl get configmap later").text, /not found/);
+  expectCluster();
+}
+
 /** Checks that the commands replace the member's three certificates, and that both of its ports present the new ones. */
 function expectRenewal(node: Machine, commands: string): void {
   const before = node.do(CERTIFICATE_SUMS).trim().split("\n");
@@ -253,9 +311,12 @@ function expectRenewal(node: Machine, commands: string): void {
 
 function upgradeKubernetes(): void {
   for (const node of nodes) installKubernetes(node, KUBERNETES);
-  expectRenewal(first, `${page("kubeadm upgrade apply")} --yes ${IGNORED},CreateJob`);
-  for (const node of [second, third])
-    expectRenewal(node, `${page("kubeadm upgrade node")} ${IGNORED}`);
+  const apply = { "upgrade apply": `upgrade apply --yes ${IGNORED},CreateJob` };
+  expectRenewal(first, page("get_config | grep", apply));
+  const upgrade = page("wait_for_members\nkubeadm upgrade node\n", {
+    "upgrade node": `upgrade node ${IGNORED}`,
+  });
+  for (const node of [second, third]) expectRenewal(node, upgrade);
   onAllNodes(`grep kube-apiserver:v${KUBERNETES} $manifests/*; systemctl restart kubelet`);
   expectCluster();
 }
@@ -272,7 +333,7 @@ function startEtcdOnCairnData(): void {
   const logs = "find /var/log/pods/*_etcd-* -name '*.log' -newer started";
   eventually(second, `${logs} | xargs grep -F '.touch: is a directory'`);
   assert.equal(second.do(DATA_SUMS), before);
-  second.do(`start_pod kube-apiserver\n${page("set_image")}`);
+  second.do(`start_pod kube-apiserver\n${page("restart_with $tag\n")}`);
   expectCluster();
 }
 
@@ -285,7 +346,7 @@ function replaceNode(): void {
   eventually(third, "grep -r 'starting an etcd server' /var/log/pods");
   eventually(first, "(cairn ctl doctor || true) | grep 'etcd.*cannot form a cluster'");
   third.do("systemctl stop join kubelet");
-  first.do(page('set_config "imageRepository: localhost'));
+  first.do(page(SET_CONFIG));
   first.do(page("cairn ctl member remove"));
   third.do("kubeadm reset --force; rm -rf /var/lib/etcd/*");
   third.do(joinCommand());
@@ -318,13 +379,15 @@ function replaceVolume(): void {
 
 const STEPS: readonly (readonly [name: string, run: () => void])[] = [
   ["a new cluster of three nodes", createCluster],
-  ["a rollback and an upgrade of one member", rollBackAndUpgrade],
+  ["a rollback of one member, and its upgrade from the tag v3.7.1", rollBackAndUpgrade],
   ["an encrypted archive in S3", enableArchive],
   ["a restore, after which a Service follows its pods", restore],
   ["two nodes are lost and replaced", recoverQuorum],
+  ["all nodes are lost, and rebuilt from the archive", rebuild],
   ["the return to etcd", returnToEtcd],
   ["a trial beside etcd", follow],
   ["the migration", migrate],
+  ["a restore of the migration's snapshot", restoreSnapshot],
   ["an upgrade of Kubernetes renews the certificates", upgradeKubernetes],
   ["a renewal without an upgrade", renewCertificates],
   ["etcd rejects cairn's data without changing it", startEtcdOnCairnData],
