@@ -39,7 +39,7 @@ A URL has the form \`http://HOST:PORT\`, \`https://HOST:PORT\`, \`unix://PATH\` 
 or \`localhost\`. A listen URL can also have the form \`unix:/PATH\`. If the port is 0 or empty, the operating system chooses one. An \`http\` and
 an \`https\` client URL can share a port.
 
-Settings that are marked **cairn:** do not exist in etcd. The following etcd settings are accepted but have no effect, and the member logs
+Settings that are marked **cairn:** do not exist in etcd. Those marked † should be equal on all members, and \`cairn ctl doctor\` compares them. The following etcd settings are accepted but have no effect, and the member logs
 a warning if you set them: ${namesOf("ignored")}. The following etcd settings are rejected: ${namesOf("later")}.
 
 ## Configuration file
@@ -93,11 +93,12 @@ function cell(text: string): string {
     .replace(/^cairn:/, "**cairn:**");
 }
 
-function flagLine({ name, fallback, support, help, why }: FlagRow): string {
+function flagLine({ name, fallback, support, help, why, ifDifferent }: FlagRow): string {
   const note = { yes: "", ignored: " **No effect**", later: " **Rejected**" }[support];
   const reason = why === undefined ? "" : `: ${why}`;
   const value = fallback === "" ? "" : code(fallback);
-  return `| ${code(name)} | ${cell(value)} | ${cell(`${help}${note}${reason}`)} |`;
+  const mark = ifDifferent === undefined ? "" : " †";
+  return `| ${code(name)} | ${cell(value)} | ${cell(`${help}${note}${reason}${mark}`)} |`;
 }
 
 export function configurationDocument(): string {

@@ -182,10 +182,23 @@ export interface ArchiveState {
   isCurrent(): boolean | null;
   /** Returns the timeline that the cluster writes; "" if this member does not know. */
   timeline(): string;
+  /** Returns the result of the latest `checkAccess`. */
+  access(): ArchiveAccess;
+  /** Checks whether this member can use the archive, unless it has succeeded within `ageMsMax`. */
+  checkAccess(ageMsMax: number): Promise<void>;
+  /** Returns the IDs of this member's encryption keys, the latest last. */
+  keyIds(): readonly string[];
 }
+
+export type ArchiveAccess =
+  "unknown" | "ok" | "empty" | "missing-key" | "unreadable" | "unwritable" | "timeout";
+
+/** Whether the restored data differed, the member lacked the memory or disk space for a test, or the restore failed. */
+export type RestoreTestFailure = "mismatch" | "resources" | "error";
 
 export interface ArchiveProof {
   readonly hasFailed: boolean;
+  readonly failure: RestoreTestFailure | null;
   /** Time since a restored copy was equal, or since the archive began. */
   readonly ageSeconds: number;
 }

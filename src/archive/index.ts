@@ -64,6 +64,7 @@ export {
   readNextObject,
 } from "./timeline/timeline-end.ts";
 export { announceRevision, RECOVERY_REVISIONS_MIN } from "./timeline/unseen-revisions.ts";
+export { AccessCheck } from "./writer/access-check.ts";
 export { Archiver } from "./writer/archiver.ts";
 export type { ArchiverOptions, StartedTimeline } from "./writer/archiver-options.ts";
 export { isLeftBehind, type KnownMembers } from "./writer/left-behind.ts";

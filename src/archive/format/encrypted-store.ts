@@ -57,6 +57,15 @@ export class EncryptedStore implements ObjectStore {
     this.#chosenKey = isEncrypted ? (await this.#open(name, bytes)).key : null;
   }
 
+  keyIds(): readonly string[] {
+    return this.#keys?.ids() ?? [];
+  }
+
+  /** The search for a key that does not exist reads the keys again, unless that has just happened. */
+  async reloadKeys(): Promise<void> {
+    await this.#keys?.find("");
+  }
+
   async create(name: string, bytes: Uint8Array): Promise<boolean> {
     // Data that was read from encrypted objects is never stored in the clear.
     const isPlain = this.#chosenKey === null && !(this.#hasDecrypted && name.includes("/part/"));

@@ -235,6 +235,22 @@ test("no restore is tried before the first copy of the database is whole", async
   expect(log.logger.messages().join()).not.toContain("restore test failed");
 });
 
+test.each([
+  [
+    "resources",
+    () => Promise.reject(new Error("not enough memory for a restore test: 1 MB are free")),
+  ],
+  ["mismatch", async () => ({ hash: 1, revision: 1, compactRevision: 0 })],
+  ["error", () => Promise.reject(new Error("403 AccessDenied"))],
+])("a restore test reports the failure %s", async (failure, restoreCopy) => {
+  const fixture = new ArchiveFixture();
+  const member = new ArchivingMember(fixture.log, null, { proofIntervalMs: 120_000, restoreCopy });
+  member.isLeading = true;
+  fixture.write(member);
+  await fixture.log.advance(150_000);
+  expect(member.archiver.proof()).toMatchObject({ hasFailed: true, failure });
+});
+
 test("a failed restore test is retried after the interval if that is shorter than an hour", async () => {
   const fixture = new ArchiveFixture();
   const { log } = fixture;

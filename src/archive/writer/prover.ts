@@ -2,6 +2,7 @@
  * Proves once in a while that the archive can be restored. A copy of the newest state is made from the
  * archive alone, and must have the same hash as the running member has for the same entry.
  */
+import type { ArchiveProof, RestoreTestFailure } from "../../api/index.ts";
 import { type Clock, type Logger, pause } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
 import { isArchiveError } from "../format/archive-problem.ts";
@@ -38,6 +39,9 @@ const RETRY_MS = 3_600_000;
 /** Time for the archive to reach the entry that was hashed. */
 const PATIENCE_MS = 300_000;
 const LOOK_MS = 1000;
+const MISMATCH = "the restored copy differs";
+/** Errors of a test that lacked room. The kernel ends a process with SIGKILL when memory runs out. */
+const LACK_OF_RESOURCES = /not enough (memory|(disk )?space)|no space left|exited with SIGKILL/i;
 
 export class Prover {
   readonly #parts: ProverParts;
@@ -80,11 +84,12 @@ export class Prover {
   }
 
   /** Whether the last try failed, and the time since one did not. Null if this member does not know. */
-  state(): { readonly hasFailed: boolean; readonly ageSeconds: number } | null {
+  state(): ArchiveProof | null {
     if (this.#end === null || this.#proofs === null) return null;
     const { equal, newest } = this.#proofs;
     const ageMs = this.#parts.clock.wallMs() - (equal?.wallMs ?? this.#begunMs);
-    return { hasFailed: newest !== equal, ageSeconds: Math.max(0, ageMs / 1000) };
+    const failure = newest === equal ? null : failureOf(newest!.problem);
+    return { hasFailed: failure !== null, failure, ageSeconds: Math.max(0, ageMs / 1000) };
   }
 
   async #run(timeline: string): Promise<void> {
@@ -164,11 +169,17 @@ export class Prover {
   }
 }
 
+/** The archive stores only the text of a failure, which earlier releases have written too. */
+function failureOf(problem: string): RestoreTestFailure {
+  if (problem.startsWith(MISMATCH) || reportsDivergence(problem)) return "mismatch";
+  return LACK_OF_RESOURCES.test(problem) ? "resources" : "error";
+}
+
 function differenceOf(live: StateHash, copy: Omit<StateHash, "index">): string {
   const [expected, found] = [live, copy].map(({ hash, revision, compactRevision }) => {
     return `hash ${hash} at revision ${revision}, compacted at ${compactRevision}`;
   });
   return found === expected
     ? ""
-    : `the restored copy differs: it has ${found}, but the running member has ${expected}`;
+    : `${MISMATCH}: it has ${found}, but the running member has ${expected}`;
 }

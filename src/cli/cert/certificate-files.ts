@@ -67,7 +67,10 @@ export function authorityPaths(flags: FlagSet): { certificate: string; key: stri
 export function readAuthority(flags: FlagSet): Issuer & { certificate: X509Certificate } {
   const paths = authorityPaths(flags);
   if (!existsSync(paths.certificate) && !flags.changed("ca")) {
-    fail(`${paths.certificate} does not exist; run \`cairn cert init\` to create a CA`);
+    fail(
+      `${paths.certificate} does not exist; pass the directory of your CA with --dir, ` +
+        `or run \`cairn cert init\` to create a CA`,
+    );
   }
   const certificate = readCertificates(paths.certificate)[0]!;
   const key = readKey(paths.key);

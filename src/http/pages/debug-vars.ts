@@ -2,13 +2,17 @@ import type { Part } from "../fetch/part.ts";
 import { sizedResponse } from "../fetch/sized-response.ts";
 import { pagesPart } from "./pages.ts";
 
+type Variables = Readonly<Record<string, unknown>>;
+
 /**
  * Serves /debug/vars in the form of Go's expvar: sorted names, one on each line. The values must
  * fit JSON.
  */
-export function debugVarsPart(read: () => Readonly<Record<string, unknown>>): Part {
-  const page = (): Response => {
-    const variables = read();
+export function debugVarsPart(
+  read: (query: URLSearchParams) => Variables | Promise<Variables>,
+): Part {
+  const page = async ({ url }: Request): Promise<Response> => {
+    const variables = await read(new URL(url).searchParams);
     const lines = Object.keys(variables)
       .sort()
       .map((name) => `${JSON.stringify(name)}: ${JSON.stringify(variables[name])}`);

@@ -1,4 +1,5 @@
 /** Checks that all members use the same archive, and that it can restore the latest state. */
+import { accessFindings, keyFindings } from "./archive-access-checks.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Finding } from "./finding.ts";
 import { type ClusterCheck, DAY_SECONDS, each, namesOf, reporting } from "./member-check.ts";
@@ -12,6 +13,7 @@ const archiveOfEach = each(
   (report, name) => {
     if (report.archive === null) return null;
     const { lagSeconds, proofAgeSeconds, hasProofFailed, isApart } = report.archive;
+    const details = report.diagnostics?.archive;
     if (isApart) {
       const what = `${name} uses a different archive than the leader, so neither archive is complete.`;
       const remedy =
@@ -34,18 +36,16 @@ const archiveOfEach = each(
       const remedy =
         "If a quorum recovery has removed these members, stop them, because the survivor has the current " +
         "data. Otherwise, and unless this cluster is a test copy, run: cairn archive promote URL " +
-        `--timeline NAME (use the latest such command in the log of ${name}). ` +
+        (details?.timeline
+          ? `--timeline ${details.timeline}. `
+          : `--timeline NAME. The log of ${name} has the name. `) +
         "If you have just done so, wait a few seconds and check again.";
       return { severity: "fault", what, remedy };
     }
-    if (hasProofFailed) {
-      const what =
-        "The latest restore test failed, or the restored data did not match the cluster's.";
-      const remedy =
-        "To see the cause, run: cairn archive list URL. To find " +
-        "corrupt objects, run: cairn archive verify URL";
-      return { severity: "fault", what, remedy };
-    }
+    const testFailure = hasProofFailed
+      ? restoreTestFinding(details?.restoreTestFailure, name)
+      : null;
+    if (testFailure?.severity === "fault") return testFailure;
     if (lagSeconds > ARCHIVE_LAG_SECONDS) {
       const what = `Writes from the last ${Math.round(lagSeconds)} s have not been archived.`;
       return {
@@ -54,6 +54,7 @@ const archiveOfEach = each(
         remedy: `Search the log of ${name} for "failed to archive".`,
       };
     }
+    if (testFailure !== null) return testFailure;
     const days = Math.floor(proofAgeSeconds / DAY_SECONDS);
     if (days < PROOF_DAYS) return report.archive.isRetentionStalled ? stalledRetention(name) : null;
     const what = `No restore test of the archive has passed for ${days} days.`;
@@ -64,6 +65,26 @@ const archiveOfEach = each(
     };
   },
 );
+
+/** A member of an earlier release does not report the kind of the failure. */
+function restoreTestFinding(failure: string | null | undefined, name: string): Finding {
+  if (failure === "resources") {
+    return {
+      severity: "risk",
+      what: `The latest restore test could not run, because ${name} lacked memory or disk space.`,
+      remedy:
+        "To see how much it needs, run: cairn archive list URL. Until the members have that " +
+        "much, test the archive on another machine: cairn archive test-restore URL",
+    };
+  }
+  const what =
+    failure === "mismatch"
+      ? "The latest restore test restored data that did not match the cluster's."
+      : "The latest restore test failed.";
+  const remedy =
+    "To see the cause, run: cairn archive list URL. To find corrupt objects, run: cairn archive verify URL";
+  return { severity: "fault", what, remedy };
+}
 
 function stalledRetention(name: string): Finding {
   return {
@@ -101,5 +122,10 @@ function archiveSettingsFindings(facts: ClusterFacts): Finding[] {
 
 export const archive: ClusterCheck = {
   ...archiveOfEach,
-  look: (facts) => [...archiveSettingsFindings(facts), ...archiveOfEach.look(facts)],
+  look: (facts) => [
+    ...archiveSettingsFindings(facts),
+    ...archiveOfEach.look(facts),
+    ...accessFindings(facts),
+    ...keyFindings(facts),
+  ],
 };

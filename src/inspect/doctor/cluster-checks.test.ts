@@ -111,7 +111,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "a self-managed cluster is promoting a learner",
       managed({ activity: "promoting m4" }, member(4, { isLearner: true, report: null })),
-      [["management", /The cluster is promoting m4/, /No action is required/]],
+      [["management", /The cluster is promoting m4/, /^To follow the progress/]],
     ],
     [
       "a self-managed cluster waits",
@@ -575,7 +575,7 @@ const TROUBLES: [string, Partial<ClusterFacts>, [check: string, what: RegExp, re
     [
       "an open door",
       third({ endpoint: "http://10.0.0.3:2379" }),
-      [["access", /Anyone who can reach http:\/\/10/, /cairn cert/]],
+      [["access", /Anyone who can reach http:\/\/10/, /cairn ctl auth enable/]],
     ],
   ];
 
@@ -586,6 +586,103 @@ test.each(TROUBLES)("%s", (_, changes, expected) => {
     const match = found.filter((each) => each.check === check && what.test(each.what));
     expect(match.map((each) => each.remedy)).toEqual([expect.stringMatching(remedy)]);
   }
+});
+
+const DIAGNOSTICS = { settings: [], foreignClusterIds: [] };
+const ACCESS = { access: "ok", keyIds: ["a"], restoreTestFailure: null, timeline: "" };
+const withArchive = (changes, rest = {}) => ({
+  diagnostics: { ...DIAGNOSTICS, archive: { ...ACCESS, ...changes } },
+  ...rest,
+});
+const withSetting = (name, value, isCritical, rest = {}) => ({
+  diagnostics: { ...DIAGNOSTICS, archive: null, settings: [{ name, value, isCritical }] },
+  ...rest,
+});
+const FAILED_TEST = { archive: { ...REPORT.archive, hasProofFailed: true } };
+
+test.each([
+  [
+    "a follower cannot write",
+    withArchive({}),
+    withArchive({ access: "unwritable" }),
+    /^risk m3 cannot write[^\n]*$/,
+  ],
+  [
+    "the leader cannot read",
+    withArchive({ access: "unreadable" }),
+    withArchive({}),
+    /^fault m2 cannot read[^\n]*\nrisk m1/,
+  ],
+  [
+    "a directory is not shared",
+    withArchive({}),
+    withArchive({ access: "empty" }),
+    /^risk m3 finds the archive empty/,
+  ],
+  ["the archive is new", withArchive({ access: "empty" }), withArchive({ access: "empty" }), /^$/],
+  [
+    "a member has no keys",
+    withArchive({}),
+    withArchive({ keyIds: [] }),
+    /^risk .*a on m1, m2; none on m3/,
+  ],
+  [
+    "a member has a further key",
+    withArchive({}),
+    withArchive({ keyIds: ["a", "b"] }),
+    /^risk .*encryption keys/,
+  ],
+  [
+    "a member keeps a retired key",
+    withArchive({}),
+    withArchive({ keyIds: ["z", "a"] }),
+    /^note .*encryption keys/,
+  ],
+  [
+    "a test lacked memory",
+    withArchive({}),
+    withArchive({ restoreTestFailure: "resources" }, FAILED_TEST),
+    /^risk .*could not run/,
+  ],
+  [
+    "a test found other data",
+    withArchive({}),
+    withArchive({ restoreTestFailure: "mismatch" }, FAILED_TEST),
+    /^fault .*did not match/,
+  ],
+  [
+    "the memory limits differ",
+    withSetting("memory-limit", "1", true),
+    withSetting("memory-limit", "0", true),
+    /^risk .*1 on m1, m2; 0 on m3/,
+  ],
+  [
+    "the heartbeats differ",
+    withSetting("heartbeat-interval", "1", false),
+    withSetting("heartbeat-interval", "2", false),
+    /^note/,
+  ],
+  ["a member is too old to report", withSetting("compact-when-full", "true", true), {}, /^$/],
+  [
+    "a retention keeps a long history",
+    {},
+    withSetting("auto-compaction-retention", "1h", true, { compactRevision: 1 }),
+    /^$/,
+  ],
+  ["a busy member has reported early", {}, { appliedIndex: 1, isUpToDate: true }, /^$/],
+  [
+    "several members are slow",
+    { roundTripSeconds: 0.2 },
+    { roundTripSeconds: 0.3 },
+    /^risk [^\n]* 300 ms[^\n]*$/,
+  ],
+])("as if each member were about to lead: %s", (_, ofOthers, ofThird, expected) => {
+  const members = [ofOthers, ofOthers, ofThird].map((changes, at) =>
+    member(at + 1, { report: { ...REPORT, ...changes } }),
+  );
+  const found = findingsOf(CLUSTER_CHECKS, cluster({ members }));
+  const lines = found.map(({ severity, what }) => `${severity} ${what}`);
+  expect(lines.join("\n")).toMatch(expected);
 });
 
 test("a summary says what matters most", () => {

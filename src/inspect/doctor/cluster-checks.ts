@@ -17,10 +17,12 @@ import { access, certificates } from "./security-checks.ts";
 import {
   emptyMemberFinding,
   isSelfManaged,
+  RECOVER_QUORUM,
   recoveryAdvice,
   selfManagement,
   survivorOf,
 } from "./self-managed-checks.ts";
+import { settingOf, settings } from "./settings-checks.ts";
 import { contentsText, stateRemedy } from "./space-advice.ts";
 import { certificateRemedy } from "./unreachable.ts";
 
@@ -160,9 +162,7 @@ export function lostQuorumFinding(
     "confirmed that they are permanently lost, and only then, " +
     (survivor !== undefined
       ? recoveryAdvice(survivor)
-      : "run this command on the machine of the most up-to-date survivor: cairn util " +
-        "recover-quorum --data-dir DIR. If no member has usable data, " +
-        rebuildAdvice());
+      : `${RECOVER_QUORUM}. If no member has usable data, ${rebuildAdvice()}`);
   return { severity: "fault", what, remedy };
 }
 
@@ -177,7 +177,9 @@ const quorum: ClusterCheck = {
   look: (facts) => {
     if (facts.awaitsRestore === true && facts.hasQuorum === true) {
       const what = "The cluster serves no keys, because it was started with --await-restore.";
-      const remedy = "Restore a backup: cairn ctl restore --from ARCHIVE, or --snapshot FILE";
+      const remedy =
+        "Restore an archive: cairn ctl restore --from ARCHIVE. " +
+        "Or restore a snapshot: cairn ctl restore --snapshot FILE";
       return [{ severity: "fault", what, remedy }];
     }
     const all = voters(facts).length;
@@ -264,15 +266,16 @@ const leader = each(
   },
 );
 
-const lag = each("lag", "Is every member up to date?", ({ appliedIndex }, name, facts, member) => {
-  if (hasKnownCause(member, facts)) return null;
+const lag = each("lag", "Is every member up to date?", (own, name, facts, member) => {
+  // The members report at different times, which on a busy cluster looks like a lag.
+  if (own.isUpToDate || hasKnownCause(member, facts)) return null;
   const newest = Math.max(...reporting(facts).map(({ report }) => report.appliedIndex));
-  const behind = newest - appliedIndex;
+  const behind = newest - own.appliedIndex;
   if (behind < LAG_ENTRIES) return null;
   const what = `${name} is ${behind} log entries behind.`;
   const remedy =
-    "It will catch up by itself if its disk is fast enough. To " +
-    "measure the disk, run: cairn bench disk DIR";
+    "Do not stop another member until it has caught up. If it does not, " +
+    "its disk may be too slow. To measure the disk, run: cairn bench disk DIR";
   return { severity: "risk", what, remedy };
 });
 
@@ -307,6 +310,13 @@ function wasCompactedWhenFull(report: MemberReport, facts: ClusterFacts): boolea
   return facts.nowMs - report.compactedWhenFullSeconds * 1000 < COMPACTION_REPORT_MS;
 }
 
+/** Only the member that raised an alarm can compact and disarm it. Older members do not report the setting. */
+function compactsWhenFull(report: MemberReport, facts: ClusterFacts): boolean {
+  const value = settingOf(report, "compact-when-full");
+  if (value !== undefined) return value === "true";
+  return report.reclaimableBytes > 0 || wasCompactedWhenFull(report, facts);
+}
+
 const alarms: ClusterCheck = {
   name: "alarms",
   question: "Is an alarm active?",
@@ -328,12 +338,13 @@ const alarms: ClusterCheck = {
             "Without --compact-when-full, also run: cairn ctl alarm disarm";
           return { severity: "fault", what, remedy };
         }
-        const remedy = reporting(facts).some(({ report }) => wasCompactedWhenFull(report, facts))
-          ? "Either raise the quota (cairn ctl config set quota-backend-bytes SIZE), or delete keys. " +
-            "With --compact-when-full, writes then resume by themselves."
-          : "Either raise the quota (cairn ctl config set " +
-            "quota-backend-bytes SIZE), or delete keys and compact (cairn " +
-            "ctl compaction REVISION). Then run: cairn ctl alarm disarm";
+        const remedy =
+          member?.report && compactsWhenFull(member.report, facts)
+            ? "Either raise the quota (cairn ctl config set quota-backend-bytes SIZE), or delete keys. " +
+              "With --compact-when-full, writes then resume by themselves."
+            : "Either raise the quota (cairn ctl config set " +
+              "quota-backend-bytes SIZE), or delete keys and compact (cairn " +
+              "ctl compaction REVISION). Then run: cairn ctl alarm disarm";
         return { severity: "fault", what, remedy };
       }
       const what = `The cluster rejects writes, because the data of ${name} differs from that of the other members.`;
@@ -367,10 +378,7 @@ const space = each(
       first === undefined
         ? ""
         : ` To limit the largest prefix, run: cairn ctl quota set ${shellWord(first.name)} SIZE`;
-    const needsNoCompaction =
-      wasCompactedWhenFull(report, facts) ||
-      report.reclaimableBytes > 0 ||
-      report.space?.historyBytes === 0;
+    const needsNoCompaction = compactsWhenFull(report, facts) || report.space?.historyBytes === 0;
     const cleanup = needsNoCompaction
       ? "Delete unused keys"
       : "Compact the history: cairn ctl compaction REVISION. Then delete unused keys";
@@ -406,9 +414,10 @@ const history = each("history", "Is the history being compacted?", (report, name
     const remedy =
       "No action is needed unless clients depend on older revisions. To keep more of them, " +
       "raise the limit that the log names: quota-backend-bytes, memory-limit or the size of the disk.";
-    return { severity: "risk", what, remedy };
+    return { severity: "note", what, remedy };
   }
-  if (report.reclaimableBytes > 0) return null;
+  const hasRetention = (settingOf(report, "auto-compaction-retention") ?? "0") !== "0";
+  if (hasRetention || compactsWhenFull(report, facts)) return null;
   const isHalfFull = report.quotaBytes > 0 && report.inUseBytes >= report.quotaBytes / 2;
   const isLong = kept >= HISTORY_REVISIONS || (isHalfFull && compactRevision <= 0);
   if (!isLong || kept <= HISTORY_PER_KEY * keys) return null;
@@ -474,20 +483,24 @@ const room = each("room", "Does every disk have enough free space?", (report, na
   return { severity: "risk", what, remedy };
 });
 
-const network = each(
-  "network",
-  "Is the network between the members fast enough?",
-  (report, name) => {
-    const { heartbeatMs, roundTripSeconds } = report;
-    const tripMs = Math.round(roundTripSeconds * 1000);
-    if (tripMs <= heartbeatMs) return null;
+const network: ClusterCheck = {
+  name: "network",
+  question: "Is the network between the members fast enough?",
+  look: (facts) => {
+    const tripMsOf = (report: MemberReport): number => Math.round(report.roundTripSeconds * 1000);
+    // All members need the same flags, so only the slowest one is reported.
+    const [slowest] = reporting(facts)
+      .filter(({ report }) => tripMsOf(report) > report.heartbeatMs)
+      .sort((a, b) => tripMsOf(b.report) - tripMsOf(a.report));
+    if (slowest === undefined) return [];
+    const tripMs = tripMsOf(slowest.report);
     const what =
-      `The round-trip time from ${name} to its peers is ${tripMs} ms, which ` +
-      `exceeds the heartbeat interval of ${heartbeatMs} ms.`;
+      `The round-trip time from ${nameOf(slowest)} to its peers is ${tripMs} ms, which ` +
+      `exceeds the heartbeat interval of ${slowest.report.heartbeatMs} ms.`;
     const remedy = `Start all members with --heartbeat-interval=${tripMs} --election-timeout=${10 * tripMs}`;
-    return { severity: "risk", what, remedy };
+    return [{ severity: "risk", what, remedy }];
   },
-);
+};
 
 const clocks = each("clocks", "Are the clocks synchronized?", ({ clockAheadMs }, name) => {
   if (Math.abs(clockAheadMs) < CLOCK_MS) return null;
@@ -538,12 +551,6 @@ const watchers = each("watchers", "Are the watchers keeping up?", ({ pendingEven
   return { severity: "risk", what, remedy: "To find the slow watchers, run: cairn ctl top --once" };
 });
 
-const syncs = each("settings", "Does every member sync its files?", ({ isSynced }, name) => {
-  if (isSynced) return null;
-  const what = `${name} runs with --unsafe-no-fsync, so a power failure can lose acknowledged writes.`;
-  return { severity: "fault", what, remedy: "Start it without --unsafe-no-fsync." };
-});
-
 /** The first finding is the headline, so the checks for wrong reads and rejected writes come first. */
 export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   oneHistory,
@@ -571,6 +578,6 @@ export const CLUSTER_CHECKS: readonly ClusterCheck[] = [
   versions,
   files,
   watchers,
-  syncs,
+  settings,
   access,
 ];

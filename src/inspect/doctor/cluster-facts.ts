@@ -1,5 +1,5 @@
 /** Facts that the checks look at. */
-import type { Management, PeerProblem } from "../../api/answers/index.ts";
+import type { Diagnostics, Management, PeerProblem } from "../../api/answers/index.ts";
 import type { AlarmMember, Expiry, SpaceBreakdown, SpaceUse } from "../../api/index.ts";
 
 export interface PrefixUse {
@@ -77,6 +77,10 @@ export interface MemberReport {
   readonly archive: ArchiveReport | null;
   /** Digest of the archive's address; "" without an archive; absent if the member does not report it. */
   readonly archiveDigest?: string | undefined;
+  /** Absent for etcd, and for a release that does not report them. */
+  readonly diagnostics?: Diagnostics | undefined;
+  /** Whether it has just served a linearizable request, for which it must have applied all committed entries. */
+  readonly isUpToDate?: boolean;
   /** Null without --self-managed; absent if the member does not say. */
   readonly management?: Management | null | undefined;
   /** False with --unsafe-no-fsync. */

@@ -14,7 +14,14 @@ export type {
   PrefixUse,
 } from "./cluster-facts.ts";
 export { expiryDate, expiryName } from "./expiry-name.ts";
-export { type Check, type Finding, findingsOf, type NamedFinding } from "./finding.ts";
+export {
+  type Check,
+  type Finding,
+  findingsOf,
+  type NamedFinding,
+  needsAction,
+  withWarnings,
+} from "./finding.ts";
 export { type Buckets, latenciesOf } from "./latencies.ts";
 export { clientCertificateFinding } from "./security-checks.ts";
 export { clusterSummary } from "./summary.ts";

@@ -2,12 +2,32 @@
 import { hexId } from "../../base/hex-id.ts";
 import type { ClusterFacts, EndpointView } from "./cluster-facts.ts";
 import type { Check, Finding } from "./finding.ts";
+import { nameOf, reporting } from "./member-check.ts";
 
 export const oneCluster: Check<ClusterFacts> = {
   name: "cluster",
   question: "Do all endpoints belong to one cluster?",
-  look: ({ views = [] }) => differentIds(views) ?? differentHistories(views) ?? [],
+  look: (facts) => {
+    const { views = [] } = facts;
+    return differentIds(views) ?? differentHistories(views) ?? foreignPeers(facts);
+  },
 };
+
+/** A member that has lost its disk can start an empty cluster, which looks healthy from within. */
+function foreignPeers(facts: ClusterFacts): Finding[] {
+  return reporting(facts).flatMap((member): Finding[] => {
+    const ids = member.report.diagnostics?.foreignClusterIds ?? [];
+    if (ids.length === 0) return [];
+    const name = nameOf(member);
+    const what = `Members of another cluster (${ids.join(", ")}) expect one of their peers at the peer URL of ${name}.`;
+    const remedy =
+      `To find their addresses, search the log of ${name} for "cluster ID mismatch", ` +
+      `and run doctor there. If ${name} ` +
+      "has lost its data and started a new cluster, stop it, and replace it in the other cluster. If " +
+      "the other cluster is obsolete, stop its members.";
+    return [{ severity: facts.members.length === 1 ? "fault" : "risk", what, remedy }];
+  });
+}
 
 function differentIds(views: readonly EndpointView[]): Finding[] | null {
   const groups = Map.groupBy(views, ({ clusterId }) => clusterId);

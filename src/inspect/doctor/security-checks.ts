@@ -28,7 +28,7 @@ export function clientCertificateFinding(
     check: certificates.name,
     severity: hasExpired ? "fault" : "risk",
     what: `The client certificate ${path} (--cert) ${verb} at ${expiryDate({ time })}.`,
-    remedy: `Renew it on the machine that has the CA's key: cairn cert renew ${shellWord(path)}`,
+    remedy: `Renew it on the machine that has the CA's key: cairn cert renew ${shellWord(path)} --dir CA_DIR`,
   };
 }
 
@@ -45,8 +45,8 @@ function expiryFinding(expiry: Expiry, name: string, nowMs: number): Finding {
   }
   const remedy =
     expiry.of === "authorities"
-      ? "Run: cairn cert renew CA-FILE, and copy the file to all members and clients."
-      : "Run: cairn cert renew FILE. If an intermediate CA in " +
+      ? "Run: cairn cert renew CA_FILE --dir CA_DIR, and copy the file to all members and clients."
+      : "Run: cairn cert renew FILE --dir CA_DIR. If an intermediate CA in " +
         "the file expires first, renew that CA instead.";
   const reload = "Members load the new file without a restart.";
   return { severity: isOver ? "fault" : "risk", what, remedy: `${remedy} ${reload}` };
@@ -91,8 +91,8 @@ export const access: ClusterCheck = {
       `${open.map(({ endpoint }) => endpoint).join(", ")} can read ` +
       "and write every key.";
     const remedy =
-      "Require client certificates (cairn cert, --cert-file, --client-cert-auth), " +
-      "or enable password authentication: cairn ctl auth enable";
+      "Require client certificates (--client-cert-auth), as docs/guides/certificates.md describes. Or, to require " +
+      "passwords, run: cairn ctl user add root, and then: cairn ctl auth enable";
     return [{ severity: "risk", what, remedy }];
   },
 };

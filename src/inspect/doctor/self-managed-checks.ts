@@ -4,10 +4,10 @@ import { hexId } from "../../base/hex-id.ts";
 import type { ClusterFacts, MemberFacts } from "./cluster-facts.ts";
 import type { Check, Finding } from "./finding.ts";
 
-const RECOVER_QUORUM =
-  "run this command on the machine of one surviving member: cairn util " +
-  "recover-quorum --data-dir DIR. Writes that the cluster accepted " +
-  "after that member lost contact with the leader may be lost";
+export const RECOVER_QUORUM =
+  "start every member that still has data, and run this command on the machine of one of them: cairn util " +
+  "recover-quorum --data-dir DIR. It names another survivor if that " +
+  "has a more recent log. Writes that only the lost members had are lost";
 
 /** Returns how to continue without the members that are lost, as the end of a sentence. */
 export function recoveryAdvice({ archiveConflict }: Management): string {
@@ -87,10 +87,10 @@ function activityFindings(facts: ClusterFacts): Finding[] {
     busy.size === null
       ? "Restart those members with --self-managed, one at a time."
       : "Start the missing members, or change the cluster size: cairn ctl cluster resize N";
-  const remedy = busy.activity.startsWith("waiting")
-    ? ofWait
-    : "No action is required. To follow the progress, run: cairn ctl cluster status";
-  return [{ severity: "risk", what: `The cluster is ${busy.activity}.`, remedy }];
+  const what = `The cluster is ${busy.activity}.`;
+  if (busy.activity.startsWith("waiting")) return [{ severity: "risk", what, remedy: ofWait }];
+  const remedy = "To follow the progress, run: cairn ctl cluster status";
+  return [{ severity: "note", what, remedy }];
 }
 
 function admissionFindings(facts: ClusterFacts): Finding[] {

@@ -2,14 +2,15 @@
 export function certificateRemedy(problem: string): string | null {
   if (problem.includes("certificate has expired")) {
     return (
-      "In the directory that contains ca.key, run: cairn cert renew FILE. Then " +
+      "On the machine that has ca.key, run: cairn cert renew FILE --dir CA_DIR. Then " +
       "copy the file to the member, which loads it without a restart"
     );
   }
   if (/certificate is (?:not )?valid for|doesn't contain any IP SANs/.test(problem)) {
     return (
       "Use an address that the certificate is valid for, or issue a " +
-      "new certificate: cairn cert issue --host ADDRESS"
+      "new certificate: cairn cert issue server NEW_NAME --host ADDRESS --dir CA_DIR. " +
+      "Copy both files over the member's --cert-file and --key-file"
     );
   }
   // A member closes the connection of a client whose certificate it does not accept.

@@ -1,6 +1,6 @@
 /** Starts the archive of a running member, as --archive asks for it. */
 
-import type { ArchiveFiles } from "../../archive/index.ts";
+import { AccessCheck, type ArchiveFiles } from "../../archive/index.ts";
 import { isOpened } from "../../base/embedding.ts";
 import type { MemberOptions } from "../../server/index.ts";
 import { type ArchivedStart, Takeover } from "../data/take-over.ts";
@@ -118,6 +118,8 @@ export class MemberArchive {
       restart: mayTakeOver ? () => running.end({ kind: "take-over" }) : undefined,
     });
     const place = comparePlaces(archive, member, logger, () => archiver.timeline());
+    const { store } = this.#opened!;
+    const access = new AccessCheck(archive, store, logger);
     feed.show({
       lagSeconds: () => archiver.lagSeconds(),
       proof: () => archiver.proof(),
@@ -126,6 +128,9 @@ export class MemberArchive {
       isRetentionStalled: () => archiver.isRetentionStalled(),
       isCurrent: () => archiver.isCurrent(),
       timeline: () => archiver.knownTimeline(),
+      access: () => access.result,
+      checkAccess: (ageMsMax) => access.refresh(ageMsMax),
+      keyIds: () => store.keyIds(),
     });
     const sleeper = config["self-managed"] ? new Sleeper(archive, member) : null;
     const idleExitMs = config["idle-exit"];

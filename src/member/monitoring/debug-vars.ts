@@ -5,17 +5,21 @@
 
 import { openFilesMax, processSample } from "../../io/bun/index.ts";
 import type { MemberEdge } from "../../server/index.ts";
-import type { Config } from "../settings/flag-table.ts";
+import type { EdgeParts } from "../network/edge-parts.ts";
+import { diagnosticsOf } from "./diagnostics.ts";
 import { shownSettings } from "./shown-settings.ts";
 
-export function debugVariables(
-  member: MemberEdge,
-  config: Config,
-  commandLine: readonly string[],
-): Record<string, unknown> {
+/** With `check-archive` in the query, the member first checks its access to the archive. */
+export async function debugVariables(
+  parts: EdgeParts,
+  query: URLSearchParams,
+): Promise<Record<string, unknown>> {
+  const { member, config, commandLine } = parts;
+  if (query.has("check-archive")) await member.state.instruments.archive?.checkAccess(0);
   const { heapUsedBytes, heapTotalBytes } = processSample();
   return {
     cmdline: commandLine,
+    diagnostics: diagnosticsOf(parts),
     file_descriptor_limit: openFilesMax(),
     memstats: {
       Alloc: heapUsedBytes,

@@ -26,7 +26,7 @@ export function memberPages(parts: PageParts, probes: ProbePages): FetchHandler 
   const pages = [
     ...probes.routes,
     versionPart(services.health),
-    debugVarsPart(() => debugVariables(member, config, parts.commandLine)),
+    debugVarsPart((query) => debugVariables(parts, query)),
     debugTopPart(clock, member.readTop),
   ];
   const tracer = parts.tracing?.tracer ?? null;

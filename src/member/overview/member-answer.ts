@@ -3,7 +3,7 @@
  * add to them.
  */
 import * as z from "zod/mini";
-import { management, peerProblem } from "../../api/answers/index.ts";
+import { diagnostics, management, peerProblem } from "../../api/answers/index.ts";
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import type { MemberReport } from "../../inspect/doctor/index.ts";
 import { JSON_ID, jsonText } from "../data/json-ids.ts";
@@ -81,6 +81,7 @@ const FORM = z.object({
       }),
     ),
     archiveDigest: z.optional(z.string()),
+    diagnostics: z.optional(diagnostics),
     management: z.optional(z.nullable(z.object(management.shape))),
     isSynced: z.boolean(),
   }),

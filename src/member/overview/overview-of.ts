@@ -9,6 +9,8 @@ import {
   expiryName,
   findingsOf,
   type MemberFacts,
+  needsAction,
+  withWarnings,
 } from "../../inspect/doctor/index.ts";
 import { type Alarm, hexId } from "../../state/cluster/index.ts";
 import type { MemberAnswer } from "./member-answer.ts";
@@ -46,7 +48,7 @@ export function overviewOf(cluster: SeenCluster): ClusterOverview {
     isAskedAnonymously: false,
     space,
   };
-  const findings = findingsOf(CLUSTER_CHECKS, facts);
+  const findings = findingsOf(CLUSTER_CHECKS, facts).filter(needsAction).map(withWarnings);
   const answers = seen.flatMap(({ answer }) => (answer === null ? [] : [answer]));
   const reports = answers.map(({ report }) => report);
   const leader = reports.find((report) => report.leader !== 0n)?.leader;

@@ -3,6 +3,7 @@ import type { ArchiveState } from "../../api/index.ts";
 import { CAIRN_VERSION } from "../../base/version.ts";
 import { type ArchiveReport, latenciesOf } from "../../inspect/doctor/index.ts";
 import { processSample } from "../../io/bun/index.ts";
+import { diagnosticsOf } from "../monitoring/diagnostics.ts";
 import { peerSamples } from "../monitoring/peer-samples.ts";
 import { archiveDigest } from "../monitoring/shown-settings.ts";
 import type { EdgeParts } from "../network/edge-parts.ts";
@@ -11,6 +12,9 @@ import { expiriesOf, hasUnusableTlsFiles } from "../network/prepare-tls.ts";
 import { managementOf } from "./management-of.ts";
 import type { MemberAnswer } from "./member-answer.ts";
 import { isCutOff } from "./member-status.ts";
+
+/** The console asks every few seconds, and each check costs requests to the archive's store. */
+const ACCESS_AGE_MS_MAX = 60_000;
 
 function archiveReportOf(archive: ArchiveState): ArchiveReport {
   const proof = archive.proof();
@@ -32,6 +36,8 @@ export function ownAnswer(
   const sample = member.sample();
   const { startSeconds, openFiles, openFilesMax } = processSample();
   const { walFsyncSeconds, archive } = member.state.instruments;
+  // The caller cannot wait for the store, so it gets the result with its next request.
+  void archive?.checkAccess(ACCESS_AGE_MS_MAX);
   const roundTrips = peerSamples(transport).map(({ roundTripSeconds }) => roundTripSeconds);
   const wallMs = clock.wallMs();
   return {
@@ -70,6 +76,7 @@ export function ownAnswer(
       expiries: expiriesOf(certificates),
       archive: archive && archiveReportOf(archive),
       archiveDigest: archiveDigest(config.archive),
+      diagnostics: diagnosticsOf({ member, config, transport }),
       management: managementOf({ member, config }),
       isSynced: !config["unsafe-no-fsync"],
     },

@@ -1,6 +1,7 @@
 /** Waits for a request to recover the quorum, and decides on it while the member is running. */
 import { type ArchiveFiles, RECOVERY_REVISIONS_MIN } from "../../archive/index.ts";
 import { memberPaths, REPLACED_MEMBER } from "../../base/member-paths.ts";
+import { rollbackWarning } from "../../base/rollback-warning.ts";
 import { logEndText } from "../../self-managed/index.ts";
 import type { Member } from "../../server/index.ts";
 import { hexId } from "../../state/cluster/index.ts";
@@ -162,6 +163,12 @@ function describePlan(
       : "Afterwards: add the other members with empty disks, one at a time, with: " +
           "cairn ctl member add NAME --peer-urls=URL --promote",
   );
+  if (
+    revisionBump > 0 &&
+    state.membership.neededRelease.get().newestCommand < CommandKind.raiseRevision
+  ) {
+    lines.push(`Releases: ${rollbackWarning("cairn util recover-quorum")}`);
+  }
   if (plan.kind === "detach" && plan.warning !== null) lines.push(`Warning: ${plan.warning}`);
   return `${lines.join("\n")}\n`;
 }

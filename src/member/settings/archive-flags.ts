@@ -1,5 +1,5 @@
 /** Server flags of the archive: a copy of the cluster in a bucket or a directory. */
-import { row } from "./flag-row.ts";
+import { clusterWide, row } from "./flag-row.ts";
 
 export const archive = [
   row(
@@ -27,24 +27,33 @@ export const archive = [
     "",
     "cairn: command that prints the archive's encryption keys, in the format of --archive-key-file.",
   ),
-  row(
-    "archive-interval",
-    "duration",
-    "1s",
-    "cairn: interval at which new writes are uploaded to the archive.",
+  clusterWide(
+    "note",
+    row(
+      "archive-interval",
+      "duration",
+      "1s",
+      "cairn: interval at which new writes are uploaded to the archive.",
+    ),
   ),
-  row(
-    "archive-takeover",
-    "bool",
-    "true",
-    "cairn: allow a single member without data to take over the cluster in the archive, which " +
-      "stops the member that ran it. Does not apply to self-managed members.",
+  clusterWide(
+    "note",
+    row(
+      "archive-takeover",
+      "bool",
+      "true",
+      "cairn: allow a single member without data to take over the cluster in the archive, which " +
+        "stops the member that ran it. Does not apply to self-managed members.",
+    ),
   ),
-  row(
-    "archive-sync",
-    "bool",
-    "false",
-    "cairn: acknowledge a write only after it has been archived. Only for single-member clusters.",
+  clusterWide(
+    "note",
+    row(
+      "archive-sync",
+      "bool",
+      "false",
+      "cairn: acknowledge a write only after it has been archived. Only for single-member clusters.",
+    ),
   ),
   row(
     "archive-sync-delay",
@@ -60,11 +69,14 @@ export const archive = [
     "cairn: with --archive-sync, check for a takeover before every linearizable read and " +
       "lease renewal. Set it on a machine whose clocks stop while it is suspended.",
   ),
-  row(
-    "archive-restore-test-interval",
-    "duration",
-    "24h0m0s",
-    "cairn: interval between automatic restore tests of the archive; 0 disables them.",
+  clusterWide(
+    "note",
+    row(
+      "archive-restore-test-interval",
+      "duration",
+      "24h0m0s",
+      "cairn: interval between automatic restore tests of the archive; 0 disables them.",
+    ),
   ),
   row(
     "shutdown-grace-period",
@@ -73,16 +85,22 @@ export const archive = [
     "cairn: time between SIGTERM and SIGKILL on this platform. A member with the " +
       "last copy of a write tries to archive it until 2s before this time ends.",
   ),
-  row(
-    "idle-exit",
-    "duration",
-    "0s",
-    "cairn: exit when no member has had clients for this long; 0 means never.",
+  clusterWide(
+    "note",
+    row(
+      "idle-exit",
+      "duration",
+      "0s",
+      "cairn: exit when no member has had clients for this long; 0 means never.",
+    ),
   ),
-  row(
-    "archive-retention",
-    "duration",
-    "720h0m0s",
-    "cairn: how long the archive keeps history for point-in-time recovery; 0 keeps everything.",
+  clusterWide(
+    "risk",
+    row(
+      "archive-retention",
+      "duration",
+      "720h0m0s",
+      "cairn: how long the archive keeps history for point-in-time recovery; 0 keeps everything.",
+    ),
   ),
 ];

@@ -1,5 +1,5 @@
 /** Server flags for the members of a cluster and how they work together. */
-import { row, wordRow } from "./flag-row.ts";
+import { clusterWide, row, wordRow } from "./flag-row.ts";
 
 const V2_PHASES = [
   "write-only",
@@ -130,18 +130,24 @@ export const clustering = [
   ),
   row("discovery-user", "string", "", "User for the discovery endpoints: name or name:password."),
   row("discovery-password", "string", "", "Password for the discovery endpoints."),
-  row(
-    "strict-reconfig-check",
-    "bool",
-    "true",
-    "Reject membership changes that would cause quorum loss.",
+  clusterWide(
+    "note",
+    row(
+      "strict-reconfig-check",
+      "bool",
+      "true",
+      "Reject membership changes that would cause quorum loss.",
+    ),
   ),
-  row(
-    "pre-vote",
-    "bool",
-    "true",
-    "Run a pre-vote before each election, so that a partitioned " +
-      "member cannot disrupt the cluster when it rejoins.",
+  clusterWide(
+    "note",
+    row(
+      "pre-vote",
+      "bool",
+      "true",
+      "Run a pre-vote before each election, so that a partitioned " +
+        "member cannot disrupt the cluster when it rejoins.",
+    ),
   ),
   row(
     "auto-compaction-mode",
@@ -150,15 +156,21 @@ export const clustering = [
     "Unit of a plain number in --auto-compaction-retention: 'periodic' for " +
       "hours, or 'revision' for revisions.",
   ),
-  row(
-    "auto-compaction-retention",
-    "string",
-    "0",
-    "Amount of history to keep: a number of hours, a duration such as 30m, or " +
-      "a number of revisions; 0 disables automatic compaction.",
+  clusterWide(
+    "risk",
+    row(
+      "auto-compaction-retention",
+      "string",
+      "0",
+      "Amount of history to keep: a number of hours, a duration such as 30m, or " +
+        "a number of revisions; 0 disables automatic compaction.",
+    ),
   ),
   wordRow("v2-deprecation", V2_PHASES, "Phase of the v2 deprecation.", "ignored"),
-  row("max-learners", "int", "1", "Maximum number of learners (non-voting members)."),
+  clusterWide(
+    "note",
+    row("max-learners", "int", "1", "Maximum number of learners (non-voting members)."),
+  ),
   row(
     "self-managed",
     "bool",
@@ -192,32 +204,44 @@ export const clustering = [
     "",
     "cairn: IDs of other clusters that must not stop the writes of this self-managed cluster.",
   ),
-  row(
-    "forbid-bootstrap",
-    "bool",
-    "false",
-    "cairn: keep self-managed members without data from bootstrapping a new cluster. " +
-      "They can still join a running cluster or restore one from the archive.",
+  clusterWide(
+    "note",
+    row(
+      "forbid-bootstrap",
+      "bool",
+      "false",
+      "cairn: keep self-managed members without data from bootstrapping a new cluster. " +
+        "They can still join a running cluster or restore one from the archive.",
+    ),
   ),
-  row(
-    "wake-after-crash",
-    "bool",
-    "false",
-    "cairn: allow self-managed members without data to restore the cluster " +
-      "from the archive, even if the cluster did not shut down cleanly.",
+  clusterWide(
+    "note",
+    row(
+      "wake-after-crash",
+      "bool",
+      "false",
+      "cairn: allow self-managed members without data to restore the cluster " +
+        "from the archive, even if the cluster did not shut down cleanly.",
+    ),
   ),
-  row(
-    "compact-when-full",
-    "bool",
-    "false",
-    "cairn: compact the older half of the history before it fills the quota, " +
-      "the disk or the memory limit. Implies --auto-disarm.",
+  clusterWide(
+    "risk",
+    row(
+      "compact-when-full",
+      "bool",
+      "false",
+      "cairn: compact the older half of the history before it fills the quota, " +
+        "the disk or the memory limit. Implies --auto-disarm.",
+    ),
   ),
-  row(
-    "auto-disarm",
-    "bool",
-    "false",
-    "cairn: disarm the NOSPACE alarm automatically once space is available again.",
+  clusterWide(
+    "risk",
+    row(
+      "auto-disarm",
+      "bool",
+      "false",
+      "cairn: disarm the NOSPACE alarm automatically once space is available again.",
+    ),
   ),
   row(
     "await-restore",
@@ -225,24 +249,33 @@ export const clustering = [
     "false",
     "cairn: reject requests for keys while the cluster is empty, until `cairn ctl restore` has run.",
   ),
-  row("auto-promote", "bool", "false", "cairn: promote learners as soon as they have caught up."),
+  clusterWide(
+    "note",
+    row("auto-promote", "bool", "false", "cairn: promote learners as soon as they have caught up."),
+  ),
   row(
     "previous-etcd-version",
     "string",
     "",
     "cairn: etcd version that last used this data directory before the migration, such as 3.6.14.",
   ),
-  wordRow(
-    "linearizable-read-mode",
-    ["read-index", "leader-lease"],
-    "cairn: how linearizable reads are confirmed: 'read-index', or " +
-      "'leader-lease', which is faster if all members use it.",
+  clusterWide(
+    "note",
+    wordRow(
+      "linearizable-read-mode",
+      ["read-index", "leader-lease"],
+      "cairn: how linearizable reads are confirmed: 'read-index', or " +
+        "'leader-lease', which is faster if all members use it.",
+    ),
   ),
-  row(
-    "clock-drift-max",
-    "share",
-    "0.1",
-    "cairn: how much faster a member's clock may run than the leader's clock; " +
-      "0.1 means 10%. Leader-lease reads are safe only within this limit.",
+  clusterWide(
+    "note",
+    row(
+      "clock-drift-max",
+      "share",
+      "0.1",
+      "cairn: how much faster a member's clock may run than the leader's clock; " +
+        "0.1 means 10%. Leader-lease reads are safe only within this limit.",
+    ),
   ),
 ];

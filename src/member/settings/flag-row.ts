@@ -46,6 +46,8 @@ export interface FlagRow<
   readonly words?: readonly Word[];
   /** End of the message about an ignored or missing flag: the reason, or the replacement. */
   readonly why?: string;
+  /** Present if one member's value affects the whole cluster. See `clusterWide`. */
+  readonly ifDifferent?: "risk" | "note";
 }
 
 export interface FlagGroup {
@@ -62,6 +64,14 @@ export function row<const Name extends string, const Kind extends FlagKind>(
   why?: string,
 ): FlagRow<Name, Kind> {
   return { name, kind, fallback, support, help, ...(why === undefined ? {} : { why }) };
+}
+
+/**
+ * Marks a flag that should be equal on all members. `doctor` reports a difference as a risk if it can stop writes or
+ * backups, and otherwise as a note. A test fails for a flag that is neither marked nor listed there as local.
+ */
+export function clusterWide<Row extends FlagRow>(ifDifferent: "risk" | "note", flag: Row): Row {
+  return { ...flag, ifDifferent };
 }
 
 /** Flag with a fixed set of values, the first of which is the default. */

@@ -1,7 +1,14 @@
 /** etcd's server flags, in the groups of its help text. flag-row.ts explains the last column. */
 import { archive } from "./archive-flags.ts";
 import { clustering } from "./clustering-flags.ts";
-import { type FlagGroup, type FlagRow, type KindValues, row, wordRow } from "./flag-row.ts";
+import {
+  clusterWide,
+  type FlagGroup,
+  type FlagRow,
+  type KindValues,
+  row,
+  wordRow,
+} from "./flag-row.ts";
 import { audit, security } from "./security-flags.ts";
 
 const member = [
@@ -23,17 +30,23 @@ const member = [
       "that slow followers can catch up. If it is not set or 0, up to 5000 are kept on disk: " +
       "none without peers, and no more than fill the size of the database.",
   ),
-  row(
-    "heartbeat-interval",
-    "uint",
-    "100",
-    "Time (in milliseconds) between the leader's heartbeats.",
+  clusterWide(
+    "note",
+    row(
+      "heartbeat-interval",
+      "uint",
+      "100",
+      "Time (in milliseconds) between the leader's heartbeats.",
+    ),
   ),
-  row(
-    "election-timeout",
-    "uint",
-    "1000",
-    "Time (in milliseconds) that a follower waits for the leader before it starts an election.",
+  clusterWide(
+    "note",
+    row(
+      "election-timeout",
+      "uint",
+      "1000",
+      "Time (in milliseconds) that a follower waits for the leader before it starts an election.",
+    ),
   ),
   row(
     "initial-election-tick-advance",
@@ -62,11 +75,14 @@ const member = [
     "Set to 0 to keep all write-ahead log segments. With any other value, " +
       "segments are removed once they are no longer needed.",
   ),
-  row(
-    "quota-backend-bytes",
-    "int",
-    "0",
-    "Maximum size of the database in bytes; 0 means 2 GiB, and a negative value means no limit.",
+  clusterWide(
+    "risk",
+    row(
+      "quota-backend-bytes",
+      "int",
+      "0",
+      "Maximum size of the database in bytes; 0 means 2 GiB, and a negative value means no limit.",
+    ),
   ),
   row(
     "backend-bbolt-freelist-type",
@@ -87,13 +103,19 @@ const member = [
     "0",
     "Maximum number of writes between database commits; 0 means 10000.",
   ),
-  row(
-    "max-txn-ops",
-    "uint",
-    "128",
-    "Maximum number of comparisons in a transaction, and of operations in each of its branches.",
+  clusterWide(
+    "risk",
+    row(
+      "max-txn-ops",
+      "uint",
+      "128",
+      "Maximum number of comparisons in a transaction, and of operations in each of its branches.",
+    ),
   ),
-  row("max-request-bytes", "uint", "1572864", "Maximum size of a client request in bytes."),
+  clusterWide(
+    "risk",
+    row("max-request-bytes", "uint", "1572864", "Maximum size of a client request in bytes."),
+  ),
   row(
     "max-concurrent-streams",
     "uint32",
@@ -148,19 +170,28 @@ const member = [
     "ignored",
     "the database is not mapped into memory; --page-cache-bytes sets the size of its cache",
   ),
-  row("feature-gates", "gates", "", "Features to enable or disable, as Name=true,Name=false."),
-  row(
-    "max-response-bytes",
-    "size",
-    "0",
-    "cairn: maximum size of the keys and values in one response; 0 means gRPC's limit of 2 GiB.",
+  clusterWide(
+    "note",
+    row("feature-gates", "gates", "", "Features to enable or disable, as Name=true,Name=false."),
+  ),
+  clusterWide(
+    "note",
+    row(
+      "max-response-bytes",
+      "size",
+      "0",
+      "cairn: maximum size of the keys and values in one response; 0 means gRPC's limit of 2 GiB.",
+    ),
   ),
   row("page-cache-bytes", "size", "64M", "cairn: size of the database page cache."),
-  row(
-    "memory-limit",
-    "size",
-    "0",
-    "cairn: memory limit of the process, such as 2G; 0 uses the limit of its cgroup.",
+  clusterWide(
+    "risk",
+    row(
+      "memory-limit",
+      "size",
+      "0",
+      "cairn: memory limit of the process, such as 2G; 0 uses the limit of its cgroup.",
+    ),
   ),
 ];
 
@@ -229,11 +260,14 @@ const monitoring = [
 ];
 
 const features = [
-  row(
-    "corrupt-check-time",
-    "duration",
-    "0s",
-    "Interval between corruption checks that compare all data across members; 0 disables the checks.",
+  clusterWide(
+    "note",
+    row(
+      "corrupt-check-time",
+      "duration",
+      "0s",
+      "Interval between corruption checks that compare all data across members; 0 disables the checks.",
+    ),
   ),
   row(
     "scrub-interval",
@@ -241,12 +275,15 @@ const features = [
     "1h0m0s",
     "cairn: interval between background verifications of the entire database file; 0 disables them.",
   ),
-  row(
-    "compact-hash-check-time",
-    "duration",
-    "1m0s",
-    "Interval between comparisons of the members' compaction " +
-      "hashes. Requires the feature gate CompactHashCheck.",
+  clusterWide(
+    "note",
+    row(
+      "compact-hash-check-time",
+      "duration",
+      "1m0s",
+      "Interval between comparisons of the members' compaction " +
+        "hashes. Requires the feature gate CompactHashCheck.",
+    ),
   ),
   row(
     "compaction-batch-limit",

@@ -1,12 +1,15 @@
 /** Server flags for the audit log, certificates and authentication. */
-import { row } from "./flag-row.ts";
+import { clusterWide, row } from "./flag-row.ts";
 
 export const audit = [
-  row(
-    "audit-log",
-    "string",
-    "",
-    "cairn: path to the audit log, which has one JSON line for each write and each change to users.",
+  clusterWide(
+    "note",
+    row(
+      "audit-log",
+      "string",
+      "",
+      "cairn: path to the audit log, which has one JSON line for each write and each change to users.",
+    ),
   ),
   row(
     "audit-log-prefix",
@@ -25,7 +28,10 @@ const GATEWAY_IDENTITY =
 export const security = [
   row("cert-file", "string", "", "Path to the TLS server certificate for client connections."),
   row("key-file", "string", "", "Path to the private key for --cert-file."),
-  row("client-cert-auth", "bool", "false", "Require and verify client certificates."),
+  clusterWide(
+    "note",
+    row("client-cert-auth", "bool", "false", "Require and verify client certificates."),
+  ),
   row(
     "trusted-ca-file",
     "string",
@@ -75,7 +81,10 @@ export const security = [
   ),
   row("peer-cert-file", "string", "", "Path to the TLS certificate for peer connections."),
   row("peer-key-file", "string", "", "Path to the private key for --peer-cert-file."),
-  row("peer-client-cert-auth", "bool", "false", "Require and verify peer certificates."),
+  clusterWide(
+    "note",
+    row("peer-client-cert-auth", "bool", "false", "Require and verify peer certificates."),
+  ),
   row(
     "peer-trusted-ca-file",
     "string",
@@ -133,11 +142,17 @@ export const security = [
     "simple",
     "Type of auth tokens: 'simple', '' for none, or 'jwt,sign-method=RS256,priv-key=FILE,ttl=5m'.",
   ),
-  row(
-    "auth-token-ttl",
-    "seconds",
-    "300",
-    "Time in seconds after which an unused simple token expires.",
+  clusterWide(
+    "note",
+    row(
+      "auth-token-ttl",
+      "seconds",
+      "300",
+      "Time in seconds after which an unused simple token expires.",
+    ),
   ),
-  row("bcrypt-cost", "uint", "10", "bcrypt cost factor for hashing passwords."),
+  clusterWide(
+    "note",
+    row("bcrypt-cost", "uint", "10", "bcrypt cost factor for hashing passwords."),
+  ),
 ];

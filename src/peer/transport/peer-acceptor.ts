@@ -77,6 +77,9 @@ const LOGGED_SENDERS_MAX = 1000;
 /** Most refusals that are logged in one minute, over all senders. */
 const LOGGED_REFUSALS_MAX = 30;
 const MINUTE_MS = 60_000;
+/** Time for which another cluster is remembered. Its members dial again within a second or two. */
+const FOREIGN_CLUSTER_MS = 10_000;
+const FOREIGN_CLUSTERS_MAX = 8;
 
 export class PeerAcceptor implements ChannelOwner {
   readonly #host: AcceptorHost;
@@ -89,6 +92,8 @@ export class PeerAcceptor implements ChannelOwner {
   readonly #receivings = new Map<bigint, SnapshotReceiving>();
   /** The cause that was logged last, for each sender. */
   readonly #logged = new Map<string, string>();
+  /** Time of the latest connection from each other cluster, by its ID. */
+  readonly #foreignClusters = new Map<bigint, number>();
   #minuteStartMs = Number.NEGATIVE_INFINITY;
   #loggedRefusals = 0;
   #unloggedRefusals = 0;
@@ -109,6 +114,10 @@ export class PeerAcceptor implements ChannelOwner {
       this.#refuse(request, hello, socket, 403, stranger);
       return;
     }
+    if (hello.clusterId !== this.#host.clusterId) {
+      if (this.#foreignClusters.size >= FOREIGN_CLUSTERS_MAX) this.#foreignClusters.clear();
+      this.#foreignClusters.set(hello.clusterId, this.#host.services.options.clock.monotonicMs());
+    }
     const refusal = this.#refusalOf(hello);
     if (refusal !== null) {
       this.#refuse(request, hello, socket, refusal.status, refusal.cause);
@@ -128,6 +137,11 @@ export class PeerAcceptor implements ChannelOwner {
     const agreed = { socket, protocol };
     if (hello.channel === "messages") this.#openMessages(hello.from, agreed, head);
     else this.#receivingOf(hello.from).accept(agreed, head);
+  }
+
+  foreignClusterIds(): bigint[] {
+    const sinceMs = this.#host.services.options.clock.monotonicMs() - FOREIGN_CLUSTER_MS;
+    return [...this.#foreignClusters].filter(([, atMs]) => atMs > sinceMs).map(([id]) => id);
   }
 
   has(member: bigint): boolean {

@@ -233,6 +233,11 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return link === null ? NEVER_MET : link.leaseObstacle;
   }
 
+  /** Returns the IDs of the other clusters whose members have recently tried to connect. */
+  foreignClusterIds(): bigint[] {
+    return this.#acceptor.foreignClusterIds();
+  }
+
   /** The statistics of all known members, by ascending id. */
   statistics(): PeerStatistics[] {
     return this.#table.statistics();

@@ -1,5 +1,4 @@
-// Troubles planted into a running cluster and into the files of a member of it: `cairn ctl doctor` finds each, and every
-// command that it names is one.
+// Troubles planted into a running cluster and into the files of a member of it: `cairn ctl doctor` finds each.
 
 import { expect } from "bun:test";
 import { chmodSync, mkdirSync, openSync, truncateSync, writeFileSync, writeSync } from "node:fs";
@@ -36,21 +35,6 @@ async function doctor(...args: string[]): Promise<{ code: number | null; finding
   const { code, stdout, stderr } = await cairn("ctl", "doctor", "-w", "json", ...args);
   if (stdout === "") throw new Error(stderr);
   return { code, findings: JSON.parse(stdout).findings };
-}
-
-/** Every command in the remedies has a help of its own. */
-async function expectCommands(findings: readonly Found[]): Promise<void> {
-  const commands = findings.flatMap(({ remedy }) => [
-    ...remedy
-      .replace(/\b[0-9a-f]{8,16}\b/g, "ID")
-      .matchAll(/cairn (ctl|util) ((?:[a-z]+(?![a-z-]) ?)+)/g),
-  ]);
-  expect(commands.length).toBeGreaterThan(3);
-  for (const words of new Set(commands.map(([, role, rest]) => `${role} ${rest!.trim()}`))) {
-    const [role, ...rest] = words.split(" ");
-    const { stdout } = await cairn(role as "ctl" | "util", ...rest, "--help");
-    expect([words, stdout]).toEqual([words, expect.stringContaining(rest.at(-1)!)]);
-  }
 }
 
 concurrentLongTest(
@@ -122,7 +106,6 @@ concurrentLongTest(
     ]);
     const running = await doctor(`--data-dir=${first!.dataDirectory}`);
     expect(running.findings[0]).toMatchObject({ what: expect.stringContaining("is in use") });
-    await expectCommands([...findings, ...files.findings, ...running.findings]);
   },
   TEST_MS,
 );

@@ -2,7 +2,11 @@
  * Collects the data for all checks from a cluster. A member that does not answer is recorded, not
  * an error.
  */
-import type { ClusterOverview, MemberStatus } from "../../../api/answers/index.ts";
+import {
+  type ClusterOverview,
+  diagnostics,
+  type MemberStatus,
+} from "../../../api/answers/index.ts";
 import {
   divergedIdsOf,
   EtcdError,
@@ -163,10 +167,10 @@ async function answersOf(
 ): Promise<MemberResult> {
   if (endpoint === undefined) return { problem: "it has never started", report: null };
   try {
-    const { status, isCutOff } = await onlyWith(session, endpoint, (client) =>
+    const { status, isCutOff, isUpToDate } = await onlyWith(session, endpoint, (client) =>
       statusOf({ ...session, client }),
     );
-    const vars = await memberPage(session, endpoint, "/debug/vars");
+    const vars = await memberPage(session, endpoint, "/debug/vars?check-archive");
     const page = await memberPage(session, endpoint, "/metrics");
     const metrics = new MetricsPage(page.text);
     // A load balancer may send each request to a different member.
@@ -189,7 +193,12 @@ async function answersOf(
     const isOfEtcd = page.status === 200 && metrics.value("cairn_disk_stalled_seconds") === null;
     const own = memberStatusOf(await memberPage(session, endpoint, "/status"));
     const management = own && (own.management ?? null);
-    const report = reportOf(status, metrics, settingsOf(vars));
+    const variables = variablesOf(vars);
+    const report = reportOf(status, metrics, variables.settings ?? {});
+    if (vars.status === 200 && page.status === 200 && !isOfEtcd && !variables.diagnostics) {
+      const unknown = "its cluster-wide settings and its access to the archive are unknown";
+      unchecked.push(`The member at ${endpoint} runs an earlier release, so ${unknown}.`);
+    }
     const version = versionOf(status.version, await memberPage(session, endpoint, "/version"));
     return {
       problem: null,
@@ -198,6 +207,8 @@ async function answersOf(
         version,
         clockAheadMs,
         isCutOff,
+        isUpToDate,
+        diagnostics: diagnostics.safeParse(variables.diagnostics).data,
         management,
         peerProblems: own?.peerProblems,
       },
@@ -212,13 +223,15 @@ async function answersOf(
 async function statusOf({
   client,
   bounded,
-}: Session): Promise<{ status: StatusResponse; isCutOff: boolean }> {
+}: Session): Promise<{ status: StatusResponse; isCutOff: boolean; isUpToDate: boolean }> {
   const status = await client.maintenance.status({}, bounded);
-  if (status.leader === 0n || status.isLearner) return { status, isCutOff: false };
-  const isCutOff = await client.cluster
-    .memberList({ linearizable: true }, bounded)
-    .then(() => false, isLostAnswer);
-  return { status, isCutOff };
+  if (status.leader === 0n || status.isLearner)
+    return { status, isCutOff: false, isUpToDate: false };
+  return client.cluster.memberList({ linearizable: true }, bounded).then(
+    // etcd 3.4 ignores `linearizable`.
+    () => ({ status, isCutOff: false, isUpToDate: !status.version.startsWith("3.4.") }),
+    (error) => ({ status, isCutOff: isLostAnswer(error), isUpToDate: false }),
+  );
 }
 
 function breakdownOf(metrics: MetricsPage): MemberReport["space"] {
@@ -310,10 +323,11 @@ function memberStatusOf({ status, text }: MemberPage): MemberStatus | undefined 
   return JSON.parse(text) as MemberStatus;
 }
 
-function settingsOf({ status, text }: MemberPage): Record<string, unknown> {
-  if (status !== 200) return {};
-  const { settings = {} } = JSON.parse(text) as { settings?: Record<string, unknown> };
-  return settings;
+function variablesOf({ status, text }: MemberPage): {
+  settings?: Record<string, unknown>;
+  diagnostics?: unknown;
+} {
+  return status === 200 ? JSON.parse(text) : {};
 }
 
 async function spaceOf(session: Session, endpoint: string): Promise<readonly SpaceUse[]> {

@@ -181,6 +181,8 @@ function staleFindings(missing: MissingWrites | null | undefined): Finding[] {
   ];
 }
 
-function repairCommand({ dataDirectory }: MemberPaths): string {
-  return `cairn util repair --data-dir=${shellWord(dataDirectory)} --from-peers --endpoints=URLS`;
+function repairCommand({ dataDirectory, walDirectory }: MemberPaths): string {
+  const isApart = walDirectory !== memberPaths(dataDirectory, "").walDirectory;
+  const wal = isApart ? ` --wal-dir=${shellWord(walDirectory)}` : "";
+  return `cairn util repair --data-dir=${shellWord(dataDirectory)}${wal} --from-peers --endpoints=URLS`;
 }

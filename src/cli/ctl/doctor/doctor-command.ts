@@ -14,7 +14,9 @@ import {
   clientCertificateFinding,
   findingsOf,
   type NamedFinding,
+  needsAction,
   silenceRemedy,
+  withWarnings,
 } from "../../../inspect/doctor/index.ts";
 import { endsOf } from "../../../tls/index.ts";
 import { badArguments, type Command, ExitCode, ExitError, stringFlag } from "../../args/index.ts";
@@ -39,7 +41,7 @@ export const doctorCommand: Command<ControlContext> = {
     "Checks all members of the cluster, even if only one endpoint is given. With --data-dir, checks\n" +
     "the files of a stopped member. Nothing is changed.\n\n" +
     "Exit status: 0 if there are no problems, 1 if something is broken, 2 if there are only risks.\n" +
-    "Use -w json in scripts.",
+    "Notes do not change it. Use -w json in scripts.",
   flags: [
     stringFlag(
       "data-dir",
@@ -194,16 +196,25 @@ function nobodyAnswers(endpoints: readonly string[], problems: readonly string[]
 function report(
   { io }: ControlContext,
   checks: readonly Check<never>[],
-  findings: readonly NamedFinding[],
+  found: readonly NamedFinding[],
   isJson: boolean,
   unchecked: readonly string[] = [],
 ): void {
   const isComplete = unchecked.length === 0;
+  const all = found.map(withWarnings);
+  const findings = all.filter(needsAction);
   if (isJson) {
-    io.stdout.write(`${JSON.stringify(isComplete ? { findings } : { findings, unchecked })}\n`);
+    // Scripts take an empty list of findings for a healthy cluster, so the notes have their own.
+    const notes = all.filter((finding) => !needsAction(finding));
+    const result = {
+      findings,
+      notes: notes.length > 0 ? notes : undefined,
+      unchecked: isComplete ? undefined : unchecked,
+    };
+    io.stdout.write(`${JSON.stringify(result)}\n`);
   } else {
-    for (const { severity, what, remedy } of findings) {
-      const word = severity === "fault" ? "BROKEN" : "RISK  ";
+    for (const { severity, what, remedy } of all) {
+      const word = { fault: "BROKEN", risk: "RISK  ", note: "NOTE  " }[severity];
       const advice = plainLine(withManualPaths(remedy));
       io.stdout.write(`${word}  ${plainLine(what)}\n        ${advice}\n`);
     }

@@ -1,4 +1,5 @@
 /** `restore`: returns a running cluster to an earlier state, a snapshot or the state of another archive. */
+import { ROLLBACK_HELP } from "../../../base/rollback-warning.ts";
 import {
   badArguments,
   boolFlag,
@@ -20,7 +21,8 @@ export const restoreCommand: Command<ControlContext> = {
     "and roles stay. The revision is raised, and watches are canceled. Keys with a ttl keep their deadline,\n" +
     "but other leases are dropped with their keys.\n" +
     "A cluster that was started with --await-restore also gets the source's settings and prefix quotas.\n" +
-    "If the cluster has an archive, another restore can undo this one. Requires the root role.\n\n" +
+    "If the cluster has an archive, another restore can undo this one. Requires the root role.\n" +
+    `${ROLLBACK_HELP}\n\n` +
     "  restore --at 10m\n" +
     "  restore --snapshot backup.db\n" +
     "  restore --from s3://backups/old-cluster --yes",

@@ -1,4 +1,5 @@
 /** Lists the problems of the cluster, each with its remedy. */
+import { PRINTED_COMMAND } from "../../../base/printed-commands.ts";
 import { CopyButton } from "../parts/copy-button.tsx";
 import type { Finding } from "../state/cluster.ts";
 
@@ -26,13 +27,10 @@ export function Findings({ findings, headline }: FindingsProps) {
   );
 }
 
-/** Finds commands in a text. A command ends with its sentence or clause. */
-const COMMAND = /(\bcairn (?:archive|bench|cert|config|ctl|server|util) .+?(?=[.,](?:\s|$)|$))/;
-
 function Remedy({ text }: { readonly text: string }) {
   return (
     <p>
-      {text.split(COMMAND).map((part, index) =>
+      {text.split(PRINTED_COMMAND).map((part, index) =>
         index % 2 === 0 ? (
           part
         ) : (
