@@ -148,7 +148,7 @@ export const security = [
       "auth-token-ttl",
       "seconds",
       "300",
-      "Time in seconds after which an unused simple token expires.",
+      "Seconds, or a duration, after which an unused simple token expires.",
     ),
   ),
   clusterWide(
