@@ -1,6 +1,6 @@
 /**
  * The simulated Kubernetes cluster: how much it stores, and which object it writes next. The manual
- * (docs/benchmarks.md) explains the assumptions.
+ * (docs/internals/performance.md) explains the assumptions.
  *
  * Objects are numbered within their resource. A pod's number is its place in the cluster, which
  * passes to its replacement when the pod is deleted.
