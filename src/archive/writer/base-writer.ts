@@ -2,8 +2,10 @@
  * Writes bases: the database file in parts, and at last the manifest that makes them count. A restore
  * begins with one, so a base is due when the log since the last one is longer than the database.
  */
-import { type Clock, pause, type StoredObject } from "../../io/index.ts";
+
+import { type Clock, DiskError, pause, type StoredObject } from "../../io/index.ts";
 import type { ArchiveFiles } from "../format/archive-files.ts";
+import { ArchiveProblem } from "../format/archive-problem.ts";
 import { FormatVersion, ObjectKind } from "../format/envelope.ts";
 import { type Base, encodeBase, NO_FILE } from "../format/manifests.ts";
 import { baseName, type Listing, partName } from "../format/names.ts";
@@ -138,6 +140,10 @@ export class BaseWriter {
       );
       this.tookMs = this.#clock.monotonicMs() - startMs;
       return true;
+    } catch (error) {
+      // The member has revoked the database, because the upload stalled. The base is written again later.
+      const isRevoked = error instanceof DiskError && error.code === "ETIMEDOUT";
+      throw isRevoked ? new ArchiveProblem(error.message) : error;
     } finally {
       this.index = 0;
       this.#closeImages();
