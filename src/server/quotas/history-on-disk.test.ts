@@ -95,12 +95,22 @@ test("a single voter keeps its history if compacting all of it could not make ro
   overwrite(world, 1);
 });
 
+test("a disk counts as crowded only if other files have filled it", () => {
+  const world = start({ compactsWhenFull: false });
+  const { account } = world.member.parts;
+  expect(fill(world, () => "key", VALUE)).toBe(errDiskFull);
+  expect(account.isDiskCrowded()).toBe(false);
+  world.disk.capacityBytes = world.disk.usedBytes() + (1 << 20);
+  account.measureDisk();
+  expect(account.isDiskCrowded()).toBe(true);
+});
+
 test("compactions stop while another program keeps the disk full", () => {
   const disk = { freeBytes: 0 };
   const onDisk = new HistoryOnDisk({
     account: {
       freeDiskBytes: () => disk.freeBytes,
-      isDiskExhausted: () => disk.freeBytes < 10,
+      isDiskCrowded: () => disk.freeBytes < 10,
       usedBytes: () => 100,
       use: () => ({ historyBytes: 90 }),
     },

@@ -27,7 +27,7 @@ export class HistoryOnDisk {
   #acceptedBytes: number;
   /** Size that the file may keep: its size at the start, within the limit or after a defragmentation. */
   #keptBytes: number;
-  /** True if the disk has been full since before the latest compaction, which therefore did not help. */
+  /** True if other files have filled the disk since before the latest compaction, which therefore did not help. */
   #isFutile = false;
 
   constructor(parts: HistoryOnDiskParts) {
@@ -38,7 +38,7 @@ export class HistoryOnDisk {
 
   isExceeded(): boolean {
     const { account, database } = this.#parts;
-    if (this.#isFutile && account.isDiskExhausted()) return false;
+    if (this.#isFutile && account.isDiskCrowded()) return false;
     this.#isFutile = false;
     const fileBytes = database.fileBytes();
     const limitBytes = this.#limitBytes();
@@ -83,7 +83,7 @@ export class HistoryOnDisk {
       return;
     }
     if (account.usedBytes() > limitBytes * START_FRACTION) return;
-    if (account.isDiskExhausted() || database.openReadTransactions() > 0) return;
+    if (account.isDiskCrowded() || database.openReadTransactions() > 0) return;
     this.#keptBytes = Number.POSITIVE_INFINITY;
     defragmenter.run(() => {
       this.#keptBytes = database.fileBytes();
@@ -98,6 +98,6 @@ export class HistoryOnDisk {
 
   /** Notes that this member has requested a compaction for the disk. */
   noteCompaction(): void {
-    this.#isFutile = this.#parts.account.isDiskExhausted();
+    this.#isFutile = this.#parts.account.isDiskCrowded();
   }
 }

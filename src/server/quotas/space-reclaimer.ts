@@ -137,7 +137,7 @@ export class SpaceReclaimer {
   #expectsDiskRoom(): boolean {
     const { store, account, logTrimmer } = this.#parts;
     if (store.isCompacting() || logTrimmer.isPending()) return true;
-    return account.pendingBytes() > 0 && !account.isDiskExhausted();
+    return account.pendingBytes() > 0 && !account.isDiskCrowded();
   }
 
   /** Returns whether the member rejects writes, because its disk is almost full. */
