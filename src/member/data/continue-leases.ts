@@ -9,22 +9,27 @@ import { LeaseExpiries } from "./lease-expiries.ts";
 
 /** Minimum time that a program has to renew its leases after it has restarted the member. */
 const GRACE_MS = 3000;
-/** Maximum time by which the revocations delay the start. */
-const REVOKE_MS_MAX = 10_000;
+/** Maximum time by which this delays the start. */
+const DELAY_MS_MAX = 10_000;
 const POLL_MS = 1;
 
-/** The member must be the leader, and must not serve clients yet. */
+/** The member must be ready, and must not serve clients yet. */
 export async function continueLeases(running: RunningMember, isRestart: boolean): Promise<void> {
   const { member } = running;
   const { state, node, parts, options } = member;
-  if (parts.leaseExpiry.leadingTerm() === 0) return;
+  const { clock } = options;
+  const endMs = clock.monotonicMs() + DELAY_MS_MAX;
+  const mayWait = (): boolean => !running.isStopping && clock.monotonicMs() < endMs;
+  // A member can be ready a turn before its leases run.
+  while (parts.leaseExpiry.leadingTerm() === 0) {
+    if (!mayWait()) return;
+    await pause(clock, POLL_MS);
+  }
+  if (running.isStopping) return;
   if (!options.isInMemory) {
     const expiries = restoreExpiries(member, isRestart);
     running.onStopped = () => expiries.close();
   }
-  const { clock } = options;
-  const endMs = clock.monotonicMs() + REVOKE_MS_MAX;
-  const mayWait = (): boolean => !running.isStopping && clock.monotonicMs() < endMs;
   while (state.lessor.count() > state.lessor.deadlineCount() && mayWait()) {
     if (!(await new Promise((done) => parts.leaseExpiry.revokeExpired(done)))) return;
     const index = node.lastIndex();
@@ -39,9 +44,13 @@ function restoreExpiries({ state, node, options }: Member, isRestart: boolean): 
     disk,
     path: `${dataDirectory}/member/lease-expiries`,
     term: node.term(),
-    hasLease: (id) => lessor.has(id),
   });
   lessor.onStart = (id, ttlSeconds) => expiries.record(id, clock.wallMs() + ttlSeconds * 1000);
+  const { onRevoke } = lessor;
+  lessor.onRevoke = (id) => {
+    expiries.forget(id);
+    onRevoke(id);
+  };
   if (lessor.count() === lessor.deadlineCount()) return expiries;
   const recorded = expiries.read();
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];

@@ -10,24 +10,19 @@ import { type Disk, DiskError, type DiskFile } from "../../io/index.ts";
 
 /** A slot has the ID of the lease, the term, and the expiry time in milliseconds since 1970. */
 const SLOT_BYTES = 24;
-/** Number of slots that are tried for a new lease, which keeps the file below about twice the size that is needed. */
-const PROBES = 2;
 
 export interface ExpiriesParts {
   readonly disk: Disk;
   readonly path: string;
   readonly term: number;
-  readonly hasLease: (id: bigint) => boolean;
 }
 
 export class LeaseExpiries {
   readonly #parts: ExpiriesParts;
   readonly #slots = new Map<bigint, number>();
-  /** The lease in each slot, which may have ended. */
-  readonly #ids: bigint[] = [];
+  readonly #freeSlots: number[] = [];
   readonly #slot = new Uint8Array(SLOT_BYTES);
   readonly #view = new DataView(this.#slot.buffer);
-  #nextProbe = 0;
   #file: DiskFile | null = null;
   #isClosed = false;
 
@@ -74,6 +69,12 @@ export class LeaseExpiries {
     }
   }
 
+  /** Lets another lease have the slot of one that has ended. */
+  forget(id: bigint): void {
+    const slot = this.#slots.get(id);
+    if (this.#slots.delete(id)) this.#freeSlots.push(slot!);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#file?.close();
@@ -81,21 +82,8 @@ export class LeaseExpiries {
   }
 
   #slotOf(id: bigint): number {
-    const known = this.#slots.get(id);
-    if (known !== undefined) return known;
-    const slot = this.#freeSlot();
+    const slot = this.#slots.get(id) ?? this.#freeSlots.pop() ?? this.#slots.size;
     this.#slots.set(id, slot);
-    this.#ids[slot] = id;
     return slot;
-  }
-
-  #freeSlot(): number {
-    const ids = this.#ids;
-    for (let probes = 0; probes < Math.min(PROBES, ids.length); probes++) {
-      this.#nextProbe = (this.#nextProbe + 1) % ids.length;
-      const id = ids[this.#nextProbe]!;
-      if (!this.#parts.hasLease(id) && this.#slots.delete(id)) return this.#nextProbe;
-    }
-    return ids.length;
   }
 }
