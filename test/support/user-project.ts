@@ -1,5 +1,5 @@
 // A user's project that has the package `cairn-kv`, and the processes that its programs start.
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
   copyFileSync,
@@ -19,7 +19,7 @@ import { repositoryDirectory } from "./reference.ts";
 export async function createProject() {
   const project = realpathSync(mkdtempSync(join(tmpdir(), "cairn-project-")));
   const installed = join(project, "node_modules", "cairn-kv");
-  for (const name of ["main", "client"]) await writeLibrary(name, join(installed, "lib"));
+  for (const name of ["main", "client", "member"]) await writeLibrary(name, join(installed, "lib"));
   copyFileSync(join(repositoryDirectory, "package.json"), join(installed, "package.json"));
   symlinkSync(join(repositoryDirectory, "dist", "cairn"), join(installed, "lib", "cairn"));
   return project;
@@ -41,6 +41,11 @@ export function startProgram(project, location, body, runtime = "node", env = {}
 
 /** Returns the IDs of the processes that have exactly this argument. */
 export function processesWith(argument) {
+  if (process.platform !== "linux") {
+    const table = execFileSync("ps", ["-axww", "-o", "pid=,args="], { encoding: "utf8" });
+    const rows = table.split("\n").filter((row) => `${row} `.includes(` ${argument} `));
+    return rows.map((row) => Number.parseInt(row, 10));
+  }
   const hasArgument = (pid) => {
     try {
       return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(`\0${argument}\0`);

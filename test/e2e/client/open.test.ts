@@ -16,7 +16,7 @@ import { CAIRN_VERSION } from "../../../src/base/version.ts";
 import { startMember } from "../../../src/client/embed/index.ts";
 import { open } from "../../../src/client/embed/main.ts";
 import { cairnCommand } from "../../support/cairn-command.ts";
-import { describeLong } from "../../support/long-test.ts";
+import { describeLong, longTest } from "../../support/long-test.ts";
 import { testWithProgram } from "../../support/other-program.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -65,13 +65,16 @@ test("every name of a directory reaches one member, which stops with the last cl
   expect(membersOf(store)).toEqual([]);
 });
 
-test("a directory that another kind of member has locked is an error, but its address opens", async () => {
-  const store = join(project, "locked");
-  await using member = await startMember({ dataDir: store });
-  await expect(open(store)).rejects.toThrow("another process has locked");
-  await using kv = await open(member.url);
-  expect(await kv.increment("a")).toBe(1);
-});
+longTest(
+  "a directory that another kind of member has locked is an error, but its address opens",
+  async () => {
+    const store = join(project, "locked");
+    await using member = await startMember({ dataDir: store });
+    await expect(open(store)).rejects.toThrow("another process has locked");
+    await using kv = await open(member.url);
+    expect(await kv.increment("a")).toBe(1);
+  },
+);
 
 test("options of a member and unusable paths are rejected", async () => {
   await expect(open(project, { archive: "s3://bucket" })).rejects.toThrow('"archive"');
