@@ -12,7 +12,8 @@ mkdirSync(dist, { recursive: true });
 compileExecutable(null);
 writeFileSync(join(dist, NOTICES), notices(bundledPackages()));
 await writeMemberThread(dist);
-for (const name of ["etcd", "etcdctl", "etcdutl"]) {
+// On Windows, only administrators can create links.
+for (const name of process.platform === "win32" ? [] : ["etcd", "etcdctl", "etcdutl"]) {
   rmSync(join(dist, name), { force: true });
   symlinkSync("cairn", join(dist, name));
 }

@@ -24,7 +24,8 @@ export const BUNDLE_CONSTANTS: Record<string, string> = {
 
 /** Compiles for a platform, or for that of this machine, and returns the path of the file. */
 export function compileExecutable(target: Target | null): string {
-  const outfile = join(dist, target === null ? "cairn" : target.file);
+  const ownFile = process.platform === "win32" ? "cairn.exe" : "cairn";
+  const outfile = join(dist, target === null ? ownFile : target.file);
   const args = [
     "build",
     join(root, "src", "cli", "executable.ts"),

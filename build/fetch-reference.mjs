@@ -44,6 +44,12 @@ function run(command, args, cwd) {
 }
 
 if (!present()) {
+  if (!existsSync("/etc/apt")) {
+    console.error(
+      `fetch-reference: this needs apt. Put ${NAMES.join(", ")} of etcd 3.5 into ${bin}`,
+    );
+    process.exit(1);
+  }
   const debs = join(directory, "debs");
   mkdirSync(join(directory, "apt", "lists", "partial"), { recursive: true });
   mkdirSync(debs, { recursive: true });

@@ -75,3 +75,41 @@ jobs:
       - run: chmod +x dist/cairn-*
       - run: npm ci --ignore-scripts && (cd node_modules/bun && node install.js)
       - run: node_modules/bun/bin/bun.exe test --timeout 600000 ./test/e2e/member/platform.test.ts
+
+  # The commands that a new user runs first, in a fresh clone.
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 40
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - name: Install from git, and open a store
+        run: |
+          repository=$(node -p 'url.pathToFileURL(".").href')
+          mkdir "$RUNNER_TEMP/project" && cd "$RUNNER_TEMP/project"
+          npm init --yes && npm install "git+$repository"
+          node --input-type=module -e 'import { open } from "cairn-kv"; await (await open("./store")).put("a", "1")'
+      - run: npm run build
+      - run: npm test
+        if: runner.os == 'macOS'
+      # Many tests need signals and other features of POSIX.
+      - run: npm test -- src/raft
+        if: runner.os == 'Windows'
+      - run: npm run release -- --local
+        if: runner.os == 'macOS'
+      - name: Start a member, write a key and read it
+        run: |
+          npm start &
+          curl --fail --retry 60 --retry-delay 2 --retry-all-errors -X PUT localhost:2379/kv/greeting -d hello
+          npm run --silent ctl -- get greeting | grep hello

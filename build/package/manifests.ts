@@ -1,5 +1,5 @@
 /** The package.json of each package that `npm pack` writes. */
-import type { Target } from "../targets.ts";
+import { platformOf, type Target } from "../targets.ts";
 
 /** The repository's own package.json. */
 export interface Manifest {
@@ -11,8 +11,8 @@ export interface Manifest {
   readonly devDependencies: object;
 }
 
-function platformName({ os, cpu }: Target): string {
-  return `@cairn-kv/${os}-${cpu}`;
+function platformName(target: Target): string {
+  return `@cairn-kv/${platformOf(target)}`;
 }
 
 export function toJson(value: object): string {
@@ -45,11 +45,11 @@ export function platformManifest({ version, license }: Manifest, target: Target)
   return {
     name: platformName(target),
     version,
-    description: `The executable of cairn-kv for ${target.os}-${target.cpu}`,
+    description: `The executable of cairn-kv for ${platformOf(target)}`,
     license,
     os: [target.os],
     cpu: [target.cpu],
-    ...(target.os === "linux" && { libc: ["glibc"] }),
+    ...(target.os === "linux" && { libc: [target.libc ?? "glibc"] }),
     preferUnplugged: true,
   };
 }

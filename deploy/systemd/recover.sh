@@ -85,7 +85,7 @@ find_members() {
       state=unknown
     else
       case $(grep -F "\"$own\"" <<<"$list") in "") state=removed ;; *'"isLearner":true'*) state=learner ;; *) state=voter ;; esac
-      mapfile -t -O ${#queue[@]} queue < <(sed -n 's/.*"peerURLs":\["\([^"]*\)".*"name":"\([^"]*\)".*/\2=\1/p' <<<"$list")
+      while IFS= read -r peer; do queue+=("$peer"); done < <(sed -n 's/.*"peerURLs":\["\([^"]*\)".*"name":"\([^"]*\)".*/\2=\1/p' <<<"$list")
     fi
     echo "$url ${queue[i]%%=*} $state"
   done

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { findExecutable } from "./executable-path.ts";
+import { findExecutable, startFailureText } from "./executable-path.ts";
 
 const work = realpathSync(mkdtempSync(join(tmpdir(), "cairn-executable-")));
 afterAll(() => rmSync(work, { recursive: true }));
@@ -47,4 +47,20 @@ test("the error names the file to install if the executable is missing or outdat
   const outdated = project({ [MAIN]: "1.2.3", [BINARY]: "1.2.2" });
   expect(() => find(outdated)).toThrow("has version 1.2.2");
   expect(() => findExecutable([undefined], [])).toThrow("cannot find the package cairn-kv");
+});
+
+test("the package is chosen by the C library, and the other one is a fallback", () => {
+  const both = project({ [MAIN]: "1.2.3", [BINARY]: "1.2.3", [`${BINARY}-musl`]: "1.2.3" });
+  const on = (isMusl: boolean, directory: string) =>
+    findExecutable([join(directory, "out/bundle.cjs")], [], () => isMusl);
+  expect(on(true, both)).toBe(join(both, `${BINARY}-musl/cairn`));
+  expect(on(false, both)).toBe(join(both, BINARY, "cairn"));
+  expect(on(true, project({ [MAIN]: "1.2.3", [BINARY]: "1.2.3" }))).toEndWith(`${BINARY}/cairn`);
+  expect(() => on(true, project({ [MAIN]: "1.2.3" }))).toThrow(`${PLATFORM}-musl-1.2.3.tgz`);
+});
+
+test("an executable that cannot be run is blamed on the C library, or on file tracing", () => {
+  const error = Object.assign(new Error("spawn ENOENT"), { code: "ENOENT" });
+  expect(startFailureText(import.meta.path, error, () => true)).toMatch(/than musl.*-musl/);
+  expect(startFailureText("/no/such/file", error)).toContain("outputFileTracingIncludes");
 });

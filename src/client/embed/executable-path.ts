@@ -12,6 +12,7 @@ import { referToTracedFiles } from "./traced-files.ts";
 
 const SUFFIX = process.platform === "win32" ? ".exe" : "";
 const PLATFORM = `${process.platform}-${process.arch}`;
+const PACKAGED = /^(?:linux-(?:x64|arm64)|darwin-arm64|win32-x64)$/;
 
 const TRACING_ADVICE =
   "If file tracing has left it out of a deployment, add it; in Next.js, set outputFileTracingIncludes: " +
@@ -66,6 +67,11 @@ export function findExecutable(
       );
     }
     return join(dirname(manifest), `cairn${SUFFIX}`);
+  }
+  if (!PACKAGED.test(PLATFORM)) {
+    throw new MemberError(
+      `cairn has no package for ${PLATFORM}. On Apple silicon, use a Node for arm64`,
+    );
   }
   throw new MemberError(
     `cairn's executable for ${platforms[0]} is not installed. ${advice}. ${TRACING_ADVICE}`,

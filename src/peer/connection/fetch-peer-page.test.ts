@@ -95,11 +95,20 @@ test("TLS: both ends verify each other", async () => {
   });
 });
 
-test("TLS: a certificate for another host is refused", async () => {
-  const port = await serve(await identity("member-1"), "127.0.0.2");
-  const page = await fetchPeerPage(`https://127.0.0.2:${port}`, "/", await identity("m2"), WAIT_MS);
-  expect(page.error).toContain("not 127.0.0.2");
-});
+// Other systems have only one loopback address.
+test.skipIf(process.platform !== "linux")(
+  "TLS: a certificate for another host is refused",
+  async () => {
+    const port = await serve(await identity("member-1"), "127.0.0.2");
+    const page = await fetchPeerPage(
+      `https://127.0.0.2:${port}`,
+      "/",
+      await identity("m2"),
+      WAIT_MS,
+    );
+    expect(page.error).toContain("not 127.0.0.2");
+  },
+);
 
 test("TLS: only allowed names are talked to", async () => {
   const port = await serve(await identity("member-1"));

@@ -9,7 +9,7 @@ import {
   mainManifest,
   platformManifest,
 } from "../../../build/package/manifests.ts";
-import { TARGETS } from "../../../build/targets.ts";
+import { PACKAGE_TARGETS, TARGETS } from "../../../build/targets.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { MemberError } from "../../../src/client/embed/index.ts";
 import { repositoryDirectory } from "../../support/reference.ts";
@@ -23,6 +23,15 @@ test("no manifest makes a package manager download another package", () => {
   const packed = [mainManifest(manifest), archiveManifest(manifest), ...platforms];
   expect(packed.flatMap(fieldsOf)).toEqual([]);
   expect(fieldsOf(manifest)).toEqual(["devDependencies"]);
+});
+
+test("each platform and C library has a package of its own", () => {
+  const packages = PACKAGE_TARGETS.map((target) => platformManifest(manifest, target));
+  expect(new Set(packages.map(({ name }) => name)).size).toBe(packages.length);
+  expect(packages.filter(({ libc }) => libc?.[0] === "musl").map(({ name }) => name)).toEqual([
+    "@cairn-kv/linux-x64-musl",
+    "@cairn-kv/linux-arm64-musl",
+  ]);
 });
 
 test("the command of a git install is a committed file that every package manager packs", () => {
