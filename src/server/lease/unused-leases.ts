@@ -28,7 +28,7 @@ export class UnusedLeases {
     this.#parts = parts;
   }
 
-  /** Returns false if there is nothing to try. Otherwise it calls `done` when the leases are removed, or on an error. */
+  /** Returns false if there is nothing to try. Otherwise it calls `done` after the removal, or on an error. */
   tryRemoving(done: () => void): boolean {
     const { lessor, store, clock } = this.#parts;
     if (lessor.firstDetachedAt <= store.compactRevision()) {

@@ -15,7 +15,6 @@ import { MEMBER_ITSELF } from "../../state/auth/index.ts";
 import type { Alarms } from "../../state/cluster/index.ts";
 import { CommandKind } from "../../state/machine/index.ts";
 import type { DatabaseCommitter } from "../background/database-committer.ts";
-import type { UnusedLeases } from "../lease/unused-leases.ts";
 import type { Reads } from "../replication/reads.ts";
 import type { Proposer } from "../requests/proposer.ts";
 import type { HistoryInMemory } from "./history-in-memory.ts";
@@ -38,7 +37,7 @@ export interface SpaceReclaimerParts {
   readonly onDisk: HistoryOnDisk;
   readonly inMemory: HistoryInMemory;
   readonly readers: StalledReaders;
-  readonly unusedLeases: UnusedLeases;
+  readonly unusedLeases: { tryRemoving(done: () => void): boolean };
   readonly alarms: Alarms;
   readonly proposer: Proposer;
   readonly reads: Reads;
