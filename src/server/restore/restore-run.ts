@@ -39,7 +39,9 @@ import type { RestorePorts, SourceSettings } from "./restore-ports.ts";
 
 /** The archive keeps an image without an entry for an hour after it was stored. */
 const ARCHIVED_AGE_MS_MAX = 30 * 60_000;
-const DISARM = "so writes are rejected until it is disarmed: cairn ctl alarm disarm";
+const DISARM =
+  "so writes are rejected until it is disarmed. With --compact-when-full or --auto-disarm, the member " +
+  "does that once it has room. Otherwise, run: cairn ctl alarm disarm";
 
 export interface RestoreRunParts extends StagingDisk {
   readonly state: ReplicatedState & { readonly storage: Bootstrapped; readonly node: RaftNode };
