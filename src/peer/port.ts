@@ -149,6 +149,8 @@ export interface PeerTransport {
    * again. The member confirms no heartbeat before, so it does not extend the lease.
    */
   leaseObstacle(member: bigint): string | null;
+  /** Returns the shortest election timeout that the other members have reported, or Infinity if none has. */
+  shortestElectionTimeoutMs?(): number;
   /** Closes everything. No callback follows. */
   stop(): void;
 }

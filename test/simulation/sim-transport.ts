@@ -41,6 +41,7 @@ export class SimTransport implements PeerTransport {
   #removed = new Set<bigint>();
   /** By what each member said when it was last met. */
   readonly #leaseObstacles = new Map<bigint, string | null>();
+  readonly #electionTimeoutsMs = new Map<bigint, number>();
   readonly #reportedMs = new Map<bigint, number>();
   readonly #connections = new Map<bigint, { worldMs: number; localMs: number }>();
   /** Timers of the dials that decide whether a member is down. */
@@ -111,6 +112,7 @@ export class SimTransport implements PeerTransport {
       return;
     }
     this.#learned.add(from.memberId);
+    this.#electionTimeoutsMs.set(from.memberId, from.leaseSettings!.electionTimeoutMs);
     this.process.world.note(`msg ${from.name}>${this.name}${textOf(messages)}`);
     events.receive(this.isOldRelease ? messages.map(withoutProposalTerm) : messages);
   }
@@ -220,6 +222,10 @@ export class SimTransport implements PeerTransport {
     }
     const known = this.#leaseObstacles.get(member);
     return known === undefined ? NEVER_MET : known;
+  }
+
+  shortestElectionTimeoutMs(): number {
+    return Math.min(...this.#electionTimeoutsMs.values());
   }
 
   /** Ends like a machine that loses its power: the others see no reset. */

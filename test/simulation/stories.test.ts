@@ -1,10 +1,11 @@
 // What the simulator once found, told again step by step.
 import { expect, test } from "bun:test";
 import { ClientCall } from "./client-call.ts";
+import { keepAlive } from "./lease-oracle.ts";
 import { QuietCluster } from "./quiet-cluster.ts";
 import { initialClusterOf } from "./sim-cluster.ts";
 import { GOOD_LINK } from "./sim-network.ts";
-import { callMember } from "./wire.ts";
+import { callMember, sendRequest } from "./wire.ts";
 
 test("an idle member that was alone looks after the one that is added, without any client", () => {
   const whole = new QuietCluster(1);
@@ -68,4 +69,35 @@ test("a removed leader does not take itself for the whole cluster when one membe
   );
   // A member that is alone takes the archive over, which would fence the remaining member.
   expect(feeds.map((feed) => feed.isAlone())).toEqual([false, true]);
+});
+
+test("a leader with a longer election timeout promises no more than its successor keeps", () => {
+  const quiet = new QuietCluster(3);
+  const { members } = quiet.cluster;
+  const [old, ...others] = members;
+  for (const each of members) each.flags = { "election-timeout": each === old ? 5000 : 500 };
+  quiet.start();
+  const send = (member, method, fields) =>
+    member.process.input(0, () =>
+      sendRequest(member.services, method, fields, new ClientCall(() => {})),
+    );
+  send(quiet.cluster.leader(), "MoveLeader", { targetID: old.memberId });
+  quiet.until("the transfer", () => quiet.cluster.leader() === old);
+  send(old, "LeaseGrant", { ID: 1n, TTL: 10 });
+  quiet.rest(3000);
+  let promisedMs = 0;
+  const renew = () => {
+    const calledMs = quiet.world.nowMs;
+    const note = (ttlSeconds) => (promisedMs = Math.max(promisedMs, calledMs + ttlSeconds * 1000));
+    old.process.input(0, () => keepAlive(old.services, 1n, note));
+    quiet.rest(100);
+  };
+  renew();
+  for (const { name } of others) {
+    quiet.network.cut(old.name, name);
+    quiet.network.cut(name, old.name);
+  }
+  for (let at = 0; at < 30; at++) renew();
+  quiet.until("the expiry", () => !others[0].member.state.lessor.has(1n));
+  expect(promisedMs).toBeWithin(13_000, quiet.world.nowMs);
 });

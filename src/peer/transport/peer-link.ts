@@ -40,6 +40,8 @@ export class PeerLink implements ConnectionOwner {
   readonly requests: OutstandingRequests;
   /** Reason why a leader must not rely on this member for its lease (see port.ts), or null. */
   leaseObstacle: string | null = NEVER_MET;
+  /** Election timeout that the member has reported, or Infinity. */
+  electionTimeoutMs = Number.POSITIVE_INFINITY;
   /** Why the latest dial failed; null if it succeeded. */
   dialError: string | null = null;
   /** URLs that the member advertises on its own connection to this one; empty without such a connection. */
@@ -118,6 +120,7 @@ export class PeerLink implements ConnectionOwner {
   /** Keeps what the member said about its lease settings when it connected. */
   noteLease(settings: LeaseSettings | null): void {
     this.leaseObstacle = leaseObstacle(this.#services.leaseSettings, settings);
+    this.electionTimeoutMs = settings?.electionTimeoutMs ?? Number.POSITIVE_INFINITY;
   }
 
   /** The other member has just dialed this one, so dialing it now will probably succeed. */

@@ -66,6 +66,7 @@ describe("leaseObstacle", () => {
     expect(a.transport.leaseObstacle(c.id)).toBe("it does not run in lease mode");
     expect(a.transport.leaseObstacle(d.id)).toContain("election timeout is 2000 ms, not 1000 ms");
     expect(d.transport.leaseObstacle(a.id)).toContain("election timeout is 1000 ms, not 2000 ms");
+    expect(d.transport.shortestElectionTimeoutMs()).toBe(1000);
   });
 
   test("is what the member said last, by either connection", async () => {

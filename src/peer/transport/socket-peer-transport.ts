@@ -238,6 +238,12 @@ export class SocketPeerTransport implements PeerTransport, PeerServices, Accepto
     return this.#acceptor.foreignClusterIds();
   }
 
+  shortestElectionTimeoutMs(): number {
+    let shortestMs = Number.POSITIVE_INFINITY;
+    for (const link of this.#table.all()) shortestMs = Math.min(shortestMs, link.electionTimeoutMs);
+    return shortestMs;
+  }
+
   /** The statistics of all known members, by ascending id. */
   statistics(): PeerStatistics[] {
     return this.#table.statistics();

@@ -2,7 +2,8 @@
  * Checks whether a leader may still promise a time to live. It may if no other leader was elected
  * more than half an election timeout ago. The next leader extends every lease by its full time plus
  * one election timeout, counted from its election. So it keeps every promise made here, with half
- * an election timeout to spare.
+ * an election timeout to spare. If the members' timeouts differ, the shortest one counts here, because any member may
+ * be the next leader.
  *
  * The first half of a linearizable read confirms this, because it asks a majority. The confirmation is valid from the
  * time of the question on the monotonic clock, so it has expired when a suspended process wakes up.
@@ -11,6 +12,7 @@
  */
 import type { EtcdError } from "../../api/index.ts";
 import type { Clock } from "../../io/index.ts";
+import type { PeerTransport } from "../../peer/index.ts";
 import type { NodeView } from "../replication/node-view.ts";
 import type { Reads } from "../replication/reads.ts";
 
@@ -20,13 +22,14 @@ export interface LeadershipCheckParts {
   readonly node: NodeView;
   readonly reads: Pick<Reads, "isLeadershipKnown" | "isFenced" | "confirm">;
   readonly clock: Clock;
+  readonly transport?: Pick<PeerTransport, "shortestElectionTimeoutMs">;
   readonly electionTimeoutMs: number;
 }
 
 export class LeadershipCheck {
   readonly #parts: LeadershipCheckParts;
   #term = 0;
-  #confirmedMs = Number.NEGATIVE_INFINITY;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LeadershipCheckParts) {
     this.#parts = parts;
@@ -34,11 +37,16 @@ export class LeadershipCheck {
 
   /** Returns whether a majority confirmed this leader recently, or there is nobody to ask. */
   isConfirmed(arrivedMs?: number): boolean {
-    const { node, reads, clock, electionTimeoutMs } = this.#parts;
+    const { node, reads, clock } = this.#parts;
     if (!node.isLeader() || reads.isFenced(arrivedMs)) return false;
-    const ageMs = clock.monotonicMs() - this.#confirmedMs;
-    if (node.term() === this.#term && ageMs <= VALID_ELECTIONS * electionTimeoutMs) return true;
+    if (node.term() === this.#term && clock.monotonicMs() <= this.#validUntilMs) return true;
     return reads.isLeadershipKnown(arrivedMs);
+  }
+
+  #validMs(): number {
+    const { transport, electionTimeoutMs } = this.#parts;
+    const othersMs = transport?.shortestElectionTimeoutMs?.() ?? electionTimeoutMs;
+    return VALID_ELECTIONS * Math.min(electionTimeoutMs, othersMs);
   }
 
   /**
@@ -56,7 +64,7 @@ export class LeadershipCheck {
         done(false);
       } else {
         this.#term = term;
-        this.#confirmedMs = askedMs;
+        this.#validUntilMs = askedMs + this.#validMs();
         done(this.isConfirmed(askedMs));
       }
     });

@@ -60,7 +60,7 @@ export interface LeaseServiceParts {
   readonly leaseIds: LeaseIdSource;
   readonly access: Access;
   readonly node: NodeView;
-  readonly transport: Pick<PeerTransport, "request">;
+  readonly transport: Pick<PeerTransport, "request" | "shortestElectionTimeoutMs">;
   readonly expiry: LeaseExpiry;
   readonly deadlines: Deadlines;
   readonly electionTimeoutMs: number;
