@@ -1,0 +1,17 @@
+import { expect } from "bun:test";
+import { longTest } from "../support/long-test.ts";
+import { soakFullCluster, soakFullEmbeddedMember } from "./full-store.ts";
+
+// The writes must also overflow the socket buffers of the watchers that do not read.
+const SHORT = { quotaBytes: 6 << 20, times: 5, valueBytes: 16_000, kills: 1 };
+
+longTest(
+  "three full members accept and return every overwrite while the leader is killed",
+  async () => {
+    expect(await soakFullCluster(SHORT)).toHaveLength(2);
+  },
+);
+
+longTest("a full embedded member accepts and returns every overwrite", async () => {
+  expect(await soakFullEmbeddedMember(SHORT)).toHaveLength(2);
+});
